@@ -297,6 +297,20 @@ it('keeps a reserve that was really written, and lets go of it for others', asyn
   expect([await reserve(), await storage.size()]).toEqual([4 * 1024 * 1024, 200n])
 })
 
+it('has others try again after content was refused, whose bytes the browser counts for a moment', async () => {
+  const storage = await openIdbBlocks(newName())
+  onTestFinished(() => storage.close())
+  const now = vi.spyOn(Date, 'now').mockReturnValue(1_000_000)
+  onTestFinished(() => now.mockRestore())
+  changeValues(() => {
+    throw new DOMException('no room', 'QuotaExceededError')
+  })
+  await expect(storage.put(await numberedBlock(1))).rejects.toMatchObject({ name: 'StorageFullError' })
+  expect(await storage.freeReserve()).toBe(true)
+  now.mockReturnValue(1_002_000)
+  expect(await storage.freeReserve()).toBe(false)
+})
+
 it('tries again what found no room, as long as some is made', async () => {
   let asked = 0
   const storage = await openIdbBlocks(newName(), {

@@ -312,7 +312,9 @@ class IdbBlocks implements IdbBlockStorage {
       await committed(transaction)
     } catch (error) {
       const told = this.#database.error(failure ?? error)
-      const isTight = reserves && this.#used === 0 && told instanceof StoreError && told.reason === 'full'
+      const isFull = told instanceof StoreError && told.reason === 'full'
+      if (isFull) await this.#reserve.refused(this.#database).catch(() => {})
+      const isTight = isFull && reserves && this.#used === 0
       if (isTight && this.#reserve.shrink()) return await this.#write(changes, broken, uncounted)
       throw this.#refused(told)
     }

@@ -38,6 +38,7 @@ export class Reserve {
   readonly #room = new MadeRoom()
   isThere = false
   #size = mostBytes
+  #refusedAt = -Infinity
 
   /** `store`: the object store that it lies in. */
   constructor (store: string) {
@@ -70,12 +71,26 @@ export class Reserve {
 
   /** True where there may be room now. */
   async free (database: Database): Promise<boolean> {
-    if (!this.isThere) return await this.#room.comes()
-    const transaction = database.transaction(this.#store, 'readwrite')
-    transaction.objectStore(this.#store).delete(key)
-    await committed(transaction)
+    // It ends after the write of content that runs, whose bytes may be what fills the room.
+    await this.#remove(database, key)
+    if (!this.isThere) return timeSince(Date, this.#refusedAt) < interval || await this.#room.comes()
     this.isThere = false
     this.#room.made()
     return true
+  }
+
+  /**
+   * Content was refused. Chromium counts the bytes of such a write while it runs, and sometimes until the next commit. It
+   * refuses all other writes meanwhile. A removal is always committed, even that of nothing.
+   */
+  async refused (database: Database): Promise<void> {
+    this.#refusedAt = Date.now()
+    await this.#remove(database, '')
+  }
+
+  async #remove (database: Database, name: string): Promise<void> {
+    const transaction = database.transaction(this.#store, 'readwrite')
+    transaction.objectStore(this.#store).delete(name)
+    await committed(transaction)
   }
 }
