@@ -217,9 +217,11 @@ export class BitswapPeer {
     for (const key of this.#due) {
       if (size >= messageSize || haves.length + dontHaves.length >= maxWants) break
       this.#due.delete(key)
+      const asked = this.#ledger.get(key)
+      const data = asked && await this.#parts.blocks.get(asked.cid, { signal: this.#parts.signal })
+      // Meanwhile it may want the block itself. Kubo does not ask again for what it has had any answer to.
       const entry = this.#ledger.get(key)
       if (entry === undefined) continue
-      const data = await this.#parts.blocks.get(entry.cid, { signal: this.#parts.signal })
       if (data === undefined) {
         if (entry.sendDontHave === true) dontHaves.push(entry.cid)
       } else if (entry.want === 'have' && data.byteLength > smallBlock) {
