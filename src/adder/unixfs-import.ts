@@ -103,12 +103,9 @@ export class UnixFsImport {
     const place = (cid: CID): Promise<void> | undefined => {
       const putting = this.#put({ cid, bytes })
       this.#place(segments, { cid, size: bytes.length })
-      const telling = this.#emit({ name: shownName(segments), cid, size: bytes.length })
-      return putting === undefined
-        ? telling
-        : telling === undefined
-        ? putting
-        : Promise.all([putting, telling]).then(() => {})
+      const tell = (): Promise<void> | undefined => this.#emit({ name: shownName(segments), cid, size: bytes.length })
+      // The allocations that go with it are known once the first block is on its way.
+      return putting === undefined ? tell() : putting.then(tell)
     }
     const cid = this.#cidOf(code, bytes)
     return cid instanceof Promise ? cid.then(place) : place(cid)

@@ -78,6 +78,12 @@ describe('pins and destinations', () => {
     expect([...cluster.stores.values()].map(({ blockCount }) => blockCount)).toEqual([1, 1])
   })
 
+  it('tells the allocations also with a first file that is small and comes whole', async () => {
+    const entry = { ...file('a', 'a'), whole: Uint8Array.of(97) }
+    const objects = await collect(new FakeCluster().add([entry], { wrapWithDirectory: true }))
+    expect(objects.map(({ allocations }) => allocations)).toEqual([[alpha, beta], [alpha, beta]])
+  })
+
   it('pins nothing when told so', async () => {
     const cluster = new FakeCluster()
     await collect(cluster.add([hello()], { noPin: true }))
