@@ -43,6 +43,7 @@ const portable = process.env['ALL_IN_CHROMIUM'] === '1' ? [] : [
   'chaos/**',
   'cluster/**',
   'consensus/**',
+  'raft/**',
   'records/**',
   'replica/**',
   'pinset/**',

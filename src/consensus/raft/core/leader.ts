@@ -1,0 +1,145 @@
+/** What a member does in a term that it leads: append, commit, confirm reads, change the voters, and hand over. */
+import type { Call, EntryContent, Position, Response } from './messages.ts'
+import { majorityOf } from './messages.ts'
+import { type LeaderContext, Replication } from './replication.ts'
+
+/** A read may be answered once it is confirmed, from a state that has come to its position. */
+export interface Read extends Position {
+  readonly number: number
+}
+
+export class Leader {
+  readonly #context: LeaderContext
+  readonly #followers = new Map<string, Replication>()
+  /** Index of the first entry of this term. */
+  readonly #first: number
+  #reads = 0
+  /** A voter that was removed is sent the log for a little longer, so that it learns of it. */
+  #parting: { readonly voter: string, readonly until: number } | undefined
+  #transfer: { readonly until: number, isAsked: boolean } | undefined
+
+  constructor (context: LeaderContext) {
+    this.#context = context
+    this.#first = this.#append({ kind: 'noop' }).index
+    for (const voter of context.log.configuration.voters) {
+      if (voter !== context.self) this.#followers.set(voter, new Replication(context, voter))
+    }
+  }
+
+  get followers (): ReadonlyMap<string, Readonly<Pick<Replication, 'match' | 'heardAt'>>> {
+    return this.#followers
+  }
+
+  /** False while it hands over. Nothing may be proposed then. */
+  get isOpen (): boolean {
+    return this.#transfer === undefined
+  }
+
+  /** One change at a time, and none before an entry of this term is committed: two majorities must always overlap. */
+  get mayChangeVoters (): boolean {
+    const { log } = this.#context
+    return this.isOpen && log.configuration.index <= log.commit && this.#first <= log.commit
+  }
+
+  /** The majority has been silent for a whole lease, or this member's own removal is committed. */
+  get mustStepDown (): boolean {
+    const { self, log, settings, now } = this.#context
+    const { index, voters } = log.configuration
+    return (index <= log.commit && !voters.includes(self))
+      || now() - this.#ofMajority(now(), ({ heardAt }) => heardAt) > settings.leaderLeaseTimeout
+  }
+
+  propose (data: Uint8Array): Position {
+    return this.#append({ kind: 'command', data })
+  }
+
+  /** Only while `mayChangeVoters`, and for one that is no voter. */
+  addVoter (voter: string): Position {
+    const position = this.#setVoters([...this.#context.log.configuration.voters, voter])
+    this.#followers.set(voter, new Replication(this.#context, voter))
+    return position
+  }
+
+  /** Only while `mayChangeVoters`, and not for the last one. */
+  removeVoter (voter: string): Position {
+    const { log, settings, now } = this.#context
+    const position = this.#setVoters(log.configuration.voters.filter((each) => each !== voter))
+    this.#parting = { voter, until: now() + settings.heartbeatTimeout }
+    return position
+  }
+
+  /** Begins a round of heartbeats. No clock has a part in the confirmation. */
+  read (): Read {
+    const { log, term } = this.#context
+    return { number: ++this.#reads, index: Math.max(log.commit, this.#first), term }
+  }
+
+  isConfirmed ({ number, index }: Read): boolean {
+    return index <= this.#context.log.commit && this.#ofMajority(number, ({ confirmed }) => confirmed) >= number
+  }
+
+  /** Has the first follower with the whole log begin an election. If none wins in time, this leader goes on. */
+  transfer (): void {
+    const { now, settings } = this.#context
+    this.#transfer ??= { until: now() + settings.electionTimeout, isAsked: false }
+  }
+
+  answered (call: Call, response: Response | undefined): void {
+    this.#followers.get(call.to)?.answered(call, response)
+    this.commit()
+  }
+
+  commit (): void {
+    const { log } = this.#context
+    if (log.commit === log.last.index) return
+    const index = this.#ofMajority(log.durable, ({ match }) => match)
+    // An entry of an earlier term can still be replaced, however many have it.
+    if (index >= this.#first) log.commitTo(index)
+  }
+
+  /** Sends what is due. */
+  send (): void {
+    if (this.#parting !== undefined && this.#context.now() > this.#parting.until) this.#endParting()
+    for (const follower of this.#followers.values()) follower.send(this.#reads)
+    this.#handOver()
+  }
+
+  #handOver (): void {
+    const { log, now, send } = this.#context
+    if (this.#transfer !== undefined && now() > this.#transfer.until) this.#transfer = undefined
+    if (this.#transfer?.isAsked !== false || log.commit < log.last.index) return
+    const [successor] = [...this.#followers]
+      .filter(([voter, { match }]) => match === log.last.index && voter !== this.#parting?.voter)
+      .sort(([, one], [, other]) => other.heardAt - one.heardAt)
+    if (successor === undefined) return
+    this.#transfer.isAsked = true
+    send({ to: successor[0], request: { kind: 'timeout-now' } })
+  }
+
+  #setVoters (voters: readonly string[]): Position {
+    this.#endParting()
+    return this.#append({ kind: 'configuration', voters })
+  }
+
+  #endParting (): void {
+    if (this.#parting !== undefined) this.#followers.delete(this.#parting.voter)
+    this.#parting = undefined
+  }
+
+  #append (content: EntryContent): Position {
+    const { log, term } = this.#context
+    const entry = { index: log.last.index + 1, term, ...content }
+    log.append(entry)
+    return entry
+  }
+
+  /** The highest value that a majority of the voters has reached. */
+  #ofMajority (own: number, of: (follower: Replication) => number): number {
+    const { voters } = this.#context.log.configuration
+    const values = voters.map((voter) => {
+      const follower = this.#followers.get(voter)
+      return follower === undefined ? own : of(follower)
+    })
+    return values.sort((one, other) => other - one)[majorityOf(voters) - 1] ?? 0
+  }
+}

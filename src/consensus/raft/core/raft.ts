@@ -1,0 +1,325 @@
+/**
+ * One member of a Raft cluster, as a state machine without I/O or timers. Its host tells it the time, what arrives, and
+ * what has been written. After that the host takes from `drain` what is to be sent and written.
+ */
+import { Leader } from './leader.ts'
+import { RaftLog } from './log.ts'
+import type {
+  AppendRequest,
+  Call,
+  DurableState,
+  HardState,
+  Position,
+  Request,
+  Response,
+  Snapshot,
+  SnapshotRequest,
+  VoteRequest
+} from './messages.ts'
+import { isHeartbeat, majorityOf } from './messages.ts'
+import { heartbeatInterval, type RaftSettings } from './settings.ts'
+
+/** A leader steps down when one write takes so many heartbeat timeouts, since it can apply nothing meanwhile. */
+const stalledDisk = 10
+/** Heartbeat timeouts in which the known voters would have elected a leader. */
+const strangersWait = 3
+
+export type Role = 'follower' | 'candidate' | 'leader'
+
+/** `Token` is whatever the host needs to find the caller again. */
+export type Output<Token> =
+  /** The host reports each with `answered`, also when it fails or takes too long. */
+  | { readonly kind: 'call', readonly call: Call }
+  /** No response: the caller leads another cluster, and gets an error. */
+  | { readonly kind: 'reply', readonly token: Token, readonly response: Response | undefined }
+  /** The host reports it with `written` once it is on the disk itself. If that fails, it begins anew from the disk. */
+  | { readonly kind: 'write', readonly state: DurableState }
+  | { readonly kind: 'warning', readonly message: string }
+  /** The log of this leader has another history than ours. The host must stop. */
+  | { readonly kind: 'conflict', readonly leader: string, readonly index: number }
+
+export interface RaftParts {
+  readonly self: string
+  readonly state: DurableState
+  /** How far the host has applied the log. */
+  readonly applied: number
+  readonly settings: RaftSettings
+  /** In [0, 1). */
+  readonly random: () => number
+}
+
+interface Election {
+  readonly request: VoteRequest
+  readonly granted: Set<string>
+}
+
+export class Raft<Token> {
+  readonly log: RaftLog
+  readonly #self: string
+  readonly #settings: RaftSettings
+  readonly #random: () => number
+  #hard: HardState
+  #isHardChanged = false
+  #leader: string | undefined
+  #leading: Leader | undefined
+  #election: Election | undefined
+  #leaderCommit = 0
+  #isFoundingCompared = false
+  /** Ms since the start. It never goes back, and never jumps. */
+  #now = 0
+  #clock: number | undefined
+  #heardAt = 0
+  #electionAt = 0
+  #outputs: Array<Output<Token>> = []
+  /** What waits for the next write, and for the one that runs. */
+  #afterNextWrite: Array<() => void> = []
+  #writing: { readonly since: number, readonly after: Array<() => void> } | undefined
+
+  constructor ({ self, state, applied, settings, random }: RaftParts) {
+    this.#self = self
+    this.#settings = settings
+    this.#random = random
+    this.#hard = { term: state.term, votedFor: state.votedFor, isJoining: state.isJoining }
+    this.log = new RaftLog(state, applied)
+    if (!this.#isAlone) this.#postponeElection(settings.heartbeatTimeout)
+  }
+
+  get term (): number {
+    return this.#hard.term
+  }
+  get isJoining (): boolean {
+    return this.#hard.isJoining
+  }
+  get role (): Role {
+    if (this.#leading !== undefined) return 'leader'
+    return this.#election === undefined ? 'follower' : 'candidate'
+  }
+  get leader (): string | undefined {
+    return this.#leader
+  }
+  /** What only a leader can do. It is another object in each term. */
+  get leading (): Leader | undefined {
+    return this.#leading
+  }
+  /** The highest commit that a leader has told of. It may be beyond this log. */
+  get leaderCommit (): number {
+    return this.#leaderCommit
+  }
+  get now (): number {
+    return this.#now
+  }
+
+  /** `clock` is in ms. A jump counts as one heartbeat: a process that stood still has not heard what waits for it. */
+  tick (clock: number): void {
+    const settings = this.#settings
+    this.#now += Math.min(Math.max(0, clock - (this.#clock ?? clock)), heartbeatInterval(settings))
+    this.#clock = clock
+    const isStalled = this.#now - (this.#writing?.since ?? this.#now) > stalledDisk * settings.heartbeatTimeout
+    if (this.#leading !== undefined) {
+      if (isStalled || this.#leading.mustStepDown) this.#follow(this.term, undefined)
+      return
+    }
+    if (this.#now - this.#heardAt >= settings.heartbeatTimeout) this.#leader = undefined
+    if (this.#now >= this.#electionAt && this.#writing === undefined) this.#campaign('pre-vote')
+  }
+
+  /** The host hands over a snapshot's request only when the snapshot itself is on the disk. */
+  receive (from: string, request: Request, token: Token): void {
+    if (request.kind === 'timeout-now') {
+      if (from === this.#leader) this.#campaign('vote', true)
+      this.#outputs.push({ kind: 'reply', token, response: this.#response(true) })
+      return
+    }
+    const response = request.kind === 'append' || request.kind === 'snapshot'
+      ? this.#obey(from, request)
+      : this.#vote(from, request)
+    const reply = (): void => {
+      this.#outputs.push({ kind: 'reply', token, response })
+    }
+    // These two promise nothing, so a slow disk need not cost the leader its lease.
+    if (isHeartbeat(request) || request.kind === 'pre-vote') reply()
+    else this.#whenDurable(reply)
+  }
+
+  /** No response: the call has failed. */
+  answered (call: Call, response: Response | undefined): void {
+    const { to, request } = call
+    if (request.kind === 'timeout-now') return
+    // The answer to a pre-vote may repeat the term that was asked for, which nobody has begun.
+    const isEcho = request.kind === 'pre-vote' && response?.term === request.term
+    if (response !== undefined && response.term > this.term && !isEcho) this.#follow(response.term, undefined)
+    else if (request.kind === 'append' || request.kind === 'snapshot') {
+      if (request.term === this.term) this.#leading?.answered(call, response)
+    } else if (response?.success === true) this.#count(request, to)
+  }
+
+  written (): void {
+    const after = this.#writing?.after ?? []
+    this.#writing = undefined
+    this.log.written()
+    this.#leading?.commit()
+    for (const step of after) step()
+  }
+
+  /** A leader has said in another way than by an append that this position is committed. */
+  learnCommit (position: Position): void {
+    if (this.log.has(position)) this.log.commitTo(position.index)
+  }
+
+  /**
+   * The host has this snapshot of its state on the disk. A leader keeps what a follower still lacks: a Go peer merges a
+   * snapshot into what it has, and so misses removals.
+   */
+  compact (snapshot: Snapshot): void {
+    const matches = Array.from(this.#leading?.followers.values() ?? [], ({ match }) => match)
+    this.log.compact(snapshot, Math.min(snapshot.index - this.#settings.trailingLogs, ...matches))
+  }
+
+  /** All that came since the last call shares one write, and one append for each follower. */
+  drain (): ReadonlyArray<Output<Token>> {
+    if (this.#writing === undefined && this.#isChanged) {
+      this.#writing = { since: this.#now, after: this.#afterNextWrite }
+      this.#afterNextWrite = []
+      this.#isHardChanged = false
+      this.#outputs.push({ kind: 'write', state: { ...this.#hard, ...this.log.takeChanges() } })
+    }
+    this.#leading?.send()
+    const outputs = this.#outputs
+    this.#outputs = []
+    return outputs
+  }
+
+  get #isChanged (): boolean {
+    return this.#isHardChanged || this.log.isChanged
+  }
+
+  get #isAlone (): boolean {
+    const { voters } = this.log.configuration
+    return voters.length === 1 && voters[0] === this.#self
+  }
+
+  /**
+   * Who is no voter may belong to another cluster. But it may also have joined while this member was away, and be the
+   * only one who can lead. So it is heard once there has been no leader for a while. Nobody joins a sole voter unseen.
+   */
+  #isStranger (member: string): boolean {
+    if (this.isJoining || member === this.#leader || this.log.configuration.voters.includes(member)) return false
+    return this.#isAlone || this.#leader !== undefined
+      || this.#now - this.#heardAt < strangersWait * this.#settings.heartbeatTimeout
+  }
+
+  #obey (from: string, request: AppendRequest | SnapshotRequest): Response | undefined {
+    if (this.#isStranger(from)) return undefined
+    if (request.term < this.term) return this.#response(false)
+    this.#follow(request.term, from)
+    if (request.kind === 'append') return this.#response(isHeartbeat(request) || this.#append(from, request))
+    this.log.install(request.snapshot)
+    return this.#response(true)
+  }
+
+  #append (leader: string, { term, previous, entries, commit }: AppendRequest): boolean {
+    const { log } = this
+    this.#leaderCommit = Math.max(this.#leaderCommit, commit)
+    if (previous.index >= log.base.index && !log.has(previous)) return false
+    // Founders with different voters have different first entries at one position. A rejection brings the leader's.
+    if (previous.index === 1 && log.last.index === 1 && log.commit === 0 && !this.#isFoundingCompared) return false
+    this.#isFoundingCompared = true
+    const index = log.merge(entries)
+    if (index !== undefined) {
+      this.#outputs.push({ kind: 'conflict', leader, index })
+      return false
+    }
+    const end = entries.at(-1) ?? previous
+    log.commitTo(Math.min(commit, end.index))
+    const hasAllCommitted = end.term === term && (commit < end.index || entries.length === 0)
+    if (this.isJoining && hasAllCommitted) this.#keep({ isJoining: false })
+    return true
+  }
+
+  #vote (from: string, { kind, term, last, isTransfer }: VoteRequest): Response {
+    const hasOtherLeader = this.#leader !== undefined && this.#leader !== from && !isTransfer
+    if (this.#isStranger(from) || hasOtherLeader || term < this.term) return this.#response(false)
+    const own = this.log.last
+    const isUpToDate = last.term > own.term || (last.term === own.term && last.index >= own.index)
+    if (kind === 'pre-vote') return { ...this.#response(isUpToDate), term }
+    if (term > this.term) this.#follow(term, undefined)
+    if (!isUpToDate || (this.#hard.votedFor ?? from) !== from) return this.#response(false)
+    this.#keep({ votedFor: from })
+    this.#election = undefined
+    this.#postponeElection(this.#settings.heartbeatTimeout)
+    return this.#response(true)
+  }
+
+  #campaign (kind: VoteRequest['kind'], isTransfer = false): void {
+    const { log } = this
+    // A pre-vote disturbs nobody, so it is repeated soon. Go's followers refuse it for up to three timeouts.
+    this.#postponeElection(this.#settings.electionTimeout / (kind === 'vote' ? 1 : 5))
+    // A member whose removal is not committed may be the only one who can commit it.
+    const isVoter = [log.configuration, log.configurationAt(log.commit)].some(({ voters }) =>
+      voters.includes(this.#self)
+    )
+    if (this.isJoining || !isVoter) return
+    const request = { kind, term: this.term + 1, last: { index: log.last.index, term: log.last.term }, isTransfer }
+    this.#leader = undefined
+    if (kind === 'vote') this.#keep({ term: request.term, votedFor: this.#self })
+    // Late answers to the same pre-vote still count, or a slow network would never have an election.
+    if (kind === 'vote' || this.#election?.request.kind !== kind) this.#election = { request, granted: new Set() }
+    const asked = this.#election.request
+    this.#whenDurable(() => {
+      for (const to of log.configuration.voters) {
+        if (to !== this.#self) this.#outputs.push({ kind: 'call', call: { to, request: asked } })
+      }
+      this.#count(asked, this.#self)
+    })
+  }
+
+  #count (request: VoteRequest, voter: string): void {
+    const { voters } = this.log.configuration
+    if (this.#election?.request !== request || !voters.includes(voter)) return
+    if (this.#election.granted.add(voter).size < majorityOf(voters)) return
+    if (request.kind === 'pre-vote') this.#campaign('vote')
+    else this.#lead()
+  }
+
+  #lead (): void {
+    this.#election = undefined
+    this.#leader = this.#self
+    this.#leading = new Leader({
+      self: this.#self,
+      term: this.term,
+      log: this.log,
+      settings: this.#settings,
+      now: () => this.#now,
+      send: (call) => this.#outputs.push({ kind: 'call', call }),
+      warn: (message) => this.#outputs.push({ kind: 'warning', message })
+    })
+  }
+
+  #follow (term: number, leader: string | undefined): void {
+    if (term > this.term) this.#keep({ term, votedFor: undefined })
+    this.#leading = this.#election = undefined
+    this.#leader = leader
+    this.#heardAt = this.#now
+    this.#postponeElection(this.#settings.heartbeatTimeout)
+  }
+
+  #postponeElection (least: number): void {
+    this.#electionAt = this.#now + least * (1 + this.#random())
+  }
+
+  #keep (change: Partial<HardState>): void {
+    this.#hard = { ...this.#hard, ...change }
+    this.#isHardChanged = true
+  }
+
+  /** Runs the step once all that this member knows now is on the disk. */
+  #whenDurable (step: () => void): void {
+    if (this.#isChanged) this.#afterNextWrite.push(step)
+    else if (this.#writing === undefined) step()
+    else this.#writing.after.push(step)
+  }
+
+  #response (success: boolean): Response {
+    return { term: this.term, success, lastIndex: this.log.last.index }
+  }
+}

@@ -1,0 +1,152 @@
+/** How a leader brings its log to one follower. */
+import { backoffTime } from '../../../backoff.ts'
+import type { RaftLog } from './log.ts'
+import type { Call, Request, Response } from './messages.ts'
+import { origin } from './messages.ts'
+import { heartbeatInterval, type RaftSettings } from './settings.ts'
+
+/** Appends that may be unanswered once the follower's log is known to fit. */
+const pipelineDepth = 16
+/** Weight of the entries from which on an append takes no more. */
+const maxAppendWeight = 512 << 10
+/** Ms after the first failure. */
+const firstBackoff = 10
+
+/** What the parts of a leader share. */
+export interface LeaderContext {
+  readonly self: string
+  readonly term: number
+  readonly log: RaftLog
+  readonly settings: RaftSettings
+  readonly now: () => number
+  readonly send: (call: Call) => void
+  readonly warn: (message: string) => void
+}
+
+interface Flight {
+  readonly call: Call
+  /** `next` and `match` at the time when it was sent. */
+  readonly next: number
+  readonly match: number
+}
+
+export class Replication {
+  /** The last index that the follower is known to have. */
+  match = 0
+  heardAt: number
+  /** The newest read that it has confirmed. */
+  confirmed = 0
+  readonly #context: LeaderContext
+  readonly #to: string
+  #next: number
+  #flights: Flight[] = []
+  /** It is not known where the logs agree, so one append is tried at a time. */
+  #isProbing = true
+  #rejections = 0
+  #failures = 0
+  #resumeAt = 0
+  #appendedAt = -Infinity
+  #toldCommit = 0
+  #heartbeatAt = 0
+  #askedRead = 0
+
+  constructor (context: LeaderContext, to: string) {
+    this.#context = context
+    this.#to = to
+    this.#next = context.log.last.index
+    this.heardAt = context.now()
+  }
+
+  /** Sends what is due. `read` is the newest read that waits for a heartbeat. */
+  send (read: number): void {
+    const { log, settings, term, send } = this.#context
+    const now = this.#context.now()
+    const isResting = now < this.#resumeAt
+    if (now >= this.#heartbeatAt || (read > this.#askedRead && !isResting)) {
+      this.#heartbeatAt = Math.max(now + heartbeatInterval(settings), this.#resumeAt)
+      this.#askedRead = read
+      send({ to: this.#to, read, request: { kind: 'append', term, previous: origin, entries: [], commit: 0 } })
+    }
+    if (isResting) return
+    while (this.#next <= log.last.index && this.#flights.length < (this.#isProbing ? 1 : pipelineDepth)) {
+      this.#sendNext()
+    }
+    // Heartbeats say nothing of the commit, and a follower that has restarted has forgotten it.
+    const pause = this.#toldCommit < log.commit ? settings.commitTimeout : settings.heartbeatTimeout / 4
+    if (this.#flights.length === 0 && now - this.#appendedAt >= pause) this.#sendNext()
+  }
+
+  /** No response: the call has failed. */
+  answered (call: Call, response: Response | undefined): void {
+    if (response !== undefined) {
+      this.heardAt = this.#context.now()
+      this.confirmed = Math.max(this.confirmed, call.read ?? 0)
+    }
+    const flight = this.#flights.find((each) => each.call === call)
+    if (flight === undefined) return
+    const { request } = call
+    if (response?.success === true) this.#taken(flight)
+    else if (response !== undefined && request.kind === 'append') this.#rejected(flight, response)
+    else {
+      const { now, settings } = this.#context
+      this.#resumeAt = now() + backoffTime(++this.#failures, firstBackoff, settings.heartbeatTimeout / 4)
+      this.#probeAt(Math.max(this.match + 1, (this.#flights[0] ?? flight).next))
+    }
+  }
+
+  #sendNext (): void {
+    const call = { to: this.#to, request: this.#nextRequest() }
+    this.#flights.push({ call, next: this.#next, match: this.match })
+    this.#next = endOf(call.request) + 1
+    this.#appendedAt = this.#context.now()
+    if (call.request.kind === 'append') this.#toldCommit = call.request.commit
+    else this.#isProbing = true
+    this.#context.send(call)
+  }
+
+  #nextRequest (): Request {
+    const { log, settings, term } = this.#context
+    const index = this.#next - 1
+    const previousTerm = log.termAt(index)
+    if (previousTerm === undefined) return { kind: 'snapshot', term, snapshot: log.snapshot }
+    const entries = log.slice(index + 1, index + settings.maxAppendEntries, maxAppendWeight)
+    // A Go follower commits up to this index whatever it has there, also entries that it was never sent in this term.
+    const commit = Math.min(log.commit, index + entries.length)
+    return { kind: 'append', term, previous: { index, term: previousTerm }, entries, commit }
+  }
+
+  #taken (flight: Flight): void {
+    this.#flights = this.#flights.slice(this.#flights.indexOf(flight) + 1)
+    this.match = Math.max(this.match, endOf(flight.call.request))
+    this.#failures = this.#rejections = 0
+    if (this.#flights.length === 0) this.#isProbing = false
+  }
+
+  #rejected ({ next, match }: Flight, { lastIndex }: Response): void {
+    const { log, warn } = this.#context
+    if (lastIndex < match) {
+      warn(`${this.#to} had the log up to entry ${match}, and now has it up to ${lastIndex}: its folder is an old copy`)
+      this.match = 0
+    }
+    const step = 2 ** this.#rejections++
+    // A Go follower knows the position of its snapshot only as long as no entry follows it.
+    if (step === 1 && next === match + 1 && lastIndex > match) this.#probeAt(Math.min(lastIndex, log.last.index) + 1)
+    else {
+      // The steps double. The beginning of the log is tried before the snapshot is.
+      const floor = Math.min(next - 1, Math.max(log.base.index, this.match) + 1)
+      this.#probeAt(Math.max(1, Math.min(lastIndex + 1, Math.max(floor, next - step))))
+    }
+  }
+
+  #probeAt (next: number): void {
+    this.#flights = []
+    this.#isProbing = true
+    this.#next = next
+  }
+}
+
+/** The last index that a follower has once it has taken this. */
+function endOf (request: Request): number {
+  if (request.kind === 'append') return request.previous.index + request.entries.length
+  return request.kind === 'snapshot' ? request.snapshot.index : 0
+}

@@ -1,0 +1,97 @@
+/** The simulator with buttons. */
+import { defaultRaftSettings } from '../../../src/consensus/raft/core/settings.ts'
+import { SimulatedCluster } from '../simulator/cluster.ts'
+import type { Member } from '../simulator/member.ts'
+import { properties, type Property, Violation } from '../simulator/safety.ts'
+import { calm, World } from '../simulator/world.ts'
+
+const shownEntries = 16
+/** Ms between two pictures, and between two pins. */
+const [frameTime, pinInterval] = [50, 400]
+const [quickDisk, slowDisk] = [3, 3000]
+
+const world = new World(Math.random, { ...defaultRaftSettings, trailingLogs: 40 })
+world.weather = { ...calm, latency: 40 }
+const cluster = new SimulatedCluster(world, 5)
+const parted = new Set<string>()
+cluster.partition(parted)
+let isPaused = false
+let violation: Violation | undefined
+
+const byId = (id: string): HTMLElement => document.getElementById(id) as HTMLElement
+const add = (parent: HTMLElement, tag: string, className = '', textContent = ''): HTMLElement =>
+  parent.appendChild(Object.assign(document.createElement(tag), { className, textContent }))
+
+/** Name, whether it is on, and how to switch it. */
+const faultsOf = (member: Member): ReadonlyArray<readonly [string, () => boolean, (on: boolean) => unknown]> => [
+  ['Partition', () => parted.has(member.id), (on) => on ? parted.add(member.id) : parted.delete(member.id)],
+  ['Crash', () => !member.isUp, (on) => on ? member.crash() : member.start()],
+  ['Slow disk', () => member.diskTime === slowDisk, (on) => member.diskTime = on ? slowDisk : quickDisk],
+  ['Clock jump', () => member.clockOffset !== 0, (on) => member.clockOffset = on ? 3_600_000 : 0]
+]
+
+/** Returns what draws it anew. */
+function memberRow (member: Member): () => void {
+  const row = add(byId('members'), 'section', 'member')
+  const [head, boxes, buttons] = [add(row, 'div'), add(row, 'div', 'log'), add(row, 'div', 'row')]
+  const [title, facts] = [add(head, 'h2'), add(head, 'small')]
+  const cells = Array.from({ length: shownEntries }, () => add(boxes, 'span'))
+  const switches = faultsOf(member).map(([name, isOn, set]) => {
+    const button = add(buttons, 'button', '', name)
+    button.onclick = () => set(!isOn())
+    return { button, isOn }
+  })
+  return () => {
+    const { raft } = member
+    title.textContent = `${member.id}: ${row.dataset['role'] = raft?.role ?? 'down'}`
+    facts.textContent = raft === undefined
+      ? 'its disk is kept'
+      : `term ${raft.term}, log ${raft.log.last.index}, commit ${raft.log.commit}`
+    for (const { button, isOn } of switches) button.ariaPressed = String(isOn())
+    const end = Math.max(shownEntries, ...cluster.members.map((each) => each.raft?.log.last.index ?? 0))
+    for (const [place, cell] of cells.entries()) {
+      const index = end - shownEntries + place + 1
+      const term = raft?.log.termAt(index)
+      cell.textContent = term?.toString() ?? ''
+      cell.className = index <= (raft?.log.commit ?? 0) ? 'committed' : term === undefined ? '' : 'appended'
+      cell.style.setProperty('--hue', String((term ?? 0) * 67))
+    }
+  }
+}
+
+function propertyRow (name: Property): () => void {
+  const row = add(byId('properties'), 'li')
+  const verdict = add(row, 'b')
+  row.append(` ${properties[name]} `)
+  const count = add(row, 'small')
+  return () => {
+    const broken = violation?.property === name ? violation : undefined
+    verdict.className = broken === undefined ? 'holds' : 'broken'
+    verdict.textContent = broken === undefined ? `✓ ${name}:` : `✗ ${broken.message}.`
+    count.textContent = `${world.safety.checks[name].toLocaleString('en')} checks`
+  }
+}
+
+function pin (): void {
+  cluster.write()
+  cluster.read()
+  world.time.after(pinInterval, pin)
+}
+
+for (const member of cluster.members) member.snapshotThreshold = 50
+const rows = [...cluster.members.map(memberRow), ...(Object.keys(properties) as Property[]).map(propertyRow)]
+byId('pause').onclick = () => byId('pause').ariaPressed = String(isPaused = !isPaused)
+byId('heal').onclick = () => cluster.members.flatMap(faultsOf).forEach(([, , set]) => set(false))
+pin()
+setInterval(() => {
+  try {
+    if (!isPaused && violation === undefined) {
+      world.time.advance(frameTime * Number((byId('speed') as HTMLSelectElement).value))
+    }
+  } catch (error) {
+    if (!(error instanceof Violation)) throw error
+    violation = error
+  }
+  byId('summary').textContent = `${cluster.leader?.id ?? 'Nobody'} leads, ${world.safety.commit} entries are committed`
+  for (const draw of rows) draw()
+}, frameTime)

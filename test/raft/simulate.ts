@@ -1,0 +1,62 @@
+/** npm run raft:simulate: the Raft core under faults, seed by seed. */
+import { parseArgs } from 'node:util'
+import { errorText } from '../../src/component.ts'
+import { findBug, plantedBugs } from './simulator/planted.ts'
+import { runSeed, seedTime, type Tally } from './simulator/scenario.ts'
+
+const usage = `npm run raft:simulate -- [--seeds N] [--from SEED] [--planted]
+
+Runs the Raft core on five simulated machines with a faulty network, disks and clocks, a minute for each seed.
+The safety properties are checked after every step. The same seed gives the same run.
+
+  --seeds N    how many (default 10000)
+  --from SEED  the first one (default 1)
+  --planted    put ten known mistakes into the core, one at a time, and say after how many seeds each is found`
+
+const say = (line: string): boolean => process.stdout.write(`${line}\n`)
+
+function simulate (from: number, seeds: number): boolean {
+  const begin = process.cpuUsage()
+  const sums = new Map<string, number>()
+  let failed = 0
+  for (let seed = from; seed < from + seeds; seed++) {
+    try {
+      const tally: Record<keyof Tally, number> = runSeed(seed)
+      for (const [name, count] of Object.entries(tally)) sums.set(name, (sums.get(name) ?? 0) + count)
+    } catch (error) {
+      failed++
+      say(`seed ${seed}: ${errorText(error)}; again: npm run raft:simulate -- --from ${seed} --seeds 1`)
+    }
+    if ((seed - from + 1) % 1000 === 0) say(`seeds ${from} to ${seed}: ${failed} failed`)
+  }
+  const { user, system } = process.cpuUsage(begin)
+  say(Array.from(sums, ([name, sum]) => `${sum} ${name}`).join(', '))
+  say(`${Math.round(seeds * seedTime * 1000 / (user + system))} times faster than real time on one core`)
+  say(`${seeds - failed} seeds passed, ${failed} failed`)
+  return failed === 0
+}
+
+async function findPlanted (seeds: number): Promise<boolean> {
+  let count = 0
+  for (const bug of plantedBugs) {
+    const found = await findBug(bug, seeds)
+    if (found !== undefined) count++
+    say(`${bug.name}: ${found === undefined ? 'NOT FOUND' : `found after ${found.seed} seeds (${found.what})`}`)
+  }
+  say(`${count} of ${plantedBugs.length} found`)
+  return count === plantedBugs.length
+}
+
+const { values } = parseArgs({
+  options: {
+    seeds: { type: 'string', default: '10000' },
+    from: { type: 'string', default: '1' },
+    planted: { type: 'boolean', default: false },
+    help: { type: 'boolean', default: false }
+  }
+})
+const [from, seeds] = [Number(values.from), Number(values.seeds)]
+if (values.help || ![from, seeds].every((number) => Number.isSafeInteger(number) && number > 0)) {
+  say(usage)
+  process.exitCode = values.help ? 0 : 1
+} else if (!(values.planted ? await findPlanted(seeds) : simulate(from, seeds))) process.exitCode = 1

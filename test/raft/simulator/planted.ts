@@ -1,0 +1,87 @@
+/** Known mistakes of Raft implementations. Each is put into a build of the simulator, which then has to find it. */
+import { build } from 'esbuild'
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { runSeed } from './scenario.ts'
+
+export interface PlantedBug {
+  readonly name: string
+  /** A file of the core, a text that stands in it once, and what replaces it. */
+  readonly change: readonly [file: string, right: string, wrong: string]
+}
+
+export const plantedBugs: readonly PlantedBug[] = [
+  { name: 'the vote is not persisted', change: ['raft', 'votedFor: state.votedFor', 'votedFor: undefined'] },
+  {
+    name: 'an entry of an earlier term is committed by count',
+    change: ['leader', 'if (index >= this.#first) log', 'log']
+  },
+  { name: 'a stale leader serves a read', change: ['leader', '({ confirmed }) => confirmed', '() => number'] },
+  { name: 'two voters change at once', change: ['leader', 'log.configuration.index <= log.commit && ', ''] },
+  {
+    name: 'a snapshot truncates the committed entries after it',
+    change: ['log', 'snapshot.index > this.#commit && !this.has(snapshot)', 'true']
+  },
+  {
+    name: 'the commit index is not capped beside a Go follower',
+    change: ['replication', 'Math.min(log.commit, index + entries.length)', 'log.commit']
+  },
+  {
+    name: 'entries are acknowledged before they are on the disk',
+    change: ['raft', 'if (isHeartbeat(request) || request.kind', "if (request.kind === 'append' || request.kind"]
+  },
+  {
+    name: 'the longer log wins a vote, whatever its term',
+    change: [
+      'raft',
+      'last.term > own.term || (last.term === own.term && last.index >= own.index)',
+      'last.index >= own.index'
+    ]
+  },
+  {
+    name: 'the term of the previous entry is not compared',
+    change: ['raft', '!log.has(previous)', 'previous.index > log.last.index']
+  },
+  {
+    name: 'a leader counts its own entries before they are on the disk',
+    change: ['leader', 'this.#ofMajority(log.durable,', 'this.#ofMajority(log.last.index,']
+  }
+]
+
+async function buildWith ({ name, change: [file, right, wrong] }: PlantedBug): Promise<typeof runSeed> {
+  const { outputFiles: [output] } = await build({
+    entryPoints: [join(import.meta.dirname, 'scenario.ts')],
+    bundle: true,
+    format: 'esm',
+    write: false,
+    plugins: [{
+      name: 'planted bug',
+      setup: (bundler) => {
+        bundler.onLoad({ filter: new RegExp(`core.${file}\\.ts$`) }, async ({ path }) => {
+          const parts = (await readFile(path, 'utf8')).split(right)
+          if (parts.length !== 2) throw new Error(`"${name}" no longer fits ${file}.ts`)
+          return { contents: parts.join(wrong), loader: 'ts' }
+        })
+      }
+    }]
+  })
+  const url = `data:text/javascript;base64,${Buffer.from(output?.text ?? '').toString('base64')}`
+  return (await import(url) as { runSeed: typeof runSeed }).runSeed
+}
+
+/** The first seed that shows a broken safety property. A cluster that only stands still does not count. */
+export async function findBug (
+  bug: PlantedBug,
+  seeds: number
+): Promise<{ readonly seed: number, readonly what: string } | undefined> {
+  const run = await buildWith(bug)
+  for (let seed = 1; seed <= seeds; seed++) {
+    try {
+      run(seed)
+    } catch (error) {
+      if (!(error instanceof Error) || error.name !== 'Violation') throw new Error(`seed ${seed}: ${String(error)}`)
+      if (!error.message.startsWith('liveness')) return { seed, what: error.message }
+    }
+  }
+  return undefined
+}

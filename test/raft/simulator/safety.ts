@@ -1,0 +1,106 @@
+/** Watches all members, and throws at the first step that breaks a promise of Raft. */
+import { type RaftLog, sameContent } from '../../../src/consensus/raft/core/log.ts'
+import type { Entry, Position } from '../../../src/consensus/raft/core/messages.ts'
+
+export const properties = {
+  'election safety': 'A term has at most one leader, and a member gives one vote in it.',
+  'log matching': 'Two logs with the same index and term are the same up to there.',
+  'leader completeness': 'A leader has every entry that was committed before its term.',
+  'state machine safety': 'All members commit and apply the same entry at an index.',
+  'fresh reads': 'A confirmed read sees all that was committed before it began.'
+} as const
+export type Property = keyof typeof properties
+
+export class Violation extends Error {
+  override name = 'Violation'
+  readonly property: Property | 'liveness'
+  constructor (property: Property | 'liveness', what: string) {
+    super(`${property}: ${what}`)
+    this.property = property
+  }
+}
+
+/** The pinset of the simulation has a bit for each of 30 pins. A command is a pin's number, 1 or 0, and a serial. */
+export function applyTo (pins: number, entry: Entry): number {
+  if (entry.kind !== 'command') return pins
+  const bit = 1 << (entry.data[0] ?? 0)
+  return entry.data[1] === 1 ? pins | bit : pins & ~bit
+}
+
+interface Committed {
+  readonly entry: Entry
+  /** The term of the first member that knew it to be committed. */
+  readonly inTerm: number
+  readonly pins: number
+}
+
+export class Safety {
+  /** How often each was checked. */
+  readonly checks = Object.fromEntries(Object.keys(properties).map((name) => [name, 0])) as Record<Property, number>
+  readonly #leaders = new Map<number, string>()
+  readonly #votes = new Map<string, string>()
+  readonly #entries = new Map<number, { readonly entry: Entry, readonly termBefore: number | undefined }>()
+  readonly #committed: Committed[] = []
+
+  get commit (): number {
+    return this.#committed.length
+  }
+  get elections (): number {
+    return this.#leaders.size
+  }
+
+  voted (voter: string, term: number, candidate: string): void {
+    const key = `${voter} ${term}`
+    const before = this.#votes.get(key) ?? candidate
+    this.#check('election safety', before === candidate, () => `${voter} votes twice in term ${term}`)
+    this.#votes.set(key, candidate)
+  }
+
+  leads (member: string, term: number, log: RaftLog): void {
+    const before = this.#leaders.get(term) ?? member
+    this.#check('election safety', before === member, () => `${before} and ${member} lead term ${term}`)
+    this.#leaders.set(term, member)
+    // By log matching, the newest one stands for all before it.
+    const needed = this.#committed.findLast(({ inTerm }) => inTerm <= term)?.entry
+    const hasIt = needed === undefined || needed.index < log.base.index || log.has(needed)
+    this.#check('leader completeness', hasIt, () => `${member} leads term ${term} without entry ${needed?.index}`)
+  }
+
+  /** If each entry has one content and one predecessor everywhere, whole logs match by induction. */
+  holds (member: string, entry: Entry, termBefore: number | undefined): void {
+    const key = entry.term * 2 ** 24 + entry.index
+    const first = this.#entries.get(key) ?? { entry, termBefore }
+    const isSame = first.termBefore === termBefore && sameContent(first.entry, entry)
+    this.#check('log matching', isSame, () => `${member} has another entry ${entry.index} of term ${entry.term}`)
+    this.#entries.set(key, first)
+  }
+
+  commits (member: string, entry: Entry, inTerm: number): void {
+    if (entry.index === this.commit + 1) {
+      this.#committed.push({ entry, inTerm, pins: applyTo(this.#committed.at(-1)?.pins ?? 0, entry) })
+    }
+    this.keeps(member, entry)
+  }
+
+  /** The member takes this position for committed. */
+  keeps (member: string, { index, term }: Position): void {
+    const isSame = index === 0 || this.#committed[index - 1]?.entry.term === term
+    this.#check('state machine safety', isSame, () => `${member} has another committed entry ${index}, or none`)
+  }
+
+  /** `surplus`: pins that a Go peer may have kept when it merged a snapshot. */
+  applied (member: string, index: number, pins: number, surplus = 0): void {
+    const right = this.#committed[index - 1]?.pins ?? 0
+    const isRight = (pins & right) === right && (pins & ~right & ~surplus) === 0
+    this.#check('state machine safety', isRight, () => `${member} has other pins at index ${index}`)
+  }
+
+  read (member: string, index: number, commitBefore: number): void {
+    this.#check('fresh reads', index >= commitBefore, () => `${member} reads at ${index}, after ${commitBefore}`)
+  }
+
+  #check (property: Property, holds: boolean, what: () => string): void {
+    this.checks[property]++
+    if (!holds) throw new Violation(property, what())
+  }
+}

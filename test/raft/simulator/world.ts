@@ -1,0 +1,89 @@
+/** What simulated members share: time, chance, the network, and who watches them. */
+import type { Request, Response } from '../../../src/consensus/raft/core/messages.ts'
+import type { RaftSettings } from '../../../src/consensus/raft/core/settings.ts'
+import { Safety } from './safety.ts'
+import { Timeline } from './timeline.ts'
+
+export type Reply = (response: Response | undefined) => void
+
+export interface Packet {
+  readonly from: string
+  readonly to: string
+  readonly request: Request
+  /** The state that comes with a snapshot. */
+  readonly pins: number
+}
+
+export interface Machine {
+  readonly id: string
+  readonly isUp: boolean
+  readonly applied: number
+  start: () => void
+  crash: () => void
+  receive: (packet: Packet, reply: Reply) => void
+}
+
+export interface Weather {
+  /** Ms that a message usually takes at most. Each takes a time of its own, so they overtake each other. */
+  readonly latency: number
+  /** Shares of the messages. */
+  readonly lost: number
+  readonly doubled: number
+  readonly late: number
+}
+
+export const calm: Weather = { latency: 5, lost: 0, doubled: 0, late: 0 }
+
+/** Ms after which a call without an answer has failed. */
+const networkTimeout = 400
+const longestDelay = 4000
+
+export class World {
+  readonly time = new Timeline()
+  readonly safety = new Safety()
+  readonly machines = new Map<string, Machine>()
+  readonly random: () => number
+  readonly settings: RaftSettings
+  weather = calm
+  /** Snapshots that have arrived. */
+  snapshots = 0
+  /** Whether messages get from one to the other. */
+  isLinked: (from: string, to: string) => boolean = () => true
+  /** Hears of the moments at which a fault hurts most. */
+  onMoment: (member: string, moment: 'voted' | 'leads' | 'commits' | 'answers') => void = () => {}
+
+  constructor (random: () => number, settings: RaftSettings) {
+    this.random = random
+    this.settings = settings
+  }
+
+  /** `done` is called at least once. */
+  call (packet: Packet, done: Reply): void {
+    const { from, to, request } = packet
+    let isAnswered = false
+    this.time.after(networkTimeout, () => {
+      if (!isAnswered) done(undefined)
+    })
+    this.#carry(from, to, () => {
+      if (request.kind === 'snapshot') this.snapshots++
+      this.machines.get(to)?.receive(packet, (response) => {
+        if (request.kind === 'vote' && response?.success === true) {
+          this.safety.voted(to, request.term, from)
+          this.onMoment(to, 'voted')
+        } else if (request.kind === 'append' && request.entries.length > 0) this.onMoment(to, 'answers')
+        this.#carry(to, from, () => {
+          isAnswered = true
+          done(response)
+        })
+      })
+    })
+  }
+
+  #carry (from: string, to: string, arrive: () => void): void {
+    const { random, weather: { latency, lost, doubled, late } } = this
+    if (!this.isLinked(from, to) || random() < lost) return
+    for (let copies = random() < doubled ? 2 : 1; copies > 0; copies--) {
+      this.time.after(random() * (random() < late ? longestDelay : latency), arrive)
+    }
+  }
+}
