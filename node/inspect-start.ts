@@ -7,6 +7,7 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { createServer } from 'node:net'
+import { silentLogger } from '../src/component.ts'
 import type { Config } from '../src/config/config.ts'
 import type { Findings } from '../src/config/finding.ts'
 import type { HttpApiConfig } from '../src/config/http-api.ts'
@@ -20,6 +21,7 @@ import type { Folder } from './folder.ts'
 import { listen, listenOptions } from './http/listen.ts'
 import { decodeIdentity } from './identity.ts'
 import { FolderLockedError, lockFolder } from './lock.ts'
+import { RaftFolder } from './raft/raft-folder.ts'
 import { refuseForeign } from './store/foreign.ts'
 import { readTokens } from './tokens.ts'
 
@@ -89,6 +91,8 @@ async function inspectApi (section: 'restapi' | 'pinsvcapi', api: HttpApiConfig,
 }
 
 async function inspectStore (folder: Folder, config: Config): Promise<void> {
+  const { raft } = config.consensus
+  if (raft !== undefined) return await new RaftFolder(folder, raft, silentLogger.forComponent('raft')).refuseGos()
   await refuseForeign(folder, config)
   // To open the store would tell for sure, and change it.
   const place = folder.at(config.datastore.leveldb.folder)

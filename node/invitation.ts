@@ -11,7 +11,7 @@ import { isName, resolveNames } from '../src/transport/dns-addresses.ts'
 
 /** Newcomers trust the peers that this peer trusts, which include itself. */
 export function invitationOf (
-  { cluster, consensus: { crdt } }: Config,
+  { cluster, consensus: { crdt, raft } }: Config,
   self: PeerId,
   addresses: readonly Multiaddr[]
 ): Invitation {
@@ -19,6 +19,7 @@ export function invitationOf (
   return {
     clusterName,
     secret: cluster.secret,
+    ...raft === undefined ? {} : { isRaft: true },
     allowLightPeers: cluster.allowLightPeers,
     addresses: browserAddresses(addresses, cluster.announceMultiaddress),
     trustedPeers: trustedPeers === '*' || trustedPeers.some((peer) => peer.equals(self))

@@ -73,6 +73,8 @@ export interface NodePeer extends Startable {
   readonly proxyAddresses: () => readonly string[]
   /** Resolves once the IPFS behind the peer has answered and it takes part; the API works before. */
   readonly ready: (options?: AbortOptions) => Promise<void>
+  /** With Raft: resolves with the reason when the peer is removed, or cannot be a member. It then stops by itself. */
+  readonly ended: Promise<Error>
   readonly pin: (cid: CID, options?: Partial<PinOptions>, abort?: AbortOptions) => Promise<Pin>
   readonly unpin: (cid: CID, options?: AbortOptions) => Promise<Pin>
   /** Adds files and pins them; the last entry that comes back is the root. */
@@ -151,6 +153,8 @@ class FullPeer implements NodePeer {
   readonly #log: Logger
   #config: Config
   readonly #abort = new AbortController()
+  readonly #end = Promise.withResolvers<Error>()
+  readonly ended = this.#end.promise
   #running: RunningPeer | undefined
   #starting: Promise<void> | undefined
   #joining: Promise<void> = Promise.resolve()
@@ -203,10 +207,17 @@ class FullPeer implements NodePeer {
       logger,
       config: () => this.#config,
       hasApis: restApi,
-      knownAddresses: bootstrap,
+      joinThrough: bootstrap,
       resync
     }, abort)
-    this.#joining = this.#join()
+    const { consensus } = this.#peer
+    // Raft joins by itself, since it has to decide about its log first.
+    if (consensus.name === 'crdt') this.#joining = this.#join()
+    consensus.ended?.then(async (reason) => {
+      this.#log.warn('this peer stops:', reason.message)
+      this.#end.resolve(reason)
+      await this.stop()
+    }).catch((error: unknown) => this.#log.error('the peer did not stop cleanly', error))
   }
 
   async #join (): Promise<void> {

@@ -1,5 +1,6 @@
 /** What runs while a peer in Node is started: lock, store, network, consensus, APIs. */
 import type { Multiaddr } from '@multiformats/multiaddr'
+import { raftRoutes } from '../src/api/routes/raft.ts'
 import { openFormerPins } from '../src/cluster/former-pins.ts'
 import type { Peer } from '../src/cluster/peer.ts'
 import { createPeer } from '../src/cluster/peer.ts'
@@ -20,6 +21,7 @@ import type { HttpServer } from './http/server.ts'
 import type { Identity } from './identity.ts'
 import { invitationByNames } from './invitation.ts'
 import { lockFolder } from './lock.ts'
+import { prepareRaft } from './raft/raft-member.ts'
 import { isGoLevel, refuseForeign, setGoLevelAside } from './store/foreign.ts'
 import { openLevelStore } from './store/level-store.ts'
 import { readPeerstore } from './transport/peerstore-file.ts'
@@ -32,8 +34,8 @@ export interface RunOptions {
   /** As it is now: some of it may change while the peer runs. */
   readonly config: () => Config
   readonly hasApis: boolean
-  /** Members that may be reached, besides those of the peerstore file. */
-  readonly knownAddresses: readonly Multiaddr[]
+  /** The members that `--bootstrap` names. */
+  readonly joinThrough: readonly Multiaddr[]
   /** Begin with an empty pinset where the folder holds the state of a Go peer. */
   readonly resync: boolean
 }
@@ -64,7 +66,12 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     const config = options.config()
     const { release } = await lockFolder(folder.path)
     closing(release)
-    await checkForeign(options)
+    const peerstoreFile = folder.at(config.cluster.peerstoreFile || 'peerstore')
+    const peerstoreLog = logger.forComponent('pstoremgr')
+    const knownAddresses = [...options.joinThrough, ...await readPeerstore(peerstoreFile, peerstoreLog)]
+    const { raft } = config.consensus
+    const withRaft = raft && await prepareRaft({ ...options, config, knownAddresses }, raft)
+    if (raft === undefined) await checkForeign(options)
     const store = await openLevelStore(folder.at(config.datastore.leveldb.folder))
     closing(async () => {
       await store.close()
@@ -72,8 +79,6 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     const measures = newMeasures()
     // It closes after everything that it records.
     const tracing = await openPeerTracing(options, closing)
-    const peerstoreFile = folder.at(config.cluster.peerstoreFile || 'peerstore')
-    const peerstoreLog = logger.forComponent('pstoremgr')
     const { components, transport, options: peerOptions } = await assemble({
       config,
       identity,
@@ -82,11 +87,13 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
       store,
       measures,
       tracing,
-      knownAddresses: [...options.knownAddresses, ...await readPeerstore(peerstoreFile, peerstoreLog)]
+      knownAddresses
     })
     const { connector } = components
     const former = await openFormerPins({ store, connector, clock: systemClock, log: logger.forComponent('service') })
-    const peer = await run(createPeer({ ...components, connector: former?.connector ?? connector }, peerOptions))
+    const peer = await run(
+      createPeer({ ...withRaft?.(components) ?? components, connector: former?.connector ?? connector }, peerOptions)
+    )
     await run(keepPeerstore({
       path: peerstoreFile,
       known: async () => (await transport.known()).filter(({ isStranger }) => isStranger !== true),
@@ -105,6 +112,10 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
       )
     })
     for (const api of Object.values(apis)) await api?.start()
+    if (raft !== undefined && apis.rest !== undefined) {
+      const { serveToMembers } = await import('./http/libp2p-http.ts')
+      await run(serveToMembers(transport, apis.rest.accept))
+    }
     if (config.observations.metrics.enableStats) {
       // The library behind it is loaded only where it is used.
       const { openMetricsEndpoint } = await import('./metrics-endpoint.ts')
@@ -178,7 +189,8 @@ async function openApis (
       peer,
       restapi,
       host,
-      async () => await invitationByNames(config(), peer.peerId, transport.addresses())
+      async () => await invitationByNames(config(), peer.peerId, transport.addresses()),
+      raftRoutes(peer.consensus)
     ),
     pinsvc: pinsvcapi && await openPinsvcApi(peer, pinsvcapi, host),
     proxy: ipfsproxy

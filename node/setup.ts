@@ -10,6 +10,8 @@ import { defaultConfig } from '../src/config/config.ts'
 import { decodeConfig, readConfig } from '../src/config/decode.ts'
 import { configText, encodeConfig } from '../src/config/encode.ts'
 import type { JsonObject } from '../src/config/json.ts'
+import { raftSchema } from '../src/config/raft.ts'
+import { defaultsOf } from '../src/config/schema.ts'
 import { InvalidConfigError } from '../src/errors.ts'
 import { writeWhole } from './files.ts'
 import type { Folder } from './folder.ts'
@@ -21,9 +23,11 @@ import { withoutTakenPorts, withRandomPorts } from './ports.ts'
 export interface SetupOptions {
   /** What the new configuration uses as its IPFS. */
   readonly ipfs: 'ipfshttp' | 'helia'
+  /** @default 'crdt' */
+  readonly consensus?: 'crdt' | 'raft' | undefined
   /** 64 hexadecimal characters. @default random */
   readonly secret?: string | undefined
-  /** Members to know, and to trust, from the start. */
+  /** Members to know from the start. They are trusted, and with Raft they are the other founders. */
   readonly peers?: readonly Multiaddr[] | undefined
   /** @default false */
   readonly randomPorts?: boolean | undefined
@@ -68,11 +72,14 @@ export function parsePeers (text: string, what: string): readonly Multiaddr[] {
 
 /** The document that `init` writes: defaults < environment < flags, validated whole. */
 async function newDocument (options: SetupOptions): Promise<JsonObject> {
-  const base = defaultConfig({
+  const usual = defaultConfig({
     peername: defaultPeerName(),
     secret: randomBytes(32).toString('hex'),
     ipfs: options.ipfs
   })
+  const base = options.consensus === 'raft'
+    ? { ...usual, consensus: { ...usual.consensus, raft: defaultsOf(raftSchema) } }
+    : usual
   const ported = options.randomPorts === true ? await withRandomPorts(base) : base
   const environment = options.environment ?? {}
   // In Go an empty secret means a network without one. Here each member would make its own secret, and they would never
@@ -90,12 +97,13 @@ async function newDocument (options: SetupOptions): Promise<JsonObject> {
   )
   findings.settle(options.warn ?? ((): void => {}))
   const ids = (options.peers ?? []).flatMap((peer) => peerIdOf(peer) ?? [])
+  const { crdt, raft } = config.consensus
   const flagged: Config = {
     ...config,
     cluster: { ...config.cluster, secret: options.secret ?? config.cluster.secret },
-    consensus: {
-      crdt: { ...config.consensus.crdt, trustedPeers: ids.length > 0 ? ids : config.consensus.crdt.trustedPeers }
-    }
+    consensus: ids.length === 0
+      ? config.consensus
+      : { crdt: { ...crdt, trustedPeers: ids }, raft: raft && { ...raft, initPeerset: ids } }
   }
   const encoded = encodeConfig(options.freePorts === true ? await withoutTakenPorts(flagged) : flagged, document)
   decodeConfig(encoded, { peername: defaultPeerName(), warn: () => {} })

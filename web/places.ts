@@ -4,6 +4,7 @@
  * stay in the one profile that it made.
  */
 import type { JoinLink } from '../src/join/join-link.ts'
+import { InvalidJoinLinkError, noTabsInRaft } from '../src/join/join-link.ts'
 import { decodeJoinLink } from '../src/join/join-link.ts'
 import type { Store } from '../src/store/store.ts'
 import { prefixRange } from '../src/store/store.ts'
@@ -83,6 +84,7 @@ async function find (options: ProfileOptions): Promise<{ readonly store: string,
 /** Opens the profile that these options mean, and joins. */
 export async function openProfile ({ store, join, ...options }: WebPeerOptions): Promise<Profile> {
   const link = givenLink(join)
+  if (link?.isRaft === true) throw new InvalidJoinLinkError(noTabsInRaft)
   if (store !== undefined) return await loadProfile(store, { ...options, join: link })
   const found = await find({ ...options, join: link })
   const profile = await loadProfile(found.store, { ...options, join: found.join })

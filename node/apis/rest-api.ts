@@ -1,7 +1,7 @@
 /** The REST API of a running peer as `api.restapi` configures it. */
 import { createApi } from '../../src/api/api.ts'
 import { openApiOf } from '../../src/api/openapi/document.ts'
-import type { Invitation } from '../../src/api/routes/route.ts'
+import type { Invitation, RestRoute } from '../../src/api/routes/route.ts'
 import type { Cluster } from '../../src/cluster/cluster.ts'
 import type { HttpApiConfig } from '../../src/config/http-api.ts'
 import type { HttpServer } from '../http/server.ts'
@@ -15,7 +15,8 @@ export async function openRestApi (
   cluster: Cluster,
   config: HttpApiConfig,
   host: ApiHost,
-  invitation: () => Promise<Invitation>
+  invitation: () => Promise<Invitation>,
+  routes: readonly RestRoute[] = []
 ): Promise<HttpServer> {
   const token = await inviteToken(host.folder)
   return await openHttpApi(
@@ -28,6 +29,7 @@ export async function openRestApi (
         tokens: tokens && withInviteToken(tokens, token),
         pages: webUi(webUiFolder()),
         invitation,
+        routes,
         describe: openApiOf
       })
   )

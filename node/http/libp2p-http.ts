@@ -20,6 +20,7 @@ import type { NameResolver } from '../../src/transport/dns-addresses.ts'
 import { resolveNames } from '../../src/transport/dns-addresses.ts'
 import { Libp2pByteStream } from '../../src/transport/libp2p-stream.ts'
 import { connectionProtector } from '../../src/transport/protector.ts'
+import type { Transport } from '../../src/transport/transport.ts'
 import { noiseCrypto } from '../transport/noise-crypto.ts'
 import { StreamSocket } from './stream-socket.ts'
 
@@ -86,6 +87,14 @@ export async function openLibp2pHttp (
     }
   }
 }
+
+/** The same inside the private network of the cluster, as Go's peers with Raft do it. */
+export const serveToMembers = (transport: Transport, onSocket: (socket: Duplex) => void): Startable => ({
+  start: async () => {
+    await transport.handle(protocol, (stream) => onSocket(new StreamSocket(stream)), { maxInboundStreams: maxStreams })
+  },
+  stop: async () => await transport.unhandle(protocol)
+})
 
 export interface Libp2pHttpClient {
   /** A stream to the API of this peer. */

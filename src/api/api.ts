@@ -24,6 +24,8 @@ export interface ApiOptions extends ServiceOptions {
   readonly pages?: Pages | undefined
   /** What join links of this peer contain; asked for each link. @default it makes none */
   readonly invitation?: (() => Invitation | Promise<Invitation>) | undefined
+  /** Further routes, which only servers have. @default none */
+  readonly routes?: readonly RestRoute[] | undefined
   /** Makes what `/openapi.json` answers, as `openApiOf` does. @default it answers 404 */
   readonly describe?:
     | ((endpoints: readonly Endpoint[], options: { readonly isSecured: boolean }) => JsonObject)
@@ -43,24 +45,25 @@ const restRoutes: readonly RestRoute[] = [
   ...openApiRoutes,
   ...contentRoutes
 ]
-const routes = restRoutes.map((
-  [method, path, handler, operation]
-): Route<RouteContext> => [method, path, handler, restScopes[operation]])
+const endpointOf = ([method, path, , operation]: RestRoute): Endpoint => [method, path, operation]
 
-/** Every endpoint; `POST /token` is answered by every API with a login (see service.ts). */
+/** The endpoints of every peer; `POST /token` is answered by every API with a login (see service.ts). */
 export const endpoints: readonly Endpoint[] = [
-  ...restRoutes.map(([method, path, , operation]): Endpoint => [method, path, operation]),
+  ...restRoutes.map(endpointOf),
   ['POST', '/token', 'token']
 ]
 
-export function createApi (cluster: Cluster, { invitation, describe, ...options }: ApiOptions = {}): Api {
+export function createApi (cluster: Cluster, { invitation, describe, routes = [], ...options }: ApiOptions = {}): Api {
   let description: JsonObject | undefined
   const openApi = describe === undefined
     ? undefined
-    : (): JsonObject => description ??= describe(endpoints, { isSecured: options.login !== undefined })
+    : (): JsonObject =>
+      description ??= describe([...endpoints, ...routes.map(endpointOf)], { isSecured: options.login !== undefined })
   return createService({
     ...options,
-    routes,
+    routes: [...restRoutes, ...routes].map((
+      [method, path, handler, operation]
+    ): Route<RouteContext> => [method, path, handler, restScopes[operation]]),
     context: (parts) => ({
       ...parts,
       cluster: clusterOf(cluster, options.tokens, parts.grant),

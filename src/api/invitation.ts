@@ -1,5 +1,5 @@
 /** `GET /invite`: a join link from a running peer, and who may read the secret in it. */
-import { encodeJoinFragment } from '../join/join-link.ts'
+import { encodeJoinFragment, noTabsInRaft } from '../join/join-link.ts'
 import { ApiError, badRequest } from './errors.ts'
 import type { ApiResponse } from './response.ts'
 import { json } from './response.ts'
@@ -29,6 +29,7 @@ export async function invite (context: RouteContext, { secret, ...link }: Invita
   if (wanted !== 'true' && wanted !== 'false') {
     throw badRequest(`secret: ${JSON.stringify(wanted.slice(0, 32))} is neither true nor false`)
   }
+  if (link.isRaft === true) throw new ApiError(409, `${noTabsInRaft}. For servers: ipfs-cluster-service invite`)
   if (secret === '') throw new ApiError(409, 'cluster.secret is empty: browsers join only a cluster that has one')
   if (link.addresses.length === 0) {
     throw new ApiError(

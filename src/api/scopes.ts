@@ -32,6 +32,8 @@ export const restScopes = {
   alerts: ['read'],
   bandwidth: ['read'],
   sync: ['read'],
+  raft: ['read'],
+  raftBarrier: ['read'],
   storage: ['read'],
   metricNames: ['read'],
   metrics: ['read'],

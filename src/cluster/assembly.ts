@@ -24,6 +24,7 @@ import { Members } from './members.ts'
 import { MetricsPublisher } from './metrics.ts'
 import { peerEvents } from './peer-events.ts'
 import { PeersService } from './peers.ts'
+import { peersetMonitor } from './peerset-monitor.ts'
 import { PinPipeline } from './pin-pipeline.ts'
 import { pinsetChanges } from './pinset-changes.ts'
 import { Repinner } from './repin.ts'
@@ -149,8 +150,9 @@ function foundation (
   const self = transport.peerId
   const log = logger.forComponent('cluster')
   const connector = tracing?.connector(components.connector) ?? components.connector
-  const monitor = components.monitor ?? pubsubMonitor({ transport, clock, logger }, options.monitor)
-  const consensus = components.consensus({ monitor, hooks })
+  const allMetrics = components.monitor ?? pubsubMonitor({ transport, clock, logger }, options.monitor)
+  const consensus = components.consensus({ monitor: allMetrics, hooks })
+  const monitor = peersetMonitor(allMetrics, consensus.peerset)
   const calls = createRpcClient({ transport, local, clock })
   const rpc = tracing?.rpc(calls) ?? calls
   const metrics = new MetricsPublisher({ self, options, connector, monitor, clock, log })

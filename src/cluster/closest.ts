@@ -6,12 +6,14 @@ import type { PeerContext } from './components.ts'
 
 /**
  * Whether this peer is the closest to a CID among the trusted members, leaving some out. Light peers do not count: one
- * that sleeps or only reads would leave the work undone.
+ * that sleeps or only reads would leave the work undone. A Raft leader of ours is in charge of every CID.
  */
 export async function closestFor (
-  { self, consensus: { peerset, trust }, monitor }: Pick<PeerContext, 'self' | 'consensus' | 'monitor'>,
+  { self, consensus, monitor }: Pick<PeerContext, 'self' | 'consensus' | 'monitor'>,
   except: readonly PeerId[] = []
 ): Promise<(cid: CID) => boolean> {
+  const { peerset, trust } = consensus
+  if (consensus.isInCharge?.() !== undefined) return () => consensus.isInCharge?.() === true
   return closestAmong(
     self,
     (await peerset.peers()).filter((peer) =>

@@ -157,7 +157,8 @@ export class Members {
   }
 
   async #miss (key: string, member: Known, options: AbortOptions): Promise<void> {
-    const { clock, options: { monitorPingInterval } } = this.#parts
+    const { self, clock, consensus: { peerset: { has } }, options: { monitorPingInterval } } = this.#parts
+    if (has?.(self) === true && !has(member.id)) return this.#drop(key, member)
     if (member.state === 'present') return this.#missed(key, { ...member, since: clock.now() })
     if (member.state === 'awaited') {
       if (timeSince(clock, member.since) >= patience * monitorPingInterval) {
@@ -165,7 +166,8 @@ export class Members {
       }
       return
     }
-    if (clock.now() - (member.lastSeen ?? -Infinity) < remembered) return
+    // A voter stays one until it is removed.
+    if (has !== undefined || clock.now() - (member.lastSeen ?? -Infinity) < remembered) return
     if (member.isHolder && timeSince(clock, this.#searchedAt) >= searchInterval) await this.#search(options)
     if (this.#known.get(key)?.isHolder === false) this.#drop(key, member)
   }

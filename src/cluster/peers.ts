@@ -90,7 +90,8 @@ export class PeersService {
 
   /** As a newcomer: reach a member and have it add us. Undefined when the address is our own. */
   async join (address: Multiaddr, options: AbortOptions = {}): Promise<PeerId | undefined> {
-    const { self, transport, rpc, clock } = this.#parts
+    const { self, transport, consensus, rpc, clock } = this.#parts
+    if (consensus.name === 'raft') throw new Error('a peer with Raft joins at its start: use bootstrap')
     const named = address.getComponents().findLast(({ name }) => name === 'p2p')?.value
     if (named === undefined) throw new InvalidValueError('address', 'must end in /p2p/<peer ID>')
     if (named === self.toString()) return undefined

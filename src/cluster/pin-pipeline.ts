@@ -95,8 +95,7 @@ export class PinPipeline {
   async unpin (cid: CID, { unlessChanged, ...abort }: ChangeOptions = {}): Promise<Pin> {
     this.#refuseFollower()
     const { log } = this.#parts.consensus
-    const pin = await log.pinset.get(cid, abort)
-    if (pin === undefined) throw new PinNotFoundError()
+    const pin = await this.#existing(cid, abort)
     switch (pin.type) {
       case 'pin':
         break
@@ -120,12 +119,20 @@ export class PinPipeline {
     return await this.unpin(await this.#resolve(path, abort), abort)
   }
 
+  /** With Raft, a pin that another member has just acknowledged may be on its way here. */
+  async #existing (cid: CID, abort: AbortOptions): Promise<Pin> {
+    const { log } = this.#parts.consensus
+    let pin = await log.pinset.get(cid, abort)
+    if (pin === undefined && await log.confirm?.(abort) !== undefined) pin = await log.pinset.get(cid, abort)
+    if (pin === undefined) throw new PinNotFoundError()
+    return pin
+  }
+
   /** The new pin is a copy of the old one; nothing is allocated, and the old one stays. */
   async #update (requested: Pin, from: CID, abort: AbortOptions): Promise<Pin> {
     this.#refuseFollower()
     const { consensus: { log }, clock } = this.#parts
-    const existing = await log.pinset.get(from, abort)
-    if (existing === undefined) throw new PinNotFoundError()
+    const existing = await this.#existing(from, abort)
     if (existing.type !== 'pin') throw new PinRefusedError('this pin type cannot be updated')
     const now = clock.now()
     const pin: Pin = {

@@ -17,6 +17,6 @@ export async function removePeer (
   options?: AbortOptions
 ): Promise<void> {
   if (!followerMode) await repinner.vacate(peer, options)
-  // Who is silent is removed by being forgotten.
-  if (!await members.forget(peer, options)) await consensus.peerset.remove(peer, options)
+  // With the CRDT, who is silent is removed by being forgotten.
+  if (consensus.name === 'raft' || !await members.forget(peer, options)) await consensus.peerset.remove(peer, options)
 }

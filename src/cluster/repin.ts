@@ -95,8 +95,10 @@ export class Repinner {
         return true
       }
       const lost = this.#stillGone()
-      return lost.some((peer) => this.#mayHold(peer))
-        && await this.#repinFrom(() => this.#stillGone(), await closestFor(this.#parts, lost), options)
+      if (!lost.some((peer) => this.#mayHold(peer))) return false
+      // A follower of Raft looks again later, when it may be the leader.
+      return this.#parts.consensus.isInCharge?.() === false
+        || await this.#repinFrom(() => this.#stillGone(), await closestFor(this.#parts, lost), options)
     }).catch((error: unknown) => {
       if (options.signal?.aborted !== true) this.#parts.log.error('repinning failed:', errorText(error))
       return true

@@ -59,7 +59,7 @@ export const clusterSchema = schema({
         ? `must be at most ${maxPreviousSecrets}`
         : values.map(secretCheck).find((refused) => refused !== undefined)
   }),
-  leaveOnShutdown: flag(false, { unused: 'only Raft members leave the peerset; a CRDT member just stops' }),
+  leaveOnShutdown: flag(false),
   listenMultiaddress: field(
     stringsOfMultiaddrs,
     ['/ip4/0.0.0.0/tcp/9096', '/ip4/0.0.0.0/udp/9096/quic'].map((address) => multiaddr(address)),
@@ -96,7 +96,7 @@ export const clusterSchema = schema({
   replicationFactorMin: integer(-1, factor),
   replicationFactorMax: integer(-1, factor),
   monitorPingInterval: duration(15 * second),
-  peerWatchInterval: duration(5 * second, { unused: 'only Raft members watch the peerset for their own removal' }),
+  peerWatchInterval: duration(5 * second),
   mdnsInterval: optionalDuration(10 * second),
   pinOnlyOnTrustedPeers: flag(false),
   pinOnlyOnUntrustedPeers: flag(false),

@@ -20,6 +20,7 @@ export type IpfsConnectorConfig = { readonly kind: 'ipfshttp', readonly ipfshttp
 /** Every value a peer runs with. Durations in ms, sizes in bytes. An undefined component is off. */
 export interface Config {
   readonly cluster: ClusterConfig
+  /** Where `raft` is set, `crdt` has its defaults and does not count. */
   readonly consensus: GroupValues<'consensus'>
   readonly api: GroupValues<'api'>
   readonly ipfsConnector: IpfsConnectorConfig

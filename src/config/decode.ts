@@ -1,5 +1,6 @@
 /** From a document to a configuration, or to all that is wrong with it. */
 import { isObject } from '../input/field.ts'
+import { formatDuration } from '../pin/go-duration.ts'
 import type { ClusterConfig } from './cluster.ts'
 import { clusterSchema } from './cluster.ts'
 import type { Config, Environment, IpfsConnectorConfig } from './config.ts'
@@ -11,6 +12,7 @@ import { Findings } from './finding.ts'
 import { heliaSchema } from './helia.ts'
 import { ipfsHttpSchema } from './ipfs-http.ts'
 import type { Json, JsonObject } from './json.ts'
+import { noRaftFollowers } from './raft.ts'
 import { readSection } from './read-section.ts'
 import type { Fields, Values } from './schema.ts'
 import { defaultsOf, keyOf, typeName } from './schema.ts'
@@ -74,7 +76,7 @@ function read (document: Json, peername: string, findings: Findings): Config {
     observations: group('observations'),
     datastore: readDatastore(of('datastore'), of('consensus'), findings)
   }
-  checkConsensus(of('consensus'), findings)
+  checkConsensus(of('consensus'), config.cluster, findings)
   if (Object.values(config.informer).every((informer) => informer === undefined)) {
     findings.refuse('informer', 'no informers are passed')
   }
@@ -116,11 +118,22 @@ function readComponent (
   return typeof absent === 'object' ? readSection(schema, absent, at, findings) : defaultsOf(schema)
 }
 
-function checkConsensus (consensus: Components, findings: Findings): void {
+function checkConsensus (consensus: Components, cluster: ClusterConfig, findings: Findings): void {
   const crdt = consensus.has('crdt')
   const raft = consensus.has('raft')
-  if (raft && !crdt) findings.refuse('consensus.raft', 'Raft is not available yet: this peer runs CRDT consensus only')
-  else if (crdt === raft) {
+  if (raft && cluster.followerMode) findings.refuse('cluster.follower_mode', noRaftFollowers, true)
+  if (!raft && cluster.leaveOnShutdown) {
+    findings.warn(
+      'cluster.leave_on_shutdown',
+      ' has no effect: only Raft members leave the peerset; a CRDT member just stops',
+      true
+    )
+  }
+  if (!raft && cluster.peerWatchInterval !== clusterSchema.fields.peerWatchInterval.default) {
+    const reason = ' has no effect: only Raft members watch the peerset for their own removal'
+    findings.warn('cluster.peer_watch_interval', reason, formatDuration(cluster.peerWatchInterval))
+  }
+  if (crdt === raft) {
     findings.refuse(
       'consensus',
       'could not determine the consensus component: exactly one of crdt and raft must be there'
@@ -148,7 +161,7 @@ function readDatastore (engines: Components, consensus: Components, findings: Fi
   const names = [...engines.keys()].filter((name) => name === 'leveldb' || foreignEngines.includes(name))
   const [name] = names
   if (name === undefined || names.length > 1) {
-    // A configuration for Raft has none, and is refused for that.
+    // A configuration for Raft needs none.
     if (name !== undefined || !consensus.has('raft')) {
       findings.refuse(
         'datastore',
@@ -177,8 +190,6 @@ function warnOfTheRest (document: JsonObject, findings: Findings): void {
     const components = componentsIn(document, key)
     for (const component of components.keys()) {
       if (schemaOf(group, component) !== undefined) continue
-      // refused, where it stands alone
-      if (key === 'consensus' && component === 'raft' && !components.has('crdt')) continue
       findings.warn(
         `${key}.${component}`,
         later[key]?.includes(component) === true

@@ -11,7 +11,8 @@ import { encodeSection } from './write-section.ts'
 
 /** The values of the components that run, by their names. */
 function runningIn (config: Config, name: GroupName): ReadonlyMap<string, Values<Fields>> {
-  const { [name]: group } = config
+  const { [name]: group, consensus: { raft } } = config
+  if (name === 'consensus' && raft !== undefined) return new Map([['raft', raft]])
   return new Map(
     Object.entries<unknown>(group).filter((entry): entry is [string, Values<Fields>] => entry[1] !== undefined)
   )
@@ -25,6 +26,8 @@ export function encodeConfig (config: Config, original: JsonObject = {}): JsonOb
   ]]
   for (const { name, key, sections } of allGroups) {
     const kept = componentsIn(original, key)
+    // Go writes no datastore beside Raft.
+    if (key === 'datastore' && config.consensus.raft !== undefined && kept.size === 0) continue
     const running = runningIn(config, name)
     // The engine that a Go peer uses stays the only one in the file.
     const isGos = key === 'datastore' && foreignEngines.some((engine) => kept.has(engine))

@@ -4,6 +4,9 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import { isObject, spellingOf } from '../input/field.ts'
 import { replaced } from './for-go.ts'
 import type { Json, JsonObject } from './json.ts'
+import { raftSchema } from './raft.ts'
+import { defaultsOf } from './schema.ts'
+import { encodeSection } from './write-section.ts'
 
 /** What a member has to know of its cluster. */
 export interface Membership {
@@ -14,6 +17,8 @@ export interface Membership {
   readonly addresses: readonly Multiaddr[]
   /** It follows, and changes nothing. @default as before */
   readonly isReader?: boolean | undefined
+  /** @default it has CRDT consensus */
+  readonly isRaft?: boolean | undefined
   /** @default as before */
   readonly allowLightPeers?: boolean | undefined
 }
@@ -35,7 +40,7 @@ function withKeys (section: JsonObject, values: Readonly<Record<string, Json | u
  */
 export function joined (
   document: JsonObject,
-  { secret, clusterName, trustedPeers, addresses, isReader, allowLightPeers }: Membership,
+  { secret, clusterName, trustedPeers, addresses, isReader, isRaft, allowLightPeers }: Membership,
   pinset?: string
 ): JsonObject {
   const cluster = replaced(document, 'cluster', (section) => withKeys(section, {
@@ -45,22 +50,20 @@ export function joined (
     ...isReader === undefined ? {} : { follower_mode: isReader ? true : undefined },
     ...allowLightPeers === undefined ? {} : { allow_light_peers: allowLightPeers ? true : undefined }
   }))
-  const consensus = replaced(
-    cluster,
-    'consensus',
-    (components) =>
-      replaced(
-        components,
-        'crdt',
-        (section) =>
-          withKeys(section, {
-            cluster_name: clusterName,
-            trusted_peers: trustedPeers === '*' ? ['*'] : trustedPeers.map(String)
-          })
-      )
-  )
+  const consensus = replaced(cluster, 'consensus', ({ crdt, raft, ...others }) => {
+    if (isRaft === true) return { ...others, raft: raft ?? encodeSection(raftSchema, defaultsOf(raftSchema)) }
+    const trusted = trustedPeers === '*' ? ['*'] : trustedPeers.map(String)
+    return {
+      ...others,
+      crdt: withKeys(isObject(crdt) ? crdt : {}, { cluster_name: clusterName, trusted_peers: trusted })
+    }
+  })
+  // A configuration for Raft may have no datastore.
+  const whole = spellingOf(consensus, 'datastore') === undefined && (isRaft !== true || pinset !== undefined)
+    ? { ...consensus, datastore: { leveldb: {} } }
+    : consensus
   // Sections of engines that Go has say nothing of where this peer keeps its state.
-  return pinset === undefined ? consensus : replaced(consensus, 'datastore', (engines) => {
+  return pinset === undefined ? whole : replaced(whole, 'datastore', (engines) => {
     const name = spellingOf(engines, 'leveldb')
     const leveldb = name === undefined ? undefined : engines[name]
     return { leveldb: withKeys(isObject(leveldb) ? leveldb : {}, { folder: pinset }) }

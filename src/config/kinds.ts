@@ -152,24 +152,28 @@ export const textList: Kind<readonly string[]> = {
   emptyVariable: 'taken'
 }
 
-export type TrustedPeers = '*' | readonly PeerId[]
-/** Peer IDs; `*` anywhere means everybody. */
-export const trustedPeersKind: Kind<TrustedPeers> = {
-  expected: 'a list of peer IDs, or ["*"]',
-  decode: (value) => {
-    const items = asList(value).map(asText)
-    return items.includes('*') ? '*' : items.map((item) => {
-      try {
-        return peerIdFromString(item)
-      } catch {
-        throw new Error(`${JSON.stringify(item)} is not a peer ID`)
-      }
-    })
-  },
-  encode: (value) => value === '*' ? ['*'] : value.map((peer) => peer.toString()),
+export const peerList: Kind<readonly PeerId[]> = {
+  expected: 'a list of peer IDs',
+  decode: (value) => asList(value).map(asText).map((item) => {
+    try {
+      return peerIdFromString(item)
+    } catch {
+      throw new Error(`${JSON.stringify(item)} is not a peer ID`)
+    }
+  }),
+  encode: (value) => value.map((peer) => peer.toString()),
   fromEnvironment: commaList,
   isZero: (value) => value.length === 0,
   emptyVariable: 'taken'
+}
+
+export type TrustedPeers = '*' | readonly PeerId[]
+/** Peer IDs; `*` anywhere means everybody. */
+export const trustedPeersKind: Kind<TrustedPeers> = {
+  ...peerList,
+  expected: 'a list of peer IDs, or ["*"]',
+  decode: (value) => asList(value).map(asText).includes('*') ? '*' : peerList.decode(value),
+  encode: (value) => value === '*' ? ['*'] : peerList.encode(value)
 }
 
 const pairs = (text: string): ReadonlyArray<readonly [string, string]> =>

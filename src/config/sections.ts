@@ -16,6 +16,7 @@ import { ipfsHttpSchema } from './ipfs-http.ts'
 import { ipfsProxySchema } from './ipfs-proxy.ts'
 import type { JsonObject } from './json.ts'
 import { metricsSchema, tracingSchema } from './observations.ts'
+import { raftSchema } from './raft.ts'
 import type { Fields, Schema, SchemaValues } from './schema.ts'
 import { keyOf, variableOf } from './schema.ts'
 
@@ -33,7 +34,7 @@ export interface Section {
 
 /** Groups and sections; groups in the order in which they are written. The property of a group is the camel case of its key. */
 export const groups = {
-  consensus: { crdt: { schema: crdtSchema, absent: 'refused' } },
+  consensus: { crdt: { schema: crdtSchema, absent: 'refused' }, raft: { schema: raftSchema, absent: 'off' } },
   api: {
     ipfsproxy: { schema: ipfsProxySchema, absent: 'off' },
     pinsvcapi: { schema: pinsvcApiSchema, absent: 'off' },
@@ -60,7 +61,7 @@ export const groups = {
 } as const satisfies Readonly<Record<string, Readonly<Record<string, Section>>>>
 
 /** Components of Go that do not run here yet, by the key of their group: their sections are kept. */
-export const later: Readonly<Record<string, readonly string[]>> = { consensus: ['raft'], informer: ['numpin'] }
+export const later: Readonly<Record<string, readonly string[]>> = { informer: ['numpin'] }
 
 export type GroupName = keyof typeof groups
 

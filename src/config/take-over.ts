@@ -40,7 +40,10 @@ const withLogin = <T extends HttpApiConfig | undefined>(
 export function takeOver (running: Config, next: Config): TakenOver {
   const config: Config = {
     ...running,
-    consensus: { crdt: { ...running.consensus.crdt, trustedPeers: next.consensus.crdt.trustedPeers } },
+    consensus: {
+      ...running.consensus,
+      crdt: { ...running.consensus.crdt, trustedPeers: next.consensus.crdt.trustedPeers }
+    },
     api: {
       ...running.api,
       restapi: withLogin(running.api.restapi, next.api.restapi),

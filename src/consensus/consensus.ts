@@ -1,6 +1,4 @@
-/**
- * Agreement on the pinset, as small interfaces. The CRDT implements them here, Raft will later. Only Raft has leaders.
- */
+/** Agreement on the pinset, as small interfaces. The CRDT and Raft implement them. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions, Clock, Logger, Startable } from '../component.ts'
@@ -39,12 +37,19 @@ export interface PinLog {
    * the answers.
    */
   settled: () => Promise<void>
+  /**
+   * Resolves when the pinset here shows every change that any member had answered before this call. False where the
+   * leader cannot confirm that. Only Raft has it.
+   */
+  confirm?: (options?: AbortOptions) => Promise<boolean>
   readonly pinset: PinsetReader
 }
 
 export interface Peerset {
-  /** Members, this peer included, sorted by ID bytes. */
+  /** Members, sorted. This peer is among them, unless it has yet to join a Raft cluster. */
   peers: () => Promise<readonly PeerId[]>
+  /** Where members are added and removed by name. @default whoever sends metrics is one */
+  has?: (peer: PeerId) => boolean
   add: (peer: PeerId, options?: AbortOptions) => Promise<void>
   remove: (peer: PeerId, options?: AbortOptions) => Promise<void>
 }
@@ -70,6 +75,24 @@ export interface ConsensusPeer {
   readonly log: Logger
 }
 
+/** A voter of a Raft cluster, as it answers now. */
+export interface RaftVoter {
+  readonly id: string
+  /** Its term, and where its log ends. Absent where it does not answer. */
+  readonly position?: { readonly term: number, readonly lastIndex: number } | undefined
+}
+
+/** A Raft cluster as this peer sees it. */
+export interface RaftStatus {
+  readonly role: 'leader' | 'follower' | 'candidate' | 'joining'
+  readonly leader: string | undefined
+  readonly term: number
+  readonly commitIndex: number
+  readonly appliedIndex: number
+  readonly snapshotIndex: number
+  readonly voters: readonly RaftVoter[]
+}
+
 export interface Consensus extends Startable {
   readonly name: 'crdt' | 'raft'
   readonly log: PinLog
@@ -84,6 +107,14 @@ export interface Consensus extends Startable {
   heardAt: () => number
   /** Calls the listener whenever there is progress. Returns the function that stops it. */
   onProgress: (listener: () => void) => () => void
+  /**
+   * Whether this peer is the one that expires and re-allocates all pins. Undefined: each member does so for the pins
+   * that it is closest to.
+   */
+  isInCharge?: () => boolean | undefined
+  /** Resolves with the reason when this peer can be a member no longer. It should be stopped then. */
+  readonly ended?: Promise<Error>
+  raftStatus?: (options?: AbortOptions) => Promise<RaftStatus>
   /** Removes all of the state; only while stopped. */
   clean: () => Promise<void>
 }

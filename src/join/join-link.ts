@@ -21,12 +21,16 @@ export interface JoinLink {
   readonly trustedPeers: '*' | readonly PeerId[]
   /** Tabs may be given allocations: `cluster.allow_light_peers`. */
   readonly allowLightPeers: boolean
+  /** The cluster has Raft consensus, so only servers can join. @default false */
+  readonly isRaft?: boolean | undefined
 }
 
 /** A link that cannot be read; `message` says why, without the secret. */
 export class InvalidJoinLinkError extends Error {
   override name = 'InvalidJoinLinkError'
 }
+
+export const noTabsInRaft = 'a browser cannot be a member of a Raft cluster: use the dashboard or the API of a member'
 
 const prefix = 'join='
 /** What the JSON of every link begins with, `{"v":`, in base64url. */
@@ -38,7 +42,7 @@ const maxTrusted = 12_000
 
 /** The fragment without its `#`. Throws InvalidJoinLinkError where a link cannot hold all that it has to say. */
 export function encodeJoinFragment (
-  { clusterName, secret, addresses, role, trustedPeers, allowLightPeers }: JoinLink
+  { clusterName, secret, addresses, role, trustedPeers, allowLightPeers, isRaft }: JoinLink
 ): string {
   if (trustedPeers.length > maxTrusted) {
     throw new InvalidJoinLinkError(
@@ -46,7 +50,8 @@ export function encodeJoinFragment (
     )
   }
   const fields = {
-    v: 1,
+    // Programs that know no Raft refuse version 2.
+    v: isRaft === true ? 2 : 1,
     n: clusterName,
     ...secret === undefined ? {} : { s: secret },
     a: addresses.map(String),
@@ -71,7 +76,9 @@ export function decodeJoinLink (text: string, isMeant = false): JoinLink | undef
   if (at < 0) throw new InvalidJoinLinkError(damaged)
   const fields = parse(letters.slice(at, at + maxLength))
   const { v: version, n: clusterName, s: secret, a: addresses, r: role, t: trusted, l: light } = fields
-  if (version !== 1) throw new InvalidJoinLinkError('the join link is of a version that this program does not know')
+  if (version !== 1 && version !== 2) {
+    throw new InvalidJoinLinkError('the join link is of a version that this program does not know')
+  }
   if (typeof clusterName !== 'string' || clusterName === '' || clusterName.length > 256) {
     throw new InvalidJoinLinkError('the join link names no cluster')
   }
@@ -84,6 +91,7 @@ export function decodeJoinLink (text: string, isMeant = false): JoinLink | undef
     secret,
     role,
     allowLightPeers: light === true,
+    ...version === 2 ? { isRaft: true } : {},
     addresses: list(addresses, 'addresses', maxAddresses, addressOf),
     trustedPeers: trusted === undefined ? '*' : list(trusted, 'trusted peers', maxTrusted, peerIdOfText)
   }

@@ -10,6 +10,7 @@ import {
   bool,
   bytes,
   cid,
+  type Fields,
   int,
   int64,
   list,
@@ -49,7 +50,7 @@ const pinMode: Schema<PinMode> = mapped(
 /** A single status bit; unknown bits read as `undefined`. */
 export const trackerStatus: Schema<TrackerStatus> = mapped(int, statusFromBits, (status) => trackerStatusBits[status])
 
-export const pin: Schema<Pin> = struct<Pin>('Pin', {
+export const pinFields: Fields<Pin> = {
   replicationFactorMin: ['rn', int],
   replicationFactorMax: ['rx', int],
   name: ['n', str],
@@ -66,7 +67,8 @@ export const pin: Schema<Pin> = struct<Pin>('Pin', {
   maxDepth: ['d', int],
   reference: ['r', optional(cid)],
   timestamp: ['i', optionalTime]
-})
+}
+export const pin: Schema<Pin> = struct<Pin>('Pin', pinFields)
 
 export const pinInfo: Schema<PinInfo> = struct<PinInfo>('PinInfo', {
   cid: ['c', cid, 'always'],

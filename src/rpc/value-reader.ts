@@ -54,11 +54,16 @@ export class ValueReader {
     return count
   }
 
-  async #byte (): Promise<number> {
+  /** Some of the bytes that follow, whatever they are: at least one, at most `maxBytes`. */
+  async raw (maxBytes: number): Promise<Uint8Array> {
     while (this.#at >= this.#chunk.length) {
       if (!await this.#pull()) throw new DecodeError('msgpack: the stream ended in the middle of a value')
     }
-    return this.#chunk[this.#at++] as number
+    return this.#chunk.subarray(this.#at, this.#at = Math.min(this.#chunk.length, this.#at + maxBytes))
+  }
+
+  async #byte (): Promise<number> {
+    return (await this.raw(1))[0] as number
   }
 
   async #collect (parts: Uint8Array[], maxBytes: number, onBytes: () => void): Promise<Uint8Array | undefined> {

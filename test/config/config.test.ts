@@ -172,7 +172,29 @@ describe('service.json', () => {
     expect(refused('datastore.pebble', {})).toMatch(/^datastore: unknown datastore/)
     expect(refused('api', [])).toBe('api: expected an object, found a list')
     expect(refused('cluster', undefined)).toBe('cluster: the section is missing')
-    expect(() => read(goRaft)).toThrow('consensus.raft: Raft is not available yet')
+  })
+
+  test("Go's section for Raft is read and written as it is, and what Go refuses is refused", () => {
+    const withRaft = (raft: JsonObject): ReturnType<typeof decodeConfig> =>
+      decodeConfig({ ...goRaft, consensus: { raft } }, { peername: '', warn: () => {} })
+    const written = encodeConfig(withRaft(goRaft.consensus.raft))
+    expect([JSON.stringify(written['consensus']), written['datastore']]).toEqual([
+      JSON.stringify(goRaft.consensus),
+      undefined
+    ])
+    expect(withRaft({}).consensus.raft).toMatchObject({ commitRetries: 0, trailingLogs: 10_240 })
+    for (
+      const [key, value] of [
+        ['election_timeout', '500ms'],
+        ['leader_lease_timeout', '2s'],
+        ['max_append_entries', 1025]
+      ] as const
+    ) {
+      expect(() => withRaft({ [key]: value })).toThrow(`consensus.raft.${key}: must`)
+    }
+    expect(() => read({ ...goRaft, cluster: { ...goRaft.cluster, follower_mode: true } })).toThrow(
+      'followers need CRDT'
+    )
   })
 
   test('every wrong value is told at once', () => {

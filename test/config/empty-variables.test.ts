@@ -4,8 +4,10 @@ import { readConfig } from '../../src/config/decode.ts'
 import { encodeConfig } from '../../src/config/encode.ts'
 import { findingText } from '../../src/config/finding.ts'
 import type { Json, JsonObject } from '../../src/config/json.ts'
+import { raftSchema } from '../../src/config/raft.ts'
 import type { Fields, Schema } from '../../src/config/schema.ts'
 import { sections } from '../../src/config/sections.ts'
+import { testPeer } from '../contract/values.ts'
 import { emptied, kept, ours, refused, secret, unusual } from './empty-variables.ts'
 
 const variablesOf = (section: Schema<Fields>, prefix: string): readonly string[] =>
@@ -33,8 +35,23 @@ const withValue = (document: Json | undefined, [key, ...rest]: readonly string[]
     ? value
     : { ...document as JsonObject, [key]: withValue((document as JsonObject)[key], rest, value) }
 
-test('there is a rule for every variable', () => {
-  const all = sections.flatMap(({ schema, prefix }) => variablesOf(schema, prefix))
+test('of Raft: numbers refuse, the peerset becomes empty, and the rest stays', () => {
+  const raft = { init_peerset: [testPeer(1).toString()], data_folder: 'log', heartbeat_timeout: '900ms' }
+  const document = { ...unusual, consensus: { raft } }
+  const before = read(document, {}).written
+  for (const variable of variablesOf(raftSchema, 'CLUSTER_RAFT')) {
+    const { errors, written } = read(document, { [variable]: '' })
+    expect(errors.length, variable).toBe(/RETRIES|ROTATE|ENTRIES|LOGS|THRESHOLD/.test(variable) ? 1 : 0)
+    expect(written, variable).toEqual(
+      variable.endsWith('PEERSET') ? withValue(before, ['consensus', 'raft', 'init_peerset'], []) : before
+    )
+  }
+})
+
+test('there is a rule for every other variable', () => {
+  const all = sections.filter(({ schema }) => schema !== raftSchema).flatMap(({ schema, prefix }) =>
+    variablesOf(schema, prefix)
+  )
   expect([...kept, ...Object.keys(emptied), ...refused, ...ours.kept, ...ours.refused].toSorted()).toEqual(
     all.toSorted()
   )

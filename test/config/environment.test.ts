@@ -61,6 +61,7 @@ const samples: Readonly<Record<string, fc.Arbitrary<Sample>>> = {
   'a list of multiaddresses': list(address),
   'a list of strings': list(word),
   'a list of peer IDs, or ["*"]': fc.constantFrom<Sample[]>(['*', ['*']], [`${peer},${peer}`, [peer, peer]]),
+  'a list of peer IDs': list(fc.constant(peer)),
   'an object of strings': map((text) => text),
   'an object of user to password, or null': map((text) => text),
   'an object of lists of strings': map((text) => [text]),
@@ -75,7 +76,11 @@ const sampleOf = ({ kind }: Field<unknown>): fc.Arbitrary<Sample> | undefined =>
 
 const full = ((): JsonObject => {
   const document = encodeConfig(defaultConfig({ peername: 'a', secret: '', ipfs: 'ipfshttp' }))
-  return { ...document, ipfs_connector: { ...document['ipfs_connector'] as JsonObject, helia: {} } }
+  return {
+    ...document,
+    consensus: { ...document['consensus'] as JsonObject, raft: {} },
+    ipfs_connector: { ...document['ipfs_connector'] as JsonObject, helia: {} }
+  }
 })()
 const valueAt = (document: Json | undefined, [key, ...rest]: readonly string[]): Json | undefined =>
   key === undefined ? document : valueAt((document as JsonObject | undefined)?.[key], rest)

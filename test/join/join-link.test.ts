@@ -44,7 +44,7 @@ describe('a join link', () => {
 
   it('names what is wrong, never the secret', () => {
     const cases: ReadonlyArray<readonly [object, string]> = [
-      [{ ...whole, v: 2 }, 'version'],
+      [{ ...whole, v: 3 }, 'version'],
       [{ ...whole, n: '' }, 'cluster'],
       [{ ...whole, s: `${secret}zz` }, 'secret'],
       [{ ...whole, r: 'boss' }, 'role'],

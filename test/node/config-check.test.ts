@@ -125,7 +125,7 @@ test('an export for Go tells the same, beside the configuration', async () => {
     Object.assign(document, {
       shard_size: 1,
       ipfs_connector: { ipfshttp: { node_multiaddress: '/ip4/127.0.0.1/tcp/1' } },
-      consensus: { raft: {} },
+      consensus: { raft: { max_append_entries: 2000 } },
       datastore: undefined
     })
   })
@@ -135,7 +135,7 @@ test('an export for Go tells the same, beside the configuration', async () => {
     expect.arrayContaining(['consensus', 'shard_size'])
   ])
   expect(stderr.split('\n')).toEqual([
-    'error: consensus.raft: Raft is not available yet: this peer runs CRDT consensus only [from service.json]',
+    'error: consensus.raft.max_append_entries: must be between 1 and 1024 [value 2000, from service.json]',
     'warning: shard_size is not a known section: ignored, and kept in the file [from service.json]',
     '`daemon` of this program would not start with it.',
     ''

@@ -173,7 +173,6 @@ test('ipfs-cluster-service', async () => {
     'daemon',
     'init --consensus paxos',
     'init --datastore mysql',
-    'init --consensus raft',
     { line: 'init --custom-secret', stdin: 'tooshort\n' },
     'init',
     { line: 'init', stdin: 'n\n' },

@@ -106,13 +106,8 @@ describe('init', () => {
     expect(await readFile(join(folder, 'identity.json'), 'utf8')).toBe(identity)
   })
 
-  test('refuses choices that do not exist, or not yet', async () => {
+  test('refuses choices that do not exist', async () => {
     expect(await service(['init', '--consensus', 'paxos'])).toEqual(recorded('init', '--consensus', 'paxos'))
-    expect(await service(['init', '-consensus', 'raft'])).toEqual({
-      code: 1,
-      stdout: '',
-      stderr: 'error choosing consensus: raft is not available yet: use crdt\n'
-    })
     expect((await service(['init', '--datastore', 'mongo'])).stderr).toMatch(
       /^error choosing datastore: flag value must be set to/
     )

@@ -1,7 +1,7 @@
 /** What the page shows first: a join link in its address, the peer it showed last, the API that served it, or the choice. */
 import { errorText, systemClock } from '../../src/component.ts'
 import type { JoinLink } from '../../src/join/join-link.ts'
-import { decodeJoinLink } from '../../src/join/join-link.ts'
+import { decodeJoinLink, noTabsInRaft } from '../../src/join/join-link.ts'
 import { withTimeout } from '../../src/signals.ts'
 import type { Place } from './memory.ts'
 import type { Login } from './memory.ts'
@@ -86,6 +86,7 @@ async function remoteStart (url: string, outer: AbortSignal): Promise<Start | un
 
 /** Decides. */
 export async function decideStart ({ link, problem }: TakenLink, signal: AbortSignal): Promise<Start> {
+  if (link?.isRaft === true) return { kind: 'connect', problem: noTabsInRaft }
   if (link !== undefined) return { kind: 'join', link }
   if (problem !== undefined) return { kind: 'connect', problem }
   const place: Place | undefined = rememberedPlace()

@@ -76,6 +76,11 @@ export const commands: readonly CommandEntry[] = [
     load: async () => (await import('./health-sync.ts')).healthSync
   },
   {
+    name: 'health raft',
+    summary: 'Show the leader, and the log of each voter',
+    load: async () => (await import('./health-raft.ts')).healthRaft
+  },
+  {
     name: 'ipfs gc',
     summary: 'Collect garbage on every IPFS',
     load: async () => (await import('./ipfs-gc.ts')).ipfsGc

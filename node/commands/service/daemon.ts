@@ -22,15 +22,13 @@ export async function daemon (context: ServiceContext, flags: DaemonFlags): Prom
   if (flags.upgrade === true) {
     log.warn('--upgrade has no effect: stores are upgraded by themselves when they are opened')
   }
-  if (flags.leave === true) {
-    log.warn('--leave has no effect: only Raft members leave the peerset; a CRDT member just stops')
-  }
   const bootstrap = await doing('parsing --bootstrap', () => parsePeers(flags.bootstrap ?? '', '--bootstrap'))
   if (flags.randomports === true) await takeFreePorts(context)
   await runPeer(context, {
     command: `${called.service} daemon`,
     bootstrap,
     trust: flags.trust !== false,
+    leave: flags.leave,
     stats: flags.stats,
     tracing: flags.tracing,
     resync: flags.resync

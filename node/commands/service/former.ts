@@ -65,7 +65,7 @@ export async function leaveBehind (
     async (store) =>
       await withStore(context, place, async (next) => {
         const state = await stateIn(context, store, config)
-        await writeOut(context, join(aside, 'pins.json'), 'the pinset', pinsetText(state))
+        await writeOut(context, join(aside, 'pins.json'), 'the pinset', pinsetText(state.pinset))
         const count = await doing(
           'keeping the pins',
           async () => await addFormerPins(next, formerPins(store)) + await addFormerPins(next, state.pinset.pins())

@@ -23,7 +23,6 @@ function checkChoices (flags: InitFlags): void {
   if (flags.consensus !== 'crdt' && flags.consensus !== 'raft') {
     throw new CommandError('choosing consensus', "flag value must be set to 'raft' or 'crdt'")
   }
-  if (flags.consensus === 'raft') throw new CommandError('choosing consensus', 'raft is not available yet: use crdt')
   if (!datastores.includes(flags.datastore)) {
     throw new CommandError('choosing datastore', `flag value must be set to one of ${datastores.join(', ')}`)
   }
@@ -47,6 +46,7 @@ export async function init (context: ServiceContext, source: string | undefined,
   const secret = flags.customSecret === true && source === undefined ? await askSecret(context) : undefined
   const options: SetupOptions = {
     ipfs: flags.ipfs === 'helia' ? 'helia' : 'ipfshttp',
+    consensus: flags.consensus === 'raft' ? 'raft' : 'crdt',
     peers,
     secret,
     randomPorts: flags.randomports,
@@ -54,7 +54,7 @@ export async function init (context: ServiceContext, source: string | undefined,
     warn: (message) => {
       log.warn(message)
     },
-    datastore: flags.datastore === 'leveldb' ? undefined : flags.datastore
+    datastore: flags.datastore === 'leveldb' || flags.consensus === 'raft' ? undefined : flags.datastore
   }
   await doing('creating the configuration folder', async () => {
     await createFolder(folder)

@@ -6,6 +6,8 @@ import type { PeerId } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
 import { networkInterfaces } from 'node:os'
 import type { Config } from '../../../src/config/config.ts'
+import { noRaftFollowers } from '../../../src/config/raft.ts'
+import { noTabsInRaft } from '../../../src/join/join-link.ts'
 import { loadFolder } from '../../folder.ts'
 import { invitationOf } from '../../invitation.ts'
 import { called } from '../called.ts'
@@ -80,7 +82,7 @@ function forPeers (
   })
   const isLong = whole.length > maxCopied
   const text = isLong ? `- < ${file}` : whole
-  return [
+  const byInvitation = [
     ...isLong
       ? [
         `It names ${trustedPeers.length} trusted peers, and is too long to be copied: write all of this into a file, and take that along.`,
@@ -98,7 +100,20 @@ function forPeers (
     `  npm start -- join ${text}`,
     'On this machine, as a second peer with a folder of its own:',
     `  IPFS_CLUSTER_PATH=~/.ipfs-cluster-2 ${called.start} join ${text}`,
-    '',
+    ''
+  ]
+  if (link.isRaft === true) {
+    return [
+      ...byInvitation,
+      'By the environment instead, also with the programs of Go:',
+      `  ${environment} ipfs-cluster-service init --consensus raft && ipfs-cluster-service daemon --bootstrap ${address}`,
+      '',
+      'The newcomer votes: from then on more than half of all members must run.',
+      `There is no join link, since ${noTabsInRaft}.`
+    ]
+  }
+  return [
+    ...byInvitation,
     'By the environment instead, which a machine without a configuration remembers, and one that has a secret of its own does not:',
     '',
     'On another machine, in a clone of pinswarm after `npm ci`:',
@@ -174,9 +189,12 @@ export async function invite (context: ServiceContext, flags: InviteFlags): Prom
   if (config.cluster.secret === '') {
     throw new CommandError('making the invitation', 'cluster.secret is empty: anybody who reaches this peer is let in')
   }
+  const isRaft = config.consensus.raft !== undefined
+  if (isRaft && role === 'reader') throw new CommandError('making the invitation', noRaftFollowers)
   const options: LinkOptions = { role, withSecret: flags.secret, url: flags.url }
   const interfaces = networkInterfaces()
   const peers = forPeers(config, identity.peerId, interfaces, options)
+  if (isRaft) return context.out([...peers, ''].join('\n'))
   const running = await runningAddresses(config, identity.peerId)
   const links = joinLinks(
     config,

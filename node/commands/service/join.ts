@@ -13,6 +13,7 @@ import { writeWhole } from '../../files.ts'
 import type { Folder } from '../../folder.ts'
 import { readDocument } from '../../folder.ts'
 import { FolderLockedError, lockFolder } from '../../lock.ts'
+import { RaftFolder } from '../../raft/raft-folder.ts'
 import { exists, setUpFolder } from '../../setup.ts'
 import { refuseForeign } from '../../store/foreign.ts'
 import { hasStore } from '../../store/replace-store.ts'
@@ -183,7 +184,12 @@ async function replace (context: ServiceContext, invited: Invited, secret: strin
   if (configText(changed) === configText(document)) {
     return tell(`This peer is a member of ${next.clusterName} already. Nothing was changed.\n`)
   }
-  await doing(joining, () => decoded(changed))
+  const { raft = config.consensus.raft } = (await doing(joining, () => decoded(changed))).consensus
+  if (raft !== undefined && await new RaftFolder(folder, raft, context.logger.forComponent('raft')).hasData()) {
+    fail(
+      `this peer has the log of a Raft cluster, which may count on its vote. Have it removed there (\`peers rm\`), or keep its pins by \`${called.service} state export\` and run \`${called.service} state cleanup\`. Then join`
+    )
+  }
   tell(changesText(config, next, isLeaving ? await countPins(context, config) : undefined, choice))
   if (flags.yes !== true && await confirm(context, 'A copy is kept.') !== true) {
     fail('nothing was changed: answer y, or use --yes')
@@ -192,9 +198,10 @@ async function replace (context: ServiceContext, invited: Invited, secret: strin
   await save(context, changed, config)
 }
 
-async function save ({ folder, tell }: ServiceContext, document: JsonObject, config: Config): Promise<void> {
-  const { cluster: { peerAddresses }, consensus: { crdt } } = decoded(document)
+async function save ({ folder, tell, logger }: ServiceContext, document: JsonObject, config: Config): Promise<void> {
+  const { cluster: { peerAddresses }, consensus: { crdt, raft } } = decoded(document)
   await doing('saving configuration', async () => {
+    if (raft !== undefined) await new RaftFolder(folder, raft, logger.forComponent('raft')).setStanding('invited')
     await writeWhole(folder.config, configText(document), 0o600)
     await writeWhole(
       peerstoreOf(folder, config),

@@ -20,7 +20,7 @@ export const decoded = (document: JsonObject): Config =>
 export function membershipOf (
   invited: Invited,
   secret: string,
-  { consensus: { crdt } }: Config,
+  { consensus: { crdt, raft } }: Config,
   clusterName: string | undefined
 ): Membership {
   return {
@@ -31,6 +31,7 @@ export function membershipOf (
     trustedPeers: invited.trustedPeers
       ?? (crdt.trustedPeers === '*' ? '*' : invited.addresses.flatMap((address) => peerIdOf(address) ?? [])),
     isReader: invited.role === undefined ? undefined : invited.role === 'reader',
+    isRaft: invited.role === undefined ? raft !== undefined : invited.isRaft === true,
     allowLightPeers: invited.allowLightPeers
   }
 }
@@ -38,9 +39,9 @@ export function membershipOf (
 const isSame = (one: string, other: string): boolean => one.toLowerCase() === other.toLowerCase()
 
 export const isMemberAlready = (
-  { cluster, consensus: { crdt } }: Config,
-  { secret, clusterName }: Membership
-): boolean => isSame(cluster.secret, secret) && crdt.clusterName === clusterName
+  { cluster, consensus: { crdt, raft } }: Config,
+  { secret, clusterName, isRaft = false }: Membership
+): boolean => isSame(cluster.secret, secret) && isRaft === (raft !== undefined) && crdt.clusterName === clusterName
 
 const change = (key: string, from: string, to: string): readonly string[] =>
   from === to ? [] : [`  ${key}: ${from === '' ? '(none)' : from} -> ${to}`]
@@ -51,7 +52,7 @@ const fates = {
 
 /** What the user is asked about. `pins`: those of a pinset that does not go along. */
 export function changesText (
-  { cluster, consensus: { crdt } }: Config,
+  { cluster, consensus: { crdt, raft } }: Config,
   next: Membership,
   pins: number | undefined,
   choice: FormerChoice | undefined
@@ -60,6 +61,7 @@ export function changesText (
   return [
     `Joining ${next.clusterName} replaces:`,
     ...isSame(cluster.secret, next.secret) ? [] : ['  cluster.secret'],
+    ...change('consensus', raft === undefined ? 'crdt' : 'raft', next.isRaft === true ? 'raft' : 'crdt'),
     ...change('consensus.crdt.cluster_name', crdt.clusterName, next.clusterName),
     ...change('consensus.crdt.trusted_peers', String(crdt.trustedPeers), String(next.trustedPeers)),
     ...change('cluster.peer_addresses', cluster.peerAddresses.join(' '), next.addresses.join(' ')),

@@ -84,7 +84,7 @@ export function serviceProgram (streams: ProcessContext): Command {
     })
   program.command('init').argument('[source]', 'URL of a configuration to use instead of a file')
     .description('create a configuration, and an identity unless there is one')
-    .option('--consensus <crdt|raft>', 'consensus component; raft does not run here yet', 'crdt')
+    .option('--consensus <crdt|raft>', 'crdt: peers come and go; raft: a few servers, one order', 'crdt')
     .option('--datastore <leveldb|pebble|badger3|badger>', 'the others are kept for a Go peer, and not used', 'leveldb')
     .option('--ipfs <kubo|helia>', 'kubo (over HTTP) or helia (the embedded store)', 'kubo')
     .option('-s, --custom-secret', 'ask for the cluster secret')
@@ -102,7 +102,7 @@ export function serviceProgram (streams: ProcessContext): Command {
     .option('--stats', 'serve figures to Prometheus, as observations.metrics.enable_stats does')
     .option('--tracing', 'send traces to observations.tracing.otlp_endpoint, as enable_tracing does')
     .option('-u, --upgrade', 'accepted for compatibility')
-    .option('-x, --leave', 'accepted for compatibility')
+    .option('-x, --leave', 'with Raft: leave the cluster when this peer stops')
     .action(async (flags: DaemonFlags) => {
       await (await import('./daemon.ts')).daemon(await context(), flags)
     })

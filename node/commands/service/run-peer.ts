@@ -25,6 +25,8 @@ export interface RunOptions {
   readonly bootstrap: readonly Multiaddr[]
   /** Trust them, too. */
   readonly trust: boolean
+  /** Leave a Raft cluster at the end. @default as configured */
+  readonly leave?: boolean | undefined
   /** Serve figures to Prometheus, whatever the configuration says. @default as configured */
   readonly stats?: boolean | undefined
   /** Send traces to a collector, whatever the configuration says. @default as configured */
@@ -53,6 +55,9 @@ export async function runPeer (context: ServiceContext, options: RunOptions): Pr
     ?? (async (abort: AbortOptions = {}) => await loadFolder(folder, environment, logger.forComponent('config'), abort))
   const { config, identity } = options.loaded ?? await doing('loading configurations', async () => await load())
   for (const secret of [config.cluster.secret, ...config.cluster.previousSecrets]) logger.hide(secret)
+  if (options.leave === true && config.consensus.raft === undefined) {
+    log.warn('--leave has no effect: only Raft members leave the peerset; a CRDT member just stops')
+  }
   const abort = new AbortController()
   let reloader: Reloader | undefined
   let first: { readonly signal: string, readonly at: number } | undefined
@@ -78,9 +83,12 @@ export async function runPeer (context: ServiceContext, options: RunOptions): Pr
       { peer, path: folder.config, load, environment, log: logger.forComponent('config') },
       version
     )
+    let end: Error | undefined
+    void peer.ended.then((reason) => abort.abort(end = reason))
     try {
       await reloader.start()
       await serve(peer, context, options, abort.signal)
+      if (end !== undefined && end.name !== 'RemovedError') throw new CommandError('taking part in the cluster', end)
     } finally {
       await reloader.stop()
       await peer.stop().catch((error: unknown) => {
@@ -94,8 +102,9 @@ export async function runPeer (context: ServiceContext, options: RunOptions): Pr
 }
 
 /** The configuration with what the flags switch on. */
-const observed = (config: Config, { stats, tracing }: RunOptions): Config => ({
+const flagged = (config: Config, { stats, tracing, leave }: RunOptions): Config => ({
   ...config,
+  cluster: { ...config.cluster, leaveOnShutdown: leave === true || config.cluster.leaveOnShutdown },
   observations: {
     metrics: { ...config.observations.metrics, enableStats: stats === true || config.observations.metrics.enableStats },
     tracing: {
@@ -120,7 +129,7 @@ async function startPeer (
       config,
       identity,
       logger,
-      configure: (loaded) => observed(loaded, options),
+      configure: (loaded) => flagged(loaded, options),
       bootstrap: options.bootstrap,
       trustBootstrap: options.trust,
       resync: options.resync

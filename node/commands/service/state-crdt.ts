@@ -2,7 +2,9 @@
 import type { CrdtInfo, OfflineCrdtState } from '../../../src/consensus/crdt/offline.ts'
 import type { DeltaBlock } from '../../../src/crdt/block.ts'
 import type { StoreError } from '../../../src/store/errors.ts'
+import { pinsFolder } from '../../ipfs/pins-folder.ts'
 import { repairState, repairStore } from '../../repair-state.ts'
+import { refuseForeign } from '../../store/foreign.ts'
 import type { ServiceContext } from './context.ts'
 import { doing } from './context.ts'
 import { withCrdtState, withFolder } from './open-state.ts'
@@ -67,17 +69,25 @@ export async function crdtMark (context: ServiceContext, dirty: boolean): Promis
 }
 
 export async function crdtRepair (context: ServiceContext): Promise<void> {
-  const { logger } = context
+  const { folder, logger } = context
   const onDamage = ({ message }: StoreError): void => {
     context.tell(`${message}\nmending the files of the store\n`)
   }
-  const info = await withFolder(context, async ({ path, namespace, pins }) => {
-    if (pins !== undefined) {
+  const outcome = await withFolder(context, async ({ config }) => {
+    const { ipfsConnector: ipfs, datastore, consensus: { crdt: { datastoreNamespace: namespace }, raft } } = config
+    const path = folder.at(datastore.leveldb.folder)
+    if (raft === undefined) await doing('opening the datastore', async () => await refuseForeign(folder, config))
+    if (ipfs.kind === 'helia') {
       await doing('repairing the pins of the embedded IPFS', async () => {
-        await repairStore(pins, { onDamage })
+        await repairStore(pinsFolder(folder.at(ipfs.helia.folder)), { onDamage })
       })
     }
-    return await doing('repairing the datastore', async () => await repairState(path, { namespace, logger, onDamage }))
+    return await doing('repairing the datastore', async () => {
+      if (raft === undefined) return countsText(await repairState(path, { namespace, logger, onDamage }))
+      // A peer with Raft has these stores, too, and their errors name this command.
+      await repairStore(path, { onDamage })
+      return 'The Raft data is checked at each start, and mended by joining anew.'
+    })
   })
-  context.out(`Datastore repaired. ${countsText(info)}\n`)
+  context.out(`Datastore repaired. ${outcome}\n`)
 }

@@ -19,8 +19,9 @@ import { codeOf } from '../../files.ts'
 import type { Loaded } from '../../folder.ts'
 import type { ServiceContext } from './context.ts'
 import { CommandError, doing } from './context.ts'
+import type { Fill } from './folder-state.ts'
 import { jsonObjects } from './json-values.ts'
-import { withNewState } from './open-state.ts'
+import { withState } from './open-state.ts'
 import { confirm, Input } from './prompt.ts'
 
 export interface ImportFlags {
@@ -149,11 +150,11 @@ export async function stateImport (
   if (path !== undefined) await readable(path)
   else context.tell('reading from stdin, Ctrl-D to finish\n')
   const log = context.logger.forComponent('service')
-  await withNewState(context, async (state, former, importer) => {
+  const fill = (importer: Importer): Fill => async (importPins, former) => {
     await doing('importing state', async () => {
       const text = path === undefined ? Input.of(context.stdin).rest() : fileText(path)
       let short = 0
-      const count = await state.importPins(pinsIn(text, (value) => {
+      const count = await importPins(pinsIn(text, (value) => {
         const pin = pinOf(value, importer, overrides)
         if (pin.type === 'pin' && pin.allocations.length < pin.replicationFactorMin) short++
         return pin
@@ -169,5 +170,6 @@ export async function stateImport (
       }
       log.info(`state successfully imported: ${count} pins. Make sure all peers have consistent states`)
     })
-  })
+  }
+  await withState(context, async (state, importer) => await state.replace(fill(importer)))
 }

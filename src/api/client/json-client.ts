@@ -6,6 +6,7 @@ import { basicLogin } from '../../login-header.ts'
 import { ApiError } from '../errors.ts'
 import type { Json, JsonObject } from '../json/json.ts'
 import { asList, asObject, asText } from '../json/json.ts'
+import type { RaftJson } from '../json/raft.ts'
 import type { UploadEntry } from '../multipart/writer.ts'
 import { contentTypeOf, multipartBlob, multipartChunks, newBoundary } from '../multipart/writer.ts'
 import type { SentEvent } from '../sent-events.ts'
@@ -281,6 +282,9 @@ export class JsonClient {
   }
   async sync (options: AbortOptions = {}): Promise<JsonObject> {
     return await this.#value('GET', '/sync', options)
+  }
+  async raft (options: AbortOptions = {}): Promise<RaftJson> {
+    return await this.#value('GET', '/raft', options) as RaftJson
   }
   async storage (options: AbortOptions = {}): Promise<JsonObject> {
     return await this.#value('GET', '/storage', options)

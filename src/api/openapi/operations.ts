@@ -4,7 +4,8 @@ import { contentOperations } from './operations/content.ts'
 import { healthOperations } from './operations/health.ts'
 import { peerOperations } from './operations/peers.ts'
 import { pinOperations } from './operations/pins.ts'
+import { raftOperations } from './operations/raft.ts'
 
-const all = { ...peerOperations, ...pinOperations, ...healthOperations, ...contentOperations }
+const all = { ...peerOperations, ...pinOperations, ...healthOperations, ...contentOperations, ...raftOperations }
 export type OperationName = keyof typeof all
 export const operations: Readonly<Record<OperationName, Operation>> = all

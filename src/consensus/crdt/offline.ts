@@ -11,12 +11,12 @@ import { asStored } from '../../pin/pin-json.ts'
 import { encodePin } from '../../pin/pin-proto.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { pinView } from '../../pinset/pin-view.ts'
+import type { PinsetReader } from '../../pinset/pinset.ts'
 import { StoredPinset } from '../../pinset/stored-pinset.ts'
 import type { Operation } from '../../replica/operations.ts'
 import { maxValueBytes } from '../../replica/replica.ts'
 import { StoredReplica } from '../../replica/stored-replica.ts'
 import type { Store } from '../../store/store.ts'
-import type { StoredState } from '../stored-state.ts'
 import { pinRules } from './pin-rules.ts'
 
 /** Each may have about a MiB. */
@@ -33,7 +33,12 @@ export interface CrdtInfo {
   readonly dirty: boolean
 }
 
-export interface OfflineCrdtState extends StoredState {
+export interface OfflineCrdtState {
+  readonly pinset: PinsetReader
+  /** Adds pins, which the next start announces. Resolves with their number. */
+  readonly importPins: (pins: AsyncIterable<Pin>, options?: AbortOptions) => Promise<number>
+  /** Removes the whole state. */
+  readonly clear: () => Promise<void>
   readonly info: () => CrdtInfo
   /** Every merged block, parents first; damaged ones are left out. */
   readonly blocks: (options?: AbortOptions) => AsyncIterable<DeltaBlock>

@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { errorText } from '../../../src/component.ts'
-import { decodeJoinLink } from '../../../src/join/join-link.ts'
+import { decodeJoinLink, noTabsInRaft } from '../../../src/join/join-link.ts'
 import { rememberedLogin, rememberedPlace, rememberedTab, rememberPlace } from '../memory.ts'
 import { hrefOf } from '../route.ts'
 import { missingFeatures } from '../session-tab.ts'
@@ -38,6 +38,7 @@ function JoinForm ({ onStart }: Pick<Props, 'onStart'>): JSX.Element {
     try {
       const link = decodeJoinLink(text.trim())
       if (link === undefined) setError('This is not a join link: it has no “#join=” in it.')
+      else if (link.isRaft === true) setError(noTabsInRaft)
       else onStart({ kind: 'join', link })
     } catch (failure) {
       setError(errorText(failure))

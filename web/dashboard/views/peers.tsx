@@ -1,6 +1,7 @@
 /** The members: who they are, how they are connected, what room and work they have. */
 import type { JSX } from 'preact'
 import { useCallback, useEffect, useState } from 'preact/hooks'
+import { RaftPanel, useRaft } from './network/raft.tsx'
 import '../styles/peers.css'
 import type { PeerInfo } from '../../../src/cluster/types.ts'
 import { meaningOf } from '../problem.ts'
@@ -99,11 +100,13 @@ const columns = (open: (row: PeerRow) => void): ReadonlyArray<Column<PeerRow>> =
   }
 ]
 
-async function removePeer (session: Session, row: PeerRow, done: () => void): Promise<void> {
+async function removePeer (session: Session, row: PeerRow, isVoter: boolean, done: () => void): Promise<void> {
+  const afterwards = isVoter
+    ? 'It loses its vote and stops. To come back it has to join anew.'
+    : 'A peer that still runs comes back by itself with its next ping.'
   const sure = await confirm({
     title: `Remove ${nameOf(row)}?`,
-    text:
-      'What it holds is given to other peers, unless repinning is off. A peer that still runs comes back by itself with its next ping.',
+    text: `What it holds is given to other peers, unless repinning is off. ${afterwards}`,
     action: 'Remove',
     danger: true
   })
@@ -118,10 +121,11 @@ async function removePeer (session: Session, row: PeerRow, done: () => void): Pr
 }
 
 function PeerDialog (
-  { session, row, rows, onClose, onRemoved }: {
+  { session, row, rows, isVoter, onClose, onRemoved }: {
     readonly session: Session,
     readonly row: PeerRow,
     readonly rows: readonly PeerRow[],
+    readonly isVoter: boolean,
     readonly onClose: () => void,
     readonly onRemoved: () => void
   }
@@ -140,7 +144,7 @@ function PeerDialog (
               icon="trash"
               onClick={() => {
                 onClose()
-                void removePeer(session, row, onRemoved)
+                void removePeer(session, row, isVoter, onRemoved)
               }}
             >
               Remove from the cluster
@@ -200,6 +204,7 @@ const noGraph = { clusterLinks: new Map(), idToPeerName: new Map() }
 
 export function PeersView ({ session }: { readonly session: Session }): JSX.Element {
   const members = useMembers(session)
+  const raft = useRaft(session)
   const [infos, setInfos] = useState<readonly PeerInfo[]>([])
   const [answers, askAgain] = useLoaded(session, 'peers', async (signal) =>
     await loadInfos(session, signal, (some) => {
@@ -264,6 +269,7 @@ export function PeersView ({ session }: { readonly session: Session }): JSX.Elem
           silent > 0 ? `, ${silent} silent` : ''
         }`}
       />
+      {raft !== undefined && <RaftPanel raft={raft} />}
       <Panel title="Network">
         {rows.length < 2
           ? <Empty icon="peers" title="Only this peer so far">Invite another one: the button is at the top.</Empty>
@@ -285,6 +291,7 @@ export function PeersView ({ session }: { readonly session: Session }): JSX.Elem
         <PeerDialog
           session={session}
           row={chosen}
+          isVoter={raft !== undefined}
           rows={rows}
           onClose={() => {
             setOpen(undefined)

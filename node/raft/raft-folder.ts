@@ -1,0 +1,145 @@
+/** `consensus.raft.data_folder`: the log and the pinset, each in a LevelDB, and the snapshots. */
+import { realpath, rename, rm } from 'node:fs/promises'
+import { dirname, join, resolve, sep } from 'node:path'
+import type { Logger } from '../../src/component.ts'
+import { errorText } from '../../src/component.ts'
+import type { RaftConfig } from '../../src/config/raft.ts'
+import type { RaftStorage, RaftStores, Standing } from '../../src/consensus/raft/storage.ts'
+import { InvalidConfigError } from '../../src/errors.ts'
+import { StoreError } from '../../src/store/errors.ts'
+import { MemoryStore } from '../../src/store/memory.ts'
+import type { Store } from '../../src/store/store.ts'
+import { readIfThere, writeWhole } from '../files.ts'
+import type { Folder } from '../folder.ts'
+import { makeFolder } from '../owner.ts'
+import { hasDropped, namesIn } from '../store/level-folder.ts'
+import { openLevelStore } from '../store/level-store.ts'
+import { syncFolder } from '../sync-folder.ts'
+import { SnapshotFolder } from './snapshot-files.ts'
+
+/** LevelDB tells of lost writes once. This file remembers it. */
+const lostName = 'LOST-WRITES'
+/** It lies outside the data folder, so that it is still there when that one is gone. */
+const standingName = 'raft-standing'
+
+export class RaftFolder implements RaftStorage {
+  readonly path: string
+  readonly snapshots: SnapshotFolder
+  readonly #folder: Folder
+  readonly #config: RaftConfig
+  readonly #log: Logger
+
+  constructor (folder: Folder, config: RaftConfig, log: Logger) {
+    this.path = resolve(folder.at(config.dataFolder))
+    if ((resolve(folder.path) + sep).startsWith(join(this.path, sep))) {
+      throw new InvalidConfigError('consensus.raft.data_folder', 'must be a folder of its own, since backups rename it')
+    }
+    this.snapshots = new SnapshotFolder(join(this.path, 'snapshots'))
+    this.#folder = folder
+    this.#config = config
+    this.#log = log
+  }
+
+  async hasData (): Promise<boolean> {
+    return (await namesIn(this.path)).length > 0
+  }
+
+  /** Go has its log in one file, and each snapshot in a folder. Its import writes no log. */
+  async isGos (): Promise<boolean> {
+    return (await namesIn(this.path)).includes('raft.db')
+      || (await namesIn(join(this.path, 'snapshots'))).some((name) => /^\d+-\d+-\d+$/.test(name))
+  }
+
+  async refuseGos (): Promise<void> {
+    if (!await this.isGos()) return
+    throw new StoreError(
+      'unavailable',
+      `${this.path} holds the Raft data of a Go peer, which this program cannot read. While the other members run, \`daemon --bootstrap <address of a member>\` sets it aside and joins anew. To move a stopped cluster, use \`state export\` of the Go program and \`state import\` of this one`
+    )
+  }
+
+  async open (): Promise<RaftStores> {
+    await this.refuseGos()
+    await this.snapshots.prepare()
+    const [logPath, pinsetPath] = [join(this.path, 'log'), join(this.path, 'pinset')]
+    // The log is read once, at the start.
+    const log = await unlessDamaged(openLevelStore(logPath, { cacheSize: 1 << 20 }))
+    try {
+      if (log === undefined || await hasDropped(logPath)) await writeWhole(join(this.path, lostName), '', 0o600)
+      await syncFolder(this.path)
+      await syncFolder(dirname(this.path))
+      const hasLostWrites = (await namesIn(this.path)).includes(lostName)
+      const pinset = await unlessDamaged(openLevelStore(pinsetPath)) ?? await this.#replaceDamaged(pinsetPath)
+      return {
+        log: log ?? new MemoryStore(),
+        hasLostWrites,
+        pinset,
+        close: async () => {
+          await Promise.all([log?.close(), pinset.close()])
+        }
+      }
+    } catch (error) {
+      await log?.close()
+      throw error
+    }
+  }
+
+  /** As in Go: the folder becomes `.old.0`, and older backups move up. Where it is a link, its target does. */
+  async backUp (): Promise<void> {
+    if (!await this.hasData()) return
+    const path = await realpath(this.path)
+    const old = (number: number): string => `${path}.old.${number}`
+    let free = 0
+    while (free < this.#config.backupsRotate - 1 && (await namesIn(old(free))).length > 0) free++
+    await rm(old(free), { recursive: true, force: true })
+    for (; free > 0; free--) await rename(old(free - 1), old(free))
+    await rename(path, old(0)).catch((cause: unknown) => {
+      const advice = 'If it is a mount point, name a folder below it in consensus.raft.data_folder'
+      throw new StoreError('unavailable', `${path} cannot be set aside: ${errorText(cause)}. ${advice}`, { cause })
+    })
+    await makeFolder(path, 0o700)
+    await syncFolder(dirname(path))
+    this.#log.info(`the Raft data is kept as ${old(0)}`)
+  }
+
+  /** Lets `make` fill a new folder beside this one, and then puts it in its place. Where that fails, this one stays. */
+  async replace<T> (make: (storage: RaftStorage) => Promise<T>): Promise<T> {
+    const path = await realpath(this.path).catch(() => this.path)
+    const aside = new RaftFolder(this.#folder, { ...this.#config, dataFolder: `${path}.new` }, this.#log)
+    await rm(aside.path, { recursive: true, force: true })
+    try {
+      const result = await make(aside)
+      // Cut off between the two renames, the peer must not found an empty cluster.
+      await this.setStanding('voter')
+      await this.backUp()
+      await rm(path, { recursive: true, force: true })
+      await rename(aside.path, path)
+      await syncFolder(dirname(path))
+      return result
+    } finally {
+      await rm(aside.path, { recursive: true, force: true })
+    }
+  }
+
+  async standing (): Promise<Standing> {
+    const text = (await readIfThere(this.#folder.at(standingName)))?.trim() ?? 'new'
+    return text === 'new' || text === 'invited' ? text : 'voter'
+  }
+
+  async setStanding (standing: Standing): Promise<void> {
+    if (await this.standing() !== standing) await writeWhole(this.#folder.at(standingName), `${standing}\n`, 0o644)
+  }
+
+  async #replaceDamaged (path: string): Promise<Store> {
+    this.#log.warn(`${path} is damaged: the pinset is made anew from the snapshot and the log`)
+    await rm(`${path}.damaged`, { recursive: true, force: true })
+    await rename(path, `${path}.damaged`)
+    return await openLevelStore(path)
+  }
+}
+
+const unlessDamaged = async (opening: Promise<Store>): Promise<Store | undefined> =>
+  await opening.catch((error: unknown) => {
+    if (error instanceof StoreError && error.reason === 'damaged') return undefined
+    throw error
+  })

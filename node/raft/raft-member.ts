@@ -1,0 +1,50 @@
+/** The components of a member, with Raft in the place of the CRDT. */
+import type { Multiaddr } from '@multiformats/multiaddr'
+import type { PeerComponents } from '../../src/cluster/components.ts'
+import type { ComponentLogger } from '../../src/component.ts'
+import { systemClock } from '../../src/component.ts'
+import type { Config } from '../../src/config/config.ts'
+import { noRaftFollowers, type RaftConfig } from '../../src/config/raft.ts'
+import { RaftConsensus } from '../../src/consensus/raft/raft-consensus.ts'
+import { InvalidConfigError } from '../../src/errors.ts'
+import { peerOf } from '../../src/transport/addresses.ts'
+import type { Folder } from '../folder.ts'
+import type { Identity } from '../identity.ts'
+import { RaftFolder } from './raft-folder.ts'
+
+export interface RaftMemberParts {
+  readonly config: Config
+  readonly folder: Folder
+  readonly identity: Identity
+  readonly logger: ComponentLogger
+  readonly joinThrough: readonly Multiaddr[]
+  readonly knownAddresses: readonly Multiaddr[]
+}
+
+/** Refuses what cannot run before anything else is opened. */
+export async function prepareRaft (
+  { config: { cluster }, folder, identity, logger, joinThrough, knownAddresses }: RaftMemberParts,
+  raft: RaftConfig
+): Promise<(components: PeerComponents) => PeerComponents> {
+  if (cluster.followerMode) throw new InvalidConfigError('cluster.follower_mode', noRaftFollowers)
+  // All members are often given the same addresses.
+  const isOthers = (address: Multiaddr): boolean => peerOf(address)?.equals(identity.peerId) !== true
+  const options = {
+    ...raft,
+    peerWatchInterval: cluster.peerWatchInterval,
+    leaveOnShutdown: cluster.leaveOnShutdown,
+    joinThrough: joinThrough.filter(isOthers),
+    knownAddresses: [...cluster.peerAddresses, ...knownAddresses].filter(isOthers)
+  }
+  const storage = new RaftFolder(folder, raft, logger.forComponent('raft'))
+  if (options.joinThrough.length > 0 && await storage.isGos()) {
+    await storage.setStanding('voter')
+    await storage.backUp()
+  }
+  await storage.refuseGos()
+  return (components) => {
+    const { transport, tracing } = components
+    const parts = { transport, storage, logger, clock: systemClock, tracer: tracing?.tracer }
+    return { ...components, consensus: ({ hooks }) => new RaftConsensus({ ...parts, hooks }, options) }
+  }
+}

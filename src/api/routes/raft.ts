@@ -1,0 +1,23 @@
+/** What only a peer with Raft answers. Tabs do not carry it. */
+import type { Consensus } from '../../consensus/consensus.ts'
+import { ApiError } from '../errors.ts'
+import { raftToJson } from '../json/raft.ts'
+import { json, noContent } from '../response.ts'
+import type { RestRoute } from './route.ts'
+
+const noRaft = (): ApiError => new ApiError(404, 'this peer has CRDT consensus, which has no leader and no log')
+
+export const raftRoutes = (consensus: Consensus): readonly RestRoute[] => [
+  ['GET', '/raft', async ({ cluster, request }) => {
+    if (consensus.raftStatus === undefined) throw noRaft()
+    const names = new Map(cluster.members?.().map(({ id, name }) => [id.toString(), name]))
+    return json(raftToJson(await consensus.raftStatus(request), names))
+  }, 'raft'],
+  ['GET', '/raft/barrier', async ({ request }) => {
+    if (consensus.log.confirm === undefined) throw noRaft()
+    if (!await consensus.log.confirm(request)) {
+      throw new ApiError(409, 'the leader is a Go peer, which confirms no reads')
+    }
+    return noContent().with([['Cache-Control', 'no-store']])
+  }, 'raftBarrier']
+]

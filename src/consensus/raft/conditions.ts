@@ -1,0 +1,34 @@
+/** Waits for facts that somebody else brings about. */
+import type { AbortOptions } from '../../component.ts'
+import { onAbort } from '../../signals.ts'
+
+export class Conditions {
+  readonly #waiting = new Set<() => void>()
+
+  /** Resolves once `holds` is true. Rejects with what it throws. */
+  async until (holds: () => boolean, { signal }: AbortOptions = {}): Promise<void> {
+    signal?.throwIfAborted()
+    if (holds()) return
+    const { promise, resolve, reject } = Promise.withResolvers<void>()
+    const look = (): void => {
+      try {
+        if (holds()) resolve()
+      } catch (error) {
+        reject(error)
+      }
+    }
+    this.#waiting.add(look)
+    const leave = onAbort(signal, reject)
+    try {
+      await promise
+    } finally {
+      this.#waiting.delete(look)
+      leave()
+    }
+  }
+
+  /** Something may have changed. */
+  check (): void {
+    for (const look of this.#waiting) look()
+  }
+}

@@ -1,0 +1,34 @@
+/** What this peer does with the calls of other members. */
+import { errorText } from '../../component.ts'
+import { MembershipError, NotTakenError } from './errors.ts'
+import type { RaftNode } from './node.ts'
+import type { RaftHandlers } from './server.ts'
+import type { Voter } from './voter.ts'
+
+export function raftHandlers (voter: Voter, onHeard: () => void): RaftHandlers {
+  const node = (): RaftNode => {
+    if (voter.running !== undefined) return voter.running.node
+    throw new MembershipError(errorText(voter.failure ?? 'this peer has no Raft log, and does not vote'))
+  }
+  return {
+    request: async (from, request) => {
+      // A probe, which anybody may send.
+      if (request.kind !== 'timeout-now' && request.term === 0) {
+        const raft = voter.failure === undefined ? voter.running?.node.raft : node().raft
+        return { term: raft?.term ?? 0, success: false, lastIndex: raft?.log.last.index ?? 0 }
+      }
+      onHeard()
+      return await node().receive(from, request)
+    },
+    snapshot: async (from, request, chunks) => await node().storeSnapshot(from, request, chunks),
+    forwarded: async (changes) => {
+      const proposer = voter.running?.proposer
+      try {
+        return await (changes.length === 0 ? proposer?.read() : proposer?.commit(changes))
+      } catch (error) {
+        if (error instanceof NotTakenError) return undefined
+        throw error
+      }
+    }
+  }
+}

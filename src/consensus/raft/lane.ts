@@ -1,0 +1,102 @@
+/** Calls over one stream that stays open. Answers come in the order of the calls: an error's text, and then a body. */
+import { concat } from '../../bytes.ts'
+import type { AbortOptions, Clock } from '../../component.ts'
+import { errorText } from '../../component.ts'
+import { RpcError } from '../../errors.ts'
+import { Mutex } from '../../mutex.ts'
+import { decode, encode, str } from '../../rpc/msgpack.ts'
+import { ValueReader } from '../../rpc/value-reader.ts'
+import { alarm, onAbort, TimeoutError, withTimeout } from '../../signals.ts'
+import type { ByteStream } from '../../transport/transport.ts'
+import { NotTakenError } from './errors.ts'
+
+const maxAnswerBytes = 64 << 10
+/** Calls of one stream that are worked on at a time. Further ones are not read. */
+const maxUnanswered = 64
+const [noError, noBody] = [encode(str, ''), Uint8Array.of(0xc0)]
+
+/** One failure ends the lane, and all calls that wait. */
+export class Lane {
+  readonly #clock: Clock
+  readonly #ended = new AbortController()
+  readonly #stream: Promise<ByteStream>
+  readonly #writes = new Mutex()
+  readonly #waiting: Array<PromiseWithResolvers<Uint8Array>> = []
+
+  constructor (clock: Clock, timeout: number, open: (options: AbortOptions) => Promise<ByteStream>) {
+    this.#clock = clock
+    this.#stream = withTimeout(clock, timeout, this.#ended, open)
+    this.#read().catch((error: unknown) => this.end(error))
+  }
+
+  get hasEnded (): boolean {
+    return this.#ended.signal.aborted
+  }
+
+  /** The body of the answer. NotTakenError: nothing was sent. RpcError: the other side has answered with an error. */
+  async call (parts: Iterable<Uint8Array> | AsyncIterable<Uint8Array>, timeout: number): Promise<Uint8Array> {
+    let stream: ByteStream
+    try {
+      stream = await this.#stream
+      this.#ended.signal.throwIfAborted()
+    } catch (cause) {
+      throw new NotTakenError(errorText(cause), { cause })
+    }
+    const answer = Promise.withResolvers<Uint8Array>()
+    this.#waiting.push(answer)
+    const stopAlarm = alarm(this.#clock, timeout, () => this.end(new TimeoutError()))
+    this.#writes.run(async () => {
+      for await (const part of parts) await stream.write(part)
+    }).catch((error: unknown) => this.end(error))
+    return await answer.promise.finally(stopAlarm)
+  }
+
+  /** Once all is answered. Go logs an error for a stream that is reset instead. */
+  close (): void {
+    this.#stream.then(async (stream) => await stream.closeWrite()).catch((error: unknown) => this.end(error))
+  }
+
+  end (reason: unknown): void {
+    this.#ended.abort(reason)
+    for (const { reject } of this.#waiting.splice(0)) reject(reason)
+  }
+
+  async #read (): Promise<never> {
+    const stream = await this.#stream
+    onAbort(this.#ended.signal, (reason) => stream.abort(new Error(errorText(reason))))
+    const reader = new ValueReader(stream.source)
+    for (;;) {
+      const [error, body] = [await reader.next(maxAnswerBytes), await reader.next(maxAnswerBytes)]
+      if (error === undefined || body === undefined) throw new Error('the member has closed the stream')
+      const text = decode(str, error)
+      const waiting = this.#waiting.shift()
+      if (waiting === undefined) throw new Error('the member answers what nobody has asked')
+      if (text === '') waiting.resolve(body)
+      else waiting.reject(new RpcError(text, 'application'))
+    }
+  }
+}
+
+/** Reads one call and begins to work on it. Undefined at the end of the stream. */
+export type CallReader = (reader: ValueReader) => Promise<{ readonly answer: Promise<Uint8Array> } | undefined>
+
+/** The other end. It reads on while answers are pending, so that many appends share one write to the disk. */
+export async function serveLane (stream: ByteStream, reader: ValueReader, next: CallReader): Promise<void> {
+  const reset = (error: unknown): void => stream.abort(new Error(errorText(error)))
+  const writes = new Mutex()
+  const pending: Array<Promise<void>> = []
+  try {
+    for (let call = await next(reader); call !== undefined; call = await next(reader)) {
+      const parts = call.answer.then(
+        (body) => [noError, body],
+        (error: unknown) => [encode(str, errorText(error)), noBody]
+      )
+      pending.push(writes.run(async () => await stream.write(concat(await parts))).catch(reset))
+      if (pending.length >= maxUnanswered) await pending.shift()
+    }
+    await pending.at(-1)
+    await stream.closeWrite()
+  } catch (error) {
+    reset(error)
+  }
+}

@@ -1,0 +1,117 @@
+/**
+ * Log and vote in a store. Each value begins with a checksum, since LevelDB compares none when it reads a table.
+ *
+ * /state       term, vote, snapshot, and the bounds of the log, as JSON
+ * /e/<index>   an entry: type, term, data
+ */
+import { StoreError } from '../../store/errors.ts'
+import { prefixRange, type Store, type StoreOperation } from '../../store/store.ts'
+import type { DurableState, Entry } from './core/messages.ts'
+import { entryOf, fieldsOf } from './frames.ts'
+
+const format = 1
+const stateKey = '/state'
+const entryPrefix = '/e/'
+const entryKey = (index: number): string => entryPrefix + index.toString(16).padStart(14, '0')
+/** Checksum, type, term. */
+const entryHeader = 13
+
+export interface LoadedLog {
+  /** Undefined where there is none. Of a damaged log it has the entries before the damage. */
+  readonly state: DurableState | undefined
+  /** What is lost that other members may count on. */
+  readonly damage: string | undefined
+}
+
+export class LogStore {
+  readonly #store: Store
+  /** The indexes that have a key. */
+  #kept = { after: 0, last: 0 }
+
+  constructor (store: Store) {
+    this.#store = store
+  }
+
+  async load (): Promise<LoadedLog> {
+    await this.#store.mend?.()
+    const bytes = await this.#store.get(stateKey)
+    if (bytes === undefined) return { state: undefined, damage: undefined }
+    if (!isWhole(bytes)) return { state: undefined, damage: 'term and vote cannot be read' }
+    const { version, ...stored } = JSON.parse(new TextDecoder().decode(bytes.subarray(4))) as
+      & Omit<DurableState, 'entries'>
+      & { readonly version: number }
+    if (version !== format) {
+      throw new StoreError('unavailable', `a newer program wrote this Raft log (format ${version}): update this one`)
+    }
+    this.#kept = { after: stored.base.index, last: stored.lastIndex }
+    let { base } = stored
+    let entries = await this.#entriesAfter(base.index)
+    // The snapshot has all that the damaged entry said.
+    if (base.index + entries.length < stored.snapshot.index) {
+      base = stored.snapshot
+      entries = await this.#entriesAfter(base.index)
+    }
+    const lastIndex = base.index + entries.length
+    return {
+      state: { ...stored, base, lastIndex, entries },
+      damage: lastIndex < stored.lastIndex ? `entry ${lastIndex + 1} of ${stored.lastIndex} cannot be read` : undefined
+    }
+  }
+
+  /** One batch with one fsync. */
+  async write ({ entries, ...state }: DurableState): Promise<void> {
+    const operations: StoreOperation[] = []
+    const remove = (after: number, last: number): void => {
+      for (let index = after + 1; index <= last; index++) operations.push({ type: 'del', key: entryKey(index) })
+    }
+    remove(this.#kept.after, Math.min(this.#kept.last, state.base.index))
+    remove(state.lastIndex, this.#kept.last)
+    for (const entry of entries) operations.push({ type: 'put', key: entryKey(entry.index), value: encodeEntry(entry) })
+    const text = `....${JSON.stringify({ version: format, ...state })}`
+    operations.push({ type: 'put', key: stateKey, value: sealed(new TextEncoder().encode(text)) })
+    await this.#store.batch(operations, { sync: true })
+    this.#kept = { after: state.base.index, last: state.lastIndex }
+  }
+
+  /** Up to the first that is missing or damaged. */
+  async #entriesAfter (base: number): Promise<readonly Entry[]> {
+    const entries: Entry[] = []
+    for await (const chunk of this.#store.entries({ gt: entryKey(base), lt: prefixRange(entryPrefix).lt })) {
+      for (const [key, bytes] of chunk) {
+        const Index = base + entries.length + 1
+        if (key !== entryKey(Index) || bytes.length < entryHeader || !isWhole(bytes)) return entries
+        const view = viewOf(bytes)
+        entries.push(
+          entryOf({ Index, Type: view.getUint8(4), Term: view.getFloat64(5), Data: bytes.subarray(entryHeader) })
+        )
+      }
+    }
+    return entries
+  }
+}
+
+function encodeEntry (entry: Entry): Uint8Array {
+  const { Type, Term, Data = [] } = fieldsOf(entry)
+  const bytes = new Uint8Array(entryHeader + Data.length)
+  bytes[4] = Type
+  viewOf(bytes).setFloat64(5, Term)
+  bytes.set(Data, entryHeader)
+  return sealed(bytes)
+}
+
+const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+
+/** FNV-1a of all but the first four bytes. */
+function checksum (bytes: Uint8Array): number {
+  let hash = 0x811c9dc5
+  for (let at = 4; at < bytes.length; at++) hash = Math.imul(hash ^ (bytes[at] as number), 0x01000193)
+  return hash >>> 0
+}
+
+/** Writes the checksum over the first four bytes. */
+function sealed (bytes: Uint8Array): Uint8Array {
+  viewOf(bytes).setUint32(0, checksum(bytes))
+  return bytes
+}
+
+const isWhole = (bytes: Uint8Array): boolean => bytes.length > 4 && viewOf(bytes).getUint32(0) === checksum(bytes)

@@ -1,0 +1,222 @@
+/** Runs the algorithm on a real clock, disk and network, until it is stopped or its disk fails. */
+import type { AbortOptions, Clock, Logger } from '../../component.ts'
+import { errorText } from '../../component.ts'
+import { abortWith, onAbort } from '../../signals.ts'
+import { StoreError } from '../../store/errors.ts'
+import type { PinsetHooks } from '../consensus.ts'
+import type { RaftClient } from './client.ts'
+import { decodeSnapshot, encodeSnapshot } from './commands.ts'
+import type { Conditions } from './conditions.ts'
+import type { Call, DurableState, Request, Response, SnapshotRequest } from './core/messages.ts'
+import { type Output, Raft } from './core/raft.ts'
+import { tickInterval } from './core/settings.ts'
+import { joinAnew, MembershipError } from './errors.ts'
+import type { RaftOptions } from './options.ts'
+import type { StateMachine } from './state-machine.ts'
+import type { SnapshotFiles } from './storage.ts'
+import type { StoredRaft } from './stored-raft.ts'
+
+/** The log is in memory. With so many new entries a snapshot does not wait for its interval. */
+const crowdedLog = 250_000
+
+export interface NodeParts {
+  readonly self: string
+  readonly options: RaftOptions
+  readonly client: RaftClient
+  readonly snapshots: SnapshotFiles
+  readonly hooks: PinsetHooks
+  /** Checked after every step. */
+  readonly conditions: Conditions
+  readonly clock: Clock
+  readonly random: () => number
+  readonly log: Logger
+  /** For what other members can cause again and again. */
+  readonly told: Logger
+}
+
+type Caller = PromiseWithResolvers<Response | undefined>
+
+export class RaftNode {
+  readonly raft: Raft<Caller>
+  readonly machine: StateMachine
+  readonly #parts: NodeParts
+  readonly #stored: StoredRaft
+  readonly #ended = new AbortController()
+  readonly #callers = new Set<Caller>()
+  /** All that uses the disk. */
+  readonly #tasks = new Set<Promise<void>>()
+  #isWoken = false
+  #keptSnapshot = 0
+  /** When a snapshot was last considered, and at which index. */
+  #looked: { readonly at: number, readonly index: number }
+  #isSnapshotDamaged = false
+
+  constructor (parts: NodeParts, stored: StoredRaft, state: DurableState) {
+    this.#parts = parts
+    this.#stored = stored
+    this.machine = stored.machine
+    this.#looked = { at: 0, index: state.snapshot.index }
+    this.raft = new Raft({ ...parts, state, applied: stored.machine.applied, settings: parts.options })
+  }
+
+  get hasEnded (): boolean {
+    return this.#ended.signal.aborted
+  }
+
+  /** Resolves with the reason of its end, once it has let go of the disk. */
+  async run (signal: AbortSignal): Promise<unknown> {
+    const part = abortWith(this.#ended, signal)
+    this.#spawn(this.#tick())
+    this.#spawn(this.#apply())
+    const reason = await new Promise((resolve) => onAbort(this.#ended.signal, resolve))
+    part()
+    for (const { reject } of this.#callers) reject(reason)
+    this.#parts.conditions.check()
+    while (this.#tasks.size > 0) await Promise.all(this.#tasks)
+    return reason
+  }
+
+  /** Rejects when this node ends first. */
+  async until (holds: () => boolean, options?: AbortOptions): Promise<void> {
+    await this.#parts.conditions.until(() => {
+      if (holds()) return true
+      this.#ended.signal.throwIfAborted()
+      return false
+    }, options)
+  }
+
+  /** To be called after anything was given to `raft`. */
+  wake (): void {
+    if (this.#isWoken) return
+    this.#isWoken = true
+    queueMicrotask(() => {
+      this.#isWoken = false
+      for (const output of this.raft.drain()) if (!this.hasEnded) this.#carryOut(output)
+      this.#parts.conditions.check()
+    })
+  }
+
+  async receive (from: string, request: Request): Promise<Response> {
+    this.#ended.signal.throwIfAborted()
+    const caller = Promise.withResolvers<Response | undefined>()
+    this.#callers.add(caller)
+    this.raft.receive(from, request, caller)
+    this.wake()
+    const response = await caller.promise
+    if (response !== undefined) return response
+    this.#parts.told.warn(
+      `${from} wants to lead this peer, but is no voter here. If this peer belongs there, ${joinAnew}`
+    )
+    throw new MembershipError('this peer belongs to another Raft cluster')
+  }
+
+  /** Only from the leader, whom its heartbeats have made known. The items are read, so that no nonsense is stored. */
+  async storeSnapshot (
+    from: string,
+    { term, snapshot }: SnapshotRequest,
+    chunks: AsyncIterable<Uint8Array>
+  ): Promise<void> {
+    if (from !== this.raft.leader || term !== this.raft.term) {
+      throw new MembershipError('a snapshot, but not from the leader')
+    }
+    if (snapshot.index <= this.raft.log.commit) { for await (const _ of chunks); }
+    else await this.#parts.snapshots.write(snapshot, encodeSnapshot(decodeSnapshot(chunks)))
+  }
+
+  #carryOut (output: Output<Caller>): void {
+    switch (output.kind) {
+      case 'call':
+        void this.#call(output.call)
+        break
+      case 'reply':
+        this.#callers.delete(output.token)
+        output.token.resolve(output.response)
+        break
+      case 'write':
+        this.#spawn(this.#write(output.state))
+        break
+      case 'warning':
+        this.#parts.log.warn(output.message)
+        break
+      case 'conflict':
+        this.#ended.abort(new MembershipError(
+          `entry ${output.index} of the Raft log here is not that of the leader ${output.leader}. They were founded apart, or with different init_peerset. To make this peer a member there, run \`state cleanup\` and ${joinAnew}`
+        ))
+    }
+  }
+
+  async #call (call: Call): Promise<void> {
+    const { client, snapshots, told } = this.#parts
+    const { to, request } = call
+    let response: Response | undefined
+    try {
+      response = request.kind === 'snapshot'
+        ? await snapshots.read(request.snapshot, async (data) => await client.install(to, request, data, this.#ended))
+        : await client.call(to, request)
+    } catch (error) {
+      if (error instanceof StoreError && error.reason === 'damaged') this.#isSnapshotDamaged = true
+      if (!this.hasEnded) told.warn(`${to} does not take part:`, errorText(error))
+    }
+    this.raft.answered(call, response)
+    this.wake()
+  }
+
+  async #write (state: DurableState): Promise<void> {
+    await this.#stored.logStore.write(state)
+    this.raft.written()
+    this.wake()
+    if (state.snapshot.index === this.#keptSnapshot) return
+    this.#keptSnapshot = state.snapshot.index
+    await this.#parts.snapshots.removeBefore(state.snapshot.index)
+  }
+
+  async #tick (): Promise<never> {
+    const { clock, options } = this.#parts
+    for (;;) {
+      this.raft.tick(clock.now())
+      this.wake()
+      await clock.sleep(tickInterval(options), this.#ended)
+    }
+  }
+
+  async #apply (): Promise<void> {
+    const { machine, raft, raft: { log } } = this
+    const { hooks, conditions, options } = this.#parts
+    const canApply = (): boolean => machine.applied < log.applicable && log.snapshot.index <= log.applicable
+    const isTimeToLook = (): boolean =>
+      this.#isSnapshotDamaged || raft.now - this.#looked.at >= options.snapshotInterval
+      || machine.applied - this.#looked.index >= crowdedLog
+    while (!this.hasEnded) {
+      await this.until(() => canApply() || isTimeToLook())
+      if (canApply()) await machine.advance(log, log.applicable, hooks, this.#ended)
+      conditions.check()
+      if (isTimeToLook()) await this.#snapshotIfDue()
+    }
+  }
+
+  async #snapshotIfDue (): Promise<void> {
+    const { machine, raft } = this
+    const { options, log } = this.#parts
+    const least = this.#isSnapshotDamaged ? 0 : options.snapshotThreshold
+    this.#looked = { at: raft.now, index: machine.applied }
+    try {
+      if (machine.applied - raft.log.snapshot.index < least) return
+      const snapshot = raft.log.snapshotAt(machine.applied) ?? raft.log.snapshot
+      await machine.saveSnapshot(snapshot, this.#ended)
+      raft.compact(snapshot)
+      this.wake()
+      log.info(`wrote the snapshot of entry ${snapshot.index}: ${machine.count()} pins`)
+    } catch (error) {
+      if (!this.hasEnded) {
+        log.error('no snapshot could be written, so the log stays as long as it is:', errorText(error))
+      }
+    } finally {
+      this.#isSnapshotDamaged = false
+    }
+  }
+
+  #spawn (work: Promise<void>): void {
+    const task = work.catch((error: unknown) => this.#ended.abort(error)).finally(() => this.#tasks.delete(task))
+    this.#tasks.add(task)
+  }
+}

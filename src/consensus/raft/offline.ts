@@ -1,0 +1,60 @@
+/** The Raft state of a peer that does not run. */
+import type { Logger } from '../../component.ts'
+import type { Pin } from '../../pin/pin.ts'
+import type { PinsetReader } from '../../pinset/pinset.ts'
+import { StoredPinset } from '../../pinset/stored-pinset.ts'
+import { type Command, makeCommand } from './commands.ts'
+import { RaftLog } from './core/log.ts'
+import { foundingState } from './core/messages.ts'
+import type { RaftStorage } from './storage.ts'
+import { openStoredRaft } from './stored-raft.ts'
+
+const pinsInBatch = 1000
+
+/**
+ * Runs `use` on the pinset that the whole log makes. Its last entries count, too: this peer does not know whether they
+ * were committed, and they may have been acknowledged.
+ */
+export async function withRaftPinset<T> (
+  storage: RaftStorage,
+  logger: Logger,
+  use: (pinset: PinsetReader) => Promise<T>
+): Promise<T> {
+  const [{ machine, close }, { state, damage }] = await openStoredRaft(storage, logger)
+  try {
+    if (damage !== undefined) logger.warn(`the Raft log is damaged (${damage}): the newest changes may be missing`)
+    if (state !== undefined && machine.applied < state.lastIndex) {
+      const log = new RaftLog(state, 0)
+      // A leader may yet replace those entries.
+      await machine.markForRedo()
+      while (machine.applied < state.lastIndex) await machine.advance(log, state.lastIndex)
+    }
+    return await use(new StoredPinset(machine))
+  } finally {
+    await close()
+  }
+}
+
+/** Makes an empty storage that of a new cluster with these pins. Resolves with their number. */
+export async function importRaftState (
+  storage: RaftStorage,
+  logger: Logger,
+  voters: readonly string[],
+  pins: AsyncIterable<Pin>
+): Promise<number> {
+  // The position that Go gives to an import, so that peers of both kinds can begin with one file.
+  const snapshot = { index: 2, term: 1, configuration: { index: 1, voters } }
+  const [{ machine, logStore, close }] = await openStoredRaft(storage, logger)
+  try {
+    const batch: Command[] = []
+    for await (const pin of pins) {
+      if (batch.push(makeCommand(pin, 'pin')) >= pinsInBatch) await machine.write(batch.splice(0), snapshot.index)
+    }
+    await machine.write(batch, snapshot.index)
+    await machine.saveSnapshot(snapshot)
+    await logStore.write({ ...foundingState(voters), snapshot, base: snapshot, lastIndex: snapshot.index, entries: [] })
+    return machine.count()
+  } finally {
+    await close()
+  }
+}

@@ -1,0 +1,41 @@
+/** Keeps the way to the other voters open, and notices when this peer has been removed. */
+import { peerIdOfText } from '../../address-text.ts'
+import type { AbortOptions } from '../../component.ts'
+import { majorityOf } from './core/messages.ts'
+import type { EntranceParts } from './entrance.ts'
+import { joinAnew, MembershipError, RemovedError } from './errors.ts'
+import { survey } from './survey.ts'
+
+/** Resolves with the reason once this peer is no member any more. */
+export async function watchPeers (parts: EntranceParts, abort: AbortOptions): Promise<Error> {
+  const { self, voter, transport, clock, options, told } = parts
+  for (let leaderless = 0;;) {
+    await clock.sleep(options.peerWatchInterval, abort)
+    const raft = voter.running?.node.raft
+    const others = voter.voters.filter((each) => each !== self).map(peerIdOfText)
+    // Followers do not speak to each other until they need a vote, and then the way may be hard to find.
+    for (const peer of others) transport.connect(peer, abort).catch(() => {})
+    leaderless = raft === undefined || raft.leader !== undefined ? 0 : leaderless + options.peerWatchInterval
+    const isListed = voter.voters.includes(self)
+    if (raft === undefined || raft.isJoining || (isListed && leaderless < options.waitForLeaderTimeout)) continue
+    if (!isListed && leaderless > 0 && raft.log.configuration.index <= raft.log.commit) return new RemovedError()
+    // A Go leader does not tell a removed peer that the removal is committed, and nobody tells one that was down.
+    const answers = (await survey(parts, others, abort)).filter(({ voters }) => voters.length > 0)
+    if (answers.filter(({ voters }) => !voters.includes(self)).length >= majorityOf(others.map(String))) {
+      return isListed
+        ? new MembershipError(
+          `the other voters do not count this peer: it was removed while it was away, or they began without it. To have it join, ${joinAnew}`
+        )
+        : new RemovedError()
+    }
+    if (!isListed) continue
+    const missing = others.filter((peer) => !answers.some((answer) => answer.peer.equals(peer)))
+    told.error(
+      `there is no leader. It takes ${
+        majorityOf(voter.voters)
+      } of the ${voter.voters.length} voters, and these do not take part: ${
+        missing.join(', ') || 'none'
+      }. Check that they run, can be reached, and have the same secret`
+    )
+  }
+}

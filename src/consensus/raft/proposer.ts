@@ -1,0 +1,124 @@
+/** What a leader does for those who ask it. Each method rejects with NotTakenError where this node does not lead. */
+import { equals } from 'multiformats/bytes'
+import { errorText } from '../../component.ts'
+import { Mutex } from '../../mutex.ts'
+import { encodePin } from '../../pin/pin-proto.ts'
+import { pinOf } from '../../pinset/pin-view.ts'
+import type { Leader } from './core/leader.ts'
+import type { Position } from './core/messages.ts'
+import { MembershipError, NotTakenError, OutcomeUnknownError } from './errors.ts'
+import type { Change } from './forward-frames.ts'
+import { maxVoters } from './frames.ts'
+import type { RaftNode } from './node.ts'
+import type { StateMachine } from './state-machine.ts'
+
+export class Proposer {
+  readonly #node: RaftNode
+  readonly #turns = new Mutex()
+  /** The changes that wait while a group is being committed. */
+  #next: { readonly changes: Change[], readonly committed: Promise<Position> } | undefined
+
+  constructor (node: RaftNode) {
+    this.#node = node
+  }
+
+  /** Resolves with a committed position that includes them. */
+  async commit (changes: readonly Change[]): Promise<Position> {
+    if (this.#next === undefined) {
+      const group: Change[] = []
+      const committed = this.#turns.run(async () => {
+        this.#next = undefined
+        return await this.#commitGroup(group)
+      })
+      this.#next = { changes: group, committed }
+    }
+    this.#next.changes.push(...changes)
+    return await this.#next.committed
+  }
+
+  /** Resolves with a position that includes all that was committed before the call. */
+  async read (): Promise<Position> {
+    const leader = this.#leader()
+    const read = leader.read()
+    this.#node.wake()
+    await this.#whileLeading(leader, () => leader.isConfirmed(read))
+    return read
+  }
+
+  /** Nothing is done for a peer that is, or is not, a voter already. */
+  async setVoter (peer: string, isVoter: boolean): Promise<void> {
+    await this.#turns.run(async () => {
+      const leader = this.#leader()
+      await this.#whileLeading(leader, () => leader.mayChangeVoters)
+      this.#requireOpen(leader)
+      const { voters } = this.#node.raft.log.configuration
+      // A leader that has been replaced may not know of the peer.
+      if (voters.includes(peer) === isVoter) return await this.read()
+      if (!isVoter && voters.length === 1) throw new MembershipError('cannot remove ourselves from a 1-peer cluster')
+      if (isVoter && voters.length >= maxVoters) {
+        throw new MembershipError(`a Raft cluster has at most ${maxVoters} peers`)
+      }
+      return await this.#committed(leader, isVoter ? leader.addVoter(peer) : leader.removeVoter(peer))
+    })
+  }
+
+  async #commitGroup (group: readonly Change[]): Promise<Position> {
+    const { machine, raft: { log } } = this.#node
+    const leader = this.#leader()
+    let changes = group
+    if (group.some(({ ifStill }) => ifStill !== undefined)) {
+      await this.#whileLeading(leader, () => machine.applied === log.last.index)
+      changes = await stillWanted(machine, group)
+    }
+    this.#requireOpen(leader)
+    for (const { command } of changes) leader.propose(command.data)
+    return await this.#committed(leader, log.last)
+  }
+
+  async #committed (leader: Leader, position: Position): Promise<Position> {
+    const { raft } = this.#node
+    this.#node.wake()
+    try {
+      await this.#node.until(() => {
+        if (raft.log.commit >= position.index && raft.log.has(position)) return true
+        if (raft.leading !== leader) throw new Error('leadership lost while committing log')
+        return false
+      })
+    } catch (error) {
+      throw new OutcomeUnknownError(errorText(error))
+    }
+    return position
+  }
+
+  async #whileLeading (leader: Leader, holds: () => boolean): Promise<void> {
+    await this.#node.until(() => this.#leader(leader) === leader && holds())
+  }
+
+  #requireOpen (leader: Leader): void {
+    if (!this.#leader(leader).isOpen || leader.mustStepDown) throw new NotTakenError('leadership transfer in progress')
+  }
+
+  #leader (expected = this.#node.raft.leading): Leader {
+    if (expected === undefined || expected !== this.#node.raft.leading || this.#node.hasEnded) {
+      throw new NotTakenError('node is not the leader')
+    }
+    return expected
+  }
+}
+
+/** Those whose condition holds, each after the ones before it. */
+export async function stillWanted (machine: StateMachine, changes: readonly Change[]): Promise<readonly Change[]> {
+  const keys = changes.flatMap(({ command, ifStill }) => ifStill === undefined ? [] : command.key)
+  const stored = await machine.values(keys)
+  const values = new Map(keys.map((key, place) => [key, stored[place]]))
+  return changes.filter(({ command: { key, value }, ifStill }) => {
+    if (ifStill !== undefined) {
+      const now = values.get(key)
+      // A value from Go's snapshot may say the same in other bytes.
+      const pin = now && pinOf(key, now)
+      if (pin === undefined || !equals(encodePin(pin), ifStill)) return false
+    }
+    values.set(key, value)
+    return true
+  })
+}

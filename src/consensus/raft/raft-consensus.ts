@@ -1,0 +1,276 @@
+/** Raft consensus: the pinset in one log, which a leader writes and a majority of the voters keeps. */
+import { peerIdOfText } from '../../address-text.ts'
+import type { AbortOptions, Clock, ComponentLogger, Startable } from '../../component.ts'
+import { errorText } from '../../component.ts'
+import { traced, type Tracer } from '../../observations/tracer.ts'
+import { encodePin } from '../../pin/pin-proto.ts'
+import { type Pin, pinWith } from '../../pin/pin.ts'
+import { StoredPinset } from '../../pinset/stored-pinset.ts'
+import type { LogProgress } from '../../records/progress.ts'
+import { createRpcClient } from '../../rpc/client.ts'
+import { raceSignal, within } from '../../signals.ts'
+import type { Transport } from '../../transport/transport.ts'
+import type { ChangeOptions, Consensus, Peerset, PinLog, PinsetHooks, RaftStatus, Trust } from '../consensus.ts'
+import { RaftClient } from './client.ts'
+import { makeCommand } from './commands.ts'
+import { Conditions } from './conditions.ts'
+import { Entrance, type EntranceParts } from './entrance.ts'
+import { RemovedError } from './errors.ts'
+import { raftHandlers } from './handlers.ts'
+import type { RaftOptions } from './options.ts'
+import { watchPeers } from './peer-watch.ts'
+import { Redirect } from './redirect.ts'
+import { raftServer } from './server.ts'
+import { raftLayout } from './state-machine.ts'
+import { progressOf, statusOf } from './status.ts'
+import type { RaftStorage } from './storage.ts'
+import { checkNewcomer } from './survey.ts'
+import { withoutRepeats } from './unrepeated-log.ts'
+import { Voter } from './voter.ts'
+
+export interface RaftConsensusComponents {
+  readonly transport: Transport
+  readonly storage: RaftStorage
+  readonly hooks: PinsetHooks
+  readonly clock: Clock
+  readonly logger: ComponentLogger
+  /** @default nothing is traced */
+  readonly tracer?: Tracer | undefined
+  /** Numbers in [0, 1). @default Math.random */
+  readonly random?: (() => number) | undefined
+}
+
+/** Whoever has the cluster secret may become a voter, so there is nobody to distrust. */
+const trustAll: Trust = { isTrusted: () => true, configure: () => {}, trust: () => {}, distrust: () => {} }
+
+export class RaftConsensus implements Consensus {
+  readonly name = 'raft'
+  readonly trust = trustAll
+  readonly log: PinLog
+  readonly peerset: Peerset
+  readonly #parts: EntranceParts
+  readonly #tracer: Tracer | undefined
+  readonly #redirect: Redirect
+  readonly #server: Startable
+  readonly #stopped = new AbortController()
+  readonly #ready = Promise.withResolvers<void>()
+  readonly #end = Promise.withResolvers<Error>()
+  readonly ended = this.#end.promise
+  readonly #listeners = new Set<() => void>()
+  readonly #tasks: Array<Promise<void>> = []
+  #isRemoved = false
+  #heardAt = -Infinity
+  #stopping: Promise<void> | undefined
+
+  constructor ({ logger, tracer, random = Math.random, ...components }: RaftConsensusComponents, options: RaftOptions) {
+    const { transport, storage, clock } = components
+    const log = logger.forComponent('raft')
+    const parts = {
+      ...components,
+      self: transport.peerId.toString(),
+      options,
+      random,
+      log,
+      told: withoutRepeats(log, clock),
+      snapshots: storage.snapshots,
+      conditions: new Conditions(),
+      client: new RaftClient(transport, clock, options.networkTimeout),
+      rpc: createRpcClient({ transport, clock, local: {} }),
+      onEnd: this.#end.resolve
+    }
+    const voter = new Voter(parts)
+    this.#parts = { ...parts, voter }
+    this.#tracer = tracer
+    this.#redirect = new Redirect({ ...this.#parts, stopped: this.#stopped.signal })
+    this.#server = raftServer(transport, raftHandlers(voter, () => this.#heardAt = clock.now()))
+    this.#ready.promise.catch(() => {})
+    this.log = {
+      put: async (pin, change) => await this.#change('pin', pin, change),
+      delete: async (cid, change) => await this.#change('unpin', pinWith(cid), change),
+      settled: async () => await this.#settled(),
+      confirm: async (abort) => await this.#confirm(abort),
+      // The stores are opened at the start, and anew by a join.
+      pinset: new StoredPinset({
+        layout: raftLayout,
+        get store () {
+          return voter.machine.store
+        },
+        count: () => voter.isOpen ? voter.machine.count() : 0,
+        onDamage: () => voter.machine.onDamage()
+      })
+    }
+    this.peerset = {
+      peers: async () => voter.voters.toSorted().map(peerIdOfText),
+      has: (peer) => voter.voters.includes(peer.toString()),
+      add: async (peer, abort = {}) => {
+        if (!voter.voters.includes(peer.toString())) await checkNewcomer(this.#parts, peer, abort)
+        await this.#redirect.setVoter(peer, true, abort)
+      },
+      remove: async (peer, abort) => await this.#redirect.setVoter(peer, false, abort)
+    }
+  }
+
+  async start (): Promise<void> {
+    const entrance = new Entrance(this.#parts, await this.#parts.voter.open())
+    await this.#server.start()
+    this.#spawn(this.#followProgress())
+    this.#spawn(this.#followVoters())
+    this.#spawn(this.#followLeaders())
+    this.#spawn(this.#beMember(entrance))
+  }
+
+  async stop (): Promise<void> {
+    await (this.#stopping ??= this.#stop())
+  }
+
+  async ready ({ signal }: AbortOptions = {}): Promise<void> {
+    signal?.throwIfAborted()
+    await raceSignal(this.#ready.promise, signal)
+  }
+
+  async clean (): Promise<void> {
+    const { voter, storage } = this.#parts
+    if (voter.isOpen) throw new Error('the state can be cleaned only while the consensus is stopped')
+    await storage.backUp()
+    await storage.setStanding('new')
+  }
+
+  /** A Go leader does it for the closest pins only, so everybody else has to as well. */
+  isInCharge (): boolean | undefined {
+    return this.#redirect.isLedByGo ? undefined : this.#parts.voter.running?.node.raft.role === 'leader'
+  }
+
+  progress (): LogProgress {
+    return progressOf(this.#parts.voter)
+  }
+
+  async raftStatus (options: AbortOptions = {}): Promise<RaftStatus> {
+    return await statusOf(this.#parts, options)
+  }
+
+  heardAt (): number {
+    return this.#heardAt
+  }
+
+  onProgress (listener: () => void): () => void {
+    this.#listeners.add(listener)
+    return () => this.#listeners.delete(listener)
+  }
+
+  async #change (action: 'pin' | 'unpin', pin: Pin, { unlessChanged, signal }: ChangeOptions = {}): Promise<void> {
+    const change = { command: makeCommand(pin, action), ifStill: unlessChanged && encodePin(unlessChanged) }
+    const commit = async (): Promise<void> => await this.#redirect.change(change, { signal })
+    if (this.#tracer === undefined) return await commit()
+    const name = action === 'pin' ? 'consensus/LogPin' : 'consensus/LogUnpin'
+    await traced(this.#tracer, name, { attributes: { 'ipfs.cid': pin.cid.toString() } }, commit)
+  }
+
+  async #confirm (options?: AbortOptions): Promise<boolean> {
+    if (await this.#redirect.confirm(options)) return true
+    await this.#settled()
+    return false
+  }
+
+  /** A Go leader answers before this peer has the change. The end of its log is beyond all that it has answered. */
+  async #settled (): Promise<void> {
+    const { voter: { running }, client, clock, options } = this.#parts
+    const leader = running?.node.raft.leader
+    if (running === undefined || leader === undefined || !this.#redirect.isLedByGo) return
+    await within(clock, options.networkTimeout, {}, async (limited) => {
+      const { lastIndex } = await client.probe(leader)
+      await running.node.until(() => running.node.machine.applied >= lastIndex, limited)
+    })
+  }
+
+  async #beMember (entrance: Entrance): Promise<void> {
+    await entrance.enter(this.#stopped)
+    this.#spawn(this.#becomeReady())
+    const reason = await watchPeers(this.#parts, this.#stopped)
+    this.#isRemoved = reason instanceof RemovedError
+    this.#end.resolve(reason)
+  }
+
+  /** The tracker begins only with the pinset of now. One of the past would have it unpin what is pinned again. */
+  async #becomeReady (): Promise<void> {
+    const { self, voter, conditions, clock, options } = this.#parts
+    for (;; await clock.sleep(options.commitRetryDelay, this.#stopped)) {
+      await conditions.until(() => voter.voters.includes(self), this.#stopped)
+      if (await this.#confirm(this.#stopped).then(() => true, () => false)) return this.#ready.resolve()
+    }
+  }
+
+  async #followProgress (): Promise<void> {
+    await this.#follow(() => this.#parts.voter.running?.node.machine.applied, () => {
+      for (const listener of this.#listeners) listener()
+    })
+  }
+
+  async #followVoters (): Promise<void> {
+    const { self, voter, transport, storage, log } = this.#parts
+    await this.#follow(() => voter.voters.length > 0 ? voter.voters : undefined, async (voters = []) => {
+      const others = voters.filter((each) => each !== self)
+      for (const other of others) transport.protect(peerIdOfText(other))
+      if (others.length === 0) return
+      log.info(`the voters are ${voters.join(', ')}`)
+      await storage.setStanding('voter').catch((error: unknown) => log.warn('membership not noted:', errorText(error)))
+    })
+  }
+
+  async #followLeaders (): Promise<void> {
+    const { self, voter, log } = this.#parts
+    await this.#follow(() => voter.running?.node.raft.leader, (leader) => {
+      if (leader === undefined) return log.info('there is no leader')
+      log.info(`${leader === self ? 'this peer' : leader} leads term ${voter.running?.node.raft.term}`)
+      // Finds out whether it is one of Go's.
+      this.#redirect.confirm(this.#stopped).catch(() => {})
+    })
+  }
+
+  /** Acts on each new value until the peer stops. */
+  async #follow<T> (read: () => T | undefined, act: (value: T | undefined) => void | Promise<void>): Promise<never> {
+    for (let seen: T | undefined;;) {
+      await this.#parts.conditions.until(() => read() !== seen, this.#stopped)
+      await act(seen = read())
+    }
+  }
+
+  #spawn (work: Promise<void>): void {
+    this.#tasks.push(work.catch((error: unknown) => {
+      if (!this.#stopped.signal.aborted) this.#end.resolve(error instanceof Error ? error : new Error(errorText(error)))
+    }))
+  }
+
+  async #stop (): Promise<void> {
+    const { voter, client, storage, conditions, log } = this.#parts
+    await this.#takeLeave().catch((error: unknown) => log.warn('could not hand over to the others:', errorText(error)))
+    this.#stopped.abort(new Error('the peer stops'))
+    this.#ready.reject(this.#stopped.signal.reason)
+    conditions.check()
+    await this.#server.stop()
+    await voter.halt()
+    client.reset()
+    await Promise.all(this.#tasks)
+    await voter.close()
+    if (this.#isRemoved) await storage.backUp()
+  }
+
+  /** A leader that names its successor spares the others the wait for a timeout. */
+  async #takeLeave (): Promise<void> {
+    const { self, voter, transport, clock, options, log } = this.#parts
+    const node = voter.running?.node
+    if (node === undefined || voter.voters.length < 2 || !voter.voters.includes(self)) return
+    const leader = node.raft.leading
+    if (leader !== undefined) {
+      leader.transfer()
+      node.wake()
+      // With two voters the successor needs this peer's vote.
+      await within(clock, options.electionTimeout, {}, async (limited) => {
+        await node.until(() => (node.raft.leader ?? self) !== self, limited)
+      }).catch(() => {})
+    }
+    if (!options.leaveOnShutdown) return
+    await this.peerset.remove(transport.peerId)
+    this.#isRemoved = true
+    log.info('this peer has left the cluster')
+  }
+}

@@ -1,0 +1,193 @@
+/** Brings changes and reads to the leader, be it this peer, another one of ours, or one of Go's. */
+import type { PeerId } from '@libp2p/interface'
+import { peerIdOfText } from '../../address-text.ts'
+import type { AbortOptions } from '../../component.ts'
+import { errorText } from '../../component.ts'
+import type { RpcClient } from '../../rpc/rpc.ts'
+import { raceSignal, TimeoutError, withTimeout } from '../../signals.ts'
+import { isUnspoken } from './client.ts'
+import type { Position } from './core/messages.ts'
+import { NoLeaderError, NotTakenError, OutcomeUnknownError } from './errors.ts'
+import { type Change, maxForwarded } from './forward-frames.ts'
+import type { NodeParts, RaftNode } from './node.ts'
+import { stillWanted } from './proposer.ts'
+import type { Running, Voter } from './voter.ts'
+
+/** Bytes from which on a group of forwarded changes takes no more. */
+const maxGroupBytes = 1 << 20
+
+export interface RedirectParts extends NodeParts {
+  readonly voter: Voter
+  readonly rpc: RpcClient
+  /** Fires when the peer stops. */
+  readonly stopped: AbortSignal
+}
+
+interface Target extends Running {
+  readonly leader: string
+  readonly term: number
+}
+
+interface Group {
+  readonly term: number
+  readonly changes: Change[]
+  readonly done: Promise<boolean>
+  bytes: number
+}
+
+export class Redirect {
+  readonly #parts: RedirectParts
+  /** The last term whose leader turned out to be a Go peer. */
+  #goTerm = -1
+  #group: Group | undefined
+
+  constructor (parts: RedirectParts) {
+    this.#parts = parts
+  }
+
+  /** Known once something was asked of the leader. */
+  get isLedByGo (): boolean {
+    return this.#parts.voter.running?.node.raft.term === this.#goTerm
+  }
+
+  /** Resolves when the change is committed. Unless Go leads, the pinset here shows it by then. */
+  async change (change: Change, options: AbortOptions): Promise<void> {
+    await this.#withLeader(options, async (target) => {
+      if (target.leader === this.#parts.self) {
+        const { index } = await target.proposer.commit([change])
+        // It is committed, whatever becomes of this node.
+        await target.node.until(() => target.node.machine.applied >= index).catch(() => {})
+      } else if (target.term === this.#goTerm || !await this.#forwardInGroup(target, change)) {
+        await this.#askGo(target, change)
+      }
+    })
+  }
+
+  /** False where Go leads, which confirms no reads. */
+  async confirm (options: AbortOptions = {}): Promise<boolean> {
+    return await this.#withLeader(options, async (target) => {
+      const position = target.leader === this.#parts.self
+        ? await target.proposer.read()
+        : await this.#forward(target, []).catch((cause: unknown) => {
+          throw new NotTakenError(errorText(cause), { cause })
+        })
+      if (position !== undefined) await this.#applied(target.node, position)
+      return position !== undefined
+    })
+  }
+
+  async setVoter (peer: PeerId, isVoter: boolean, options: AbortOptions = {}): Promise<void> {
+    const { self, rpc } = this.#parts
+    await this.#withLeader(options, async ({ leader, proposer }) => {
+      if (leader === self) return await proposer.setVoter(peer.toString(), isVoter)
+      const method = isVoter ? 'Consensus.AddPeer' : 'Consensus.RmPeer'
+      await this.#byRpc(async (limited) => await rpc.call(peerIdOfText(leader), method, peer, limited))
+    })
+  }
+
+  /** Tries again only what surely no log has. */
+  async #withLeader<T> (options: AbortOptions, attempt: (target: Target) => Promise<T>): Promise<T> {
+    const { clock, options: { commitRetries, commitRetryDelay, heartbeatTimeout, waitForLeaderTimeout } } = this.#parts
+    for (let retries = 0;; retries++) {
+      options.signal?.throwIfAborted()
+      const target = this.#target() ?? await this.#waitForTarget(waitForLeaderTimeout, -1, options)
+      if (target === undefined) throw new NoLeaderError()
+      try {
+        return await raceSignal(attempt(target), options.signal)
+      } catch (error) {
+        if (!(error instanceof NotTakenError)) throw error
+        if (retries >= commitRetries) throw new NoLeaderError(error.message)
+      }
+      await clock.sleep(commitRetryDelay, options)
+      await this.#waitForTarget(2 * heartbeatTimeout, target.term, options)
+    }
+  }
+
+  #target (): Target | undefined {
+    const { voter: { running, failure }, stopped } = this.#parts
+    stopped.throwIfAborted()
+    if (failure !== undefined) throw failure
+    const leader = running?.node.raft.leader
+    return running === undefined || leader === undefined
+      ? undefined
+      : { ...running, leader, term: running.node.raft.term }
+  }
+
+  async #waitForTarget (ms: number, afterTerm: number, options: AbortOptions): Promise<Target | undefined> {
+    const { clock, conditions } = this.#parts
+    try {
+      await withTimeout(clock, ms, options, async (limited) => {
+        await conditions.until(() => (this.#target()?.term ?? -1) > afterTerm, limited)
+      })
+    } catch (error) {
+      options.signal?.throwIfAborted()
+      if (!(error instanceof TimeoutError)) throw error
+    }
+    return this.#target()
+  }
+
+  /** Changes that come at about the same time travel together. False where Go leads. */
+  async #forwardInGroup (target: Target, change: Change): Promise<boolean> {
+    let group = this.#group
+    if (group?.term !== target.term || group.changes.length >= maxForwarded || group.bytes >= maxGroupBytes) {
+      const changes: Change[] = []
+      group = this.#group = { term: target.term, changes, bytes: 0, done: this.#sendGroup(target, changes) }
+    }
+    group.changes.push(change)
+    group.bytes += change.command.data.length + (change.ifStill?.length ?? 0)
+    return await group.done
+  }
+
+  async #sendGroup (target: Target, changes: readonly Change[]): Promise<boolean> {
+    await this.#parts.clock.sleep(0)
+    if (this.#group?.changes === changes) this.#group = undefined
+    const position = await this.#forward(target, changes).catch(asUnknown)
+    // They are committed, also if this peer is far behind.
+    if (position !== undefined) await this.#applied(target.node, position).catch(() => {})
+    return position !== undefined
+  }
+
+  /** Undefined where Go leads. */
+  async #forward ({ leader, term }: Target, changes: readonly Change[]): Promise<Position | undefined> {
+    if (term === this.#goTerm) return undefined
+    try {
+      const position = await this.#parts.client.forward(leader, changes)
+      if (position === undefined) throw new NotTakenError('node is not the leader')
+      return position
+    } catch (error) {
+      if (!isUnspoken(error)) throw error
+      this.#goTerm = term
+      return undefined
+    }
+  }
+
+  /** Go's calls have no room for a condition, so it is checked here, where the pinset may be a moment old. */
+  async #askGo ({ leader, node }: Target, change: Change): Promise<void> {
+    if (change.ifStill !== undefined && (await stillWanted(node.machine, [change])).length === 0) return
+    const { pin, value } = change.command
+    const method = value === undefined ? 'Consensus.LogUnpin' : 'Consensus.LogPin'
+    await this.#byRpc(async (limited) => await this.#parts.rpc.call(peerIdOfText(leader), method, pin, limited))
+      .catch(asUnknown)
+  }
+
+  async #byRpc (call: (options: AbortOptions) => Promise<unknown>): Promise<void> {
+    const { clock, options: { networkTimeout, waitForLeaderTimeout } } = this.#parts
+    try {
+      await withTimeout(clock, networkTimeout + waitForLeaderTimeout, {}, call)
+    } catch (cause) {
+      throw cause instanceof Error && cause.name === 'DialError' ? new NotTakenError(cause.message, { cause }) : cause
+    }
+  }
+
+  async #applied (node: RaftNode, position: Position): Promise<void> {
+    node.raft.learnCommit(position)
+    node.wake()
+    await withTimeout(this.#parts.clock, this.#parts.options.networkTimeout, {}, async (limited) => {
+      await node.until(() => node.machine.applied >= position.index, limited)
+    })
+  }
+}
+
+function asUnknown (error: unknown): never {
+  throw error instanceof NotTakenError ? error : new OutcomeUnknownError(errorText(error))
+}

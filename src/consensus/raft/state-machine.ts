@@ -1,0 +1,192 @@
+/** The pinset that the committed entries make, in the same records as with the CRDT. One call at a time. */
+import type { AbortOptions, Logger } from '../../component.ts'
+import { errorText } from '../../component.ts'
+import { keyToCid } from '../../pin/keys.ts'
+import { asStored } from '../../pin/pin-json.ts'
+import type { Pin } from '../../pin/pin.ts'
+import { pinView } from '../../pinset/pin-view.ts'
+import { recordEffects } from '../../records/effects.ts'
+import { recordLayout } from '../../records/layout.ts'
+import { decodeRecord, readRecord } from '../../records/record.ts'
+import type { Records } from '../../records/records.ts'
+import { decode, encode, struct, uint } from '../../rpc/msgpack.ts'
+import { prefixRange, type Store, type StoreOperation } from '../../store/store.ts'
+import type { PinsetHooks } from '../consensus.ts'
+import { decodeSnapshot, encodeSnapshot, readCommand, type SnapshotItem } from './commands.ts'
+import type { RaftLog } from './core/log.ts'
+import type { Entry, Position } from './core/messages.ts'
+import type { SnapshotFiles } from './storage.ts'
+
+export const raftLayout = recordLayout('/r')
+const progressKey = '/r/progress'
+/** While it is there, the records do not count. It holds an index that is known to be committed. */
+const redoKey = '/redo'
+/** Weight of the entries in one batch. Heartbeats get their turn in between. */
+const batchWeight = 128 << 10
+
+interface Progress {
+  readonly view: number
+  readonly applied: number
+  readonly count: number
+}
+const progressSchema = struct<Progress>('progress', { view: ['v', uint], applied: ['a', uint], count: ['c', uint] })
+const nothing: Progress = { view: pinView.version, applied: 0, count: 0 }
+
+interface KeyChange {
+  readonly key: string
+  /** Undefined: it is removed. */
+  readonly value: Uint8Array | undefined
+  /** What the value says, if that is known. */
+  readonly pin?: Pin
+}
+
+export interface StateMachineParts {
+  readonly store: Store
+  readonly snapshots: SnapshotFiles
+  readonly log: Logger
+}
+
+export class StateMachine implements Records {
+  readonly layout = raftLayout
+  readonly store: Store
+  readonly #parts: StateMachineParts
+  #progress = nothing
+  #isDamaged = false
+
+  constructor (parts: StateMachineParts) {
+    this.#parts = parts
+    this.store = parts.store
+  }
+
+  get applied (): number {
+    return this.#progress.applied
+  }
+
+  readonly count = (): number => this.#progress.count
+
+  readonly onDamage = (): void => {
+    if (this.#isDamaged) return
+    this.#isDamaged = true
+    this.#parts.log.error('a record of the pinset is damaged: restart this peer, and it is made anew from the Raft log')
+    this.markForRedo().catch(() => {
+      this.#isDamaged = false
+    })
+  }
+
+  /** Reads how far the store has come. Also to be called after a write has failed. */
+  async load (): Promise<void> {
+    await this.store.mend?.()
+    const bytes = await this.store.get(progressKey)
+    try {
+      this.#progress = bytes === undefined ? nothing : decode(progressSchema, bytes)
+    } catch {
+      this.#progress = { ...nothing, view: 0 }
+    }
+  }
+
+  /** The next `mend` makes all records anew. */
+  async markForRedo (committed = this.applied): Promise<void> {
+    await this.store.batch([{ type: 'put', key: redoKey, value: encode(uint, committed) }], { sync: true })
+  }
+
+  /** Makes the records anew where they are in doubt. */
+  async mend (log: RaftLog): Promise<void> {
+    const mark = await this.store.get(redoKey)
+    if (mark === undefined && this.store.mayHaveGaps !== true && this.#progress.view === pinView.version) return
+    const committed = mark === undefined ? this.applied : decode(uint, mark)
+    this.#parts.log.info('making the pinset anew from the snapshot and the Raft log')
+    // Nothing is removed unless the snapshot can be read.
+    if (log.base.index > 0) await this.#parts.snapshots.read(log.snapshot, async () => {})
+    await this.markForRedo(committed)
+    for await (const keys of this.store.keys(prefixRange('/r/'))) {
+      await this.store.batch(keys.map((key) => ({ type: 'del', key })))
+    }
+    this.#progress = nothing
+    while (this.applied < committed) await this.advance(log, committed)
+    await this.store.batch([{ type: 'del', key: redoKey }], { sync: true })
+  }
+
+  /** Comes one step nearer to this index of the log: by a batch of entries, or by the snapshot. */
+  async advance (log: RaftLog, index: number, hooks?: PinsetHooks, options: AbortOptions = {}): Promise<void> {
+    if (this.applied < log.base.index) return await this.#restore(log.snapshot, hooks, options)
+    const entries = log.slice(this.applied + 1, index, batchWeight)
+    if (entries.length === 0) throw new RangeError(`the Raft log ends before entry ${index}`)
+    await this.write(entries.flatMap((entry) => this.#changeOf(entry)), this.applied + entries.length, hooks)
+  }
+
+  /** The stored values of these keys. */
+  async values (keys: readonly string[]): Promise<ReadonlyArray<Uint8Array | undefined>> {
+    const records = await this.store.getMany(keys.map(raftLayout.record))
+    return records.map((record) => record && readRecord(record)?.winner.value)
+  }
+
+  /** A range of the store is no snapshot, so nothing may be applied meanwhile. */
+  async saveSnapshot (position: Position, options: AbortOptions = {}): Promise<void> {
+    await this.#parts.snapshots.write(position, encodeSnapshot(this.#items(options)))
+  }
+
+  /** One batch. Of several changes of a key the last one counts. */
+  async write (all: readonly KeyChange[], applied: number, hooks?: PinsetHooks): Promise<void> {
+    const changes = [...new Map(all.map((change) => [change.key, change])).values()]
+    const records = await this.store.getMany(changes.map(({ key }) => raftLayout.record(key)))
+    const operations: StoreOperation[] = []
+    const told: Array<readonly [string, Pin | undefined]> = []
+    let { count } = this.#progress
+    for (const [place, { key, value, pin }] of changes.entries()) {
+      const record = records[place]
+      const before = record && readRecord(record)
+      if (record !== undefined && before === undefined) this.onDamage()
+      const item = value && pin && asStored(pin)
+      const read: typeof pinView.read = (_, bytes) => (bytes === value ? item : undefined) ?? pinView.read(key, bytes)
+      const after = value && { winner: { id: '', priority: applied, value }, others: 0 }
+      const effects = recordEffects({ ...pinView, read }, raftLayout, { key, before, after })
+      operations.push(...effects.operations)
+      count += effects.count
+      // Who pins the same again wants it tried again.
+      if (effects.change !== undefined || item !== undefined) told.push([key, effects.change?.item ?? item])
+    }
+    const progress = { view: pinView.version, applied, count }
+    operations.push({ type: 'put', key: progressKey, value: encode(progressSchema, progress) })
+    await this.store.batch(operations)
+    this.#progress = progress
+    for (const [key, pin] of told) {
+      if (pin === undefined) hooks?.unpinned(keyToCid(key))
+      else hooks?.pinned(pin)
+    }
+  }
+
+  #changeOf (entry: Entry): KeyChange | [] {
+    try {
+      return entry.kind === 'command' ? readCommand(entry.data) : []
+    } catch (error) {
+      this.#parts.log.error(`entry ${entry.index} of the Raft log is skipped:`, errorText(error))
+      return []
+    }
+  }
+
+  /** Writes and tells the difference. The applied index moves last, so what is cut off begins again. */
+  async #restore (snapshot: Position, hooks: PinsetHooks | undefined, { signal }: AbortOptions): Promise<void> {
+    const wanted = this.count() === 0 ? undefined : new Set<string>()
+    await this.#parts.snapshots.read(snapshot, async ({ chunks }) => {
+      for await (const items of decodeSnapshot(chunks)) {
+        signal?.throwIfAborted()
+        for (const { key } of items) wanted?.add(key)
+        await this.write(items, this.applied, hooks)
+      }
+    })
+    if (wanted !== undefined) {
+      for await (const names of this.store.keys({ ...prefixRange(raftLayout.records), signal })) {
+        const gone = names.map(raftLayout.keyOf).filter((key) => !wanted.has(key))
+        if (gone.length > 0) await this.write(gone.map((key) => ({ key, value: undefined })), this.applied, hooks)
+      }
+    }
+    await this.write([], snapshot.index)
+    this.#parts.log.info(`took the snapshot of entry ${snapshot.index}: ${this.count()} pins`)
+  }
+
+  async *#items ({ signal }: AbortOptions): AsyncGenerator<readonly SnapshotItem[]> {
+    for await (const records of this.store.entries({ ...prefixRange(raftLayout.records), signal })) {
+      yield records.map(([name, record]) => ({ key: raftLayout.keyOf(name), value: decodeRecord(record).winner.value }))
+    }
+  }
+}

@@ -1,0 +1,45 @@
+/** How far this peer and the other voters have come. */
+import type { AbortOptions } from '../../component.ts'
+import type { LogProgress } from '../../records/progress.ts'
+import { within } from '../../signals.ts'
+import type { RaftStatus, RaftVoter } from '../consensus.ts'
+import type { EntranceParts } from './entrance.ts'
+import type { Voter } from './voter.ts'
+
+export function progressOf (voter: Voter): LogProgress {
+  const raft = voter.running?.node.raft
+  const synced = voter.isOpen ? voter.machine.applied : 0
+  const known = Math.max(synced, raft?.log.commit ?? 0, raft?.leaderCommit ?? 0)
+  const height = raft?.log.last.index ?? synced
+  // Without a leader nobody knows what is missing.
+  return {
+    heads: Math.min(height, 1),
+    height,
+    synced,
+    known,
+    queue: known - synced,
+    wanted: 0,
+    dirty: raft?.leader === undefined
+  }
+}
+
+/** Each voter is asked itself, so this works the same under any leader, and under none. */
+export async function statusOf (
+  { self, voter, client, clock, options }: EntranceParts,
+  abort: AbortOptions
+): Promise<RaftStatus> {
+  const raft = voter.running?.node.raft
+  const positionOf = async (id: string): Promise<RaftVoter['position']> =>
+    id === self
+      ? raft && { term: raft.term, lastIndex: raft.log.last.index }
+      : await within(clock, options.heartbeatTimeout, abort, async () => await client.probe(id)).catch(() => undefined)
+  return {
+    role: voter.voters.length === 0 ? 'joining' : raft?.role ?? 'follower',
+    leader: raft?.leader,
+    term: raft?.term ?? 0,
+    commitIndex: raft?.log.commit ?? 0,
+    appliedIndex: progressOf(voter).synced,
+    snapshotIndex: raft?.log.snapshot.index ?? 0,
+    voters: await Promise.all(voter.voters.toSorted().map(async (id) => ({ id, position: await positionOf(id) })))
+  }
+}

@@ -1,0 +1,69 @@
+/** Asks other peers which Raft cluster they are in. */
+import type { PeerId } from '@libp2p/interface'
+import type { Multiaddr } from '@multiformats/multiaddr'
+import type { AbortOptions, Clock } from '../../component.ts'
+import { errorText } from '../../component.ts'
+import type { RpcClient } from '../../rpc/rpc.ts'
+import { within } from '../../signals.ts'
+import type { Transport } from '../../transport/transport.ts'
+import { isUnspoken, type RaftClient } from './client.ts'
+import { MembershipError } from './errors.ts'
+import type { RaftOptions } from './options.ts'
+
+export interface SurveyParts {
+  readonly transport: Transport
+  readonly rpc: RpcClient
+  readonly client: RaftClient
+  readonly clock: Clock
+  readonly options: RaftOptions
+}
+
+export interface Acquaintance {
+  readonly peer: PeerId
+  readonly term: number
+  /** None where it is in no cluster. */
+  readonly voters: readonly string[]
+  readonly addresses: readonly Multiaddr[]
+}
+
+export async function ask (
+  { transport, rpc, client, clock, options }: SurveyParts,
+  target: PeerId | Multiaddr,
+  abort: AbortOptions
+): Promise<Acquaintance> {
+  try {
+    return await within(clock, options.networkTimeout, abort, async (limited) => {
+      const peer = await transport.connect(target, limited)
+      const { term } = await client.probe(peer.toString())
+      const { clusterPeers, clusterPeersAddresses } = await rpc.call(peer, 'Cluster.ID', {}, limited)
+      return { peer, term, voters: clusterPeers.map(String), addresses: clusterPeersAddresses }
+    })
+  } catch (cause) {
+    abort.signal?.throwIfAborted()
+    const reason = isUnspoken(cause)
+      ? 'does not run Raft: it is a browser tab, or a peer with CRDT consensus'
+      : `does not answer: ${errorText(cause)}`
+    throw new MembershipError(`${target.toString()} ${reason}`, { cause })
+  }
+}
+
+/** Those of them that answer and run Raft. */
+export async function survey (
+  parts: SurveyParts,
+  targets: ReadonlyArray<PeerId | Multiaddr>,
+  abort: AbortOptions
+): Promise<readonly Acquaintance[]> {
+  const others = targets.filter((target) => target.toString() !== parts.transport.peerId.toString())
+  const answers = await Promise.all(others.map(async (target) => await ask(parts, target, abort).catch(() => [])))
+  abort.signal?.throwIfAborted()
+  return answers.flat()
+}
+
+/** Two clusters that were founded apart have different entries at the same positions, and Go's peers do not notice. */
+export async function checkNewcomer (parts: SurveyParts, peer: PeerId, abort: AbortOptions): Promise<void> {
+  const { voters } = await ask(parts, peer, abort)
+  if (voters.length === 0 || voters.includes(parts.transport.peerId.toString())) return
+  throw new MembershipError(
+    `${peer.toString()} belongs to another Raft cluster. Start it with \`daemon --bootstrap <address of a member>\`, which sets its data aside`
+  )
+}

@@ -1,0 +1,125 @@
+/** This peer's own part in a Raft cluster: its data, and the node that runs on it. */
+import { backoffTime } from '../../backoff.ts'
+import { errorText } from '../../component.ts'
+import { pauseFor } from '../../signals.ts'
+import { StoreError } from '../../store/errors.ts'
+import type { DurableState } from './core/messages.ts'
+import { joinAnew, MembershipError } from './errors.ts'
+import type { LoadedLog } from './log-store.ts'
+import { type NodeParts, RaftNode } from './node.ts'
+import { Proposer } from './proposer.ts'
+import type { StateMachine } from './state-machine.ts'
+import type { RaftStorage } from './storage.ts'
+import { openStoredRaft, type StoredRaft } from './stored-raft.ts'
+
+export interface VoterParts extends NodeParts {
+  readonly storage: RaftStorage
+  /** It cannot go on. */
+  readonly onEnd: (reason: Error) => void
+}
+
+export interface Running {
+  readonly node: RaftNode
+  readonly proposer: Proposer
+}
+
+export const damagedLog = (damage: string): MembershipError =>
+  new MembershipError(
+    `the Raft log of this peer is damaged: ${damage}. Others may count on what is lost, so it must not vote. To have it join anew, ${joinAnew}. If no other member is left, use \`state export\` and \`state import\``
+  )
+
+export class Voter {
+  readonly #parts: VoterParts
+  #stored: StoredRaft | undefined
+  #last: Running | undefined
+  #failure: unknown
+  #life: { readonly stop: AbortController, readonly done: Promise<void> } | undefined
+
+  constructor (parts: VoterParts) {
+    this.#parts = parts
+  }
+
+  /** Undefined before it takes part, and while its disk fails. */
+  get running (): Running | undefined {
+    return this.#last?.node.hasEnded === false ? this.#last : undefined
+  }
+  /** Why it does not run any more. */
+  get failure (): unknown {
+    return this.#failure
+  }
+  get isOpen (): boolean {
+    return this.#stored !== undefined
+  }
+  get machine (): StateMachine {
+    return this.#open.machine
+  }
+  /** None until it has joined. */
+  get voters (): readonly string[] {
+    const raft = this.#last?.node.raft
+    return raft === undefined || raft.isJoining ? [] : raft.log.configuration.voters
+  }
+
+  async open (): Promise<LoadedLog> {
+    const [stored, loaded] = await openStoredRaft(this.#parts.storage, this.#parts.log)
+    this.#stored = stored
+    return loaded
+  }
+
+  /** Takes part with the state that is stored. */
+  run (state: DurableState): void {
+    const stop = new AbortController()
+    this.#life = { stop, done: this.#live(state, stop.signal) }
+  }
+
+  /** Takes part with a new state. The stores must be empty. */
+  async begin (state: DurableState): Promise<void> {
+    await this.#open.logStore.write(state)
+    this.run(state)
+  }
+
+  async halt (): Promise<void> {
+    this.#life?.stop.abort(new Error('the peer stops'))
+    await this.#life?.done
+    this.#last = this.#failure = undefined
+  }
+
+  async close (): Promise<void> {
+    await this.halt()
+    const stored = this.#stored
+    this.#stored = undefined
+    await stored?.close()
+  }
+
+  get #open (): StoredRaft {
+    if (this.#stored === undefined) throw new StoreError('closed', 'the Raft data is not open')
+    return this.#stored
+  }
+
+  /** After a failed write nobody knows what the disk has. So the node begins anew from the disk, as after a crash. */
+  async #live (first: DurableState | undefined, signal: AbortSignal): Promise<void> {
+    const { clock, told, conditions, onEnd, options: { heartbeatTimeout } } = this.#parts
+    for (let failures = 1; !signal.aborted; failures++) {
+      try {
+        const node = new RaftNode(this.#parts, this.#open, first ?? await this.#reload())
+        first = this.#failure = undefined
+        this.#last = { node, proposer: new Proposer(node) }
+        this.#failure = await node.run(signal)
+      } catch (error) {
+        this.#failure = error
+      }
+      conditions.check()
+      const failure = this.#failure
+      if (failure instanceof MembershipError) return onEnd(failure)
+      if (failure instanceof StoreError && failure.reason === 'damaged') return onEnd(damagedLog(failure.message))
+      if (!signal.aborted) told.error('this peer takes no part in Raft until it can write again:', errorText(failure))
+      await pauseFor(clock, backoffTime(failures, heartbeatTimeout, 4 * heartbeatTimeout), signal)
+    }
+  }
+
+  async #reload (): Promise<DurableState> {
+    await this.#open.machine.load()
+    const { state, damage } = await this.#open.logStore.load()
+    if (state === undefined || damage !== undefined) throw damagedLog(damage ?? 'it is gone')
+    return state
+  }
+}

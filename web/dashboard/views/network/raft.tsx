@@ -1,0 +1,56 @@
+/** Leader, term, and the log of each voter. Nothing where the cluster has no Raft. */
+import type { JSX } from 'preact'
+import { useEffect } from 'preact/hooks'
+import { type RaftJson, raftSummary, type RaftVoterJson } from '../../../../src/api/json/raft.ts'
+import { unlessAbsent } from '../../absent.ts'
+import type { Session } from '../../session.ts'
+import type { Column } from '../../ui/index.ts'
+import { Badge, formatCount, Notice, Panel, shorten, Table, useLiveState, useLoaded } from '../../ui/index.ts'
+
+/** Ms between two looks: positions have no event. */
+const interval = 2000
+
+/** Undefined while it is not known, and with CRDT consensus. */
+export function useRaft (session: Session): RaftJson | undefined {
+  const [loaded, reload] = useLoaded(
+    session,
+    'raft',
+    async (signal) => await unlessAbsent(session.client.json.raft({ signal }))
+  )
+  const raft = loaded.kind === 'loaded' ? loaded.value : undefined
+  const isWatched = raft !== undefined || loaded.kind === 'failed'
+  useEffect(() => {
+    const timer = isWatched ? setInterval(reload, interval) : undefined
+    return () => clearInterval(timer)
+  }, [isWatched])
+  return useLiveState(session.live) === 'offline' ? undefined : raft
+}
+
+const figure = (value: number | null): string => value === null ? '–' : formatCount(value)
+
+const columns = (leader: string): ReadonlyArray<Column<RaftVoterJson>> => [
+  { key: 'name', title: 'Voter', cell: ({ id, peername }) => peername === '' ? shorten(id, 0, 8) : peername },
+  {
+    key: 'role',
+    title: 'Role',
+    cell: ({ id, term }) => {
+      if (term === null) return <Badge tone="bad">no answer</Badge>
+      return id === leader ? <Badge tone="good">leader</Badge> : <Badge tone="idle">follower</Badge>
+    }
+  },
+  { key: 'term', title: 'Term', numeric: true, wideOnly: true, cell: ({ term }) => figure(term) },
+  { key: 'log', title: 'Log', numeric: true, cell: ({ last_index: last }) => figure(last) },
+  { key: 'lag', title: 'Lag', numeric: true, cell: ({ lag }) => figure(lag) }
+]
+
+export function RaftPanel ({ raft }: { readonly raft: RaftJson }): JSX.Element {
+  const aside = <span class="muted">term {formatCount(raft.term)}, {formatCount(raft.commit_index)} committed</span>
+  return (
+    <Panel title="Raft" aside={aside}>
+      {raft.leader === ''
+        ? <Notice tone="error">{raftSummary(raft)}</Notice>
+        : <p class="muted">{raftSummary(raft)}</p>}
+      <Table caption="Voters" columns={columns(raft.leader)} rows={raft.voters} keyOf={({ id }) => id} />
+    </Panel>
+  )
+}
