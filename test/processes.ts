@@ -87,6 +87,8 @@ export interface PeerProcess {
   readonly stop: (signal?: NodeJS.Signals) => Promise<void>
   /** What the daemon wrote to stdout and stderr since it was first started. */
   readonly log: () => string
+  /** Null while it runs. */
+  readonly exitCode: () => number | null
   readonly ctl: (...args: string[]) => Promise<Output>
   readonly remove: () => Promise<void>
 }
@@ -96,6 +98,8 @@ export interface PeerSettings {
   readonly secret: string
   /** `helia` or the API port of a kubo. */
   readonly ipfs: 'helia' | number
+  /** @default 'crdt' */
+  readonly consensus?: 'crdt' | 'raft'
   /** An empty folder to use. @default a new temporary one */
   readonly folder?: string
   /** More `CLUSTER_*` settings. */
@@ -122,7 +126,12 @@ export async function createPeerProcess (settings: PeerSettings): Promise<PeerPr
     ...settings.ipfs === 'helia' ? {} : { CLUSTER_IPFSHTTP_NODEMULTIADDRESS: `/ip4/127.0.0.1/tcp/${settings.ipfs}` },
     ...settings.env
   }
-  const init = await run('ipfs-cluster-service', ['init', ...settings.ipfs === 'helia' ? ['--ipfs', 'helia'] : []], {
+  const init = await run('ipfs-cluster-service', [
+    'init',
+    '--consensus',
+    settings.consensus ?? 'crdt',
+    ...settings.ipfs === 'helia' ? ['--ipfs', 'helia'] : []
+  ], {
     env
   })
   if (init.code !== 0) throw new Error(`init ended with ${init.code}: ${init.stderr}`)
@@ -137,6 +146,7 @@ export async function createPeerProcess (settings: PeerSettings): Promise<PeerPr
     base,
     host,
     pid: () => daemon?.pid ?? 0,
+    exitCode: () => daemon?.exitCode ?? null,
     readyAfter: () => readyAfter,
     log: () => log,
     start: async (args = []) => {

@@ -5,6 +5,7 @@
  * npm run bench -- --million [--go]   the same with 1,000,000 pins in one round, for ours alone unless asked; the newcomer joins the server that accepted them
  * npm run bench -- --browser [--rounds 3] [--only member,pins,content,tabs,scroll,size] [--pins 20000,100000] [--profile FOLDER]   tabs (browser.ts)
  * npm run bench -- --sync [--rounds 3] [--pins 20000,100000] [--batch 1]   a pinset into a fresh Node member (sync.ts)
+ * npm run bench -- --raft [--pins 20000]   three peers with Raft, ours and Go's (raft.ts)
  * npm run bench -- --costs   what nobody can go below here: signature, hash, fsync, round trip (costs.ts)
  */
 import { mkdir, writeFile } from 'node:fs/promises'
@@ -16,6 +17,7 @@ import { closeAll } from './kinds.ts'
 import type { RawOptions } from './options.ts'
 import { serverBenchOptions } from './options.ts'
 import { profileLines } from './profile.ts'
+import { raftLines } from './raft.ts'
 import { reportHtml } from './report.ts'
 import { benchServers } from './servers.ts'
 import { syncLines } from './sync.ts'
@@ -41,6 +43,7 @@ const { values } = parseArgs({
     browser: { type: 'boolean', default: false },
     profile: { type: 'string' },
     sync: { type: 'boolean', default: false },
+    raft: { type: 'boolean', default: false },
     costs: { type: 'boolean', default: false },
     batch: { type: 'string', default: '1' }
   }
@@ -87,5 +90,7 @@ if (values.browser) {
 } else if (values.sync) {
   const sizes = (values.pins ?? '20000,100000').split(',').map(Number)
   console.log([machine, ...await syncLines(sizes, Number(values.rounds ?? 3), Number(values.batch))].join('\n'))
+} else if (values.raft) {
+  console.log([machine, ...await raftLines(Number(values.pins ?? 20_000), Number(values.clients))].join('\n'))
 } else if (values.costs) console.log([machine, ...await costLines()].join('\n'))
 else await servers(values)

@@ -38,7 +38,7 @@ export const linesOf = async (consensus: Consensus, filter?: PinsFilter): Promis
 export const namesOf = async (consensus: Consensus, filter?: PinsFilter): Promise<string[]> =>
   (await collect(consensus.log.pinset.pins(filter))).map(({ name }) => name)
 
-export function consensusContract (name: string, openCluster: OpenConsensus): void {
+export function consensusContract (name: string, openCluster: OpenConsensus, { hasVoters = false } = {}): void {
   const openMany: OpenConsensus = async (count, options) => {
     const members = await openCluster(count, options)
     onTestFinished(() => stopAll(members.map(({ consensus }) => consensus)))
@@ -270,6 +270,9 @@ export function consensusContract (name: string, openCluster: OpenConsensus): vo
       await consensus.stop()
       await expect(consensus.log.put(testPin(1))).rejects.toThrow()
     })
+
+    // Voters are named in the log, and all of them are trusted.
+    if (hasVoters) return
 
     it('counts itself and the senders of metrics as the peerset, in order', async () => {
       const [member] = await openMany(2)

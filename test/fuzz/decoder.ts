@@ -72,3 +72,13 @@ export function faultOf (decoder: Decoder, bytes: Uint8Array): string | undefine
     return `it refuses what was encoded of its value, ${toHex(once)}: ${textOf(error)}`
   }
 }
+
+/** The bytes as a network brings them: in pieces, the size of which they decide themselves. */
+export async function* pieces (bytes: Uint8Array): AsyncGenerator<Uint8Array> {
+  const size = 1 + bytes.length % 61
+  for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size)
+}
+
+export async function readAll (values: AsyncIterable<unknown>): Promise<void> {
+  for await (const _ of values) { /* only read */ }
+}

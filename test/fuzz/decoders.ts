@@ -70,7 +70,9 @@ import pins from '../vectors/wire/pin-proto.json' with { type: 'json' }
 import pubsub from '../vectors/wire/pubsub.json' with { type: 'json' }
 import streams from '../vectors/wire/rpc-streams.json' with { type: 'json' }
 import type { Decoder } from './decoder.ts'
+import { pieces, readAll } from './decoder.ts'
 import { levelFiles, tableAround } from './level-files.ts'
+import { raftDecoders } from './raft.ts'
 
 const encoder = new TextEncoder()
 const textDecoder = new TextDecoder()
@@ -84,16 +86,6 @@ const bodyOf = (frame: Uint8Array): Uint8Array => frame.subarray(4)
 /** Of a block that has a format. */
 const node = CID.createV1(dagPb.code, cid.multihash)
 const address = `/ip4/127.0.0.1/tcp/9098/ws/p2p/${peer.toString()}`
-
-/** The bytes as a network brings them: in pieces, the size of which they decide themselves. */
-async function* pieces (bytes: Uint8Array): AsyncGenerator<Uint8Array> {
-  const size = 1 + bytes.length % 61
-  for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size)
-}
-
-async function readAll (values: AsyncIterable<unknown>): Promise<void> {
-  for await (const _ of values) { /* only read */ }
-}
 
 const link = {
   clusterName: 'ipfs-cluster',
@@ -584,4 +576,4 @@ const texts: readonly Decoder[] = [
   }
 ]
 
-export const decoders: readonly Decoder[] = [...wire, ...files, ...texts]
+export const decoders: readonly Decoder[] = [...wire, ...raftDecoders, ...files, ...texts]

@@ -57,7 +57,7 @@ export interface MixedCluster {
   readonly close: () => Promise<void>
 }
 
-const output = async (
+export const output = async (
   program: 'ipfs-cluster-ctl' | 'ipfs-cluster-service',
   args: readonly string[],
   env: NodeJS.ProcessEnv = {}

@@ -179,6 +179,7 @@ export async function runIpfs (api: string, args: readonly string[], input = '',
 }
 
 export interface GoPeer extends Counterpart {
+  readonly folder: string
   readonly base: string
   /** Multiaddr of the REST API, for `ctl --host`. */
   readonly host: string
@@ -251,11 +252,17 @@ export async function createGoPeer (
   const peer = daemon(service, ['daemon'], env, folder, async () => (await id()).ipfs.error === '')
   let peerId = ''
   return {
+    folder,
     base,
     host: `${local}${rest}`,
     ...peer,
     start: async (args) => {
-      await peer.start(args)
+      const from = peer.log().length
+      await peer.start(args).catch(async (error: unknown) => {
+        // Go's API listens a moment before it can answer, and a request in that moment ends the process.
+        if (!peer.log().includes('(*Client).makeCall(0x0', from)) throw error
+        await peer.start(args)
+      })
       peerId = (await id()).id
     },
     addresses: {

@@ -1,0 +1,122 @@
+/** Three peers with Raft on this machine: ours, Go's, and for elections both together. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Side } from '../interop/members.ts'
+import { goPresent } from '../interop/programs.ts'
+import { eventually, type RaftProcess, RaftProcesses, startReady } from '../raft/processes.ts'
+import { call, freshCid, median, pinRun } from './load.ts'
+
+const elections = 7
+/** Go tells who leads only in its log. Lines about single pins are off, but for one of Go's that comes with "ready". */
+const env = { CLUSTER_MONITORPINGINTERVAL: '15s', IPFS_CLUSTER_LOG_LEVEL: 'error,cluster:info,raftlib:info' }
+const say = (text: string): boolean => process.stderr.write(`${text}\n`)
+
+type Figures = Map<string, number>
+
+async function termLed (member: RaftProcess): Promise<number> {
+  if (member.side === 'go') return Number([...member.log().matchAll(/election won\D*(\d+)/g)].at(-1)?.[1] ?? 0)
+  const { role, term } = JSON.parse(await member.get('/raft')) as { role: string, term: number }
+  return role === 'leader' ? term : 0
+}
+
+async function leaderAmong (members: readonly RaftProcess[], afterTerm = 0): Promise<readonly [RaftProcess, number]> {
+  return await eventually(async () => {
+    const terms = await Promise.all(members.map(termLed))
+    const term = Math.max(...terms)
+    return term > afterTerm && [members[terms.indexOf(term)] as RaftProcess, term] as const
+  })
+}
+
+async function seconds (work: () => Promise<unknown>): Promise<number> {
+  const begin = performance.now()
+  await work()
+  return (performance.now() - begin) / 1000
+}
+
+async function withCluster<T> (
+  sides: readonly Side[],
+  use: (members: readonly RaftProcess[]) => Promise<T>
+): Promise<T> {
+  const cluster = new RaftProcesses(env)
+  try {
+    await cluster.found(sides)
+    return await use(cluster.members)
+  } catch (error) {
+    say(cluster.logs())
+    throw error
+  } finally {
+    await cluster.close()
+  }
+}
+
+/** From the kill of the leader until another one has won. */
+async function failover (members: readonly RaftProcess[]): Promise<number> {
+  const times = []
+  while (times.length < elections) {
+    const [leader, term] = await leaderAmong(members)
+    await leader.stop('SIGKILL')
+    times.push(await seconds(async () => await leaderAmong(members.filter((each) => each !== leader), term)))
+    await startReady(leader)
+    await sleep(500)
+  }
+  say(
+    `new leader among ${members.map(({ side }) => side).join(', ')}: ${
+      times.map((time) => time.toFixed(2)).join(' ')
+    } s`
+  )
+  return median(times)
+}
+
+async function underLoad (members: readonly RaftProcess[], pins: number, clients: number): Promise<Figures> {
+  const figures: Figures = new Map()
+  const [leader, term] = await leaderAmong(members)
+  const follower = members.find((each) => each !== leader) as RaftProcess
+  const note = (name: string, value: number): void => {
+    figures.set(name, value)
+    say(`${leader.side}, ${name}: ${value.toFixed(2)}`)
+  }
+  const pinAt = async ({ base, ipfs }: RaftProcess, count: number): ReturnType<typeof pinRun> =>
+    await pinRun(base, Math.ceil(count), clients, { standIn: ipfs })
+  await pinAt(leader, pins / 2)
+  for (const [name, member] of [['the leader', leader], ['a follower', follower]] as const) {
+    const { acceptedPerSecond, p99 } = await pinAt(member, pins)
+    note(`pins through ${name} /s`, acceptedPerSecond)
+    note(`answer through ${name}, p99 ms`, p99)
+  }
+  note('elections without a fault', (await leaderAmong(members))[1] - term)
+
+  await follower.stop()
+  await pinAt(leader, 2.5 * pins)
+  const last = freshCid()
+  await call(leader.base, 'POST', `/pins/${last}`)
+  const comeBack = async (): Promise<void> => {
+    await startReady(follower)
+    await eventually(async () => (await call(follower.base, 'GET', `/allocations/${last}`)).status === 200)
+  }
+  note(`start and catch up with ${2.5 * pins} pins, s`, await seconds(comeBack))
+  await follower.stop()
+  note(`ready after a restart with ${5 * pins} pins, s`, await seconds(comeBack))
+  return figures
+}
+
+export async function raftLines (pins: number, clients: number): Promise<readonly string[]> {
+  const columns: Figures[] = []
+  const failoverOf = 'new leader after a kill, median s'
+  for (const side of goPresent ? ['ours', 'go'] as const : ['ours'] as const) {
+    const figures = await withCluster([side, side, side], async (members) => await underLoad(members, pins, clients))
+    columns.push(figures.set(failoverOf, await withCluster([side, side, side], failover)))
+  }
+  const [ours = new Map<string, number>(), go] = columns
+  for (const third of go === undefined ? [] : ['ours', 'go'] as const) {
+    const name = `the same with ${third === 'go' ? 'two Go peers' : 'one Go peer'} among the three`
+    ours.set(name, await withCluster(['ours', 'go', third], failover))
+    go?.set(name, go.get(failoverOf) ?? NaN)
+  }
+  const cell = (value = NaN): string => (Number.isFinite(value) ? value.toFixed(value < 100 ? 2 : 0) : '-').padStart(9)
+  return [
+    `${''.padEnd(48)}     ours       Go  ours/Go`,
+    ...Array.from(
+      ours,
+      ([name, value]) => name.padEnd(48) + [value, go?.get(name), value / (go?.get(name) ?? NaN)].map(cell).join('')
+    )
+  ]
+}

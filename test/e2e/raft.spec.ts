@@ -1,0 +1,50 @@
+/** Raft in a browser: the dashboard of a voter, a tab that wants to join, and the simulator. */
+import { pathToFileURL } from 'node:url'
+import { run } from '../processes.ts'
+import { pagePath } from '../raft/page/build.ts'
+import { errorsOf, expectAccessible, expectInside } from './support/dashboard.ts'
+import { expect, idOf, test } from './support/fixtures.ts'
+
+test('the dashboard shows the voters, and a tab is told that it cannot be one', async ({ page, browser, cluster, tabs }) => {
+  const first = await cluster.peer('first', { consensus: 'raft' })
+  const second = await cluster.peer('second', { consensus: 'raft' }, [
+    '--bootstrap',
+    (await idOf(first)).addresses.join()
+  ])
+  const errors = errorsOf(page)
+  await page.goto(`${first.base}/webui/#/peers`)
+  const voters = page.getByRole('table', { name: 'Voters' })
+  await expect(voters.getByRole('row', { name: /(first|second) leader \d+ \d+ 0/ })).toBeVisible()
+  await expect(voters.getByRole('row', { name: /(first|second) follower \d+ \d+ 0/ })).toBeVisible()
+  await expect(voters.getByRole('row', { name: /second/ })).toBeVisible()
+  await second.stop('SIGKILL')
+  await page.setViewportSize({ width: 390, height: 800 })
+  await expect(page.getByText('There is no leader, so nothing can be pinned or unpinned. 1 of 2 voters')).toBeVisible()
+  await expect(voters.getByRole('row', { name: /second no answer/ })).toBeVisible()
+  await expectInside(page)
+
+  const invitation = (await run('ipfs-cluster-service', ['invite'], { env: first.env })).stdout.toString()
+  const join = `#join=${/eyJ\S+/.exec(invitation)?.[0]}`
+  await page.goto(`${first.base}/webui/${join}`)
+  await expect(page.getByText('a browser cannot be a member of a Raft cluster')).toBeVisible()
+  await expect((await tabs.open(browser)).evaluate(async (link) => await lab.join({ join: link }), join)).rejects
+    .toThrow('cannot be a member')
+  expect(errors).toEqual([])
+})
+
+test('the simulator elects another leader, and none without a majority', async ({ page }) => {
+  const errors = errorsOf(page)
+  await page.goto(pathToFileURL(pagePath).href)
+  await page.getByLabel('Speed').selectOption('10 times')
+  for (const [before, fault] of ['Clock jump', 'Crash', 'Crash', 'Partition'].entries()) {
+    await page.locator('[data-role=leader]').getByRole('button', { name: fault, pressed: false }).click()
+    await expect(page.locator('[aria-pressed=true]')).toHaveCount(before + 1)
+  }
+  await expect(page.getByText('Nobody leads')).toBeVisible()
+  await page.getByRole('button', { name: 'Mend everything' }).click()
+  await expect(page.getByText(/^[A-E] leads/)).toBeVisible()
+  await expect(page.locator('.holds')).toHaveCount(5)
+  await page.getByRole('button', { name: 'Pause' }).click()
+  await expectAccessible(page)
+  expect(errors).toEqual([])
+})

@@ -1,0 +1,162 @@
+/** Raft as operators meet it: programs, folders and real disks. */
+import { mkdir, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { folderAt } from '../../node/folder.ts'
+import { RaftFolder } from '../../node/raft/raft-folder.ts'
+import { silentLogger } from '../../src/component.ts'
+import { raftSchema } from '../../src/config/raft.ts'
+import { defaultsOf } from '../../src/config/schema.ts'
+import { foundingState } from '../../src/consensus/raft/core/messages.ts'
+import type { LoadedLog } from '../../src/consensus/raft/log-store.ts'
+import { openStoredRaft } from '../../src/consensus/raft/stored-raft.ts'
+import { freshCid } from '../bench/load.ts'
+import { mountSmallDisk } from '../chaos/processes/small-disk.ts'
+import { pieces } from '../fuzz/decoder.ts'
+import { createPeerProcess, run } from '../processes.ts'
+import { checkHistory } from '../raft/history.ts'
+import { raftOf, startReady } from '../raft/processes.ts'
+import { expectEverywhere, openProcesses, pinAt, pinOnce, shortLog } from '../raft/under-test.ts'
+
+describe('processes', { timeout: 300_000 }, () => {
+  it('keep the pinset linearizable while they are killed, paused and cut off', async () => {
+    const cluster = openProcesses(shortLog)
+    await cluster.found(['ours', 'ours', 'ours'], { canPart: true })
+    const verdict = await checkHistory(cluster, {
+      operations: 1500,
+      faults: 3,
+      seed: 1,
+      isConfirmed: true,
+      say: () => {}
+    })
+    expect(verdict.wrong).toEqual([])
+    expect(verdict.reads).toBeGreaterThan(300)
+  })
+
+  it('join by an invitation, recover from a lost quorum, and hand the pinset to the CRDT and back', async () => {
+    const cluster = openProcesses()
+    const first = await cluster.create('ours')
+    await startReady(first)
+    const cids = [await pinAt(first, 'name=kept&meta-a=1')]
+
+    const second = await createPeerProcess({ name: 'second', secret: cluster.secret, ipfs: 'helia' })
+    onTestFinished(second.remove)
+    onTestFinished(async () => await second.stop('SIGKILL'))
+    const service = async (...args: string[]): Promise<string> => {
+      const { code, stdout, stderr } = await run('ipfs-cluster-service', args, { env: second.env })
+      expect(code, stderr).toBe(0)
+      return stdout.toString()
+    }
+    await service('join', '--yes', /eyJ\S+/.exec(await first.service('invite'))?.[0] ?? '')
+    await startReady(second)
+    cids.push(await pinAt(second))
+    expect((await second.ctl('health', 'raft')).stdout.toString()).toContain('of 2 voters answer, and a change needs 2')
+    await second.stop('SIGKILL')
+    await first.stop('SIGKILL')
+
+    const file = join(first.folder, 'pins.json')
+    const exported = await first.service('state', 'export')
+    await writeFile(file, exported)
+    await service('init', '--force', '--ipfs', 'helia')
+    await service('state', 'import', '--force', file)
+    expect(await service('state', 'export')).toBe(exported)
+    await writeFile(join(first.folder, 'peerstore'), '')
+    await first.service('state', 'import', '--force', file)
+    await writeFile(file, `${exported}{"cid":`)
+    await expect(first.service('state', 'import', '--force', file)).rejects.toThrow('importing state')
+    expect(await first.service('state', 'export')).toBe(exported)
+    await expect(first.service('state', 'crdt', 'info')).rejects.toThrow('only be run on peers initialized with crdt')
+    await startReady(first)
+    await expectEverywhere([first], [...cids, await pinAt(first)])
+
+    await service('init', '--force', '--ipfs', 'helia', '--consensus', 'raft')
+    await startReady(second, ['--bootstrap', first.address, '--leave'])
+    expect((await second.ctl('pin', 'ls')).stdout.toString().trim().split('\n')).toHaveLength(3)
+    await second.stop()
+    expect((await readdir(second.folder)).filter((name) => name.includes('.old.'))).toEqual([
+      'raft.old.0',
+      'raft.old.1'
+    ])
+    expect((await raftOf(first)).voters).toHaveLength(1)
+  })
+
+  it('refuse pins on a full disk, and go on when there is room', async ({ skip }) => {
+    const disk = await mountSmallDisk() ?? skip('this user may not mount')
+    onTestFinished(disk.remove)
+    const peer = await openProcesses().create('ours', { CLUSTER_RAFT_DATAFOLDER: join(disk.folder, 'raft') })
+    await startReady(peer)
+    const cids = [await pinAt(peer)]
+    await disk.fill()
+    await expect(async () => {
+      while (cids.length < 1000) cids.push(await pinOnce(peer.base, freshCid()))
+    }).rejects.toThrow('no room left')
+    await disk.free()
+    cids.push(await pinAt(peer))
+    await peer.stop('SIGKILL')
+    await startReady(peer)
+    await expectEverywhere([peer], cids)
+  })
+})
+
+describe('the folder', () => {
+  const log = silentLogger.forComponent('')
+
+  async function newFolder (): Promise<RaftFolder> {
+    const path = await mkdtemp(join(tmpdir(), 'pinswarm-raft-'))
+    onTestFinished(async () => await rm(path, { recursive: true }))
+    return new RaftFolder(folderAt(path), { ...defaultsOf(raftSchema), backupsRotate: 2 }, log)
+  }
+
+  /** Writes two entries, harms the file that has them, and opens it twice. */
+  async function afterHarm (harm: (bytes: Buffer) => Buffer): Promise<LoadedLog> {
+    const folder = await newFolder()
+    const [{ logStore, close }] = await openStoredRaft(folder, log)
+    await logStore.write(foundingState([]))
+    await logStore.write({ ...foundingState([]), lastIndex: 2, entries: [{ index: 2, term: 1, kind: 'noop' }] })
+    await close()
+    const file = join(
+      folder.path,
+      'log',
+      (await readdir(join(folder.path, 'log'))).find((name) => name.endsWith('.log')) ?? ''
+    )
+    await writeFile(file, harm(await readFile(file)))
+    await (await folder.open()).close()
+    const [again, loaded] = await openStoredRaft(folder, log)
+    await again.close()
+    return loaded
+  }
+
+  it('drops a write that was torn, which nobody was told of', async () => {
+    expect(await afterHarm((bytes) => bytes.subarray(0, -20))).toMatchObject({
+      damage: undefined,
+      state: { lastIndex: 1 }
+    })
+  })
+
+  it('remembers that a whole write was damaged', async () => {
+    const { damage } = await afterHarm((bytes) => bytes.fill(1, bytes.length - 20))
+    expect(damage).toBe('a write cannot be read any more')
+  })
+
+  it('gives out no damaged snapshot', async () => {
+    const { snapshots, path } = await newFolder()
+    const position = { index: 9, term: 2 }
+    await snapshots.prepare()
+    await snapshots.write(position, pieces(new Uint8Array(100).fill(1)))
+    expect(await snapshots.read(position, async ({ size }) => size)).toBe(100)
+    await truncate(join(path, 'snapshots/2-9.snapshot'), 90)
+    await expect(snapshots.read(position, async () => {})).rejects.toThrow('fails its checksum')
+  })
+
+  it('keeps as many backups as it is told', async () => {
+    const folder = await newFolder()
+    for (const name of ['first', 'second', 'third']) {
+      await mkdir(join(folder.path, name), { recursive: true })
+      await folder.backUp()
+      await folder.backUp()
+    }
+    expect((await readdir(join(folder.path, '..'), { recursive: true })).sort())
+      .toEqual(['raft', 'raft.old.0', 'raft.old.0/third', 'raft.old.1', 'raft.old.1/second'])
+  })
+})

@@ -1,0 +1,312 @@
+import { describe, expect, it } from 'vitest'
+import { silentLogger } from '../../src/component.ts'
+import { foundingState } from '../../src/consensus/raft/core/messages.ts'
+import { LogStore } from '../../src/consensus/raft/log-store.ts'
+import { withRaftPinset } from '../../src/consensus/raft/offline.ts'
+import { MemoryStore } from '../../src/store/memory.ts'
+import { consensusContract, namesOf, testPin } from '../contract/consensus.ts'
+import { collect, testCid, testPeer, testPeers } from '../contract/values.ts'
+import { MemoryCluster, type MemoryMember, MemoryStorage } from './in-memory.ts'
+
+consensusContract('Raft', async (count) =>
+  (await new MemoryCluster().found(count)).map((member) => ({
+    peerId: member.peerId,
+    consensus: member.consensus,
+    told: member.told,
+    metrics: [],
+    restart: async () => {
+      await member.stop()
+      return (await member.start()).consensus
+    }
+  })), { hasVoters: true })
+
+const put = async ({ consensus }: MemoryMember, ...numbers: number[]): Promise<unknown> =>
+  await Promise.all(numbers.map(async (number) => await consensus.log.put(testPin(number, { name: `${number}` }))))
+const range = (count: number): number[] => Array.from({ length: count }, (_, number) => number)
+const votersOf = async ({ consensus }: MemoryMember): Promise<number> => (await consensus.peerset.peers()).length
+const shortLog = { snapshotInterval: 1000, snapshotThreshold: 2, trailingLogs: 1 }
+
+async function confirmedNames ({ consensus }: MemoryMember): Promise<readonly string[]> {
+  await consensus.log.confirm?.()
+  return (await namesOf(consensus)).sort()
+}
+
+describe('changes', () => {
+  it('share a few syncs on each member, and show at once where they were made', async () => {
+    const members = await new MemoryCluster().found(3)
+    for (const { storage } of members) storage.syncs = 0
+    await put(members[1], ...range(200))
+    expect(members[1].peer.pinCount()).toBe(200)
+    for (const { storage } of members) expect(storage.syncs).toBeLessThanOrEqual(4)
+  })
+
+  it('are seen by an unpin at another member', async () => {
+    const [, one, other] = await new MemoryCluster().found(3)
+    await put(one, 1)
+    expect(other.peer.pinCount()).toBe(0)
+    expect((await other.peer.unpin(testCid(1))).name).toBe('1')
+  })
+
+  it("have their condition checked by the leader, not in a follower's old pinset", async () => {
+    const [leader, follower] = await new MemoryCluster().found(3)
+    await put(follower, 1)
+    const unlessChanged = await follower.peer.pinGet(testCid(1))
+    await leader.consensus.log.put(testPin(1, { name: 'renewed' }))
+    await follower.consensus.log.delete(testCid(1), { unlessChanged })
+    expect(await confirmedNames(leader)).toEqual(['renewed'])
+  })
+
+  it('have an unknown outcome without a majority, are not repeated, and count for an export only', async () => {
+    const cluster = new MemoryCluster()
+    const [leader, follower] = await cluster.found(3)
+    cluster.network.partition([leader.peerId])
+    await expect(put(leader, 1)).rejects.toThrow('leadership lost while committing log: the outcome is unknown')
+    await expect(put(leader, 2)).rejects.toThrow(/^timed out waiting for leader: .* Nothing was changed/)
+    await expect(confirmedNames(leader)).rejects.toThrow('timed out waiting for leader')
+    await put(follower, 3)
+    await leader.stop()
+    const exported = await withRaftPinset(
+      leader.storage,
+      silentLogger.forComponent(''),
+      (pinset) => collect(pinset.pins())
+    )
+    expect(exported.map(({ name }) => name)).toEqual(['1'])
+    cluster.network.heal()
+    expect(await confirmedNames(await leader.start())).toEqual(['3'])
+  })
+
+  it('go on without an election timeout when the leader stops', async () => {
+    const cluster = new MemoryCluster()
+    const [leader, ...others] = await cluster.found(3)
+    const begin = cluster.clock.now()
+    await leader.stop()
+    expect(others.filter(({ consensus }) => consensus.isInCharge())).toHaveLength(1)
+    expect(cluster.clock.now() - begin).toBeLessThan(cluster.options.heartbeatTimeout)
+  })
+
+  it('that expire and re-allocate pins come from the leader alone', async () => {
+    const cluster = new MemoryCluster(
+      {},
+      { stateSyncInterval: 2000, monitorPingInterval: 1000, disableRepinning: false }
+    )
+    const [leader, follower, lost] = await cluster.found(3)
+    await cluster.until(() => leader.peer.metrics('freespace').length === 3)
+    for (const number of range(8)) {
+      await follower.peer.pin(testCid(number), { expireAt: cluster.clock.now() + 3000 })
+      await leader.peer.pin(testCid(10 + number), {
+        replicationFactorMin: 1,
+        replicationFactorMax: 1,
+        userAllocations: [lost.peerId]
+      })
+    }
+    await lost.stop()
+    await cluster.until(() =>
+      leader.lines.includes('re-allocated 8 pins; 0 could not be') && leader.peer.pinCount() === 8
+    )
+    expect(follower.lines.filter((line) => /re-allocat|the pin expired/.test(line))).toEqual([])
+  })
+})
+
+describe('snapshots', () => {
+  it('replace the pinset of a member that was away, and only the difference is told', async () => {
+    const cluster = new MemoryCluster(shortLog)
+    const [leader, follower, away] = await cluster.found(3)
+    await put(away, 1, 2)
+    cluster.network.partition([away.peerId])
+    await leader.consensus.log.delete(testCid(1))
+    await put(leader, 3, 4)
+    await cluster.until(() => follower.storage.files.has(leader.peer.sync().height))
+    // This leader has kept the log for it. The next one has not.
+    await leader.stop()
+    away.told.length = 0
+    cluster.network.heal()
+    expect(await confirmedNames(away)).toEqual(['2', '3', '4'])
+    expect(away.lines.join()).toContain('took the snapshot')
+    expect(away.told).toEqual([`pinned ${testCid(3)} 3`, `pinned ${testCid(4)} 4`, `unpinned ${testCid(1)}`])
+  })
+
+  it('are not needed by a member for which the leader has kept the log', async () => {
+    const cluster = new MemoryCluster(shortLog)
+    const [leader, , away] = await cluster.found(3)
+    await away.stop()
+    await put(leader, ...range(20))
+    await cluster.until(() => leader.storage.files.has(22))
+    expect(await confirmedNames(await away.start())).toHaveLength(20)
+    expect(away.lines.join()).not.toContain('took the snapshot')
+  })
+
+  it('shorten the log, are written again when lost, and bring a lost pinset back', async () => {
+    const cluster = new MemoryCluster(shortLog)
+    const [first] = await cluster.found(1)
+    await put(first, ...range(20))
+    await cluster.until(async () => (await collect(first.storage.log.keys({}))).flat().length === 2)
+    first.storage.files.clear()
+    const second = await cluster.add({ joinThrough: first.addresses })
+    await second.peer.ready()
+    await second.stop()
+    second.storage.pinset = new MemoryStore()
+    expect(await confirmedNames(await second.start())).toHaveLength(20)
+  })
+})
+
+describe('members', () => {
+  it('join through a follower, and keep their log when told to join again', async () => {
+    const cluster = new MemoryCluster()
+    const [leader, follower] = await cluster.found(3)
+    await put(leader, 1)
+    const newcomer = await cluster.add({ joinThrough: follower.addresses })
+    await newcomer.peer.ready()
+    expect([await votersOf(leader), newcomer.peer.pinCount()]).toEqual([4, 1])
+    const { height } = leader.peer.sync()
+    await newcomer.stop()
+    await (await newcomer.start({ joinThrough: follower.addresses })).peer.ready()
+    expect([newcomer.storage.backups, leader.peer.sync().height]).toEqual([0, height])
+  })
+
+  it.each([['a leader', 0], ['a follower', 1]] as const)('%s that is removed ends, with a backup', async (_, place) => {
+    const cluster = new MemoryCluster()
+    const members = await cluster.found(3)
+    const [removed, other] = [members[place], members[2]]
+    await other.peer.peerRemove(removed.peerId)
+    expect((await removed.consensus.ended).name).toBe('RemovedError')
+    expect(other.peer.metrics('ping').map(({ peer }) => String(peer))).not.toContain(String(removed.peerId))
+    await removed.stop()
+    await put(other, 1)
+    expect([removed.storage.backups, await votersOf(other)]).toEqual([1, 2])
+    await cluster.until(() => other.peer.members?.().length === 2)
+    expect((await (await removed.start()).consensus.ended).message).toContain('has no log now')
+  })
+
+  it('that were removed while away are told so, and keep their data', async () => {
+    const [leader, away] = await new MemoryCluster().found(3)
+    await away.stop()
+    await leader.peer.peerRemove(away.peerId)
+    await leader.stop()
+    await leader.start()
+    expect((await (await away.start()).consensus.ended).message).toContain('removed while it was away')
+    await away.stop()
+    expect(away.storage.backups).toBe(0)
+  })
+
+  it('leave on shutdown, but for the last one', async () => {
+    const [one, two, last] = await new MemoryCluster({ leaveOnShutdown: true }).found(3)
+    for (const member of [one, two]) await member.stop()
+    await put(last, 1)
+    await last.peer.peerRemove(testPeer(99))
+    await expect(last.peer.peerRemove(last.peerId)).rejects.toThrow('cannot remove ourselves from a 1-peer cluster')
+    await last.stop()
+    expect([one, two, last].map(({ storage }) => storage.backups)).toEqual([1, 1, 0])
+  })
+
+  it('of another cluster are not added, nor peers without Raft', async () => {
+    const cluster = new MemoryCluster()
+    const [leader] = await cluster.found(3)
+    const [foreign] = await cluster.found(1)
+    await expect(leader.peer.peerAdd(foreign.peerId)).rejects.toThrow('belongs to another Raft cluster')
+    const other = cluster.network.join(testPeer(50))
+    await other.start()
+    await expect(leader.peer.peerAdd(other.peerId)).rejects.toThrow('does not run Raft')
+    expect((await (await cluster.add({ joinThrough: other.addresses() })).consensus.ended).message).toContain(
+      'does not run Raft'
+    )
+    expect(await votersOf(leader)).toBe(3)
+  })
+
+  it('found nothing with peers that have other voters', async () => {
+    const cluster = new MemoryCluster()
+    await cluster.found(3)
+    const late = await cluster.add({ initPeerset: testPeers(4) })
+    expect((await late.consensus.ended).message).toContain('init_peerset must name the same peers everywhere')
+  })
+
+  it('stop where they were founded with other voters than the leader', async () => {
+    const cluster = new MemoryCluster()
+    cluster.network.partition([testPeer(1)])
+    const odd = await cluster.add({ initPeerset: testPeers(4) })
+    for (const _ of range(2)) await cluster.add({ initPeerset: testPeers(3) })
+    await cluster.members[1]?.peer.ready()
+    await odd.stop()
+    await new LogStore(odd.storage.log).write(foundingState(testPeers(4).map(String)))
+    await odd.start()
+    cluster.network.heal()
+    expect((await odd.consensus.ended).message).toContain('entry 1 of the Raft log here is not that of the leader')
+  })
+})
+
+describe('disks', () => {
+  it('an emptied voter gives no vote: it is removed, and joins anew', async () => {
+    const cluster = new MemoryCluster()
+    const [leader, emptied, behind] = await cluster.found(3)
+    cluster.network.partition([behind.peerId])
+    await put(leader, 1)
+    await emptied.stop()
+    emptied.storage = new MemoryStorage()
+    cluster.network.partition([leader.peerId], [behind.peerId])
+    await emptied.start({ initPeerset: testPeers(3) })
+    await cluster.clock.sleep(3000)
+    // These two would be a majority that has never heard of the pin.
+    cluster.network.partition([leader.peerId])
+    await cluster.clock.sleep(10_000)
+    expect((await behind.consensus.raftStatus()).leader).toBeUndefined()
+    cluster.network.heal()
+    await emptied.peer.ready()
+    expect(emptied.lines.join()).toContain('it is removed, and joins anew')
+    for (const member of cluster.members) expect(await confirmedNames(member)).toEqual(['1'])
+  })
+
+  it('an emptied voter that has founded a cluster by itself follows no other', async () => {
+    const cluster = new MemoryCluster()
+    const [leader, emptied] = await cluster.found(3)
+    await emptied.stop()
+    emptied.storage = new MemoryStorage()
+    cluster.network.partition([emptied.peerId])
+    await put(await emptied.start(), 1)
+    cluster.network.heal()
+    await put(leader, 2, 3)
+    await cluster.until(() => emptied.lines.join().includes('wants to lead this peer'))
+    expect([await confirmedNames(emptied), await confirmedNames(leader)]).toEqual([['1'], ['2', '3']])
+  })
+
+  it('a voter with an old copy of its folder is named, and gets the rest again', async () => {
+    const [leader, restored] = await new MemoryCluster().found(3)
+    const copy = new MemoryStorage()
+    const entries = (await collect(restored.storage.log.entries({}))).flat()
+    await copy.log.batch(entries.map(([key, value]) => ({ type: 'put', key, value })))
+    await put(restored, 1, 2)
+    await restored.stop()
+    restored.storage = copy
+    expect(await confirmedNames(await restored.start())).toEqual(['1', '2'])
+    expect(leader.lines.join()).toContain('its folder is an old copy')
+  })
+
+  it('a leader without room gives way, and catches up when there is some', async () => {
+    const cluster = new MemoryCluster()
+    const [leader, follower] = await cluster.found(3)
+    leader.storage.isFull = true
+    await expect(put(leader, 1)).rejects.toThrow('no room left on the disk: the outcome is unknown')
+    await put(follower, 1, 2)
+    leader.storage.isFull = false
+    await cluster.until(() => leader.peer.pinCount() === 2)
+  })
+
+  it('a damaged last entry keeps a voter from starting, until it joins anew', async () => {
+    const [leader, damaged] = await new MemoryCluster().found(3)
+    await put(damaged, 1)
+    await damaged.stop()
+    ;(await damaged.storage.log.get('/e/00000000000003'))?.fill(7, 20, 21)
+    await expect(damaged.start()).rejects.toThrow(/entry 3 of 3 cannot be read.*--bootstrap/)
+    await (await damaged.start({ joinThrough: leader.addresses })).peer.ready()
+    expect([await confirmedNames(damaged), damaged.storage.backups]).toEqual([['1'], 1])
+  })
+
+  it('a damaged entry that the snapshot covers is dropped', async () => {
+    const cluster = new MemoryCluster(shortLog)
+    const [only] = await cluster.found(1)
+    await put(only, 1, 2)
+    await cluster.until(async () => (await only.consensus.raftStatus()).snapshotIndex === 4)
+    await only.stop()
+    await only.storage.log.batch([{ type: 'put', key: '/e/00000000000004', value: new Uint8Array(20) }])
+    await put(await only.start(), 3)
+    expect(await confirmedNames(only)).toEqual(['1', '2', '3'])
+  })
+})

@@ -1,0 +1,106 @@
+/** Clients pin, unpin and read a few CIDs at all members of a cluster under faults, and note what they see. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { seededRandom } from '../../src/transport/random.ts'
+import { testCid } from '../contract/values.ts'
+import { isLinearizable, type Operation } from './linearizability.ts'
+import { faults, type RaftProcess, type RaftProcesses } from './processes.ts'
+
+const clients = 12
+/** So many CIDs are in use at a time, for so many operations. The check is done for each CID by itself. */
+const [busyCids, turn] = [4, 400]
+/** Ms after which a client gives up. */
+const patience = 2500
+
+export interface HistoryOptions {
+  readonly operations: number
+  /** At least so many. */
+  readonly faults: number
+  readonly seed: number
+  /** False: reads are local, and the check has to find stale ones. */
+  readonly isConfirmed: boolean
+  readonly say: (line: string) => void
+}
+
+export interface Verdict {
+  readonly answered: number
+  readonly reads: number
+  readonly open: number
+  readonly faults: number
+  /** Histories of single CIDs that are not linearizable. */
+  readonly wrong: ReadonlyArray<readonly Operation[]>
+}
+
+type Seen = Pick<Operation, 'kind' | 'value'>
+
+/** `value`: the name to pin with, empty to unpin, undefined to read. Throws where the outcome is not known. */
+async function perform (
+  { base }: RaftProcess,
+  cid: string,
+  value: string | undefined,
+  isConfirmed: boolean
+): Promise<Seen> {
+  const signal = AbortSignal.timeout(patience)
+  const ask = async (method: string, path: string): Promise<string | undefined> => {
+    const response = await fetch(base + path, { method, signal })
+    const text = await response.text()
+    if (!response.ok && response.status !== 404) throw new Error(text)
+    return response.ok ? text : undefined
+  }
+  if (value !== undefined) {
+    const answer = await ask(value === '' ? 'DELETE' : 'POST', `/pins/${cid}?name=${value}`)
+    // An unpin that finds nothing has read that.
+    return { kind: answer === undefined ? 'read' : 'write', value }
+  }
+  if (isConfirmed) await ask('GET', '/raft/barrier')
+  const pin = await ask('GET', `/allocations/${cid}`)
+  return { kind: 'read', value: pin === undefined ? '' : (JSON.parse(pin) as { name: string }).name }
+}
+
+export async function checkHistory (cluster: RaftProcesses, options: HistoryOptions): Promise<Verdict> {
+  const random = seededRandom(options.seed)
+  const anyMember = (): RaftProcess => cluster.members[Math.floor(random() * cluster.members.length)] as RaftProcess
+  const histories = new Map<number, Operation[]>()
+  const counts = { answered: 0, reads: 0, open: 0, faults: 0 }
+  let serial = 0
+  let isOver = false
+
+  const client = async (_: unknown, place: number): Promise<void> => {
+    // Each stays with its member, so that both sides of a partition have work.
+    const member = cluster.members[place % cluster.members.length] as RaftProcess
+    while (!isOver) {
+      const number = Math.floor(++serial / turn) * busyCids + Math.floor(random() * busyCids)
+      const history = histories.get(number) ?? []
+      histories.set(number, history)
+      const value = random() < 0.5 ? undefined : random() < 0.15 ? '' : `v${serial}`
+      const begin = performance.now()
+      try {
+        const seen = await perform(member, testCid(number).toString(), value, options.isConfirmed)
+        history.push({ ...seen, begin, end: performance.now() })
+        counts.answered++
+        if (seen.kind === 'read') counts.reads++
+      } catch {
+        if (value !== undefined) {
+          history.push({ kind: 'write', value, begin, end: Infinity })
+          counts.open++
+        }
+        await sleep(200)
+      }
+    }
+  }
+
+  const running = Promise.all(Array.from({ length: clients }, client))
+  try {
+    while (counts.answered < options.operations || counts.faults < options.faults) {
+      const fault = faults[counts.faults++ % faults.length] ?? 'kill'
+      const leader = await cluster.leader()
+      const victim = random() < 0.7 ? leader : anyMember()
+      options.say(`${counts.answered} answered; ${fault}: ${victim === leader ? 'the leader' : 'a follower'}`)
+      await cluster.harm(victim, fault, 1500 + 1500 * random())
+      await sleep(800)
+    }
+  } finally {
+    isOver = true
+    await running
+  }
+  return { ...counts, wrong: [...histories.values()].filter((history) => !isLinearizable(history)) }
+}

@@ -1,0 +1,177 @@
+/** Members with Raft in one process: a network and disks in memory, and a clock that runs as fast as they can. */
+import type { PeerId } from '@libp2p/interface'
+import type { Multiaddr } from '@multiformats/multiaddr'
+import { onTestFinished } from 'vitest'
+import { createAdder } from '../../src/adder/unixfs.ts'
+import { concat } from '../../src/bytes.ts'
+import type { PeerOptions } from '../../src/cluster/components.ts'
+import { createPeer, type Peer } from '../../src/cluster/peer.ts'
+import { raftSchema } from '../../src/config/raft.ts'
+import { defaultsOf } from '../../src/config/schema.ts'
+import type { RaftOptions } from '../../src/consensus/raft/options.ts'
+import { RaftConsensus } from '../../src/consensus/raft/raft-consensus.ts'
+import type { RaftStorage, RaftStores, SnapshotFiles, Standing } from '../../src/consensus/raft/storage.ts'
+import { informers } from '../../src/informer/index.ts'
+import { MemoryConnector } from '../../src/ipfs/memory.ts'
+import { replacing } from '../../src/replacing.ts'
+import { StoreError } from '../../src/store/errors.ts'
+import { MemoryStore } from '../../src/store/memory.ts'
+import type { Store } from '../../src/store/store.ts'
+import { createMemoryNetwork } from '../../src/transport/memory.ts'
+import { seededRandom } from '../../src/transport/random.ts'
+import type { Transport } from '../../src/transport/transport.ts'
+import { collect, ManualClock, testPeer, testPeers } from '../contract/values.ts'
+import { pieces } from '../fuzz/decoder.ts'
+
+export class MemoryStorage implements RaftStorage {
+  log = new MemoryStore()
+  pinset = new MemoryStore()
+  readonly files = new Map<number, Uint8Array>()
+  backups = 0
+  syncs = 0
+  isFull = false
+  #standing: Standing = 'new'
+
+  readonly snapshots: SnapshotFiles = {
+    write: async ({ index }, chunks) => void this.files.set(index, concat(await collect(chunks))),
+    read: async ({ index }, use) => {
+      const bytes = this.files.get(index)
+      if (bytes === undefined) throw new StoreError('damaged', 'the snapshot is missing')
+      return await use({ size: bytes.length, chunks: pieces(bytes) })
+    },
+    removeBefore: async (before) => {
+      for (const index of this.files.keys()) if (index < before) this.files.delete(index)
+    }
+  }
+
+  async open (): Promise<RaftStores> {
+    const onDisk = (store: Store): Store =>
+      replacing(store, {
+        batch: async (operations, options) => {
+          if (this.isFull) throw new StoreError('full', 'no room left on the disk')
+          if (options?.sync === true) this.syncs++
+          await store.batch(operations)
+        }
+      })
+    return { log: onDisk(this.log), pinset: onDisk(this.pinset), hasLostWrites: false, close: async () => {} }
+  }
+
+  async backUp (): Promise<void> {
+    this.log = new MemoryStore()
+    this.pinset = new MemoryStore()
+    this.files.clear()
+    this.backups++
+  }
+
+  async standing (): Promise<Standing> {
+    return this.#standing
+  }
+
+  async setStanding (standing: Standing): Promise<void> {
+    this.#standing = standing
+  }
+}
+
+export class MemoryMember {
+  readonly peerId: PeerId
+  readonly transport: Transport
+  /** What the hooks were told, and what was logged. */
+  readonly told: string[] = []
+  readonly lines: string[] = []
+  storage = new MemoryStorage()
+  peer!: Peer
+  readonly #cluster: MemoryCluster
+
+  constructor (cluster: MemoryCluster, number: number) {
+    this.#cluster = cluster
+    this.peerId = testPeer(number)
+    this.transport = cluster.network.join(this.peerId)
+  }
+
+  get consensus (): RaftConsensus {
+    return this.peer.consensus as RaftConsensus
+  }
+  get addresses (): readonly Multiaddr[] {
+    return this.transport.addresses()
+  }
+
+  async start (more: Partial<RaftOptions> = {}): Promise<this> {
+    const { clock, random, options, peerOptions } = this.#cluster
+    const { transport, storage } = this
+    const write = (...words: unknown[]): void => void this.lines.push(words.join(' '))
+    const logger = { forComponent: () => ({ debug: () => {}, info: write, warn: write, error: write }) }
+    this.peer = createPeer(
+      {
+        transport,
+        clock,
+        logger,
+        connector: new MemoryConnector(),
+        informers: [informers.disk(), informers.tags()],
+        adder: createAdder,
+        consensus: ({ hooks }) =>
+          new RaftConsensus({ transport, storage, clock, random, logger, hooks }, { ...options, ...more })
+      },
+      { peername: this.peerId.toString(), ...peerOptions }
+    )
+    this.peer.addEventListener('pin:added', ({ detail }) => this.told.push(`pinned ${detail.cid} ${detail.name}`))
+    this.peer.addEventListener('pin:removed', ({ detail }) => this.told.push(`unpinned ${detail}`))
+    await this.peer.start()
+    return this
+  }
+
+  async stop (): Promise<void> {
+    await this.peer.stop()
+  }
+}
+
+export class MemoryCluster {
+  readonly clock = new ManualClock()
+  readonly random = seededRandom(1)
+  readonly network = createMemoryNetwork({ clock: this.clock })
+  readonly members: MemoryMember[] = []
+  readonly options: RaftOptions
+  readonly peerOptions: Partial<PeerOptions>
+
+  constructor (options: Partial<RaftOptions> = {}, peerOptions: Partial<PeerOptions> = {}) {
+    this.options = {
+      ...defaultsOf(raftSchema),
+      peerWatchInterval: 5000,
+      leaveOnShutdown: false,
+      joinThrough: [],
+      knownAddresses: [],
+      ...options
+    }
+    this.peerOptions = peerOptions
+    let isOver = false
+    const running = (async () => {
+      while (!isOver) await this.clock.advance(25)
+    })()
+    onTestFinished(async () => {
+      await Promise.all(this.members.map(async (member) => await member.stop()))
+      isOver = true
+      await running
+    })
+  }
+
+  async add (options: Partial<RaftOptions> = {}): Promise<MemoryMember> {
+    const member = new MemoryMember(this, this.members.length + 1)
+    this.members.push(member)
+    return await member.start(options)
+  }
+
+  /** Resolves when all are ready; the leader comes first. */
+  async found (count: number): Promise<readonly [MemoryMember, MemoryMember, MemoryMember, ...MemoryMember[]]> {
+    const initPeerset = testPeers(this.members.length + count).slice(-count)
+    const members = await Promise.all(initPeerset.map(async () => await this.add({ initPeerset })))
+    for (const { peer } of members) await peer.ready()
+    const leads = ({ consensus }: MemoryMember): number => Number(consensus.isInCharge())
+    return members.sort((one, other) => leads(other) - leads(one)) as never
+  }
+
+  /** Gives up after five minutes of this clock. */
+  async until (holds: () => boolean | Promise<boolean>): Promise<void> {
+    for (const end = this.clock.now() + 300_000; !await holds(); await this.clock.sleep(25)) {
+      if (this.clock.now() > end) throw new Error(`it does not come true: ${holds.toString()}`)
+    }
+  }
+}

@@ -1,0 +1,47 @@
+/** npm run raft:linearize: is the pinset of real processes linearizable under faults? */
+import { parseArgs } from 'node:util'
+import { checkHistory } from './history.ts'
+import { RaftProcesses } from './processes.ts'
+
+const usage = `npm run raft:linearize -- [--operations 30000] [--peers 3] [--seed 1] [--local-reads]
+
+Twelve clients pin, unpin and read at all peers of a Raft cluster. Meanwhile peers are killed, paused and cut off.
+Then the history of each CID is checked. With --local-reads no read is confirmed, and the check must fail.`
+
+const say = (line: string): boolean => process.stdout.write(`${line}\n`)
+const { values } = parseArgs({
+  options: {
+    operations: { type: 'string', default: '30000' },
+    peers: { type: 'string', default: '3' },
+    seed: { type: 'string', default: '1' },
+    'local-reads': { type: 'boolean', default: false },
+    help: { type: 'boolean', default: false }
+  }
+})
+const [operations, peers, seed] = [Number(values.operations), Number(values.peers), Number(values.seed)]
+if (values.help || ![operations, peers, seed].every((number) => Number.isSafeInteger(number) && number > 0)) {
+  say(usage)
+  process.exit(values.help ? 0 : 1)
+}
+
+const cluster = new RaftProcesses({
+  CLUSTER_RAFT_SNAPSHOTINTERVAL: '1s',
+  CLUSTER_RAFT_SNAPSHOTTHRESHOLD: '200',
+  CLUSTER_RAFT_TRAILINGLOGS: '20'
+})
+// A paused peer would not end with the terminal's signal.
+process.once('SIGINT', () => void cluster.close().finally(() => process.exit(130)))
+try {
+  await cluster.found(Array.from({ length: peers }, () => 'ours'), { canPart: true })
+  const verdict = await checkHistory(cluster, { operations, seed, say, faults: 4, isConfirmed: !values['local-reads'] })
+  const { answered, reads, open, faults, wrong } = verdict
+  if (wrong.length > 0) say(JSON.stringify(wrong[0]))
+  say(`${answered} operations answered (${reads} reads), ${open} writes left open, ${faults} faults`)
+  say(wrong.length === 0 ? 'linearizable' : `NOT linearizable: the histories of ${wrong.length} CIDs`)
+  process.exitCode = wrong.length === 0 ? 0 : 1
+} catch (error) {
+  say(cluster.logs())
+  throw error
+} finally {
+  await cluster.close()
+}

@@ -1,0 +1,165 @@
+/** A Raft cluster of real processes, Go's and ours, each before a stand-in for kubo. */
+import { privateKeyToProtobuf } from '@libp2p/crypto/keys'
+import { base64pad } from 'multiformats/bases/base64'
+import { cp } from 'node:fs/promises'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { createIdentity } from '../../node/identity.ts'
+import type { RaftJson } from '../../src/api/json/raft.ts'
+import { type StandIn, startStandIn } from '../bench/stand-in-process.ts'
+import { Link } from '../chaos/processes/link.ts'
+import { output, type Side } from '../interop/members.ts'
+import { type Counterpart, createGoPeer, newSecret } from '../interop/programs.ts'
+import { createPeerProcess, freePort } from '../processes.ts'
+
+export interface RaftProcess extends Counterpart, Place {
+  readonly side: Side
+  readonly folder: string
+  readonly base: string
+  readonly host: string
+  readonly address: string
+  readonly ipfs: StandIn
+  readonly get: (path: string) => Promise<string>
+  /** Its own side's service program on its folder; stdout. */
+  readonly service: (...args: string[]) => Promise<string>
+}
+
+interface Place {
+  readonly id: string
+  readonly key: string
+  readonly port: number
+}
+
+async function newPlace (): Promise<Place> {
+  const { peerId, privateKey } = await createIdentity()
+  return { id: peerId.toString(), key: base64pad.baseEncode(privateKeyToProtobuf(privateKey)), port: await freePort() }
+}
+
+const local = (port: number): string => `/ip4/127.0.0.1/tcp/${port}`
+
+/** The first value that is not false, undefined or an error. */
+export async function eventually<T> (
+  look: () => Promise<T | false | undefined> | T | false | undefined,
+  patience = 120_000
+): Promise<T> {
+  let cause: unknown
+  for (const end = performance.now() + patience; performance.now() < end; await sleep(25)) {
+    try {
+      const value = await look()
+      if (value !== false && value !== undefined) return value
+    } catch (error) {
+      cause = error
+    }
+  }
+  throw new Error(`it does not come true: ${look.toString()}`, { cause })
+}
+
+export const raftOf = async ({ base }: Pick<RaftProcess, 'base'>): Promise<RaftJson> =>
+  await (await fetch(`${base}/raft`)).json() as RaftJson
+
+/** Starts it, and waits until it says that it is ready. */
+export async function startReady (peer: Pick<Counterpart, 'start' | 'log'>, args?: readonly string[]): Promise<void> {
+  const from = peer.log().length
+  await peer.start(args)
+  await eventually(() => peer.log().includes('IPFS Cluster is READY', from))
+}
+
+export class RaftProcesses {
+  readonly members: RaftProcess[] = []
+  readonly secret = newSecret()
+  readonly #env: NodeJS.ProcessEnv
+  readonly #links: Array<{ readonly link: Link, readonly ends: readonly [string, string] }> = []
+
+  constructor (env: NodeJS.ProcessEnv = {}) {
+    this.#env = env
+  }
+
+  /** They found the cluster together. `canPart`: they reach each other only by links that `partition` cuts. */
+  async found (sides: readonly Side[], { canPart = false } = {}): Promise<void> {
+    const places = await Promise.all(sides.map(async (side) => ({ side, ...await newPlace() })))
+    for (const place of places) {
+      const addresses = []
+      for (const other of places.filter((each) => each !== place)) {
+        const link = canPart ? await Link.open(() => other.port) : undefined
+        if (link !== undefined) this.#links.push({ link, ends: [place.id, other.id] })
+        addresses.push(`${local(link?.port ?? other.port)}/p2p/${other.id}`)
+      }
+      await this.create(place.side, {
+        CLUSTER_RAFT_INITPEERSET: places.map(({ id }) => id).join(),
+        CLUSTER_PEERADDRESSES: addresses.join(),
+        ...canPart ? { CLUSTER_ANNOUNCEMULTIADDRESS: local(await freePort()), CLUSTER_ENABLERELAYHOP: 'false' } : {}
+      }, place)
+    }
+    await Promise.all(this.members.map(async (member) => await startReady(member)))
+  }
+
+  /** Not started yet. */
+  async create (side: Side, more: NodeJS.ProcessEnv = {}, place?: Place): Promise<RaftProcess> {
+    const { id, key, port } = place ?? await newPlace()
+    const ipfs = await startStandIn()
+    const env = {
+      ...this.#env,
+      ...more,
+      CLUSTER_ID: id,
+      CLUSTER_PRIVATEKEY: key,
+      CLUSTER_LISTENMULTIADDRESS: local(port)
+    }
+    const settings = { name: `${side}-${this.members.length}`, secret: this.secret, consensus: 'raft', env } as const
+    const peer = side === 'go'
+      ? await createGoPeer({ ...settings, kuboApiPort: ipfs.port })
+      : await createPeerProcess({ ...settings, ipfs: ipfs.port })
+    const get = async (path: string): Promise<string> => await (await fetch(peer.base + path)).text()
+    const service = async (...args: string[]): Promise<string> =>
+      'service' in peer ? peer.service(...args) : await output('ipfs-cluster-service', args, peer.env)
+    const member = { ...peer, side, id, key, port, ipfs, get, service, address: `${local(port)}/p2p/${id}` }
+    this.members.push(member)
+    return member
+  }
+
+  /** The program of a side on a copy of the folder of a member that has stopped. */
+  async takeOver (member: RaftProcess, side: Side): Promise<RaftProcess> {
+    const next = await this.create(side, {}, member)
+    await cp(member.folder, next.folder, { recursive: true })
+    return next
+  }
+
+  /** As the first of ours sees it. */
+  async leader (): Promise<RaftProcess> {
+    const ours = this.members.find(({ side }) => side === 'ours') as RaftProcess
+    return await eventually(async () => {
+      const { leader } = await raftOf(ours)
+      return this.members.find(({ id }) => id === leader)
+    })
+  }
+
+  /** Nothing passes between these and the others. */
+  partition (side: readonly RaftProcess[], how: 'cut' | 'silent' = 'silent'): void {
+    const isInside = (id: string): boolean => side.some((member) => member.id === id)
+    for (const { link, ends } of this.#links) link.state = isInside(ends[0]) === isInside(ends[1]) ? 'open' : how
+  }
+
+  /** Does it to the member for so many ms. */
+  async harm (member: RaftProcess, fault: Fault, ms: number): Promise<void> {
+    if (fault === 'kill') await member.stop('SIGKILL')
+    else if (fault === 'pause') process.kill(member.pid(), 'SIGSTOP')
+    else this.partition([member], fault)
+    await sleep(ms)
+    if (fault === 'kill') await member.start()
+    else if (fault === 'pause') process.kill(member.pid(), 'SIGCONT')
+    else this.partition([])
+  }
+
+  logs (): string {
+    return this.members.map(({ side, id, log }) => `--- ${side} ${id}\n${log().slice(-2500)}`).join('\n')
+  }
+
+  async close (): Promise<void> {
+    await Promise.all(this.#links.map(async ({ link }) => await link.close()))
+    await Promise.all(this.members.map(async (member) => {
+      await Promise.all([member.stop('SIGKILL'), member.ipfs.stop()])
+      await member.remove()
+    }))
+  }
+}
+
+export const faults = ['kill', 'silent', 'pause', 'cut'] as const
+export type Fault = typeof faults[number]

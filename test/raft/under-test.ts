@@ -1,0 +1,76 @@
+/** What tests do with a Raft cluster of processes. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { expect, onTestFailed, onTestFinished } from 'vitest'
+import { freshCid } from '../bench/load.ts'
+import { pinnedAt, wait } from '../interop/members.ts'
+import { eventually, type RaftProcess, RaftProcesses } from './processes.ts'
+
+export const shortLog = {
+  CLUSTER_RAFT_SNAPSHOTINTERVAL: '1s',
+  CLUSTER_RAFT_SNAPSHOTTHRESHOLD: '20',
+  CLUSTER_RAFT_TRAILINGLOGS: '5'
+}
+
+export function openProcesses (env: NodeJS.ProcessEnv = {}): RaftProcesses {
+  const cluster = new RaftProcesses({ CLUSTER_PEERWATCHINTERVAL: '1s', ...env })
+  onTestFailed(() => void process.stderr.write(cluster.logs()))
+  onTestFinished(async () => await cluster.close())
+  return cluster
+}
+
+/** Pins a new CID, again if need be: a busy machine may cost a leader its lease. */
+export async function pinAt ({ base }: Pick<RaftProcess, 'base'>, query = ''): Promise<string> {
+  const cid = freshCid()
+  return await eventually(async () => await pinOnce(base, cid, query))
+}
+
+export async function pinOnce (base: string, cid: string, query = ''): Promise<string> {
+  const response = await fetch(`${base}/pins/${cid}?${query}`, { method: 'POST' })
+  const text = await response.text()
+  if (!response.ok) throw new Error(text)
+  return cid
+}
+
+export async function expectEverywhere (
+  members: ReadonlyArray<Pick<RaftProcess, 'get'>>,
+  cids: readonly string[]
+): Promise<void> {
+  for (const member of members) {
+    await expect.poll(async () => {
+      const has = new Set(await pinnedAt(member))
+      return cids.filter((cid) => !has.has(cid)).length
+    }, wait).toBe(0)
+  }
+}
+
+/** Pins at all members while each is killed, paused and cut off. Resolves with what was acknowledged. */
+export async function pinUnderFaults (cluster: RaftProcesses, count: number): Promise<readonly string[]> {
+  const cids: string[] = []
+  let isOver = false
+  /** A Go peer crashes on a request that comes while it starts. */
+  let starting: RaftProcess | undefined
+  const clients = cluster.members.flatMap((member) => Array.from({ length: 4 }, async () => {
+    while (!isOver) {
+      if (member !== starting) {
+        await pinOnce(member.base, freshCid()).then((cid) => cids.push(cid), async () => await sleep(100))
+      }
+      await sleep(10)
+    }
+  }))
+  try {
+    for (const fault of ['kill', 'pause', 'silent'] as const) {
+      for (const member of cluster.members) {
+        const enough = cids.length + count / 3 / cluster.members.length
+        if (fault === 'kill') starting = member
+        await cluster.harm(member, fault, 3000)
+        starting = undefined
+        await pinAt(member)
+        await eventually(() => cids.length >= enough)
+      }
+    }
+  } finally {
+    isOver = true
+    await Promise.all(clients)
+  }
+  return cids
+}
