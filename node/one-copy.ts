@@ -45,6 +45,11 @@ for (const name of ${JSON.stringify(scoreCalls)}) PeerScore.prototype[name] = ()
     instead: 'export const getMetrics = () => null'
   },
   {
+    file: '/@libp2p/gossipsub/dist/src/score/scoreMetrics.js',
+    begin: 'export function computeAllPeersScoreWeights(',
+    instead: 'export const computeAllPeersScoreWeights = () => null'
+  },
+  {
     file: '/@libp2p/gossipsub/dist/src/score/peer-score-params.js',
     begin: 'export function validatePeerScoreParams(',
     instead: 'export const validatePeerScoreParams = () => {}'
