@@ -1,0 +1,46 @@
+/** Where an owner is paid: `scheme:address`. Peers with the same address are one operator. */
+import { keccak_256 as keccak } from '@noble/hashes/sha3.js'
+import { toHex } from 'multiformats/bytes'
+import { RewardsError } from './errors.ts'
+
+/** Nothing in it needs quotes in a CSV, and no spreadsheet takes it for a formula. */
+export const addressPattern = /^[a-z][a-z\d-]{0,19}:[\w@.+:/-]{1,120}$/
+
+/** One spelling for one address, or it would count as several operators. Throws RewardsError. */
+export function readAddress (text: string): string {
+  const bare = text.replaceAll(/\s/g, '')
+  const address = bare.replace(/^(?=0x[^:]*$)/i, 'eth:').replace(/^[^:]*/, (scheme) => scheme.toLowerCase())
+  if (!addressPattern.test(address)) {
+    throw new RewardsError(
+      `${
+        JSON.stringify(text.slice(0, 150))
+      } is no payout address. Write scheme:address, as in eth:0x…, iban:DE… or mailto:…`
+    )
+  }
+  if (address.startsWith('iban:')) return `iban:${checkedIban(address.slice(5).toUpperCase())}`
+  return address.startsWith('eth:') ? `eth:0x${checkedEthereum(address.slice(4))}` : address
+}
+
+/** Capitals among small letters are a checksum (EIP-55). */
+function checkedEthereum (text: string): string {
+  if (!/^0x[\da-f]{40}$/i.test(text)) {
+    throw new RewardsError(`${text} is no Ethereum address: that is 0x and 40 hexadecimal digits`)
+  }
+  const [digits, lower] = [text.slice(2), text.slice(2).toLowerCase()]
+  const hash = toHex(keccak(new TextEncoder().encode(lower)))
+  const marked = lower.replaceAll(
+    /[a-f]/g,
+    (letter, place: number) => hash.charAt(place) >= '8' ? letter.toUpperCase() : letter
+  )
+  if (![lower, lower.toUpperCase(), marked].includes(digits)) throw mistyped(text)
+  return lower
+}
+
+/** ISO 13616. */
+function checkedIban (text: string): string {
+  const digits = (text.slice(4) + text.slice(0, 4)).replaceAll(/[A-Z]/g, (letter) => String(parseInt(letter, 36)))
+  if (!/^[A-Z]{2}\d{2}[A-Z\d]{8,30}$/.test(text) || BigInt(digits) % 97n !== 1n) throw mistyped(text)
+  return text
+}
+
+const mistyped = (text: string): RewardsError => new RewardsError(`${text} fails its checksum: copy it again`)

@@ -1,0 +1,36 @@
+/** Amounts are whole millionths of the unit that a community pays in. */
+import { RewardsError } from './errors.ts'
+
+export const micro = 1_000_000n
+
+/** `0.080000` */
+export const amountText = (amount: bigint | string | number): string =>
+  `${BigInt(amount) / micro}.${String(BigInt(amount) % micro).padStart(6, '0')}`
+
+/** A comma is refused: `1,000` is a thousand for some people, and one for others. */
+export function readAmount (text: string): number {
+  const [, whole, part = ''] = /^(\d{1,9})(?:\.(\d{1,6}))?$/.exec(text.trim()) ?? []
+  if (whole === undefined) {
+    throw new RewardsError(`${JSON.stringify(text)} is no amount: write it as 10 or 0.08, with up to six decimals`)
+  }
+  return Number(whole + part.padEnd(6, '0'))
+}
+
+export const sum = (values: Iterable<bigint>): bigint => [...values].reduce((total, value) => total + value, 0n)
+
+export const ascending = <T extends string | bigint>(one: T, other: T): number =>
+  Number(one > other) - Number(one < other)
+
+/** Divides by weight. The units that are left go to the largest remainders, and among equal ones by name. */
+export function apportion (total: bigint, weights: ReadonlyMap<string, bigint>): ReadonlyMap<string, bigint> {
+  const all = sum(weights.values())
+  if (all === 0n) return weights
+  const shares = Array.from(weights, ([name, weight]) => ({
+    name,
+    share: total * weight / all,
+    rest: total * weight % all
+  }))
+    .sort((one, other) => ascending(other.rest, one.rest) || ascending(one.name, other.name))
+  const left = total - sum(shares.map(({ share }) => share))
+  return new Map(shares.map(({ name, share }, place) => [name, place < left ? share + 1n : share]))
+}

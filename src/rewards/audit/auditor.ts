@@ -1,0 +1,151 @@
+/** An auditor's day: in each slot one question for each of its peers, at a random moment. */
+import type { AbortOptions } from '../../component.ts'
+import { errorText } from '../../component.ts'
+import { Mutex } from '../../mutex.ts'
+import type { RewardsContext } from '../context.ts'
+import { beginOf, epochAt, type Policy } from '../policy.ts'
+import { auditorsOf, peersByOperator } from '../settle/settlement.ts'
+import type { AuditJson } from '../views.ts'
+import { Catalog, type PaidPin } from './catalog.ts'
+import { Examiner, type Round } from './examiner.ts'
+import { Journal } from './journal.ts'
+import type { Provers } from './provers.ts'
+
+/** Ms for which questions and verdicts are kept. */
+const kept = 30 * 86_400_000
+const largestNewPins = 10
+
+export class Auditor {
+  readonly journal: Journal
+  readonly #context: RewardsContext
+  readonly #catalog: Catalog
+  readonly #examiner: Examiner
+  readonly #scans = new Mutex()
+  /** Slots whose last retry is not over, with their epoch. */
+  readonly #running = new Map<Promise<void>, number>()
+  /** When the slot began that was taken up last. */
+  #begun = NaN
+  #round: Round | undefined
+
+  constructor (context: RewardsContext, provers: Pick<Provers, 'reach'>) {
+    const { store, consensus, clock, community } = context
+    this.#context = context
+    this.journal = new Journal(store, community.payer)
+    this.#catalog = new Catalog(store, consensus.log.pinset, clock)
+    this.#examiner = new Examiner(context, this.#catalog, provers)
+  }
+
+  /** Begins the slot of this moment, if it is a new one. It then runs until its last retry, or until the signal fires. */
+  look (newest: Policy, options: AbortOptions): void {
+    const { clock, log } = this.#context
+    const now = clock.now()
+    const epoch = epochAt(newest, now)
+    const slot = Math.floor((now - beginOf(newest, epoch)) / (newest.slotSeconds * 1000))
+    if (beginOf(newest, epoch, slot) === this.#begun) return
+    this.#begun = beginOf(newest, epoch, slot)
+    const running = this.#runSlot(newest, epoch, slot, options).catch((error: unknown) => {
+      if (options.signal?.aborted !== true) {
+        log.error(`the audits of slot ${slot} in epoch ${epoch} have failed:`, errorText(error))
+      }
+    }).finally(() => this.#running.delete(running))
+    this.#running.set(running, epoch)
+  }
+
+  isBusyWith (epoch: number): boolean {
+    return [...this.#running.values()].includes(epoch)
+  }
+
+  async idle (): Promise<void> {
+    await Promise.all(this.#running.keys())
+  }
+
+  /** One question that counts for nothing, and is not asked again. */
+  async auditNow (peer: string, newest: Policy, options: AbortOptions): Promise<AuditJson> {
+    const round = this.#round ?? await this.#prepare(newest, epochAt(newest, this.#context.clock.now()), options)
+    const { audit } = await this.#examiner.audit(peer, round, options)
+    return audit.verdict === 'open' ? { ...audit, verdict: 'missed' } : audit
+  }
+
+  async #prepare (
+    policy: Policy,
+    epoch: number,
+    options: AbortOptions
+  ): Promise<Round & { readonly peers: readonly string[] }> {
+    const { self, ledger } = this.#context
+    const operators = [...peersByOperator((await ledger.roster()).paidIn(epoch).map(({ body }) => body))]
+    const round = {
+      policy,
+      holdings: await this.#scans.run(async () => await this.#catalog.scan(policy, options)),
+      siblings: new Map(operators.flatMap(([, peers]) => peers.map((peer) => [peer, peers]))),
+      peers: operators.flatMap(([operator, peers]) =>
+        auditorsOf(policy, epoch, operator, peers).includes(self) ? peers : []
+      ),
+      onFinding: this.journal.found.bind(this.journal, Math.max(0, epoch))
+    }
+    this.#round = round
+    return round
+  }
+
+  async #runSlot (newest: Policy, epoch: number, slot: number, options: AbortOptions): Promise<void> {
+    const { self, ledger, transport, clock, random } = this.#context
+    const policy = (await ledger.roster()).policyOf(epoch)?.body
+    this.#round = undefined
+    if (policy?.auditors.includes(self) !== true) {
+      // An auditor of tomorrow has to know the pins for a while by then.
+      if (newest.auditors.includes(self)) await this.#prepare(newest, epoch, options)
+      return
+    }
+    const round = await this.#prepare(policy, epoch, options)
+    const [begin, end] = [clock.now(), beginOf(policy, epoch, slot + 1)]
+    const moments = round.peers.map((peer) => ({ peer, at: begin + random() * (end - begin) })).sort((one, other) =>
+      one.at - other.at
+    )
+    const retries: Array<Promise<void>> = []
+    /** Resolves with whether this auditor's own line was up. */
+    const audit = async (peer: string): Promise<boolean> => {
+      if (await this.journal.has(epoch, slot, peer)) return true
+      const { audit: first, retry } = await this.#examiner.audit(peer, round, options)
+      await this.journal.note(epoch, slot, peer, first)
+      if (retry !== undefined) {
+        retries.push(handled(retry(options).then(async (last) => await this.journal.note(epoch, slot, peer, last))))
+      }
+      return first.verdict !== 'absent' || transport.connectedPeers().length > 0
+    }
+    const audits: Array<Promise<boolean>> = []
+    try {
+      for (const { peer, at } of moments) {
+        await clock.sleep(Math.max(0, Math.min(at - clock.now(), end - begin)), options)
+        audits.push(handled(audit(peer)))
+      }
+      if (audits.length === 0 || (await Promise.all(audits)).includes(true)) await this.journal.worked(epoch, slot)
+      await this.#noteNewPins(round, epoch)
+      await this.journal.forgetBefore(epochAt(policy, clock.now() - kept))
+      await Promise.all(retries)
+    } finally {
+      await Promise.allSettled(audits)
+      await Promise.allSettled(retries)
+    }
+  }
+
+  /** Nothing keeps a trusted peer from pinning for a friend, but the payer should see it. */
+  async #noteNewPins ({ policy, holdings, siblings, onFinding }: Round, epoch: number): Promise<void> {
+    const isNew = ({ seenAt, size }: PaidPin): boolean =>
+      seenAt + policy.minAgeSeconds * 1000 >= beginOf(policy, epoch - 1) && (size ?? 0) > 0
+    const holders = new Map<PaidPin, string[]>(holdings.everywhere.filter(isNew).map((pin) => [pin, []]))
+    for (const peer of siblings.keys()) {
+      for (const pin of holdings.allocated.get(peer)?.filter(isNew) ?? []) {
+        holders.set(pin, [...holders.get(pin) ?? [], peer].slice(0, 10))
+      }
+    }
+    const largest = [...holders].sort(([one], [other]) => (other.size ?? 0) - (one.size ?? 0)).slice(0, largestNewPins)
+    for (const [{ cid, size }, peers] of largest) {
+      await onFinding({ kind: 'large new pin', cid, bytes: size ?? 0, peers })
+    }
+  }
+}
+
+/** For a promise that is awaited only later. */
+function handled<T> (promise: Promise<T>): Promise<T> {
+  promise.catch(() => {})
+  return promise
+}

@@ -1,0 +1,174 @@
+/** One audit of one peer: what it says it holds, one question, and the same question again if need be. */
+import { CID } from 'multiformats/cid'
+import { peerIdOfText } from '../../address-text.ts'
+import type { AbortOptions } from '../../component.ts'
+import { timeSince } from '../../component.ts'
+import { forEachConcurrently } from '../../concurrently.ts'
+import { dagSize } from '../../ipfs/dag-size.ts'
+import { isAllocatedTo } from '../../pin/pin.ts'
+import { shuffled } from '../../shuffle.ts'
+import { within } from '../../signals.ts'
+import type { RewardsContext } from '../context.ts'
+import type { Finding } from '../ledger/records.ts'
+import type { Policy } from '../policy.ts'
+import { asSentence } from '../shapes.ts'
+import type { AuditJson } from '../views.ts'
+import type { Catalog, Holdings, PaidPin } from './catalog.ts'
+import { drawPin, heldBy, type Holder, type Share, sharesOf, totalOf } from './paid-bytes.ts'
+import type { Prover, Provers } from './provers.ts'
+import { type Question, Questions, type Subject } from './questions.ts'
+
+/** Pins that may turn out to be gone, or false, in one audit. */
+const maxDraws = 16
+const rootsAtOnce = 8
+
+/** What holds for all audits of a slot. */
+export interface Round {
+  readonly policy: Policy
+  readonly holdings: Holdings
+  /** For each admitted peer, all peers of its operator, sorted. */
+  readonly siblings: ReadonlyMap<string, readonly string[]>
+  readonly onFinding: (finding: Finding) => Promise<void>
+}
+
+export interface Attempt {
+  readonly audit: AuditJson
+  /** Where the verdict is `open`: waits, asks again, and resolves with the last word. */
+  readonly retry?: (options: AbortOptions) => Promise<AuditJson>
+}
+
+export class Examiner {
+  readonly #context: RewardsContext
+  readonly #catalog: Catalog
+  readonly #provers: Pick<Provers, 'reach'>
+  readonly #questions: Questions
+  /** What peers with siblings said last. `absent`: nothing is paid to it, so a sibling may be paid instead. */
+  readonly #said = new Map<string, Holder[1] | 'absent'>()
+
+  constructor (context: RewardsContext, catalog: Catalog, provers: Pick<Provers, 'reach'>) {
+    this.#context = context
+    this.#catalog = catalog
+    this.#provers = provers
+    this.#questions = new Questions(context)
+  }
+
+  async audit (peer: string, round: Round, options: AbortOptions): Promise<Attempt> {
+    const { self, clock, random } = this.#context
+    const { policy } = round
+    const blank = { auditor: self, at: Math.floor(clock.now()), bytes: 0, question: '', reason: '' }
+    let [prover, shares] = await this.#meet(peer, round, options)
+    if (typeof prover === 'string') return { audit: { ...blank, verdict: 'absent', reason: prover } }
+    for (let draws = 0; draws < maxDraws; draws++) {
+      const pin = drawPin(shares, random())
+      if (pin === undefined) break
+      const subject = { peer, prover, pin, policy }
+      if (await this.#isStillPaid(subject)) {
+        const question = await this.#questions.draw(subject, options)
+        const asked = { ...blank, bytes: Math.min(totalOf(shares), Number.MAX_SAFE_INTEGER), question: question.text }
+        const reason = await this.#failureOf(question, pin, round, options)
+        if (reason !== undefined) {
+          const audit = { ...asked, reason, verdict: 'open' } as const
+          return {
+            audit,
+            retry: async (later) => ({ ...audit, verdict: await this.#retry(question, subject, round, later) })
+          }
+        }
+        if (pin.size !== 0) return { audit: { ...asked, verdict: 'pass' } }
+      }
+      shares = shares.filter((share) => share.pin !== pin)
+    }
+    return { audit: { ...blank, verdict: 'empty', reason: 'it holds no pin that is paid' } }
+  }
+
+  /** How to ask the peer, or why it is absent; and what it is paid for. */
+  async #meet (
+    peer: string,
+    { policy, holdings, siblings }: Round,
+    options: AbortOptions
+  ): Promise<[Prover | string, readonly Share[]]> {
+    const notHeld = new Set<PaidPin>()
+    const note = (cid: string): void => {
+      const pin = this.#catalog.find(cid)
+      if (pin !== undefined) notHeld.add(pin)
+    }
+    // To list a large IPFS takes longer than to read a block.
+    const patience = Math.max(2 * policy.deadlineMs, policy.slotSeconds * 100)
+    const prover = await within(
+      this.#context.clock,
+      patience,
+      options,
+      async (limited) => await this.#provers.reach(peer, policy, note, limited)
+    ).catch(asSentence)
+    options.signal?.throwIfAborted()
+    const family = siblings.get(peer) ?? []
+    if (family.length > 1) this.#said.set(peer, typeof prover === 'string' ? 'absent' : notHeld)
+    if (typeof prover === 'string') return [prover, []]
+    await this.#learnSizes(
+      heldBy(holdings, [peer, notHeld]).filter(({ size }) => size === null),
+      prover,
+      policy,
+      options
+    )
+    const earlier = family.filter((other) => other < peer).flatMap((other): Holder[] => {
+      const said = this.#said.get(other) ?? new Set()
+      return said === 'absent' ? [] : [[other, said]]
+    })
+    return [prover, sharesOf(holdings, [peer, notHeld], earlier, { copies: policy.copies, admitted: siblings.size })]
+  }
+
+  /** As many roots as come within one deadline. A pin is unpaid until a holder has given its root. */
+  async #learnSizes (
+    pins: readonly PaidPin[],
+    prover: Prover,
+    { deadlineMs }: Policy,
+    options: AbortOptions
+  ): Promise<void> {
+    const { clock, random } = this.#context
+    if (pins.length === 0) return
+    await within(clock, deadlineMs, options, async (limited) =>
+      await prover.withBlocks(limited, async (fetch) => {
+        await forEachConcurrently(shuffled(pins, random), rootsAtOnce, async (pin) => {
+          limited.signal.throwIfAborted()
+          const cid = CID.parse(pin.cid)
+          const root = pin.size === null ? await fetch(cid).catch(() => undefined) : undefined
+          if (root !== undefined && pin.size === null) await this.#catalog.learn(pin, { size: dagSize(cid, root) ?? 0 })
+        })
+      })).catch(() => {})
+  }
+
+  /** Undefined where the answer is right. */
+  async #failureOf (
+    question: Question,
+    pin: PaidPin,
+    { policy, onFinding }: Round,
+    options: AbortOptions
+  ): Promise<string | undefined> {
+    const finding = await question.ask(options).catch((error: unknown) =>
+      error instanceof Error && error.name === 'TimeoutError'
+        ? `no answer within ${policy.deadlineMs / 1000} s`
+        : asSentence(error)
+    )
+    options.signal?.throwIfAborted()
+    if (typeof finding !== 'object') return finding
+    if (finding.kind === 'false size') await this.#catalog.learn(pin, { size: 0 })
+    if (finding.kind === 'false slice root') await this.#catalog.learn(pin, { isRootFalse: true })
+    await onFinding(finding)
+    return undefined
+  }
+
+  async #retry (question: Question, subject: Subject, round: Round, options: AbortOptions): Promise<'late' | 'missed'> {
+    const { clock } = this.#context
+    const failedAt = clock.now()
+    for (const after of subject.policy.retryAfterMs) {
+      await clock.sleep(Math.max(0, after - timeSince(clock, failedAt)), options)
+      if (await this.#failureOf(question, subject.pin, round, options) === undefined) return 'late'
+    }
+    // Nobody is blamed for a pin that was taken from him meanwhile.
+    return await this.#isStillPaid(subject) ? 'missed' : 'late'
+  }
+
+  async #isStillPaid ({ peer, pin: { cid, size } }: Subject): Promise<boolean> {
+    const pin = await this.#context.consensus.log.pinset.get(CID.parse(cid))
+    return size !== 0 && pin !== undefined && pin.maxDepth < 0 && isAllocatedTo(pin, peerIdOfText(peer))
+  }
+}

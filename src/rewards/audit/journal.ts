@@ -1,0 +1,91 @@
+/**
+ * Every question and verdict of this auditor. A Day is made from it, so a restart loses nothing.
+ *
+ * <ledger><epoch>/a/<peer>/<slot>   an audit
+ * <ledger><epoch>/s/<slot>          the auditor has worked in this slot
+ * <ledger><epoch>/f/<kind>/<cid>    a finding
+ */
+import * as dagCbor from '@ipld/dag-cbor'
+import { prefixRange, type Store } from '../../store/store.ts'
+import { removeRange, sortable } from '../context.ts'
+import { type Body, type Finding, maxFindings } from '../ledger/records.ts'
+import type { AuditJson } from '../views.ts'
+
+const maxNewPins = 10
+
+export class Journal {
+  readonly #store: Store
+  readonly #prefix: string
+
+  constructor (store: Store, payer: string) {
+    this.#store = store
+    this.#prefix = `/rewards/journal/${payer.slice(-12)}/`
+  }
+
+  async has (epoch: number, slot: number, peer: string): Promise<boolean> {
+    return await this.#store.has(this.#key(epoch, `a/${peer}/${slot}`))
+  }
+
+  async note (epoch: number, slot: number, peer: string, audit: AuditJson): Promise<void> {
+    await this.#put(epoch, `a/${peer}/${slot}`, audit)
+  }
+
+  async worked (epoch: number, slot: number): Promise<void> {
+    await this.#put(epoch, `s/${slot}`, null, true)
+  }
+
+  async found (epoch: number, finding: Finding): Promise<void> {
+    await this.#put(epoch, `f/${finding.kind}/${finding.cid}`, finding)
+  }
+
+  async auditsOf (epoch: number, peer: string): Promise<AuditJson[]> {
+    return [...(await this.#all<AuditJson>(epoch, `a/${peer}/`)).values()]
+  }
+
+  /** Only slots that it has worked in count. A question that a restart has left open counts as late, without blame. */
+  async dayOf (epoch: number): Promise<Body<'day'>> {
+    const slots = await this.#all(epoch, 's/')
+    const rows: Record<string, [bigint, number, number, number, number]> = {}
+    for (const [name, { verdict, bytes }] of await this.#all<AuditJson>(epoch, 'a/')) {
+      const [peer = '', slot = ''] = name.split('/')
+      if (!slots.has(slot) || verdict === 'empty') continue
+      const [byteSlots, asked, missed, late, absent] = rows[peer] ?? [0n, 0, 0, 0, 0]
+      rows[peer] = [
+        byteSlots + BigInt(verdict === 'pass' ? bytes : 0),
+        asked + Number(verdict !== 'absent'),
+        missed + Number(verdict === 'missed'),
+        late + Number(verdict === 'late' || verdict === 'open'),
+        absent + Number(verdict === 'absent')
+      ]
+    }
+    const all = [...(await this.#all<Finding>(epoch, 'f/')).values()].sort((one, other) => other.bytes - one.bytes)
+    const { news = [], faults = [] } = Object.groupBy(all, ({ kind }) => kind === 'large new pin' ? 'news' : 'faults')
+    return {
+      epoch,
+      slots: slots.size,
+      rows,
+      findings: [...faults.slice(0, maxFindings - maxNewPins), ...news.slice(0, maxNewPins)]
+    }
+  }
+
+  async forgetBefore (epoch: number): Promise<void> {
+    await removeRange(this.#store, { gte: this.#prefix, lt: this.#key(Math.max(0, epoch), '') })
+  }
+
+  #key (epoch: number, name: string): string {
+    return `${this.#prefix}${sortable(epoch)}/${name}`
+  }
+
+  async #put (epoch: number, name: string, value: unknown, sync = false): Promise<void> {
+    await this.#store.batch([{ type: 'put', key: this.#key(epoch, name), value: dagCbor.encode(value) }], { sync })
+  }
+
+  async #all<T> (epoch: number, beginning: string): Promise<ReadonlyMap<string, T>> {
+    const prefix = this.#key(epoch, beginning)
+    const all = new Map<string, T>()
+    for await (const entries of this.#store.entries(prefixRange(prefix))) {
+      for (const [key, value] of entries) all.set(key.slice(prefix.length), dagCbor.decode(value))
+    }
+    return all
+  }
+}

@@ -1,0 +1,44 @@
+/** How much each pin counts for a peer, and the draw of one of them. */
+import type { Holdings, PaidPin } from './catalog.ts'
+
+/** A peer, and the pins that it says it does not hold. */
+export type Holder = readonly [peer: string, notHeld: ReadonlySet<PaidPin>]
+
+export interface Share {
+  readonly pin: PaidPin
+  readonly bytes: number
+}
+
+export const heldBy = ({ allocated, everywhere }: Holdings, [peer, notHeld]: Holder): readonly PaidPin[] =>
+  [...allocated.get(peer) ?? [], ...everywhere].filter((pin) => !notHeld.has(pin))
+
+/** `earlier`: peers of the same operator with a lower ID, which are paid for what they hold, too. */
+export function sharesOf (
+  holdings: Holdings,
+  [peer, notHeld]: Holder,
+  earlier: readonly Holder[],
+  { copies, admitted }: { readonly copies: number, readonly admitted: number }
+): readonly Share[] {
+  const counted = new Set(earlier.flatMap((holder) => heldBy(holdings, holder)).map(({ content }) => content))
+  const shares: Share[] = []
+  const add = (pins: readonly PaidPin[], among: number): void => {
+    for (const pin of pins) {
+      const size = pin.size ?? 0
+      const bytes = among <= copies ? size : Math.floor(size * copies / among)
+      if (bytes === 0 || notHeld.has(pin) || counted.has(pin.content)) continue
+      counted.add(pin.content)
+      shares.push({ pin, bytes })
+    }
+  }
+  add(holdings.allocated.get(peer) ?? [], 1)
+  add(holdings.everywhere, admitted)
+  return shares
+}
+
+export const totalOf = (shares: readonly Share[]): number => shares.reduce((total, { bytes }) => total + bytes, 0)
+
+/** In proportion to the bytes. `lot` is in [0, 1). */
+export function drawPin (shares: readonly Share[], lot: number): PaidPin | undefined {
+  let left = lot * totalOf(shares)
+  return (shares.find(({ bytes }) => (left -= bytes) < 0) ?? shares.at(-1))?.pin
+}

@@ -1,0 +1,44 @@
+/** What an auditor writes after an epoch: its Day, and whether it agrees with the payer's Close. */
+import type { RewardsContext } from '../context.ts'
+import { type LedgerRecord, ofType } from '../ledger/records.ts'
+import type { Roster } from '../ledger/roster.ts'
+import { judgeClose } from '../settle/outcome.ts'
+import type { Journal } from './journal.ts'
+
+export async function writeDay ({ self, ledger, log }: RewardsContext, journal: Journal, epoch: number): Promise<void> {
+  if ((await ledger.list('day', epoch)).some(({ signer }) => signer === self)) return
+  const day = await journal.dayOf(epoch)
+  if (day.slots === 0) return
+  await ledger.put(await ledger.sign('day', day))
+  log.info(`wrote the Day of epoch ${epoch}: ${day.slots} slots, ${Object.keys(day.rows).length} peers`)
+}
+
+/** An auditor agrees to one Close of an epoch at most. */
+export async function checkCloses ({ self, ledger, community, log }: RewardsContext, epoch: number): Promise<void> {
+  const own = (await ledger.list('check', epoch)).filter(({ signer }) => signer === self)
+  if (own.some(({ body }) => body.differs === '')) return
+  for (const close of await ledger.list('close', epoch)) {
+    if (own.some(({ body }) => body.close.equals(close.cid))) continue
+    const records = await ledger.recordsOf(epoch)
+    const { state, remarks } = judgeClose(community, close, records)
+    if (state === 'incomplete') continue
+    const days = ofType(records, 'day').filter(({ signer }) => signer === self)
+    const differs = state === 'wrong' ? remarks.join(' ') : omissionOf(close, await ledger.roster(), days)
+    await ledger.put(await ledger.sign('check', { epoch, close: close.cid, differs }))
+    if (differs === '') return
+    log.warn(`this auditor does not sign epoch ${epoch}:`, differs)
+  }
+}
+
+/** A Close can be right in itself, and still be made of the wrong records. Empty where it is not. */
+function omissionOf (
+  { body }: LedgerRecord<'close'>,
+  roster: Roster,
+  ownDays: ReadonlyArray<LedgerRecord<'day'>>
+): string {
+  if (!body.policy.equals(roster.policyOf(body.epoch)?.cid)) return 'It names another policy than that of the epoch.'
+  const paid = roster.paidIn(body.epoch).map(({ cid }) => cid.toString())
+  if (body.claims.map(String).sort().join() !== paid.sort().join()) return 'It names other peers than those admitted.'
+  const isNamed = ownDays.length === 0 || ownDays.some(({ cid }) => body.days.some((named) => named.equals(cid)))
+  return isNamed ? '' : 'It leaves out the Day of this auditor.'
+}

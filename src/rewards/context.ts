@@ -1,0 +1,33 @@
+/** What the parts of rewards share. */
+import type { PeerContext } from '../cluster/components.ts'
+import type { Store } from '../store/store.ts'
+import type { Ledger } from './ledger/ledger.ts'
+import type { Community } from './ledger/records.ts'
+import type { RewardsClient } from './protocol.ts'
+
+export interface RewardsContext
+  extends Pick<PeerContext, 'transport' | 'rpc' | 'connector' | 'consensus' | 'tracker' | 'monitor' | 'clock' | 'log'>
+{
+  readonly self: string
+  readonly community: Community
+  readonly ledger: Ledger
+  readonly client: RewardsClient
+  readonly store: Store
+  /** In [0, 1). Whoever can foresee it need not store what will not be asked. */
+  readonly random: () => number
+}
+
+/** Ms for a call that is no audit. */
+export const callTimeout = 10_000
+
+export function secureRandom (): number {
+  const [high = 0, low = 0] = crypto.getRandomValues(new Uint32Array(2))
+  return ((high >>> 11) * 2 ** 32 + low) / 2 ** 53
+}
+
+/** A number in a key, where keys are to sort as the numbers do. */
+export const sortable = (number: number): string => String(number).padStart(16, '0')
+
+export async function removeRange (store: Store, range: { readonly gte: string, readonly lt: string }): Promise<void> {
+  for await (const keys of store.keys(range)) await store.batch(keys.map((key) => ({ type: 'del', key })))
+}

@@ -1,0 +1,77 @@
+/** What is left to do for the epochs that have ended: Day, Close, signatures, and the payer's files. */
+import { timeSince } from '../component.ts'
+import type { Auditor } from './audit/auditor.ts'
+import { checkCloses, writeDay } from './audit/sign-off.ts'
+import type { RewardsContext } from './context.ts'
+import { closeEpoch } from './payer.ts'
+import { type Policy, recentEpochs, type Terms } from './policy.ts'
+import type { RewardsReader } from './reader.ts'
+import type { FileJson } from './views.ts'
+
+export interface PayerFiles {
+  /** What messages call the file with the terms. */
+  readonly termsName: string
+  readonly readTerms: () => Promise<Terms>
+  /** Calls `make` unless the files of the epoch have been written before. */
+  readonly save: (epoch: number, make: () => Promise<readonly FileJson[]>) => Promise<void>
+}
+
+export interface EpochEndParts extends RewardsContext {
+  readonly auditor: Auditor
+  readonly reader: RewardsReader
+  readonly files: PayerFiles
+}
+
+/** Ms after a start in which what others wrote meanwhile arrives. */
+const catchUpTime = 120_000
+
+export class EpochEnds {
+  readonly #parts: EpochEndParts
+  readonly #startedAt: number
+  #done = new Set<number>()
+
+  constructor (parts: EpochEndParts) {
+    this.#parts = parts
+    this.#startedAt = parts.clock.now()
+  }
+
+  /** One epoch that fails does not hold up the others. */
+  async look (newest: Policy): Promise<void> {
+    const { self, ledger, auditor, clock } = this.#parts
+    if (
+      !ledger.writers.includes(self) || timeSince(clock, this.#startedAt) < Math.min(catchUpTime, newest.closeAfterMs)
+    ) return
+    const done = new Set<number>()
+    const failures: unknown[] = []
+    for (const epoch of recentEpochs(newest, clock.now())) {
+      try {
+        if (this.#done.has(epoch) || (!auditor.isBusyWith(epoch) && await this.#finish(epoch))) done.add(epoch)
+      } catch (error) {
+        failures.push(error)
+      }
+    }
+    this.#done = done
+    if (failures.length > 0) throw failures[0]
+  }
+
+  /** True once nothing is left to do. */
+  async #finish (epoch: number): Promise<boolean> {
+    const { self, community: { payer }, ledger, auditor, reader, files } = this.#parts
+    const isAuditor = (await ledger.roster()).policyOf(epoch)?.body.auditors.includes(self) === true
+    const isAgreed = (await ledger.outcomeOf(epoch))?.state === 'agreed'
+    if (isAuditor) await writeDay(this.#parts, auditor.journal, epoch)
+    if (self !== payer) {
+      if (isAuditor) await checkCloses(this.#parts, epoch)
+    } else if (!isAgreed) await closeEpoch(this.#parts, epoch)
+    else {
+      await files.save(
+        epoch,
+        async () =>
+          await Promise.all(
+            (['report', 'peers', 'payout'] as const).map(async (format) => await reader.file(epoch, format))
+          )
+      )
+    }
+    return isAgreed
+  }
+}

@@ -1,0 +1,67 @@
+/** What this peer answers on the protocol of rewards, and to whom. */
+import { Backoff } from '../backoff.ts'
+import { trackerStatusBits } from '../pin/status.ts'
+import type { Auditor } from './audit/auditor.ts'
+import { troubledBits } from './audit/provers.ts'
+import type { RewardsContext } from './context.ts'
+import type { Desk } from './desk.ts'
+import { RewardsError } from './errors.ts'
+import { cidsInFrame, type Handlers } from './protocol.ts'
+import type { TreeStore } from './slices/tree-store.ts'
+
+/** Ms between two audits that one owner asks for. */
+const auditPause = 10_000
+
+export interface HandlerParts extends RewardsContext {
+  readonly auditor: Auditor
+  readonly desk: Desk
+  readonly trees: TreeStore
+  readonly isReady: () => boolean
+}
+
+export function rewardsHandlers (
+  { self, ledger, tracker, clock, auditor, desk, trees, isReady }: HandlerParts
+): Handlers {
+  const asked = new Backoff(clock, auditPause, auditPause)
+  /** Any policy will do, so that the clock of an owner has no part in it. */
+  const requireAuditor = async (caller: string): Promise<void> => {
+    const { policies } = await ledger.roster()
+    if (!policies.some(({ signer, body }) => signer === caller || body.auditors.includes(caller))) {
+      throw new RewardsError('it has no policy yet that names this auditor')
+    }
+  }
+  return {
+    NotHeld: async function* (_, caller, options) {
+      await requireAuditor(caller)
+      if (!isReady()) throw new RewardsError('it is starting')
+      const cids: string[] = []
+      // A peer with a storage budget says `remote` of what is pinned everywhere and does not fit.
+      for await (const { cid, allocations } of tracker.statusAll(troubledBits | trackerStatusBits.remote, options)) {
+        const isExpected = allocations.length === 0 || allocations.some((peer) => peer.toString() === self)
+        if (isExpected && cid.bytes.length <= 100 && cids.push(cid.toString()) === cidsInFrame) yield cids.splice(0)
+      }
+      yield cids
+    },
+    PutClaim: async (bytes, caller) => await desk.take(bytes, caller).then(() => null),
+    Audits: async ({ peer, epoch }, caller) => {
+      if (peer !== caller) await requireAuditor(caller)
+      return await auditor.journal.auditsOf(epoch, peer)
+    },
+    AuditMe: async (_, caller, options) => {
+      const { admitted } = await ledger.roster()
+      if (ledger.policy === undefined || !ledger.writers.includes(self)) {
+        throw new RewardsError('this peer is no auditor')
+      }
+      if (!admitted.has(caller)) throw new RewardsError('a peer is audited once it is admitted')
+      if (asked.isWaiting(caller)) throw new RewardsError(`wait ${auditPause / 1000} s between two audits`)
+      asked.failed(caller)
+      return await auditor.auditNow(caller, ledger.policy, options)
+    },
+    TreeRoot: async (cid) => (await trees.get(cid))?.root ?? null,
+    Locate: async ({ cid, block }) => await trees.locate(cid, block) ?? null,
+    Piece: async ({ cid, index }, caller, options) => {
+      await requireAuditor(caller)
+      return await trees.prove(cid, index, options)
+    }
+  }
+}

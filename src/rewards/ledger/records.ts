@@ -1,0 +1,157 @@
+/** The signed records of the ledger: docs/protocol.md. Whether one counts follows from its own bytes. */
+import * as dagCbor from '@ipld/dag-cbor'
+import type { PrivateKey } from '@libp2p/interface'
+import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id'
+import { sha256 } from '@noble/hashes/sha2.js'
+import { equals } from 'multiformats/bytes'
+import { CID } from 'multiformats/cid'
+import * as Digest from 'multiformats/hashes/digest'
+import * as v from 'valibot'
+import { concat } from '../../bytes.ts'
+import { DecodeError } from '../../errors.ts'
+import { addressPattern } from '../address.ts'
+import { maxAuditors, policySchema } from '../policy.ts'
+import { bytesOf, cidText, decodeShaped, hashText, link, listOf, peerText, sentence, shaped, whole } from '../shapes.ts'
+
+export const maxRecordBytes = 1 << 20
+/** A Day with a row for each of them fits into a record. */
+export const maxAdmitted = 10_000
+export const maxFindings = 100
+
+const operator = v.pipe(v.string(), v.regex(addressPattern, 'must be scheme:address'))
+const count = whole(0, 1440)
+
+/** What an auditor tells the payer about a pin. `peers`: who is paid for a new pin, or who signed a false root. */
+export const findingSchema = v.strictObject({
+  kind: v.picklist(['false size', 'repeated content', 'false slice root', 'large new pin']),
+  cid: cidText,
+  bytes: whole(),
+  peers: listOf(peerText, 10)
+})
+export type Finding = v.InferOutput<typeof findingSchema>
+
+const bodies = {
+  policy: policySchema,
+  claim: v.strictObject({ peer: peerText, operator, seq: whole() }),
+  /** An admitted peer says that another one is its operator's, too. */
+  vouch: v.strictObject({ peer: peerText, operator }),
+  admission: v.strictObject({ peer: peerText, operator, seq: whole(), fromEpoch: whole() }),
+  day: v.strictObject({
+    epoch: whole(),
+    slots: count,
+    /** byteSlots, asked, missed, late, absent */
+    rows: v.record(
+      peerText,
+      v.pipe(
+        v.strictTuple([v.union([whole(), v.pipe(v.bigint(), v.minValue(0n))]), count, count, count, count]),
+        v.check(([, asked, missed, late]) => missed + late <= asked, 'has more answers than questions')
+      )
+    ),
+    findings: listOf(findingSchema, maxFindings)
+  }),
+  close: v.strictObject({
+    epoch: whole(),
+    policy: link,
+    claims: listOf(link, maxAdmitted),
+    days: listOf(link, maxAuditors),
+    reportSha256: hashText
+  }),
+  /** An auditor has recomputed a Close. `differs` is empty where it agrees. */
+  check: v.strictObject({ epoch: whole(), close: link, differs: sentence }),
+  slice: v.strictObject({ cid: cidText, root: hashText, pieces: whole(1), bytes: whole() })
+}
+
+export type RecordType = keyof typeof bodies
+export type Body<T extends RecordType> = v.InferOutput<typeof bodies[T]>
+export type LedgerRecord<T extends RecordType = RecordType> = {
+  readonly [K in T]: {
+    readonly type: K,
+    readonly body: Body<K>,
+    readonly signer: string,
+    readonly sig: Uint8Array,
+    readonly cid: CID,
+    readonly bytes: Uint8Array
+  }
+}[T]
+
+/** Whose ledger it is. A record of one cluster does not count in another. */
+export interface Community {
+  readonly clusterName: string
+  readonly payer: string
+}
+
+const envelope = v.strictObject({
+  type: v.picklist(Object.keys(bodies) as RecordType[]),
+  body: v.unknown(),
+  signer: peerText,
+  sig: bytesOf(128)
+})
+
+const signedBytes = (clusterName: string, type: RecordType, body: unknown): Uint8Array =>
+  concat([new TextEncoder().encode(`pinswarm-rewards/1\0${clusterName}\0${type}\0`), dagCbor.encode(body)])
+
+export async function signRecord<T extends RecordType> (
+  key: PrivateKey,
+  clusterName: string,
+  type: T,
+  body: Body<T>
+): Promise<LedgerRecord<T>> {
+  const sig = await key.sign(signedBytes(clusterName, type, body))
+  return readRecord(dagCbor.encode({ type, body, signer: peerIdFromPrivateKey(key).toString(), sig })) as LedgerRecord<
+    T
+  >
+}
+
+/** Does not look at the signature. Throws DecodeError. */
+export function readRecord (bytes: Uint8Array): LedgerRecord {
+  if (bytes.length > maxRecordBytes) {
+    throw new DecodeError(`a record of ${bytes.length} bytes; ${maxRecordBytes} are allowed`)
+  }
+  const { type, body, signer, sig } = decodeShaped(envelope, bytes)
+  const cid = CID.createV1(dagCbor.code, Digest.create(0x12, sha256(bytes)))
+  return { type, body: shaped(bodies[type], body), signer, sig, cid, bytes } as LedgerRecord
+}
+
+/** Throws a DecodeError with the reason why it does not count. */
+export async function verifyRecord (bytes: Uint8Array, { clusterName, payer }: Community): Promise<LedgerRecord> {
+  const record = readRecord(bytes)
+  const { type, body, signer, sig } = record
+  // Or anybody could make a second version of a record by writing it in other bytes.
+  if (!equals(dagCbor.encode({ type, body, signer, sig }), bytes)) throw new DecodeError('the record is not canonical')
+  if (['policy', 'admission', 'close'].includes(type) && signer !== payer) {
+    throw new DecodeError(`only the payer signs a record of type ${type}`)
+  }
+  if (record.type === 'claim' && record.body.peer !== signer) throw new DecodeError("a claim for somebody else's peer")
+  if (!await isSigned(signer, signedBytes(clusterName, type, body), sig)) {
+    throw new DecodeError('the signature is wrong')
+  }
+  return record
+}
+
+/** Ed25519 only: the ID holds the key, and nobody can turn one signature into another. */
+async function isSigned (signer: string, bytes: Uint8Array, sig: Uint8Array): Promise<boolean> {
+  try {
+    const peer = peerIdFromString(signer)
+    return peer.type === 'Ed25519' && await peer.publicKey.verify(bytes, sig)
+  } catch {
+    return false
+  }
+}
+
+/** What a signer should say only once. */
+export function subjectOf ({ type, body }: LedgerRecord): string {
+  if (type === 'policy') return String(body.version)
+  if (type === 'claim' || type === 'admission') return `${body.peer}/${body.seq}`
+  if (type === 'vouch') return body.peer
+  return type === 'slice' ? body.cid : String(body.epoch)
+}
+
+/** Nothing is ever overwritten, so two versions stay visible as proof. */
+export const keyOf = (record: LedgerRecord): string =>
+  `/${record.type}/${subjectOf(record)}/${record.signer}/${record.cid.toString()}`
+
+export const ofType = <T extends RecordType>(
+  records: readonly LedgerRecord[],
+  type: T
+): ReadonlyArray<LedgerRecord<T>> =>
+  records.filter((record) => record.type === type) as unknown as ReadonlyArray<LedgerRecord<T>>

@@ -1,0 +1,108 @@
+/** What only the payer does: set the terms, admit owners, and close epochs. */
+import { readAddress } from './address.ts'
+import type { RewardsContext } from './context.ts'
+import { RewardsError } from './errors.ts'
+import { type Body, maxAdmitted } from './ledger/records.ts'
+import { newestByPeer } from './ledger/roster.ts'
+import { beginOf, epochAt, type Policy, sameCalendar, type Terms } from './policy.ts'
+import { adapters } from './settle/payout.ts'
+import { makeReport, reportHash } from './settle/report.ts'
+import { auditorsOf, isUsable } from './settle/settlement.ts'
+
+/** The time counts, too, so that a peer that has lost its ledger does not sign a number twice. */
+export const nextNumber = (last: number | undefined, now: number): number =>
+  Math.max((last ?? 0) + 1, Math.floor(now / 1000))
+
+const nextEpoch = (terms: Terms, now: number): number => Math.max(0, epochAt(terms, now) + 1)
+
+/** Signs the terms if they are new. They count from the next epoch. */
+export async function publishTerms ({ ledger, clock, log }: RewardsContext, terms: Terms): Promise<void> {
+  const { policies: [newest], admitted } = await ledger.roster()
+  const fromEpoch = nextEpoch(terms, clock.now())
+  if (newest !== undefined) {
+    if (
+      JSON.stringify({ ...newest.body, ...terms }) === JSON.stringify(newest.body) && newest.body.fromEpoch <= fromEpoch
+    ) return
+    if (!sameCalendar(newest.body, terms)) {
+      const { start, slots, slotSeconds } = newest.body
+      throw new RewardsError(
+        `start, slots and slotSeconds never change in a ledger. They are ${start}, ${slots} and ${slotSeconds}`
+      )
+    }
+  }
+  for (const { body } of admitted.values()) {
+    if (!terms.unpaid.includes(body.peer)) adapters[terms.adapter].validateAddress(body.operator)
+  }
+  await ledger.put(
+    await ledger.sign('policy', { ...terms, version: nextNumber(newest?.body.version, clock.now()), fromEpoch })
+  )
+  log.info(`signed a new policy, which counts from epoch ${fromEpoch}`)
+}
+
+/** With `payTo` the payer answers for the address itself, as it must for a Go peer, which cannot claim. */
+export async function admit (
+  context: RewardsContext,
+  policy: Policy,
+  peer: string,
+  payTo: string | undefined
+): Promise<Body<'admission'>> {
+  const { self, community: { payer }, ledger, clock } = context
+  if (self !== payer) throw new RewardsError(`only the payer admits: ask at ${payer}`)
+  const operator = payTo === undefined
+    ? newestByPeer(await ledger.list('claim', peer)).get(peer)?.body.operator
+    : readAddress(payTo)
+  if (operator === undefined) {
+    throw new RewardsError(`${peer} has sent no claim. If it is a Go peer, give its address by --pay-to`)
+  }
+  adapters[policy.adapter].validateAddress(operator)
+  const { admitted } = await ledger.roster()
+  const before = admitted.get(peer)?.body
+  const fromEpoch = nextEpoch(policy, clock.now())
+  if (before?.operator === operator && before.fromEpoch <= fromEpoch) return before
+  if (before === undefined && admitted.size >= maxAdmitted) {
+    throw new RewardsError(`a ledger has room for ${maxAdmitted} peers`)
+  }
+  const siblings = [...admitted.values()].flatMap(({ body }) =>
+    body.operator === operator && body.peer !== peer ? body.peer : []
+  )
+  // A stranger under somebody's address could take the place of that owner's peer, and fail its audits.
+  const isVouched = (await ledger.list('vouch', peer)).some(({ signer, body }) =>
+    siblings.includes(signer) && body.operator === operator
+  )
+  if (payTo === undefined && siblings.length > 0 && !isVouched) {
+    throw new RewardsError(
+      `${operator} is the address of ${siblings[0]}. Its owner must run there: ipfs-cluster-ctl rewards vouch ${peer}`
+    )
+  }
+  if (auditorsOf(policy, fromEpoch, operator, [peer, ...siblings]).length === 0) {
+    throw new RewardsError('nobody audits himself, and there is no other auditor: name one in the policy first')
+  }
+  const body = { peer, operator, seq: nextNumber(before?.seq, clock.now()), fromEpoch }
+  await ledger.put(await ledger.sign('admission', body))
+  return body
+}
+
+/** Once its time has come. Once more if too few have signed, and a Day has come late. */
+export async function closeEpoch ({ ledger, community, clock, log }: RewardsContext, epoch: number): Promise<void> {
+  const roster = await ledger.roster()
+  const policy = roster.policyOf(epoch)
+  if (policy === undefined || clock.now() < beginOf(policy.body, epoch + 1) + policy.body.closeAfterMs) return
+  const before = await ledger.outcomeOf(epoch)
+  if (before !== undefined && (before.state !== 'unsigned' || (await ledger.list('close', epoch)).length > 1)) return
+  const written = await ledger.list('day', epoch)
+  const days = policy.body.auditors.flatMap((auditor) => written.find(({ signer }) => signer === auditor) ?? [])
+  if (days.length <= (before?.close.body.days.length ?? 0) || !days.some(({ body }) => isUsable(body, policy.body))) {
+    return
+  }
+  const claims = roster.paidIn(epoch)
+  const reportSha256 = reportHash(makeReport(community.clusterName, epoch, { policy, claims, days }))
+  const body = {
+    epoch,
+    policy: policy.cid,
+    claims: claims.map(({ cid }) => cid),
+    days: days.map(({ cid }) => cid),
+    reportSha256
+  }
+  await ledger.put(await ledger.sign('close', body))
+  log.info(`closed epoch ${epoch} with ${days.length} of ${policy.body.auditors.length} Days`)
+}

@@ -1,0 +1,100 @@
+/** The terms that the payer sets, and the calendar that follows from them. */
+import { base64 } from 'multiformats/bases/base64'
+import type { CID } from 'multiformats/cid'
+import * as v from 'valibot'
+import { DecodeError } from '../errors.ts'
+import { decodeCid } from '../input/content-name.ts'
+import { isObject } from '../input/field.ts'
+import { cidText, listOf, peerText, shaped, whole } from './shapes.ts'
+import { adapterNames } from './views.ts'
+
+export const maxAuditors = 64
+const day = 86_400_000
+
+/** docs/rewards.md says what each means. */
+const termsSchema = v.strictObject({
+  unit: v.pipe(v.string(), v.regex(/^[A-Za-z][A-Za-z\d]{0,15}$/, 'must be a short word, such as EUR')),
+  rateMicroPerTiB: whole(),
+  poolMicro: whole(),
+  adapter: v.picklist(adapterNames, `must be one of ${adapterNames.join(', ')}`),
+  auditors: v.pipe(listOf(peerText, maxAuditors), v.minLength(1, 'must name an auditor')),
+  auditorsPerOperator: whole(1, maxAuditors),
+  closes: whole(1, maxAuditors + 1),
+  unpaid: listOf(cidText, 5000),
+  copies: whole(1, 10_000),
+  missFactor: whole(0, 1000),
+  operatorMaxBytes: whole(1),
+  minAgeSeconds: whole(0, 30 * 86_400),
+  sliceMinBytes: whole(),
+  deadlineMs: whole(1, 600_000),
+  retryAfterMs: listOf(whole(1, day), 8),
+  closeAfterMs: whole(1, 7 * day),
+  start: whole(0, 2 ** 42),
+  slots: whole(1, 1440),
+  slotSeconds: whole(1, 86_400)
+})
+export type Terms = v.InferOutput<typeof termsSchema>
+
+export const policySchema = v.strictObject({ ...termsSchema.entries, version: whole(1), fromEpoch: whole() })
+export type Policy = v.InferOutput<typeof policySchema>
+
+export const usualTerms = {
+  adapter: 'csv',
+  auditorsPerOperator: 3,
+  unpaid: [],
+  copies: 3,
+  missFactor: 10,
+  operatorMaxBytes: 20 * 2 ** 40,
+  minAgeSeconds: 3600,
+  sliceMinBytes: 64 * 2 ** 20,
+  deadlineMs: 20_000,
+  retryAfterMs: [300_000, 1_500_000],
+  closeAfterMs: 3_600_000,
+  slots: 32,
+  slotSeconds: 2700
+} satisfies Partial<Terms>
+
+/** The terms in the payer's file, with the usual ones for what it leaves out. Throws DecodeError. */
+export function readTerms (file: unknown, payer: string): Terms {
+  if (!isObject(file)) throw new DecodeError('expected an object')
+  const given = shaped(termsSchema, { ...usualTerms, auditors: [payer], closes: 1, ...file })
+  const auditors = [...new Set(given.auditors)]
+  const terms = { ...given, auditors, closes: 'closes' in file ? given.closes : Math.min(2, auditors.length) }
+  const signers = new Set([payer, ...auditors]).size
+  if (terms.closes > signers) throw new DecodeError(`closes: only ${signers} can sign, the payer and the auditors`)
+  if (terms.closeAfterMs <= Math.max(0, ...terms.retryAfterMs) + terms.deadlineMs) {
+    throw new DecodeError('closeAfterMs: must be more than the last of retryAfterMs and deadlineMs together')
+  }
+  const unread = terms.unpaid.find((text) => !v.is(peerText, text) && contentOf(text) === undefined)
+  if (unread !== undefined) throw new DecodeError(`unpaid: ${unread} is neither a CID nor a peer ID`)
+  return terms
+}
+
+/** Names the bytes of a CID, whatever its version. */
+export const contentKey = (cid: CID): string => base64.baseEncode(cid.multihash.bytes)
+
+/** Undefined where the text is no CID. */
+export function contentOf (text: string): string | undefined {
+  try {
+    return contentKey(decodeCid(text))
+  } catch {
+    return undefined
+  }
+}
+
+/** These never change in a ledger. */
+export type Calendar = Pick<Terms, 'start' | 'slots' | 'slotSeconds'>
+
+export const sameCalendar = (one: Calendar, other: Calendar): boolean =>
+  one.start === other.start && one.slots === other.slots && one.slotSeconds === other.slotSeconds
+
+export const epochAt = ({ start, slots, slotSeconds }: Calendar, time: number): number =>
+  Math.floor((time - start) / (slots * slotSeconds * 1000))
+
+/** In unix ms. */
+export const beginOf = ({ start, slots, slotSeconds }: Calendar, epoch: number, slot = 0): number =>
+  start + (epoch * slots + slot) * slotSeconds * 1000
+
+/** The epochs that have ended and are still worked on and listed, the oldest first. */
+export const recentEpochs = (calendar: Calendar, time: number): readonly number[] =>
+  Array.from({ length: 30 }, (_, place) => epochAt(calendar, time) - 30 + place).filter((epoch) => epoch >= 0)

@@ -1,0 +1,162 @@
+/** `/pinswarm/rewards/1.0.0`: a stream has one request and its answers, each a frame of dag-cbor. */
+import * as dagCbor from '@ipld/dag-cbor'
+import * as v from 'valibot'
+import { peerIdOfText } from '../address-text.ts'
+import type { AbortOptions, Clock, Startable } from '../component.ts'
+import { frame, framesOf } from '../frames.ts'
+import { onAbort, withTimeout } from '../signals.ts'
+import type { ByteStream, Transport } from '../transport/transport.ts'
+import { RewardsError } from './errors.ts'
+import {
+  asSentence,
+  bytesOf,
+  cidText,
+  decodeShaped,
+  hashText,
+  listOf,
+  peerText,
+  sentence,
+  shaped,
+  whole
+} from './shapes.ts'
+import { verdicts } from './views.ts'
+
+export const rewardsProtocol = '/pinswarm/rewards/1.0.0'
+export const cidsInFrame = 1000
+const maxRequest = 4096
+const maxAnswer = 4 << 20
+/** Ms that a stream may live. */
+const longestCall = 600_000
+
+export const auditSchema = v.object({
+  auditor: peerText,
+  at: whole(0, 2 ** 45),
+  verdict: v.picklist(verdicts),
+  bytes: whole(),
+  question: sentence,
+  reason: sentence
+})
+
+const methods = {
+  NotHeld: [v.null(), listOf(cidText, cidsInFrame)],
+  /** A claim, a vouch or the root of a tree. */
+  PutClaim: [bytesOf(2048), v.null()],
+  Audits: [v.object({ peer: peerText, epoch: whole() }), listOf(auditSchema, 1440)],
+  AuditMe: [v.null(), auditSchema],
+  TreeRoot: [cidText, v.nullable(hashText)],
+  Piece: [
+    v.object({ cid: cidText, index: whole() }),
+    v.object({ piece: bytesOf(1024), path: listOf(bytesOf(32), 53) })
+  ],
+  /** The index of a block's first piece. */
+  Locate: [v.object({ cid: cidText, block: cidText }), v.nullable(whole())]
+} as const
+
+export type Method = keyof typeof methods
+export type Argument<M extends Method> = v.InferOutput<typeof methods[M][0]>
+export type Answer<M extends Method> = v.InferOutput<typeof methods[M][1]>
+export type Handlers = {
+  readonly [M in Method]: (
+    argument: Argument<M>,
+    caller: string,
+    options: AbortOptions
+  ) => Promise<Answer<M>> | AsyncIterable<Answer<M>>
+}
+
+const requestSchema = v.object({ method: v.picklist(Object.keys(methods) as Method[]), argument: v.unknown() })
+const answerSchema = v.union([v.object({ error: sentence }), v.object({ value: v.unknown() })])
+
+export function decodeRequest (bytes: Uint8Array): { readonly method: Method, readonly argument: unknown } {
+  const { method, argument } = decodeShaped(requestSchema, bytes)
+  return { method, argument: shaped(methods[method][0], argument) }
+}
+
+/** Throws RewardsError where the answer is an error. */
+export function decodeAnswer<M extends Method> (method: M, bytes: Uint8Array): Answer<M> {
+  const answer = decodeShaped(answerSchema, bytes)
+  if ('error' in answer) throw new RewardsError(answer.error)
+  return shaped(methods[method][1], answer.value)
+}
+
+const frameOf = (value: object): Uint8Array => frame([dagCbor.encode(value)])
+const over = new Error('the call is over')
+
+export class RewardsClient {
+  readonly #transport: Transport
+
+  constructor (transport: Transport) {
+    this.#transport = transport
+  }
+
+  async *stream<M extends Method> (
+    peer: string,
+    method: M,
+    argument: Argument<M>,
+    options: AbortOptions
+  ): AsyncGenerator<Answer<M>> {
+    const stream = await this.#transport.openStream(peerIdOfText(peer), rewardsProtocol, options)
+    const leave = onAbort(options.signal, () => stream.abort(over))
+    try {
+      await stream.write(frameOf({ method, argument }), options)
+      for await (const body of framesOf(stream.source, maxAnswer)) yield decodeAnswer(method, body)
+    } catch (error) {
+      options.signal?.throwIfAborted()
+      throw error
+    } finally {
+      leave()
+      stream.abort(over)
+    }
+  }
+
+  async call<M extends Method> (
+    peer: string,
+    method: M,
+    argument: Argument<M>,
+    options: AbortOptions
+  ): Promise<Answer<M>> {
+    for await (const answer of this.stream(peer, method, argument, options)) return answer
+    throw new Error(`${peer} has closed the stream without an answer`)
+  }
+}
+
+export function rewardsServer (transport: Transport, clock: Clock, handlers: Handlers): Startable {
+  const streams = new Set<ByteStream>()
+  const answer = async (stream: ByteStream, body: Uint8Array, options: AbortOptions): Promise<void> => {
+    try {
+      const { method, argument } = decodeRequest(body)
+      const answers = handlers[method](argument as never, stream.remotePeer.toString(), options)
+      for await (const value of answers instanceof Promise ? [answers] : answers) {
+        await stream.write(frameOf({ value }), options)
+      }
+    } catch (error) {
+      await stream.write(frameOf({ error: asSentence(error) }), options)
+    }
+    await stream.closeWrite(options)
+  }
+  const serve = async (stream: ByteStream): Promise<void> => {
+    await withTimeout(clock, longestCall, { signal: stream.closed }, async (options) => {
+      onAbort(options.signal, () => stream.abort(over))
+      const requests = framesOf(stream.source, maxRequest)
+      const first = await requests.next()
+      if (first.done === true) return
+      await answer(stream, first.value, options)
+      // The caller ends the stream once it has read all.
+      await requests.next()
+    })
+  }
+  return {
+    start: async () => {
+      await transport.handle(rewardsProtocol, (stream) => {
+        streams.add(stream)
+        void serve(stream).catch(() => {}).finally(() => {
+          stream.abort(over)
+          streams.delete(stream)
+        })
+      }, { maxInboundStreams: 32 })
+    },
+    stop: async () => {
+      await transport.unhandle(rewardsProtocol)
+      for (const stream of streams) stream.abort(over)
+    }
+  }
+}

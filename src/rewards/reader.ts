@@ -1,0 +1,184 @@
+/** Reads the ledger for people. */
+import type { AbortOptions } from '../component.ts'
+import { within } from '../signals.ts'
+import { sum } from './amounts.ts'
+import type { Journal } from './audit/journal.ts'
+import type { RewardsContext } from './context.ts'
+import { RewardsError } from './errors.ts'
+import { newestByPeer } from './ledger/roster.ts'
+import { beginOf, epochAt, type Policy, recentEpochs } from './policy.ts'
+import { linesOf, peersCsv } from './settle/lines.ts'
+import { bundleOf, type Outcome } from './settle/outcome.ts'
+import { adapters } from './settle/payout.ts'
+import { type Report, reportText } from './settle/report.ts'
+import type {
+  AuditJson,
+  EpochHeadJson,
+  EpochJson,
+  fileFormats,
+  FileJson,
+  LineJson,
+  OverviewJson,
+  OwnerJson,
+  PeerRewardsJson,
+  RecordsJson
+} from './views.ts'
+
+/** Ms: a page does not wait long for an auditor that is away. */
+const auditsTimeout = 3000
+
+type Closed = EpochHeadJson & { readonly lines: readonly LineJson[] }
+
+const closedOf = (policy: Policy, { close: { body: { epoch } }, state, report }: Outcome): Closed => ({
+  epoch,
+  begin: beginOf(policy, epoch),
+  state,
+  unit: (report?.policy ?? policy).unit,
+  lines: report === undefined ? [] : linesOf(report)
+})
+
+const findingsOf = ({ days }: Report): readonly string[] => [
+  ...new Set(
+    days.flatMap(({ findings }) => findings).map(({ kind, cid, bytes, peers }) => {
+      const who = peers.length === 0
+        ? ''
+        : `, ${kind === 'large new pin' ? 'paid to' : 'signed by'} ${peers.join(', ')}`
+      return `${kind}: ${cid} (${bytes.toLocaleString('en')} bytes)${who}`
+    })
+  )
+]
+
+export class RewardsReader {
+  readonly #context: RewardsContext
+  readonly #journal: Journal
+
+  constructor (context: RewardsContext, journal: Journal) {
+    this.#context = context
+    this.#journal = journal
+  }
+
+  /** The newest one. */
+  async policy (): Promise<Policy> {
+    const [newest] = (await this.#context.ledger.roster()).policies
+    if (newest === undefined) {
+      throw new RewardsError(`the policy of the payer ${this.#context.community.payer} is not here yet`)
+    }
+    return newest.body
+  }
+
+  async overview (names: ReadonlyMap<string, string>): Promise<Pick<OverviewJson, 'now' | 'owners' | 'epochs'>> {
+    const { ledger, clock } = this.#context
+    const roster = await ledger.roster()
+    const newest = roster.policies[0]?.body
+    if (newest === undefined) return { now: null, owners: [], epochs: [] }
+    const epoch = epochAt(newest, clock.now())
+    const terms = roster.policyOf(epoch)?.body ?? newest
+    const claims = newestByPeer(await ledger.list('claim'))
+    const unpaid = new Set(terms.unpaid)
+    const ownerOf = (peer: string): OwnerJson => {
+      const { operator = '', fromEpoch = 0 } = roster.admitted.get(peer)?.body ?? {}
+      const { operator: wanted = operator } = claims.get(peer)?.body ?? {}
+      const paid = fromEpoch > epoch ? `admitted from epoch ${fromEpoch}` : 'admitted'
+      const waits = operator === '' ? 'waits to be admitted' : `${paid}; its new address waits`
+      const standing = unpaid.has(peer) ? 'unpaid by the policy' : wanted === operator ? paid : waits
+      return { peer, name: names.get(peer) ?? '', operator, claimed: wanted === operator ? '' : wanted, standing }
+    }
+    return {
+      now: { epoch, ends: beginOf(newest, epoch + 1), terms, next: terms === newest ? null : newest },
+      owners: [...new Set([...claims.keys(), ...roster.admitted.keys()])].map(ownerOf),
+      epochs: (await this.#recent()).map(({ lines, ...head }) => ({
+        ...head,
+        bytes: lines.reduce((total, { bytes }) => total + bytes, 0),
+        amountMicro: String(sum(lines.map(({ amountMicro }) => BigInt(amountMicro))))
+      }))
+    }
+  }
+
+  /** The audits are those of the given epoch, or else of this one and the last. */
+  async peer (peer: string, epoch: number | undefined, options: AbortOptions): Promise<PeerRewardsJson> {
+    const now = epochAt(await this.policy(), this.#context.clock.now())
+    const audits = await Promise.all(
+      (epoch === undefined ? [now - 1, now] : [epoch]).map(async (each) => await this.#audits(peer, each, options))
+    )
+    return {
+      epochs: (await this.#recent()).flatMap(({ lines, ...head }) =>
+        lines.filter((line) => line.peer === peer).map((line) => ({ ...head, ...line }))
+      ),
+      audits: audits.flat().sort((one, other) => other.at - one.at)
+    }
+  }
+
+  /** The newest that is closed. */
+  async lastEpoch (): Promise<number> {
+    const [last] = await this.#recent()
+    if (last === undefined) throw new RewardsError('none of the last epochs is closed yet')
+    return last.epoch
+  }
+
+  async epoch (epoch: number): Promise<EpochJson> {
+    const outcome = await this.#outcome(epoch)
+    const { close, signers, remarks, report } = outcome
+    return {
+      ...closedOf(await this.policy(), outcome),
+      reportSha256: close.body.reportSha256,
+      signers,
+      remarks: [...remarks, ...report === undefined ? [] : findingsOf(report)]
+    }
+  }
+
+  async records (epoch: number): Promise<RecordsJson> {
+    await this.#outcome(epoch)
+    return bundleOf(this.#context.community, epoch, await this.#context.ledger.recordsOf(epoch))
+  }
+
+  /** `payout`: by the adapter that the policy names. */
+  async file (epoch: number, format: typeof fileFormats[number]): Promise<FileJson> {
+    const { state, report, signers, remarks } = await this.#outcome(epoch)
+    if (report === undefined) throw new RewardsError([`epoch ${epoch} is ${state}.`, ...remarks].join(' '))
+    if (format === 'report') return { name: 'report.json', text: reportText(report) }
+    if (format === 'peers') return { name: 'peers.csv', text: peersCsv(report) }
+    if (state !== 'agreed') {
+      throw new RewardsError(
+        [
+          `epoch ${epoch} has ${signers.length} of ${report.policy.closes} signatures, and may not be paid yet.`,
+          ...remarks
+        ].join(' ')
+      )
+    }
+    return adapters[format === 'payout' ? report.policy.adapter : format].plan(report, await this.records(epoch))
+  }
+
+  async #outcome (epoch: number): Promise<Outcome> {
+    const outcome = await this.#context.ledger.outcomeOf(epoch)
+    if (outcome === undefined) throw new RewardsError(`epoch ${epoch} is not closed`)
+    return outcome
+  }
+
+  async #recent (): Promise<readonly Closed[]> {
+    const { ledger, clock } = this.#context
+    const policy = await this.policy()
+    const closed: Closed[] = []
+    for (const epoch of recentEpochs(policy, clock.now())) {
+      const outcome = await ledger.outcomeOf(epoch)
+      if (outcome !== undefined) closed.unshift(closedOf(policy, outcome))
+    }
+    return closed
+  }
+
+  /** Auditors show them to the peer itself, to the payer, and to each other. */
+  async #audits (peer: string, epoch: number, options: AbortOptions): Promise<readonly AuditJson[]> {
+    const { self, ledger, client, clock } = this.#context
+    const auditors = (await ledger.roster()).policyOf(epoch)?.body.auditors ?? []
+    const lists = await Promise.all(auditors.map(async (auditor) => {
+      if (auditor === self) return await this.#journal.auditsOf(epoch, peer)
+      const asking = within(
+        clock,
+        auditsTimeout,
+        options,
+        async (limited) => await client.call(auditor, 'Audits', { peer, epoch }, limited)
+      )
+      return (await asking.catch(() => [])).map((audit) => ({ ...audit, auditor }))
+    }))
+    return lists.flat()
+  }
+}

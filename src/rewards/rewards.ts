@@ -1,0 +1,241 @@
+/** Rewards in one peer. Whether it is the payer, an auditor, an owner or only a reader follows from the ledger. */
+import type { PrivateKey } from '@libp2p/interface'
+import { peerIdOfText } from '../address-text.ts'
+import type { PeerContext } from '../cluster/components.ts'
+import type { AbortOptions, Logger, Startable } from '../component.ts'
+import { errorText, startAll, stopAll } from '../component.ts'
+import type { BlockExchange } from '../exchange/exchange.ts'
+import type { ServedBlocks } from '../exchange/served-blocks.ts'
+import { Mutex } from '../mutex.ts'
+import { pauseFor, within } from '../signals.ts'
+import type { Store } from '../store/store.ts'
+import { Auditor } from './audit/auditor.ts'
+import { type OpenLink, Provers } from './audit/provers.ts'
+import { callTimeout, type RewardsContext, secureRandom } from './context.ts'
+import { Desk } from './desk.ts'
+import { EpochEnds, type PayerFiles } from './epoch-ends.ts'
+import { RewardsError } from './errors.ts'
+import { rewardsHandlers } from './handlers.ts'
+import { Ledger, type LedgerParts } from './ledger/ledger.ts'
+import type { Body, Community, LedgerRecord } from './ledger/records.ts'
+import { newestByPeer } from './ledger/roster.ts'
+import { admit, nextNumber, publishTerms } from './payer.ts'
+import type { Policy } from './policy.ts'
+import { RewardsClient, rewardsServer } from './protocol.ts'
+import { RewardsReader } from './reader.ts'
+import { Slicer } from './slices/slicer.ts'
+import { TreeStore } from './slices/tree-store.ts'
+import type { AuditJson, OverviewJson } from './views.ts'
+
+export interface RewardsComponents {
+  readonly peer: PeerContext
+  readonly isReady: () => boolean
+  readonly key: PrivateKey
+  readonly store: Store
+  /** The exchange that replicas share, and what it serves. */
+  readonly exchange: BlockExchange
+  readonly served: ServedBlocks
+  readonly onConnect?: LedgerParts['onConnect']
+  readonly openLink: OpenLink
+  readonly files: PayerFiles
+  readonly log: Logger
+  /** @default a secure source */
+  readonly random?: (() => number) | undefined
+}
+
+export interface RewardsOptions extends Community {
+  /** Empty where this peer asks for nothing. */
+  readonly payTo: string
+  /** Bytes that it gives; 0 for as many as its IPFS takes. */
+  readonly offered: number
+  /** Whom the configuration trusts now. */
+  readonly trustedPeers: () => readonly string[]
+}
+
+export class Rewards implements Startable {
+  readonly reader: RewardsReader
+  readonly context: RewardsContext
+  readonly #components: RewardsComponents
+  readonly #options: RewardsOptions
+  readonly #auditor: Auditor
+  readonly #desk: Desk
+  readonly #slicer: Slicer
+  readonly #ends: EpochEnds
+  readonly #parts: readonly Startable[]
+  readonly #admissions = new Mutex()
+  readonly #stopped = new AbortController()
+  readonly #loops: Array<Promise<void>> = []
+  /** What fails now, by what was tried. */
+  readonly #problems = new Map<string, string>()
+  #claim: LedgerRecord<'claim'> | undefined
+
+  constructor (components: RewardsComponents, options: RewardsOptions) {
+    const { peer, key, store, exchange, served, onConnect, isReady, log, random = secureRandom } = components
+    const { transport, clock, connector } = peer
+    const community = { clusterName: options.clusterName, payer: options.payer }
+    const self = peer.self.toString()
+    const ledger = new Ledger({
+      community,
+      key,
+      store,
+      exchange,
+      onConnect,
+      clock,
+      pubsub: transport.pubsub,
+      streams: transport,
+      logger: log
+    })
+    served.add(ledger.blocks)
+    const context = this.context = {
+      ...peer,
+      self,
+      community,
+      ledger,
+      store,
+      log,
+      random,
+      client: new RewardsClient(transport)
+    }
+    const trees = new TreeStore(store, { get: async (cid, abort) => await connector.blockGetLocal(cid, abort) })
+    const auditor = this.#auditor = new Auditor(context, new Provers(context, components.openLink))
+    const desk = this.#desk = new Desk(context)
+    const isSigner = (): boolean => ledger.writers.includes(self) || options.trustedPeers().includes(self)
+    this.#components = components
+    this.#options = options
+    this.reader = new RewardsReader(context, auditor.journal)
+    this.#slicer = new Slicer({ ...context, trees, desk, isSigner })
+    this.#ends = new EpochEnds({ ...context, auditor, reader: this.reader, files: components.files })
+    this.#parts = [
+      ledger,
+      rewardsServer(transport, clock, rewardsHandlers({ ...context, auditor, desk, trees, isReady }))
+    ]
+  }
+
+  async start (): Promise<void> {
+    const { self, community, ledger } = this.context
+    const { files } = this.#components
+    await startAll(this.#parts)
+    const slot = (): number => (ledger.policy?.slotSeconds ?? 4) * 1000
+    const often = (): number => Math.min(slot() / 4, 10_000)
+    const withPolicy = (work: (policy: Policy) => void | Promise<void>) => async () => {
+      const [newest] = (await ledger.roster()).policies
+      if (newest !== undefined && this.#components.isReady()) await work(newest.body)
+    }
+    if (self === community.payer) {
+      this.#repeat(files.termsName, often, async () => await publishTerms(this.context, await files.readTerms()))
+    }
+    this.#repeat('reaching the payer', () => Math.min(slot(), 60_000), async () => await this.#reachWriters())
+    this.#repeat('the claim of this peer', often, withPolicy(async () => await this.#sendClaim()))
+    this.#repeat('auditing', often, withPolicy((policy) => this.#auditor.look(policy, this.#stopped)))
+    this.#repeat('closing epochs', often, withPolicy(async (policy) => await this.#ends.look(policy)))
+    this.#repeat('slicing pins', slot, withPolicy(async (policy) => await this.#slicer.round(policy, this.#stopped)))
+  }
+
+  async stop (): Promise<void> {
+    this.#stopped.abort(new Error('the peer stops'))
+    await Promise.all(this.#loops)
+    await this.#auditor.idle()
+    await stopAll(this.#parts)
+  }
+
+  async overview (names: ReadonlyMap<string, string>, options: AbortOptions): Promise<OverviewJson> {
+    const { self, community: { payer }, connector, consensus: { trust }, clock } = this.context
+    const { payTo, offered } = this.#options
+    const overview = await this.reader.overview(names)
+    const room = async (): Promise<number> =>
+      await within(clock, 1000, options, async (limited) => Number((await connector.repoStat(limited)).storageMax))
+        .catch(() => 0)
+    const distrusted = self === payer
+      ? overview.now?.terms.auditors.filter((auditor) => !trust.isTrusted(peerIdOfText(auditor))) ?? []
+      : []
+    const problems = [
+      ...Array.from(this.#problems, ([what, reason]) => `${what}: ${reason}`),
+      ...distrusted.map((auditor) => `the auditor ${auditor} is not in trusted_peers, so Go's peers do not answer it`)
+    ]
+    return { self, payer, offered: payTo === '' ? 0 : offered || await room(), problems, ...overview }
+  }
+
+  async admit (peer: string, payTo: string | undefined): Promise<Body<'admission'>> {
+    return await this.#admissions.run(async () => await admit(this.context, await this.reader.policy(), peer, payTo))
+  }
+
+  /** Says that the other peer belongs to the same owner as this one. */
+  async vouch (peer: string, options: AbortOptions): Promise<Body<'vouch'>> {
+    const { self, ledger } = this.context
+    const operator = (await ledger.roster()).admitted.get(self)?.body.operator
+    if (operator === undefined) throw new RewardsError('this peer is not admitted itself: vouch at one that is')
+    await this.#desk.submit(await ledger.sign('vouch', { peer, operator }), options)
+    return { peer, operator }
+  }
+
+  /** It counts for nothing. The payer and the auditors audit anybody, and an owner has his own peer audited. */
+  async auditNow (peer: string, options: AbortOptions): Promise<AuditJson> {
+    const { self, ledger, client, transport, clock } = this.context
+    const policy = await this.reader.policy()
+    if (peer !== self) {
+      if (!ledger.writers.includes(self)) throw new RewardsError('only the payer and the auditors audit other peers')
+      return await this.#auditor.auditNow(peer, policy, options)
+    }
+    const connected = new Set(transport.connectedPeers().map(String))
+    const auditor = policy.auditors.find((each) => connected.has(each))
+    if (auditor === undefined) throw new RewardsError('this peer is connected to no auditor')
+    return await within(
+      clock,
+      6 * policy.deadlineMs,
+      options,
+      async (limited) => await client.call(auditor, 'AuditMe', null, limited)
+    )
+  }
+
+  /** An auditor cannot dial a peer behind a home router, and Go's peers do not pass the ledger on. */
+  async #reachWriters (): Promise<void> {
+    const { self, community: { payer }, ledger, transport, clock } = this.context
+    await ledger.roster()
+    await Promise.all(
+      ledger.writers.filter((writer) => writer !== self).map(async (writer) => {
+        transport.protect(peerIdOfText(writer))
+        const dial = within(
+          clock,
+          callTimeout,
+          this.#stopped,
+          async (limited) => await transport.connect(peerIdOfText(writer), limited)
+        )
+        await (writer === payer ? dial : dial.catch(() => {}))
+      })
+    )
+  }
+
+  async #sendClaim (): Promise<void> {
+    const { self, ledger, clock } = this.context
+    const { payTo } = this.#options
+    const newest = newestByPeer(await ledger.list('claim', self)).get(self)?.body
+    if (payTo === '' || newest?.operator === payTo) return
+    // The same record is sent until it shows in the ledger here.
+    if (this.#claim === undefined || this.#claim.body.seq <= (newest?.seq ?? 0)) {
+      this.#claim = await ledger.sign('claim', {
+        peer: self,
+        operator: payTo,
+        seq: nextNumber(newest?.seq, clock.now())
+      })
+    }
+    await this.#desk.submit(this.#claim, this.#stopped)
+  }
+
+  /** A failure is logged once, and shown for as long as it lasts. */
+  #repeat (what: string, pause: () => number, work: () => Promise<void>): void {
+    const { clock, log } = this.context
+    const { signal } = this.#stopped
+    const loop = async (): Promise<void> => {
+      for (; !signal.aborted; await pauseFor(clock, pause(), signal)) {
+        try {
+          await work()
+          this.#problems.delete(what)
+        } catch (error) {
+          if (!signal.aborted && this.#problems.get(what) !== errorText(error)) log.warn(`${what}:`, errorText(error))
+          this.#problems.set(what, errorText(error))
+        }
+      }
+    }
+    this.#loops.push(loop())
+  }
+}

@@ -1,0 +1,77 @@
+/** A report for people: a line for each peer, with what it earned and why. */
+import { amountText, apportion, sum } from '../amounts.ts'
+import type { LineJson } from '../views.ts'
+import type { Report } from './report.ts'
+import { isUsable, peersByOperator, valueOf } from './settlement.ts'
+
+const made = new WeakMap<Report, readonly LineJson[]>()
+
+export function linesOf (report: Report): readonly LineJson[] {
+  const lines = made.get(report)
+    ?? [...peersByOperator(report.claims)].flatMap(([operator, peers]) => linesOfOperator(report, operator, peers))
+  made.set(report, lines)
+  return lines
+}
+
+function linesOfOperator (
+  { policy, days, ...report }: Report,
+  operator: string,
+  peers: readonly string[]
+): readonly LineJson[] {
+  const { auditors = [], value = '0', dueMicro = '0', amountMicro = '0' } = report.operators[operator] ?? {}
+  const values = new Map(peers.map((peer) => [peer, BigInt(report.peers[peer]?.value ?? 0)]))
+  const shares = apportion(BigInt(amountMicro), values)
+  const counting = days.filter((day) => auditors.includes(day.auditor) && isUsable(day, policy))
+  const isCapped = BigInt(value) < sum(values.values())
+  return peers.map((peer) => {
+    // The counts are those of the auditor in the middle, since the pay follows from them.
+    const day = counting.find((each) => valueOf(policy, each, peer) === values.get(peer))
+    const { byteSlots = '0', asked = 0, missed = 0, late = 0, absent = 0 } = day?.rows[peer] ?? {}
+    const passed = asked - missed - late
+    const idle = (day?.slots ?? 0) - asked - absent
+    const reasons = [
+      day === undefined && 'none of its auditors worked enough',
+      missed > 0
+      && `${missed} of ${asked} missed, which takes ${
+        Math.min(100, Math.round(100 * policy.missFactor * missed / asked))
+      } % off`,
+      late > 0 && `${late} late and unpaid`,
+      absent > 0 && `${absent} absent and unpaid`,
+      idle > 0 && `no paid pins in ${idle} of ${day?.slots} slots`,
+      isCapped && 'its operator is above the limit',
+      amountMicro !== dueMicro && `the pool covers ${BigInt(amountMicro) * 100n / BigInt(dueMicro)} % of the rate`
+    ].filter((reason) => reason !== false)
+    const bytes = passed === 0 ? 0 : Number(BigInt(byteSlots) / BigInt(passed))
+    return {
+      peer,
+      operator,
+      bytes,
+      passed,
+      missed,
+      late,
+      absent,
+      amountMicro: String(shares.get(peer)),
+      why: reasons.join('; ') || 'paid in full'
+    }
+  })
+}
+
+export const csvOf = (rows: ReadonlyArray<ReadonlyArray<string | number>>): string =>
+  rows.map((cells) => `${cells.map((cell) => String(cell).includes(',') ? `"${cell}"` : cell).join(',')}\n`).join('')
+
+export const peersCsv = (report: Report): string =>
+  csvOf([
+    ['epoch', 'peer', 'operator', 'bytes', 'passed', 'missed', 'late', 'absent', 'amount', 'why'],
+    ...linesOf(report).map(({ peer, operator, bytes, passed, missed, late, absent, amountMicro, why }) => [
+      report.epoch,
+      peer,
+      operator,
+      bytes,
+      passed,
+      missed,
+      late,
+      absent,
+      amountText(amountMicro),
+      why
+    ])
+  ])

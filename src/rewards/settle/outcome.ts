@@ -1,0 +1,134 @@
+/** Recomputes a closed epoch from its records. Peers, `ctl` and the dashboard all do it with this. */
+import { base64pad } from 'multiformats/bases/base64'
+import type { CID } from 'multiformats/cid'
+import { ascending } from '../amounts.ts'
+import { RewardsError } from '../errors.ts'
+import { type Community, type LedgerRecord, ofType, type RecordType, verifyRecord } from '../ledger/records.ts'
+import type { EpochState, RecordsJson } from '../views.ts'
+import { type Inputs, makeReport, type Report, reportHash } from './report.ts'
+import { isUsable } from './settlement.ts'
+
+export interface Outcome {
+  readonly close: LedgerRecord<'close'>
+  readonly state: EpochState
+  /** Only where it is what the Close says. */
+  readonly report: Report | undefined
+  /** The payer, and the auditors that agree. */
+  readonly signers: readonly string[]
+  /** What is wrong with it, or should be known. */
+  readonly remarks: readonly string[]
+}
+
+/** Undefined where one is not among the records. */
+function inputsOf ({ body }: LedgerRecord<'close'>, records: readonly LedgerRecord[]): Inputs | undefined {
+  const find = <T extends RecordType>(type: T, cids: readonly CID[]): ReadonlyArray<LedgerRecord<T>> => {
+    const byCid = new Map(ofType(records, type).map((record) => [record.cid.toString(), record]))
+    return cids.map((cid) => byCid.get(cid.toString())).filter((record) => record !== undefined)
+  }
+  const [[policy], claims, days] = [
+    find('policy', [body.policy]),
+    find('admission', body.claims),
+    find('day', body.days)
+  ]
+  return policy !== undefined && claims.length === body.claims.length && days.length === body.days.length
+    ? { policy, claims, days }
+    : undefined
+}
+
+function misfitOf (epoch: number, { policy, claims, days }: Inputs): string | undefined {
+  if ([policy, ...claims].some(({ body }) => body.fromEpoch > epoch)) return 'It names a record that counts only later.'
+  if (new Set(claims.map(({ body }) => body.peer)).size < claims.length) return 'It names a peer twice.'
+  if (new Set(days.map(({ signer }) => signer)).size < days.length) return 'It names two Days of one auditor.'
+  return days.every(({ signer, body }) => body.epoch === epoch && policy.body.auditors.includes(signer))
+    ? undefined
+    : 'It names a Day of another epoch, or of somebody who is no auditor.'
+}
+
+export function judgeClose (
+  { clusterName, payer }: Community,
+  close: LedgerRecord<'close'>,
+  records: readonly LedgerRecord[]
+): Outcome {
+  const { epoch, reportSha256 } = close.body
+  const without = (state: EpochState, remark: string): Outcome => ({
+    close,
+    state,
+    report: undefined,
+    signers: [payer],
+    remarks: [remark]
+  })
+  const inputs = inputsOf(close, records)
+  if (inputs === undefined) return without('incomplete', 'Some records that the Close names have not arrived here.')
+  const misfit = misfitOf(epoch, inputs)
+  if (misfit !== undefined) return without('wrong', misfit)
+  const report = makeReport(clusterName, epoch, inputs)
+  const hash = reportHash(report)
+  if (hash !== reportSha256) return without('wrong', `Its records give the report ${hash}, not ${reportSha256}.`)
+  const { auditors, closes } = report.policy
+  const checks = ofType(records, 'check').filter(({ signer, body }) =>
+    auditors.includes(signer) && body.close.equals(close.cid)
+  )
+  const signers = [
+    ...new Set([payer, ...checks.filter(({ body }) => body.differs === '').map(({ signer }) => signer).sort()])
+  ]
+  const remarks = [
+    ...auditors.flatMap((auditor) => remarksOn(auditor, report, records)),
+    ...checks.filter(({ body }) => body.differs !== '').map(({ signer, body }) =>
+      `${signer} does not sign: ${body.differs}`
+    ).sort()
+  ]
+  return { close, state: signers.length >= closes ? 'agreed' : 'unsigned', report, signers, remarks }
+}
+
+function remarksOn (
+  auditor: string,
+  { epoch, days, policy }: Report,
+  records: readonly LedgerRecord[]
+): readonly string[] {
+  const written = ofType(records, 'day').filter(({ signer, body }) => signer === auditor && body.epoch === epoch)
+  const named = days.find((day) => day.auditor === auditor)
+  if (written.length === 0) return [`${auditor} wrote no Day.`]
+  return [
+    ...new Set(written.map(({ cid }) => cid.toString())).size > 1
+      ? [`${auditor} signed different Days for this epoch.`]
+      : [],
+    ...named === undefined ? [`The Day of ${auditor} is left out.`] : [],
+    ...named === undefined || isUsable(named, policy)
+      ? []
+      : [`${auditor} worked in ${named.slots} of ${policy.slots} slots, so its Day does not count.`]
+  ]
+}
+
+/** A payer closes a second time where the first Close found too few signers. One that was agreed stays. */
+export function judgeEpoch (
+  community: Community,
+  epoch: number,
+  records: readonly LedgerRecord[]
+): Outcome | undefined {
+  const outcomes = ofType(records, 'close').filter(({ body }) => body.epoch === epoch)
+    .sort((one, other) =>
+      one.body.days.length - other.body.days.length || ascending(String(one.cid), String(other.cid))
+    )
+    .map((close) => judgeClose(community, close, records))
+  const outcome = outcomes.find(({ state }) => state === 'agreed') ?? outcomes.at(-1)
+  const isTwice = outcomes.some(({ close }) => !close.cid.equals(outcome?.close.cid))
+  return outcome !== undefined && isTwice
+    ? { ...outcome, remarks: [...outcome.remarks, 'The payer closed this epoch twice.'] }
+    : outcome
+}
+
+export const bundleOf = (community: Community, epoch: number, records: readonly LedgerRecord[]): RecordsJson => ({
+  ...community,
+  epoch,
+  records: records.map(({ bytes }) => base64pad.baseEncode(bytes))
+})
+
+/** Checks every signature first. It trusts nothing but the name of the payer. */
+export async function verifyBundle (bundle: RecordsJson): Promise<Outcome> {
+  const records = await Promise.all(
+    bundle.records.map(async (text) => await verifyRecord(base64pad.baseDecode(text), bundle))
+  )
+  const outcome = judgeEpoch(bundle, bundle.epoch, records)
+  if (outcome === undefined) throw new RewardsError(`there is no Close of epoch ${bundle.epoch} among the records`)
+  return outcome
+}

@@ -1,0 +1,100 @@
+/** Files to pay from. Nothing here contacts a bank or a chain. */
+import { StandardMerkleTree } from '@openzeppelin/merkle-tree'
+import { readAddress } from '../address.ts'
+import { amountText, ascending } from '../amounts.ts'
+import { RewardsError } from '../errors.ts'
+import type { Terms } from '../policy.ts'
+import type { FileJson, RecordsJson } from '../views.ts'
+import { csvOf } from './lines.ts'
+import { type Report, reportHash } from './report.ts'
+
+/** Pure. */
+export interface PayoutAdapter {
+  readonly id: Terms['adapter']
+  /** Throws RewardsError where it could not pay there. */
+  readonly validateAddress: (address: string) => void
+  /** `signed`: the records that prove the report. */
+  readonly plan: (report: Report, signed: RecordsJson) => FileJson
+}
+
+export const paymentsOf = (
+  { operators }: Report
+): ReadonlyArray<{ readonly operator: string, readonly amountMicro: string }> =>
+  Object.entries(operators).flatMap(([operator, { amountMicro }]) =>
+    amountMicro === '0' ? [] : { operator, amountMicro }
+  )
+    .sort((one, other) => ascending(one.operator, other.operator))
+
+function anyAddress (address: string): void {
+  if (readAddress(address) !== address) throw new RewardsError(`${address} must be written as ${readAddress(address)}`)
+}
+
+function accountOf (address: string): string {
+  anyAddress(address)
+  if (!address.startsWith('eth:')) {
+    throw new RewardsError(`${address} cannot be paid by a Merkle distributor: it needs an address eth:0x…`)
+  }
+  return address.slice(4)
+}
+
+const jsonText = (value: object): string => `${JSON.stringify(value, null, 2)}\n`
+
+/** The epoch is in the leaf, so that a proof is good for one payment only. */
+const leafEncoding = ['uint256', 'address', 'uint256']
+
+export interface MerkleClaim {
+  readonly account: string
+  readonly amountMicro: string
+  readonly proof: readonly string[]
+}
+
+export const verifyProof = (root: string, epoch: number, { account, amountMicro, proof }: MerkleClaim): boolean =>
+  StandardMerkleTree.verify(root, leafEncoding, [epoch, account, amountMicro], [...proof])
+
+function merklePlan (report: Report): FileJson {
+  const { epoch, policy: { unit } } = report
+  const leaves = paymentsOf(report).map((
+    { operator, amountMicro }
+  ): [number, string, string] => [epoch, accountOf(operator), amountMicro])
+  const tree = leaves.length === 0 ? undefined : StandardMerkleTree.of(leaves, leafEncoding)
+  const claims = leaves.map(([, account, amountMicro], place) => ({
+    account,
+    amountMicro,
+    proof: tree?.getProof(place)
+  }))
+  const root = tree?.root ?? null
+  return {
+    name: 'payout.merkle.json',
+    text: jsonText({ epoch, unit, reportSha256: reportHash(report), leafEncoding, root, claims })
+  }
+}
+
+export const adapters: Readonly<Record<Terms['adapter'], PayoutAdapter>> = {
+  csv: {
+    id: 'csv',
+    validateAddress: anyAddress,
+    plan: (report) => ({
+      name: 'payout.csv',
+      text: csvOf([
+        ['epoch', 'operator', 'amount', 'unit', 'amount_micro'],
+        ...paymentsOf(report).map((
+          { operator, amountMicro }
+        ) => [report.epoch, operator, amountText(amountMicro), report.policy.unit, amountMicro])
+      ])
+    })
+  },
+  'json-signed': {
+    id: 'json-signed',
+    validateAddress: anyAddress,
+    plan: (report, signed) => ({
+      name: 'payout.signed.json',
+      text: jsonText({
+        unit: report.policy.unit,
+        reportSha256: reportHash(report),
+        payments: paymentsOf(report),
+        ...signed
+      })
+    })
+  },
+  merkle: { id: 'merkle', validateAddress: accountOf, plan: merklePlan }
+}

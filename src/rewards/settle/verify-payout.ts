@@ -1,0 +1,47 @@
+/** Checks a payout file without a peer. */
+import * as v from 'valibot'
+import { isObject } from '../../input/field.ts'
+import { RewardsError } from '../errors.ts'
+import { hashText, peerText, shaped, whole } from '../shapes.ts'
+import { verifyBundle } from './outcome.ts'
+import { paymentsOf, verifyProof } from './payout.ts'
+
+const amountMicro = v.pipe(v.string(), v.regex(/^\d{1,30}$/))
+const hex = (bytes: number) => v.pipe(v.string(), v.regex(new RegExp(`^0x[\\da-f]{${2 * bytes}}$`, 'i')))
+
+const merkleFile = v.object({
+  epoch: whole(),
+  root: v.nullable(hex(32)),
+  claims: v.array(v.object({ account: hex(20), amountMicro, proof: v.array(hex(32)) }))
+})
+const signedFile = v.object({
+  clusterName: v.string(),
+  payer: peerText,
+  epoch: whole(),
+  unit: v.string(),
+  reportSha256: hashText,
+  payments: v.array(v.object({ operator: v.string(), amountMicro })),
+  records: v.array(v.string())
+})
+
+/** Says what was shown. Throws where the file is wrong. */
+export async function verifyPayout (file: unknown): Promise<string> {
+  if (isObject(file) && 'root' in file) {
+    const { epoch, root, claims } = shaped(merkleFile, file)
+    const wrong = claims.find((claim) => root === null || !verifyProof(root, epoch, claim))
+    if (wrong !== undefined) throw new RewardsError(`the proof for ${wrong.account} does not lead to the root`)
+    return root === null
+      ? `Nobody is paid for epoch ${epoch}.`
+      : `All ${claims.length} proofs of epoch ${epoch} lead to the root ${root}.`
+  }
+  const signed = shaped(signedFile, file)
+  const { state, report, close, signers, remarks } = await verifyBundle(signed)
+  if (state !== 'agreed' || report === undefined) {
+    throw new RewardsError([`the epoch is ${state}.`, ...remarks].join(' '))
+  }
+  const right = [paymentsOf(report), report.policy.unit, close.body.reportSha256]
+  if (JSON.stringify([signed.payments, signed.unit, signed.reportSha256]) !== JSON.stringify(right)) {
+    throw new RewardsError('the payments are not those that the signed records give')
+  }
+  return `The payments of epoch ${signed.epoch} follow from the records. Signatures: ${signers.length}. Check that the payer is yours: ${signed.payer}`
+}

@@ -1,0 +1,55 @@
+/** Nothing ties the root of a tree to its CID. So it counts by who signed it, and auditors look for real blocks in it. */
+import { equals } from 'multiformats/bytes'
+import { peerIdOfText } from '../../address-text.ts'
+import type { AbortOptions } from '../../component.ts'
+import type { Block } from '../../ipfs/ipfs.ts'
+import { within } from '../../signals.ts'
+import { callTimeout, type RewardsContext } from '../context.ts'
+import { isInTree, pieceCount, pieceOf, pieceSize, type Tree } from './tree.ts'
+
+/** Pieces that anybody can make up would dilute the questions. So pins of very small blocks are asked for blocks. */
+export const isPlausible = ({ pieces, bytes }: Tree, size: number): boolean =>
+  bytes <= size && pieces <= 1.1 * size / pieceSize + 1
+
+export interface SignedTree extends Tree {
+  readonly signers: readonly string[]
+}
+
+/** The tree that trusted peers of two operators have signed. One that is paid nothing is an operator by itself. */
+export async function signedTree (
+  { ledger, consensus: { trust } }: RewardsContext,
+  pin: string,
+  size: number
+): Promise<SignedTree | undefined> {
+  const { admitted } = await ledger.roster()
+  const records = (await ledger.list('slice', pin)).filter(({ signer, body }) =>
+    trust.isTrusted(peerIdOfText(signer)) && isPlausible(body, size)
+  )
+  for (const same of Map.groupBy(records, ({ body }) => `${body.root} ${body.pieces} ${body.bytes}`).values()) {
+    const signers = same.map(({ signer }) => signer)
+    const operators = new Set(signers.map((signer) => admitted.get(signer)?.body.operator ?? signer))
+    if (operators.size > 1 && same[0] !== undefined) return { ...same[0].body, signers }
+  }
+  return undefined
+}
+
+/** Whether one of these peers shows that a random piece of the block is in the tree. */
+export async function isShownInTree (
+  { client, clock, random }: RewardsContext,
+  { pin, tree, block }: { readonly pin: string, readonly tree: Tree, readonly block: Block },
+  peers: readonly string[],
+  options: AbortOptions
+): Promise<boolean> {
+  const place = Math.floor(random() * pieceCount(block.bytes))
+  for (const peer of peers) {
+    const isShown = await within(clock, callTimeout, options, async (limited) => {
+      const first = await client.call(peer, 'Locate', { cid: pin, block: block.cid.toString() }, limited)
+      if (first === null) return false
+      const proof = await client.call(peer, 'Piece', { cid: pin, index: first + place }, limited)
+      return equals(proof.piece, pieceOf(block.bytes, place)) && isInTree(tree, first + place, proof)
+    }).catch(() => false)
+    options.signal?.throwIfAborted()
+    if (isShown) return true
+  }
+  return false
+}

@@ -1,0 +1,74 @@
+/** Makes the trees of the large pins that this peer holds, one at a time, and offers their roots where it is trusted. */
+import { CID } from 'multiformats/cid'
+import { Backoff } from '../../backoff.ts'
+import type { AbortOptions } from '../../component.ts'
+import { errorText } from '../../component.ts'
+import { dagSize } from '../../ipfs/dag-size.ts'
+import { trackerStatusBits } from '../../pin/status.ts'
+import type { RewardsContext } from '../context.ts'
+import type { Desk } from '../desk.ts'
+import type { Policy } from '../policy.ts'
+import { isPlausible, signedTree } from './roots.ts'
+import type { TreeStore } from './tree-store.ts'
+
+export interface SlicerParts extends RewardsContext {
+  readonly trees: TreeStore
+  readonly desk: Desk
+  /** Whether the others trust this peer, as far as it knows. */
+  readonly isSigner: () => boolean
+}
+
+export class Slicer {
+  readonly #parts: SlicerParts
+  /** A pin that lacks its last block would be read again in every round. */
+  readonly #failed: Backoff
+  /** Of the pins that were held in the last round. */
+  #sizes = new Map<string, number>()
+
+  constructor (parts: SlicerParts) {
+    this.#parts = parts
+    this.#failed = new Backoff(parts.clock, 60_000, 7 * 86_400_000)
+  }
+
+  async round ({ sliceMinBytes }: Policy, options: AbortOptions): Promise<void> {
+    const { self, ledger, tracker, connector, trees, isSigner, log } = this.#parts
+    const sizes = new Map<string, number>()
+    if (sliceMinBytes > 0 && (isSigner() || (await ledger.roster()).admitted.has(self))) {
+      for await (const { cid } of tracker.statusAll(trackerStatusBits.pinned, options)) {
+        const size = this.#sizes.get(cid.toString())
+          ?? dagSize(cid, await connector.blockGetLocal(cid, options) ?? new Uint8Array(0))
+        sizes.set(cid.toString(), size ?? 0)
+      }
+    }
+    this.#sizes = sizes
+    for await (const pin of trees.pins()) if (!await this.#isWanted(pin)) await trees.remove(pin)
+    for (const [pin, size] of sizes) {
+      if (size < sliceMinBytes || this.#failed.isWaiting(pin)) continue
+      await this.#slice(pin, size, options).catch((error: unknown) => {
+        options.signal?.throwIfAborted()
+        this.#failed.failed(pin)
+        log.debug(`${pin} is audited by whole blocks:`, errorText(error))
+      })
+    }
+  }
+
+  /** A tree stays while its pin is fetched or recovered, since a question about it may be open. */
+  async #isWanted (pin: string): Promise<boolean> {
+    return this.#sizes.has(pin)
+      || !['remote', 'unpinned'].includes((await this.#parts.tracker.status(CID.parse(pin))).status)
+  }
+
+  async #slice (pin: string, size: number, options: AbortOptions): Promise<void> {
+    const { self, ledger, trees, desk, isSigner } = this.#parts
+    const isSigned = await signedTree(this.#parts, pin, size) !== undefined
+    if (!isSigned && !isSigner()) return
+    const tree = await trees.get(pin) ?? await trees.build(pin, options).catch(async (error: unknown) => {
+      await trees.remove(pin)
+      throw error
+    })
+    if (
+      isSigned || !isPlausible(tree, size) || (await ledger.list('slice', pin)).some(({ signer }) => signer === self)
+    ) return
+    await desk.submit(await ledger.sign('slice', { cid: pin, ...tree }), options)
+  }
+}
