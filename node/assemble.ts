@@ -1,6 +1,6 @@
 /** The components of a full peer, made from its configuration. */
 import type { Multiaddr } from '@multiformats/multiaddr'
-import type { PeerComponents, PeerOptions } from '../src/cluster/components.ts'
+import type { PeerComponents, PeerContext, PeerOptions } from '../src/cluster/components.ts'
 import type { MemberNetwork } from '../src/cluster/member-network.ts'
 import { memberNetwork } from '../src/cluster/member-network.ts'
 import { memberComponents } from '../src/cluster/member.ts'
@@ -48,6 +48,9 @@ export interface Assembled {
   readonly transport: Libp2pTransport
   readonly components: PeerComponents
   readonly options: PeerOptions
+  readonly network: MemberNetwork
+  /** The parts of the peer that was made of `components`. */
+  readonly context: () => PeerContext
 }
 
 interface OpenConnector {
@@ -186,14 +189,24 @@ export async function assemble (parts: AssembleParts): Promise<Assembled> {
   )
   const { connector, services } = await openConnector(parts, network)
   const { disk, pinqueue, tags } = config.informer
+  let context: PeerContext | undefined
+  const noteContext = (peer: PeerContext): Startable => {
+    context = peer
+    return { start: async () => {}, stop: async () => {} }
+  }
   return {
     transport,
+    network,
+    context: () => {
+      if (context === undefined) throw new Error('the peer is not made yet')
+      return context
+    },
     options: peerOptions(parts),
     components: memberComponents({
       network,
       store,
       connector,
-      services,
+      services: [...services, noteContext],
       measures,
       tracing,
       logger,

@@ -11,7 +11,7 @@ import { isName, resolveNames } from '../src/transport/dns-addresses.ts'
 
 /** Newcomers trust the peers that this peer trusts, which include itself. */
 export function invitationOf (
-  { cluster, consensus: { crdt, raft } }: Config,
+  { cluster, rewards, consensus: { crdt, raft } }: Config,
   self: PeerId,
   addresses: readonly Multiaddr[]
 ): Invitation {
@@ -20,6 +20,7 @@ export function invitationOf (
     clusterName,
     secret: cluster.secret,
     ...raft === undefined ? {} : { isRaft: true },
+    ...rewards === undefined ? {} : { payer: rewards.payer },
     allowLightPeers: cluster.allowLightPeers,
     addresses: browserAddresses(addresses, cluster.announceMultiaddress),
     trustedPeers: trustedPeers === '*' || trustedPeers.some((peer) => peer.equals(self))

@@ -38,6 +38,7 @@ const clusterFacilities = new Set([
   'monitor',
   'dsstate',
   'raft',
+  'rewards',
   'crdt',
   'pintracker',
   'diskinfo',

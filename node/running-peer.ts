@@ -1,6 +1,7 @@
 /** What runs while a peer in Node is started: lock, store, network, consensus, APIs. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { raftRoutes } from '../src/api/routes/raft.ts'
+import { rewardsRoutes } from '../src/api/routes/rewards.ts'
 import { openFormerPins } from '../src/cluster/former-pins.ts'
 import type { Peer } from '../src/cluster/peer.ts'
 import { createPeer } from '../src/cluster/peer.ts'
@@ -10,6 +11,7 @@ import type { Config } from '../src/config/config.ts'
 import type { IpfsConnector } from '../src/ipfs/ipfs.ts'
 import { newMeasures } from '../src/observations/measures.ts'
 import type { PeerTracing } from '../src/observations/traced-parts.ts'
+import type { Rewards } from '../src/rewards/rewards.ts'
 import type { Libp2pTransport } from '../src/transport/libp2p.ts'
 import type { ApiHost } from './apis/http-api.ts'
 import { openIpfsProxy } from './apis/ipfs-proxy.ts'
@@ -79,7 +81,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     const measures = newMeasures()
     // It closes after everything that it records.
     const tracing = await openPeerTracing(options, closing)
-    const { components, transport, options: peerOptions } = await assemble({
+    const { components, transport, network, context, options: peerOptions } = await assemble({
       config,
       identity,
       folder,
@@ -102,7 +104,14 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     }))
     const settling = former?.settling(peer)
     if (settling !== undefined) await run(settling)
-    const apis = hasApis ? await openApis({ peer, transport, connector, tracing }, options) : {}
+    let rewards: Rewards | undefined
+    if (config.rewards !== undefined) {
+      const { openRewards } = await import('./rewards/open-rewards.ts')
+      rewards = await run(
+        openRewards({ ...options, network, context, store, isReady: () => peer.isReady }, config.rewards)
+      )
+    }
+    const apis = hasApis ? await openApis({ peer, transport, connector, tracing, rewards }, options) : {}
     // Each gives its requests a while to end: the same while, or `docker stop` would not wait for it.
     closing(async () => {
       await Promise.all(
@@ -169,12 +178,13 @@ async function openPeerTracing (
 
 interface ServedParts extends Pick<RunningPeer, 'peer' | 'transport'> {
   readonly connector: IpfsConnector
+  readonly rewards: Rewards | undefined
   readonly tracing: PeerTracing | undefined
 }
 
 /** Those that the configuration has; not listening yet. */
 async function openApis (
-  { peer, transport, connector, tracing }: ServedParts,
+  { peer, transport, connector, tracing, rewards }: ServedParts,
   { config, folder, logger }: RunOptions
 ): Promise<Pick<RunningPeer, 'rest' | 'pinsvc' | 'proxy'>> {
   const { api: { restapi, pinsvcapi, ipfsproxy }, ipfsConnector } = config()
@@ -190,7 +200,7 @@ async function openApis (
       restapi,
       host,
       async () => await invitationByNames(config(), peer.peerId, transport.addresses()),
-      raftRoutes(peer.consensus)
+      [...raftRoutes(peer.consensus), ...rewardsRoutes(rewards)]
     ),
     pinsvc: pinsvcapi && await openPinsvcApi(peer, pinsvcapi, host),
     proxy: ipfsproxy

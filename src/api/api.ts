@@ -45,7 +45,7 @@ const restRoutes: readonly RestRoute[] = [
   ...openApiRoutes,
   ...contentRoutes
 ]
-const endpointOf = ([method, path, , operation]: RestRoute): Endpoint => [method, path, operation]
+export const endpointOf = ([method, path, , operation]: RestRoute): Endpoint => [method, path, operation]
 
 /** The endpoints of every peer; `POST /token` is answered by every API with a login (see service.ts). */
 export const endpoints: readonly Endpoint[] = [

@@ -1,7 +1,9 @@
 /** What a member has before its IPFS: the private network, who else is in it, and the content that they give each other. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { ComponentLogger } from '../component.ts'
+import { bitswapExchange } from '../exchange/bitswap.ts'
 import { ContentExchange } from '../exchange/content.ts'
+import type { BlockExchange } from '../exchange/exchange.ts'
 import { ServedBlocks } from '../exchange/served-blocks.ts'
 import type { Monitor } from '../monitor/monitor.ts'
 import type { PubsubMonitorOptions } from '../monitor/pubsub-monitor.ts'
@@ -15,6 +17,9 @@ export interface MemberNetwork {
   /** Fetches content from members, and serves them what is in `served`. */
   readonly content: ContentExchange
   readonly served: ServedBlocks
+  /** The same for the blocks of replicas. */
+  readonly stateExchange: BlockExchange
+  readonly stateBlocks: ServedBlocks
   /** Where members say that their IPFS listens. */
   readonly ipfsAddresses: () => readonly Multiaddr[]
 }
@@ -31,11 +36,14 @@ export function memberNetwork (
 ): MemberNetwork {
   const monitor = pubsubMonitor({ transport, logger }, options.monitor)
   const served = new ServedBlocks()
+  const stateBlocks = new ServedBlocks()
   return {
     transport,
     monitor,
     served,
     content: new ContentExchange({ transport, logger, blocks: served }),
+    stateBlocks,
+    stateExchange: bitswapExchange({ transport, logger, blocks: stateBlocks }),
     ipfsAddresses: () => ipfsSources(monitor, transport.peerId)
   }
 }

@@ -6,8 +6,6 @@ import type { ComponentLogger } from '../component.ts'
 import { systemClock } from '../component.ts'
 import type { CrdtConsensusOptions } from '../consensus/crdt/crdt-consensus.ts'
 import { createCrdtConsensus } from '../consensus/crdt/crdt-consensus.ts'
-import { bitswapExchange } from '../exchange/bitswap.ts'
-import { ServedBlocks } from '../exchange/served-blocks.ts'
 import type { InformerFactory } from '../informer/index.ts'
 import type { IpfsConnector } from '../ipfs/ipfs.ts'
 import type { Measures } from '../observations/measures.ts'
@@ -42,7 +40,7 @@ export interface MemberOptions {
 /** Nothing is started yet. */
 export function memberComponents (
   {
-    network: { transport, monitor, content, served },
+    network: { transport, monitor, content, served, stateBlocks, stateExchange: exchange },
     store,
     connector,
     contentStore,
@@ -56,8 +54,6 @@ export function memberComponents (
   options: MemberOptions
 ): PeerComponents {
   served.add({ get: async (cid, abort) => await connector.blockGetLocal(cid, abort) })
-  const stateBlocks = new ServedBlocks()
-  const exchange = bitswapExchange({ transport, logger, blocks: stateBlocks })
   return {
     transport,
     monitor,

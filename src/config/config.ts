@@ -8,6 +8,7 @@ import type { HeliaConfig } from './helia.ts'
 import { heliaSchema } from './helia.ts'
 import type { IpfsHttpConfig } from './ipfs-http.ts'
 import { ipfsHttpSchema } from './ipfs-http.ts'
+import type { RewardsConfig } from './rewards.ts'
 import { defaultsOf } from './schema.ts'
 import type { GroupName, GroupValues, Section } from './sections.ts'
 import { groups } from './sections.ts'
@@ -30,6 +31,7 @@ export interface Config {
   readonly informer: GroupValues<'informer'>
   readonly observations: GroupValues<'observations'>
   readonly datastore: GroupValues<'datastore'> & { readonly replaced?: ReplacedEngine }
+  readonly rewards?: RewardsConfig | undefined
 }
 
 export type Environment = Readonly<Record<string, string | undefined>>

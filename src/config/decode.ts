@@ -14,6 +14,7 @@ import { ipfsHttpSchema } from './ipfs-http.ts'
 import type { Json, JsonObject } from './json.ts'
 import { noRaftFollowers } from './raft.ts'
 import { readSection } from './read-section.ts'
+import { everybodyPins, noRewardsInRaft, rewardsSchema } from './rewards.ts'
 import type { Fields, Values } from './schema.ts'
 import { defaultsOf, keyOf, typeName } from './schema.ts'
 import type { GroupName, GroupValues, Section } from './sections.ts'
@@ -81,7 +82,15 @@ function read (document: Json, peername: string, findings: Findings): Config {
     findings.refuse('informer', 'no informers are passed')
   }
   warnOfTheRest(document, findings)
-  return config
+  return withRewards(config, lookUp(document, 'rewards'), findings)
+}
+
+function withRewards (config: Config, section: Json | undefined, findings: Findings): Config {
+  if (section === undefined) return config
+  const { crdt, raft } = config.consensus
+  if (raft !== undefined) findings.refuse('rewards', noRewardsInRaft)
+  else if (crdt.trustedPeers === '*') findings.refuse('rewards', everybodyPins)
+  return { ...config, rewards: readSection(rewardsSchema, section, 'rewards', findings) }
 }
 
 function readCluster (section: Json | undefined, peername: string, findings: Findings): ClusterConfig {
@@ -181,7 +190,7 @@ function readDatastore (engines: Components, consensus: Components, findings: Fi
 function warnOfTheRest (document: JsonObject, findings: Findings): void {
   for (const name of Object.keys(document)) {
     const key = name.toLowerCase()
-    if (key === 'cluster' || key === 'source' || key === 'state') continue
+    if (['cluster', 'rewards', 'source', 'state'].includes(key)) continue
     const group = allGroups.find((each) => each.key === key)
     if (group === undefined) {
       findings.warn(name, ' is not a known section: ignored, and kept in the file')

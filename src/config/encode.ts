@@ -4,6 +4,7 @@ import type { Config } from './config.ts'
 import { foreignEngines } from './datastore.ts'
 import { componentsIn, lookUp } from './document.ts'
 import type { Json, JsonObject } from './json.ts'
+import { rewardsSchema } from './rewards.ts'
 import type { Fields, Values } from './schema.ts'
 import type { GroupName } from './sections.ts'
 import { allGroups, isKnown } from './sections.ts'
@@ -40,6 +41,9 @@ export function encodeConfig (config: Config, original: JsonObject = {}): JsonOb
       return section === undefined ? [] : [[component, section] as const]
     })
     if (components.length > 0) written.push([key, Object.fromEntries(components)])
+  }
+  if (config.rewards !== undefined) {
+    written.push(['rewards', encodeSection(rewardsSchema, config.rewards, lookUp(original, 'rewards'))])
   }
   for (const [name, value] of Object.entries(original)) {
     const key = name.toLowerCase()

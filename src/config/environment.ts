@@ -5,6 +5,7 @@ import type { Environment } from './config.ts'
 import { componentsIn } from './document.ts'
 import { Findings } from './finding.ts'
 import type { Json, JsonObject } from './json.ts'
+import { rewardsSchema } from './rewards.ts'
 import { defaultsOf } from './schema.ts'
 import { withEnvironment } from './section-variables.ts'
 import type { Group } from './sections.ts'
@@ -13,7 +14,8 @@ import { encodeSection } from './write-section.ts'
 
 /** Components that run without their section are written out where a variable is about them. */
 function withImplied (document: JsonObject, environment: Environment): JsonObject {
-  let complete = document
+  const hasRewards = ['CLUSTER_REWARDS_PAYER', 'CLUSTER_REWARDS_PAYTO'].some((name) => (environment[name] ?? '') !== '')
+  let complete = hasRewards && spellingOf(document, 'rewards') === undefined ? { ...document, rewards: {} } : document
   for (const { key, sections } of allGroups) {
     for (const [component, { schema, absent }] of sections) {
       if (absent !== 'defaults') continue
@@ -60,6 +62,9 @@ export function withVariables (document: JsonObject, environment: Environment, f
       const key = name.toLowerCase()
       if (key === 'cluster') {
         return [name, withEnvironment(clusterSchema, value, key, 'CLUSTER', environment, findings)]
+      }
+      if (key === 'rewards') {
+        return [name, withEnvironment(rewardsSchema, value, key, prefixOf(key), environment, findings)]
       }
       const group = allGroups.find((each) => each.key === key)
       return [name, group === undefined || !isObject(value) ? value : inGroup(group, value)]

@@ -8,8 +8,17 @@ import { raftSchema } from './raft.ts'
 import { defaultsOf } from './schema.ts'
 import { encodeSection } from './write-section.ts'
 
+/** What the owner of a peer says. What he leaves out stays as before. */
+export interface Offer {
+  readonly payTo?: string | undefined
+  /** Bytes. */
+  readonly maxStorage?: number | undefined
+}
+
 /** What a member has to know of its cluster. */
-export interface Membership {
+export interface Membership extends Offer {
+  /** @default the cluster has no rewards */
+  readonly payer?: string | undefined
   readonly secret: string
   readonly clusterName: string
   readonly trustedPeers: '*' | readonly PeerId[]
@@ -34,16 +43,45 @@ function withKeys (section: JsonObject, values: Readonly<Record<string, Json | u
   ])
 }
 
+/** Sets keys of a section, which is made where it is missing. */
+function withSection (object: JsonObject, [key, ...deeper]: readonly string[], values: JsonObject): JsonObject {
+  if (key === undefined) return withKeys(object, values)
+  const name = spellingOf(object, key) ?? key
+  return { ...object, [name]: withSection(isObject(object[name]) ? object[name] : {}, deeper, values) }
+}
+
+export const withTrusted = (document: JsonObject, peers: readonly string[]): JsonObject =>
+  replaced(
+    document,
+    'consensus',
+    (group) => replaced(group, 'crdt', (crdt) => withKeys(crdt, { trusted_peers: peers }))
+  )
+
+export const withPayer = (document: JsonObject, payer: string | undefined, payTo?: string): JsonObject =>
+  payer === undefined
+    ? withKeys(document, { rewards: undefined })
+    : withSection(document, ['rewards'], { payer, ...payTo === undefined ? {} : { pay_to: payTo } })
+
+/** The embedded store has a limit of its own, which would be reached first. */
+const withStorage = (document: JsonObject, bytes: number): JsonObject =>
+  replaced(
+    withSection(document, ['pin_tracker', 'stateless'], { max_storage: bytes }),
+    'ipfs_connector',
+    (group) => replaced(group, 'helia', (helia) => withKeys(helia, { storage_max: bytes }))
+  )
+
 /**
  * The document with this membership in place of the former one. `pinset`: another folder for the state, where there was one; who writes the document
  * changes both at once, since a new secret beside the old pinset would bring the old pins into the new cluster.
  */
 export function joined (
   document: JsonObject,
-  { secret, clusterName, trustedPeers, addresses, isReader, isRaft, allowLightPeers }: Membership,
+  { secret, clusterName, trustedPeers, addresses, isReader, isRaft, allowLightPeers, payer, payTo, maxStorage }:
+    Membership,
   pinset?: string
 ): JsonObject {
-  const cluster = replaced(document, 'cluster', (section) => withKeys(section, {
+  const offered = withPayer(maxStorage === undefined ? document : withStorage(document, maxStorage), payer, payTo)
+  const cluster = replaced(offered, 'cluster', (section) => withKeys(section, {
     secret,
     previous_secrets: undefined,
     peer_addresses: addresses.map(String),

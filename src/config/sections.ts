@@ -95,8 +95,9 @@ export const allGroups: readonly Group[] = Object.entries(groups).map(([name, se
   sections: new Map<string, Section>(Object.entries(sections))
 }))
 
-/** Whether this is the key of `cluster` or of a group. */
-export const isKnown = (key: string): boolean => key === 'cluster' || allGroups.some((group) => group.key === key)
+/** Whether this is the key of `cluster`, of `rewards` or of a group. */
+export const isKnown = (key: string): boolean =>
+  key === 'cluster' || key === 'rewards' || allGroups.some((group) => group.key === key)
 
 /** What the variables of a component begin with. */
 export const prefixOf = (component: string): string => variableOf('CLUSTER', component)

@@ -23,6 +23,8 @@ export interface JoinLink {
   readonly allowLightPeers: boolean
   /** The cluster has Raft consensus, so only servers can join. @default false */
   readonly isRaft?: boolean | undefined
+  /** `rewards.payer`. @default the cluster has no rewards */
+  readonly payer?: string | undefined
 }
 
 /** A link that cannot be read; `message` says why, without the secret. */
@@ -42,7 +44,7 @@ const maxTrusted = 12_000
 
 /** The fragment without its `#`. Throws InvalidJoinLinkError where a link cannot hold all that it has to say. */
 export function encodeJoinFragment (
-  { clusterName, secret, addresses, role, trustedPeers, allowLightPeers, isRaft }: JoinLink
+  { clusterName, secret, addresses, role, trustedPeers, allowLightPeers, isRaft, payer }: JoinLink
 ): string {
   if (trustedPeers.length > maxTrusted) {
     throw new InvalidJoinLinkError(
@@ -56,6 +58,7 @@ export function encodeJoinFragment (
     ...secret === undefined ? {} : { s: secret },
     a: addresses.map(String),
     r: role,
+    p: payer,
     ...trustedPeers === '*' ? {} : { t: trustedPeers.map(String) },
     ...allowLightPeers ? { l: true } : {}
   }
@@ -75,7 +78,7 @@ export function decodeJoinLink (text: string, isMeant = false): JoinLink | undef
   }
   if (at < 0) throw new InvalidJoinLinkError(damaged)
   const fields = parse(letters.slice(at, at + maxLength))
-  const { v: version, n: clusterName, s: secret, a: addresses, r: role, t: trusted, l: light } = fields
+  const { v: version, n: clusterName, s: secret, a: addresses, r: role, t: trusted, l: light, p: payer } = fields
   if (version !== 1 && version !== 2) {
     throw new InvalidJoinLinkError('the join link is of a version that this program does not know')
   }
@@ -92,6 +95,7 @@ export function decodeJoinLink (text: string, isMeant = false): JoinLink | undef
     role,
     allowLightPeers: light === true,
     ...version === 2 ? { isRaft: true } : {},
+    ...payer === undefined ? {} : { payer: list([payer], 'payers', 1, peerIdOfText).join() },
     addresses: list(addresses, 'addresses', maxAddresses, addressOf),
     trustedPeers: trusted === undefined ? '*' : list(trusted, 'trusted peers', maxTrusted, peerIdOfText)
   }

@@ -9,6 +9,7 @@ import { operations } from '../../src/api/openapi/operations.ts'
 import { empty } from '../../src/api/response.ts'
 import type { RestRoute } from '../../src/api/routes/route.ts'
 import { beta, MemoryCluster } from './memory-cluster.ts'
+import { serverEndpoints } from './server-endpoints.ts'
 
 const cid = 'bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky'
 
@@ -92,8 +93,10 @@ test('the client has a call for every endpoint, and none that leads nowhere', as
 
 test('operations have names of their own, paths are each named once', () => {
   // Each once, and none that no route has.
-  expect(endpoints.map(([, , name]) => name).toSorted()).toEqual(Object.keys(operations).toSorted())
-  const { paths } = openApiOf(endpoints, { isSecured: false }) as { paths: Record<string, Record<string, unknown>> }
+  expect(serverEndpoints.map(([, , name]) => name).toSorted()).toEqual(Object.keys(operations).toSorted())
+  const { paths } = openApiOf(serverEndpoints, { isSecured: false }) as {
+    paths: Record<string, Record<string, unknown>>
+  }
   for (const path of [
     '/pins/ipfs/{path}',
     '/pins/ipns/{path}',
@@ -104,7 +107,7 @@ test('operations have names of their own, paths are each named once', () => {
     '/token',
     '/openapi.json'
   ]) expect(Object.keys(paths)).toContain(path)
-  expect(Object.values(paths).flatMap((each) => Object.keys(each))).toHaveLength(endpoints.length + 4)
+  expect(Object.values(paths).flatMap((each) => Object.keys(each))).toHaveLength(serverEndpoints.length + 4)
 })
 
 test('a description asks for a login where the API does, and is itself behind it', async () => {

@@ -1,9 +1,9 @@
 /** The same requests as in test/api, to a daemon with its embedded store, as anybody could send them who has its address and its description. */
 import fc from 'fast-check'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { endpoints } from '../../src/api/api.ts'
 import { encodeJson } from '../../src/api/json/json.ts'
 import { openApiOf } from '../../src/api/openapi/document.ts'
+import { serverEndpoints } from '../api/server-endpoints.ts'
 import type { OpenApi } from '../contract/described-answers.ts'
 import { DescribedAnswers } from '../contract/described-answers.ts'
 import { operationsOf, requestsTo } from '../contract/openapi-requests.ts'
@@ -13,7 +13,7 @@ import { createPeerProcess } from '../processes.ts'
 import { ask } from './ask.ts'
 
 const secret = 'c0ffee'.repeat(10) + 'c0fe'
-const description = JSON.parse(encodeJson(openApiOf(endpoints, { isSecured: false }))) as OpenApi
+const description = JSON.parse(encodeJson(openApiOf(serverEndpoints, { isSecured: false }))) as OpenApi
 
 /** The documented failures of a peer. */
 const named = [

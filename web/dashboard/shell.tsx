@@ -18,6 +18,7 @@ import { InviteDialog } from './views/invite.tsx'
 import { PeersView } from './views/peers.tsx'
 import { PinView } from './views/pin.tsx'
 import { PinsView } from './views/pins.tsx'
+import { RewardsView, useHasRewards } from './views/rewards.tsx'
 import { SettingsView } from './views/settings.tsx'
 import { Uploading, useUploads } from './views/uploading.tsx'
 
@@ -25,6 +26,7 @@ const places: ReadonlyArray<readonly [string, string, IconName]> = [
   ['pins', 'Pins', 'pin'],
   ['add', 'Add', 'add'],
   ['peers', 'Peers', 'peers'],
+  ['rewards', 'Rewards', 'rewards'],
   ['activity', 'Activity', 'activity'],
   ['settings', 'Settings', 'settings']
 ]
@@ -54,6 +56,7 @@ function View ({ session, route }: { readonly session: Session, readonly route: 
     )
   }
   if (place === 'peers') return <PeersView session={session} />
+  if (place === 'rewards') return <RewardsView session={session} route={route} />
   if (place === 'activity') return <ActivityView session={session} />
   if (place === 'settings') return <SettingsView session={session} />
   return (
@@ -133,6 +136,7 @@ export function Shell ({ session }: { readonly session: Session }): JSX.Element 
   const place = route.parts[0] ?? 'pins'
   const address = route.parts.join('/')
   const state = useLiveState(session.live)
+  const offered: Readonly<Record<string, boolean>> = { add: mayChange(session), rewards: useHasRewards(session) }
   const isFirst = useRef(true)
   // Events are collected from the start, whatever view is shown.
   useEffect(() => {
@@ -162,7 +166,7 @@ export function Shell ({ session }: { readonly session: Session }): JSX.Element 
       </div>
       <nav class="nav" aria-label="Main">
         <ul>
-          {places.filter(([name]) => name !== 'add' || mayChange(session)).map(([name, title, icon]) => (
+          {places.filter(([name]) => offered[name] ?? true).map(([name, title, icon]) => (
             <li key={name}>
               <a href={hrefOf(name)} aria-current={name === place ? 'page' : undefined}>
                 <Icon name={icon} size={18} />

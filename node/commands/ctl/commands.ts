@@ -12,7 +12,8 @@ export const groups: Readonly<Record<string, string>> = {
   peers: 'The members of the cluster',
   pin: 'What the cluster keeps',
   health: 'How the cluster is doing',
-  ipfs: 'The IPFS of each peer'
+  ipfs: 'The IPFS of each peer',
+  rewards: 'What node owners earn'
 }
 
 export const commands: readonly CommandEntry[] = [
@@ -89,6 +90,37 @@ export const commands: readonly CommandEntry[] = [
     name: 'ipfs verify',
     summary: 'Find and mend pins that an IPFS lost',
     load: async () => (await import('./ipfs-verify.ts')).ipfsVerify
+  },
+  {
+    name: 'rewards status',
+    summary: 'Show what storage earns',
+    load: async () => (await import('./rewards/owners.ts')).status
+  },
+  { name: 'rewards admit', summary: 'Let an owner in', load: async () => (await import('./rewards/owners.ts')).admit },
+  {
+    name: 'rewards vouch',
+    summary: 'Say that another peer is yours, too',
+    load: async () => (await import('./rewards/owners.ts')).vouch
+  },
+  {
+    name: 'rewards audit',
+    summary: 'Ask a peer one question now',
+    load: async () => (await import('./rewards/owners.ts')).audit
+  },
+  {
+    name: 'rewards report',
+    summary: 'Show what each peer earned in an epoch',
+    load: async () => (await import('./rewards/epochs.ts')).report
+  },
+  {
+    name: 'rewards payout',
+    summary: 'Print the file to pay from',
+    load: async () => (await import('./rewards/epochs.ts')).payout
+  },
+  {
+    name: 'rewards verify',
+    summary: 'Compute an epoch again, or check a file',
+    load: async () => (await import('./rewards/epochs.ts')).verify
   },
   {
     name: 'completion',

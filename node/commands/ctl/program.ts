@@ -112,7 +112,7 @@ async function told (error: unknown, encoding: Encoding, streams: ProgramStreams
 
 async function runCommand (flags: Globals, words: readonly string[], streams: ProgramStreams): Promise<number> {
   const encoding = encodingOf(flags)
-  const found = findCommand(words)
+  const found = findCommand(words.join() === 'rewards' ? ['rewards', 'status'] : words)
   if (found === undefined) {
     streams.tell(
       `No help topic for '${

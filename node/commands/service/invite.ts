@@ -100,6 +100,7 @@ function forPeers (
     `  npm start -- join ${text}`,
     'On this machine, as a second peer with a folder of its own:',
     `  IPFS_CLUSTER_PATH=~/.ipfs-cluster-2 ${called.start} join ${text}`,
+    ...link.payer === undefined ? [] : ['To be paid for storage, add: --max-storage 500GB --pay-to <scheme:address>'],
     ''
   ]
   if (link.isRaft === true) {

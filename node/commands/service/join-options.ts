@@ -14,4 +14,6 @@ export const joinOptions = (command: Command): Command =>
     .option('--drop-pins', 'give up the content of the pins that this peer has')
     .option('--cluster-name <name>', 'consensus.crdt.cluster_name of the members, where the invitation does not say it')
     .option('--ipfs <kubo|helia>', 'of a peer that is new: kubo (over HTTP) or helia (the embedded store)', 'helia')
+    .option('--max-storage <size>', 'how much disk to give, such as 500GB')
+    .option('--pay-to <address>', 'where rewards go: eth:0x…, iban:… or another scheme:address')
     .addHelpText('after', joinHelp)

@@ -6,7 +6,7 @@ import { chooseForFormer, formerPins } from '../../../src/cluster/former-pins.ts
 import type { Config } from '../../../src/config/config.ts'
 import { configText } from '../../../src/config/encode.ts'
 import { applyEnvironment } from '../../../src/config/environment.ts'
-import { joined } from '../../../src/config/joined.ts'
+import { joined, type Offer } from '../../../src/config/joined.ts'
 import type { JsonObject } from '../../../src/config/json.ts'
 import { sourceOf } from '../../../src/config/source.ts'
 import { writeWhole } from '../../files.ts'
@@ -26,9 +26,10 @@ import { askSecret } from './init.ts'
 import type { Invited } from './invitation-text.ts'
 import { readInvitation } from './invitation-text.ts'
 import { changesText, decoded, isMemberAlready, membershipOf, winners } from './membership.ts'
+import { type OfferFlags, readOffer } from './offer.ts'
 import { confirm, Input } from './prompt.ts'
 
-export interface JoinFlags {
+export interface JoinFlags extends OfferFlags {
   readonly yes?: boolean
   readonly keepPins?: boolean
   readonly dropPins?: boolean
@@ -165,7 +166,12 @@ async function setAside (
  * Replaces the membership of a peer that does not run. The configuration is written last, and changes secret and pinset
  * at once.
  */
-async function replace (context: ServiceContext, invited: Invited, secret: string, flags: JoinFlags): Promise<void> {
+async function replace (
+  context: ServiceContext,
+  invited: Invited & Offer,
+  secret: string,
+  flags: JoinFlags
+): Promise<void> {
   const { folder, environment, tell } = context
   const choice = choiceOf(flags)
   const document = await ownDocument(context)
@@ -199,7 +205,7 @@ async function replace (context: ServiceContext, invited: Invited, secret: strin
 }
 
 async function save ({ folder, tell, logger }: ServiceContext, document: JsonObject, config: Config): Promise<void> {
-  const { cluster: { peerAddresses }, consensus: { crdt, raft } } = decoded(document)
+  const { cluster: { peerAddresses }, rewards, consensus: { crdt, raft } } = decoded(document)
   await doing('saving configuration', async () => {
     if (raft !== undefined) await new RaftFolder(folder, raft, logger.forComponent('raft')).setStanding('invited')
     await writeWhole(folder.config, configText(document), 0o600)
@@ -210,12 +216,14 @@ async function save ({ folder, tell, logger }: ServiceContext, document: JsonObj
     )
   })
   tell(`Joined ${crdt.clusterName}. ${folder.config} remembers it.\n`)
+  if (rewards?.payTo === '') tell('This cluster pays for storage. To be paid, join again with --pay-to.\n')
+  else if (rewards !== undefined) tell('Once the peer runs, `ipfs-cluster-ctl rewards` shows what it earns.\n')
 }
 
 /** A folder without a configuration: nothing is replaced, and nobody asked. */
 async function begin (
   context: ServiceContext,
-  invited: Invited,
+  invited: Invited & Offer,
   secret: string,
   { ipfs, clusterName }: JoinFlags
 ): Promise<void> {
@@ -255,7 +263,8 @@ export async function join (
   const isNew = !await exists(folder.config)
   // Before anything is asked.
   if (!isNew) await whileStopped(context, async () => await ownDocument(context))
-  const invited = await askInvitation(context, text)
+  const link = await askInvitation(context, text)
+  const invited = { ...link, ...await doing(joining, () => readOffer(flags, link.payer)) }
   const secret = invited.secret ?? await askSecret(context)
   if (isNew) await begin(context, invited, secret, flags)
   else {

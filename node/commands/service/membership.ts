@@ -3,7 +3,7 @@ import type { FormerChoice } from '../../../src/cluster/former-pins.ts'
 import type { Config, Environment } from '../../../src/config/config.ts'
 import { decodeConfig } from '../../../src/config/decode.ts'
 import { applyEnvironment } from '../../../src/config/environment.ts'
-import type { Membership } from '../../../src/config/joined.ts'
+import type { Membership, Offer } from '../../../src/config/joined.ts'
 import type { JsonObject } from '../../../src/config/json.ts'
 import { defaultPeerName } from '../../folder.ts'
 import { peerIdOf } from '../../setup.ts'
@@ -18,9 +18,9 @@ export const decoded = (document: JsonObject): Config =>
  * cluster's name nor whom to trust.
  */
 export function membershipOf (
-  invited: Invited,
+  invited: Invited & Offer,
   secret: string,
-  { consensus: { crdt, raft } }: Config,
+  { cluster, rewards, consensus: { crdt, raft } }: Config,
   clusterName: string | undefined
 ): Membership {
   return {
@@ -32,7 +32,10 @@ export function membershipOf (
       ?? (crdt.trustedPeers === '*' ? '*' : invited.addresses.flatMap((address) => peerIdOf(address) ?? [])),
     isReader: invited.role === undefined ? undefined : invited.role === 'reader',
     isRaft: invited.role === undefined ? raft !== undefined : invited.isRaft === true,
-    allowLightPeers: invited.allowLightPeers
+    allowLightPeers: invited.allowLightPeers,
+    payer: invited.payer ?? (isSame(cluster.secret, secret) ? rewards?.payer : undefined),
+    payTo: invited.payTo,
+    maxStorage: invited.maxStorage
   }
 }
 
@@ -52,7 +55,7 @@ const fates = {
 
 /** What the user is asked about. `pins`: those of a pinset that does not go along. */
 export function changesText (
-  { cluster, consensus: { crdt, raft } }: Config,
+  { cluster, rewards, pinTracker, consensus: { crdt, raft } }: Config,
   next: Membership,
   pins: number | undefined,
   choice: FormerChoice | undefined
@@ -65,6 +68,11 @@ export function changesText (
     ...change('consensus.crdt.cluster_name', crdt.clusterName, next.clusterName),
     ...change('consensus.crdt.trusted_peers', String(crdt.trustedPeers), String(next.trustedPeers)),
     ...change('cluster.peer_addresses', cluster.peerAddresses.join(' '), next.addresses.join(' ')),
+    ...change('rewards.payer', rewards?.payer ?? '(none)', next.payer ?? '(none)'),
+    ...next.payTo === undefined ? [] : change('rewards.pay_to', rewards?.payTo ?? '', next.payTo),
+    ...next.maxStorage === undefined
+      ? []
+      : change('max_storage', String(pinTracker.stateless.maxStorage), String(next.maxStorage)),
     ...pins === undefined ? [] : [`  the pinset. Pins in it: ${pins}; they are written to a file, and ${fate}`],
     ''
   ].join('\n')

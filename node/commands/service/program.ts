@@ -27,6 +27,7 @@ import type { InitFlags } from './init.ts'
 import type { InviteFlags } from './invite.ts'
 import { joinOptions } from './join-options.ts'
 import type { JoinFlags } from './join.ts'
+import type { RewardsInitFlags } from './rewards-init.ts'
 import type { RotateFlags } from './secret.ts'
 import type { ImportFlags } from './state-import.ts'
 import type { CreateFlags } from './token.ts'
@@ -218,6 +219,15 @@ export function serviceProgram (streams: ProcessContext): Command {
   token.command('revoke').argument('<id>', 'as `token ls` lists it').description('have it refused from now on')
     .action(async (id: string) => {
       await (await import('./token.ts')).revokeToken(await context(), id)
+    })
+  const rewards = program.command('rewards').description('pay node owners for what they provably store')
+  rewards.command('init').description('make this peer the payer and the auditor, and write rewards.json')
+    .requiredOption('--rate <amount>', 'what one TiB earns in a day, such as 0.08')
+    .requiredOption('--pool <amount>', 'the most that is paid in a day, such as 10')
+    .requiredOption('--unit <name>', 'of both amounts, such as EUR')
+    .option('--only-this-peer-pins', 'set consensus.crdt.trusted_peers to this peer alone')
+    .action(async (flags: RewardsInitFlags) => {
+      await (await import('./rewards-init.ts')).rewardsInit(await context(), flags)
     })
   const config = program.command('config').description('the configuration of this peer')
   config.command('check').description('tell all that daemon would refuse or warn about, and start nothing').addHelpText(

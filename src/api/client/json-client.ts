@@ -286,6 +286,10 @@ export class JsonClient {
   async raft (options: AbortOptions = {}): Promise<RaftJson> {
     return await this.#value('GET', '/raft', options) as RaftJson
   }
+  /** A route below `/rewards`. */
+  async rewards (method: Method, path: string, options: AbortOptions = {}): Promise<JsonObject> {
+    return await this.#value(method, `/rewards${path}`, options)
+  }
   async storage (options: AbortOptions = {}): Promise<JsonObject> {
     return await this.#value('GET', '/storage', options)
   }

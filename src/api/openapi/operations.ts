@@ -5,7 +5,15 @@ import { healthOperations } from './operations/health.ts'
 import { peerOperations } from './operations/peers.ts'
 import { pinOperations } from './operations/pins.ts'
 import { raftOperations } from './operations/raft.ts'
+import { rewardsOperations } from './operations/rewards.ts'
 
-const all = { ...peerOperations, ...pinOperations, ...healthOperations, ...contentOperations, ...raftOperations }
+const all = {
+  ...peerOperations,
+  ...pinOperations,
+  ...healthOperations,
+  ...contentOperations,
+  ...raftOperations,
+  ...rewardsOperations
+}
 export type OperationName = keyof typeof all
 export const operations: Readonly<Record<OperationName, Operation>> = all

@@ -1,0 +1,79 @@
+/** Rewards as text. */
+import type { EpochJson, LineJson, OverviewJson, PeerRewardsJson } from '../../../../src/rewards/views.ts'
+import { auditText, money, termsText } from '../../../../src/rewards/views.ts'
+import { humanBytes } from '../format/humanize.ts'
+
+const shownEpochs = 7
+const shownAudits = 10
+
+const timeText = (time: number): string => `${new Date(time).toISOString().slice(0, 19).replace('T', ' ')} UTC`
+
+/** Nothing where it has no rows. */
+function table (title: string, rows: ReadonlyArray<readonly string[]>): string {
+  const widths = rows[0]?.map((_, place) => rows.reduce((most, row) => Math.max(most, row[place]?.length ?? 0), 0))
+  const lines = rows.map((row) =>
+    `  ${row.map((cell, place) => cell.padEnd(widths?.[place] ?? 0)).join(' | ').trimEnd()}\n`
+  )
+  return rows.length === 0 ? '' : `\n${title}:\n${lines.join('')}`
+}
+const list = (title: string, lines: readonly string[]): string => table(title, lines.map((line) => [line]))
+
+const cellsOf = ({ amountMicro, bytes, passed, why }: LineJson, unit: string): readonly string[] => [
+  money(amountMicro, unit),
+  humanBytes(bytes),
+  `${passed} passed`,
+  why
+]
+
+export function peerText ({ epochs, audits }: PeerRewardsJson, hasAllAudits: boolean): string {
+  const failed = audits.filter(({ verdict }) => verdict !== 'pass')
+  const earned = epochs.slice(0, shownEpochs).map((
+    line
+  ) => [`epoch ${line.epoch}`, line.state, ...cellsOf(line, line.unit)])
+  const shown = (hasAllAudits ? audits : failed.slice(0, shownAudits)).map((
+    audit
+  ) => [timeText(audit.at), auditText(audit)])
+  const count = `Audits: ${audits.length - failed.length} of ${audits.length} passed`
+  return (table('Earned', earned) || '\nNo epoch with this peer is closed yet.\n')
+    + (audits.length === 0 ? '' : table(count, shown) || `\n${count}.\n`)
+}
+
+export function standingText ({ self, payer, now, owners, offered, problems }: OverviewJson, peer: string): string {
+  const own = owners.find((owner) => owner.peer === peer)
+  const who = peer === self ? 'This peer' : peer
+  const unpaid = peer === payer
+    ? 'is the payer'
+    : 'has no claim in the ledger. An owner sets rewards.pay_to in service.json'
+  if (now === null) return `The policy of the payer ${payer} is not here yet.\n${list('Problems', problems)}`
+  return [
+    own === undefined
+      ? `${who} ${unpaid}.\n`
+      : `${who}: ${own.standing}. Payout address: ${own.operator || own.claimed}\n`,
+    own === undefined || own.claimed === '' ? '' : `The payer lets it in by: ipfs-cluster-ctl rewards admit ${peer}\n`,
+    `Epoch ${now.epoch + 1} begins at ${timeText(now.ends)}.\n`,
+    list('Problems', problems),
+    list('Terms', termsText(now.terms, peer === self ? offered : 0, humanBytes)),
+    now.next === null ? '' : list(`Terms from epoch ${now.next.fromEpoch}`, termsText(now.next, 0, humanBytes))
+  ].join('')
+}
+
+export const communityText = ({ owners, epochs }: OverviewJson): string =>
+  table(
+    'Owners',
+    owners.map(({ peer, name, operator, claimed, standing }) => [peer, name, claimed || operator, standing])
+  )
+  + table(
+    'Epochs',
+    epochs.slice(0, shownEpochs).map((
+      { epoch, begin, state, bytes, amountMicro, unit }
+    ) => [String(epoch), timeText(begin), state, humanBytes(bytes), money(amountMicro, unit)])
+  )
+
+export const epochText = ({ epoch, begin, state, unit, reportSha256, signers, lines, remarks }: EpochJson): string =>
+  [
+    `Epoch ${epoch} from ${
+      timeText(begin)
+    } is ${state}. Signatures: ${signers.length}\nSHA-256 of its report: ${reportSha256}\n`,
+    table('Peers', lines.map((line) => [line.peer, line.operator, ...cellsOf(line, unit)])),
+    list('Remarks', remarks)
+  ].join('')

@@ -1,0 +1,67 @@
+/** `ipfs-cluster-service rewards init`: this peer becomes the payer of its cluster, and its first auditor. */
+import { configText } from '../../../src/config/encode.ts'
+import { applyEnvironment } from '../../../src/config/environment.ts'
+import { withPayer, withTrusted } from '../../../src/config/joined.ts'
+import { sourceOf } from '../../../src/config/source.ts'
+import { readAmount } from '../../../src/rewards/amounts.ts'
+import { readTerms } from '../../../src/rewards/policy.ts'
+import { writeWhole } from '../../files.ts'
+import { loadFolder, readDocument } from '../../folder.ts'
+import { termsName } from '../../rewards/payer-files.ts'
+import { exists } from '../../setup.ts'
+import { doing, type ServiceContext } from './context.ts'
+import { decoded } from './membership.ts'
+
+export interface RewardsInitFlags {
+  readonly rate: string
+  readonly pool: string
+  readonly unit: string
+  readonly onlyThisPeerPins?: boolean
+}
+
+const day = 86_400_000
+
+export async function rewardsInit (
+  { folder, environment, logger, tell }: ServiceContext,
+  flags: RewardsInitFlags
+): Promise<void> {
+  const { config, identity } = await doing(
+    'loading configurations',
+    async () => await loadFolder(folder, environment, logger.forComponent('config'))
+  )
+  const [payer, path] = [identity.peerId.toString(), folder.at(termsName)]
+  await doing('setting up rewards', async () => {
+    const document = await readDocument(folder)
+    const { crdt, raft } = config.consensus
+    if (sourceOf(document) !== undefined) {
+      throw new Error('service.json only says where the configuration is (source). The payer needs one of its own')
+    }
+    if ((config.rewards?.payer ?? payer) !== payer) {
+      throw new Error(`this cluster has a payer: ${config.rewards?.payer}`)
+    }
+    if (await exists(path)) {
+      throw new Error(`${path} is there already. Change the terms in it: a running peer signs them by itself`)
+    }
+    if (raft === undefined && crdt.trustedPeers === '*' && flags.onlyThisPeerPins !== true) {
+      throw new Error(
+        'every member may pin, so an owner could pin for himself. Add --only-this-peer-pins, or name those who may in consensus.crdt.trusted_peers'
+      )
+    }
+    const given = {
+      unit: flags.unit,
+      rateMicroPerTiB: readAmount(flags.rate),
+      poolMicro: readAmount(flags.pool),
+      start: Math.floor(Date.now() / day) * day
+    }
+    // Left out, `closes` follows the number of auditors.
+    const terms = { ...readTerms(given, payer), closes: undefined }
+    const changed = withPayer(flags.onlyThisPeerPins === true ? withTrusted(document, [payer]) : document, payer)
+    decoded(applyEnvironment(changed, environment))
+    await writeWhole(folder.config, configText(changed), 0o600)
+    await writeWhole(path, `${JSON.stringify(terms, null, 2)}\n`, 0o644)
+  })
+  tell(`This peer is the payer and the auditor. The terms are in ${path}.
+Start or restart it. Pay counts from the next midnight (UTC).
+Then give owners what \`ipfs-cluster-service invite\` prints.
+`)
+}

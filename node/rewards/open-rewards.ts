@@ -1,0 +1,52 @@
+/** Rewards in a peer in Node. Loaded only where the configuration has the section. */
+import { generateKeyPair } from '@libp2p/crypto/keys'
+import { tcp } from '@libp2p/tcp'
+import { webSockets } from '@libp2p/websockets'
+import type { ComponentLogger } from '../../src/component.ts'
+import type { Config } from '../../src/config/config.ts'
+import type { RewardsConfig } from '../../src/config/rewards.ts'
+import { openBitswapLink } from '../../src/exchange/bitswap-link.ts'
+import { ServedBlocks } from '../../src/exchange/served-blocks.ts'
+import { Rewards, type RewardsComponents } from '../../src/rewards/rewards.ts'
+import type { Assembled } from '../assemble.ts'
+import type { Folder } from '../folder.ts'
+import type { Identity } from '../identity.ts'
+import { payerFiles } from './payer-files.ts'
+
+export interface RewardsParts
+  extends Pick<RewardsComponents, 'store' | 'isReady'>, Pick<Assembled, 'network' | 'context'>
+{
+  readonly folder: Folder
+  readonly identity: Identity
+  readonly logger: ComponentLogger
+  readonly config: () => Config
+}
+
+export function openRewards (
+  { network, context, store, isReady, folder, identity, logger, config }: RewardsParts,
+  section: RewardsConfig
+): Rewards {
+  return new Rewards({
+    store,
+    isReady,
+    peer: context(),
+    key: identity.privateKey,
+    exchange: network.stateExchange,
+    served: network.stateBlocks,
+    onConnect: (listener, topic) => network.transport.onHearer(topic, listener),
+    openLink: async () =>
+      await openBitswapLink({
+        key: await generateKeyPair('Ed25519'),
+        logger,
+        transports: [tcp(), webSockets()],
+        blocks: new ServedBlocks()
+      }),
+    files: payerFiles(folder, section.payer),
+    log: logger.forComponent('rewards')
+  }, {
+    ...section,
+    clusterName: config().consensus.crdt.clusterName,
+    offered: config().pinTracker.stateless.maxStorage,
+    trustedPeers: () => [config().consensus.crdt.trustedPeers].flat().map(String)
+  })
+}

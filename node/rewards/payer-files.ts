@@ -1,0 +1,30 @@
+/** The payer's folder: `rewards.json` with the terms, and `rewards/<epoch>/` with what to pay from. */
+import { mkdir, rename } from 'node:fs/promises'
+import { join } from 'node:path'
+import { decodeText, parseJsonText } from '../../src/input/text.ts'
+import type { PayerFiles } from '../../src/rewards/epoch-ends.ts'
+import { RewardsError } from '../../src/rewards/errors.ts'
+import { readTerms } from '../../src/rewards/policy.ts'
+import { bytesIfThere, writeWhole } from '../files.ts'
+import type { Folder } from '../folder.ts'
+import { exists } from '../setup.ts'
+
+export const termsName = 'rewards.json'
+
+export const payerFiles = (folder: Folder, payer: string): PayerFiles => ({
+  termsName,
+  readTerms: async () => {
+    const bytes = await bytesIfThere(folder.at(termsName))
+    if (bytes === undefined) throw new RewardsError('the file is missing. `ipfs-cluster-service rewards init` makes it')
+    return readTerms(parseJsonText(decodeText(bytes, termsName), termsName), payer)
+  },
+  save: async (epoch, make) => {
+    const place = folder.at(join('rewards', String(epoch)))
+    if (await exists(place)) return
+    // A script that pays finds all files of an epoch, or none.
+    const draft = folder.at(join('rewards', `.${epoch}`))
+    await mkdir(draft, { recursive: true })
+    for (const { name, text } of await make()) await writeWhole(join(draft, name), text, 0o644)
+    await rename(draft, place)
+  }
+})

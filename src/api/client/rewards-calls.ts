@@ -1,0 +1,26 @@
+/** The routes of rewards, with their types. Apart from the client, so that apps without rewards do not carry them. */
+import type { AbortOptions } from '../../component.ts'
+import type { AuditJson, EpochJson, FileJson, OverviewJson, PeerRewardsJson, RecordsJson } from '../../rewards/views.ts'
+import type { JsonClient } from './json-client.ts'
+
+type Admitted = { readonly peer: string, readonly operator: string, readonly fromEpoch: number }
+
+const ofEpoch = (epoch: string | number): string => `/epochs/${encodeURIComponent(epoch)}`
+const ofPeer = (peer: string): string => `/peers/${encodeURIComponent(peer)}`
+const query = (name: string, value: string): string => value === '' ? '' : `?${name}=${encodeURIComponent(value)}`
+
+export function rewardsCalls (client: JsonClient, options: AbortOptions = {}) {
+  const get = async (path: string): Promise<unknown> => await client.rewards('GET', path, options)
+  const post = async (path: string): Promise<unknown> => await client.rewards('POST', path, options)
+  return {
+    overview: async () => await get('') as OverviewJson,
+    peer: async (peer: string, epoch = '') => await get(ofPeer(peer) + query('epoch', epoch)) as PeerRewardsJson,
+    admit: async (peer: string, payTo = '') => await post(`${ofPeer(peer)}/admit${query('pay-to', payTo)}`) as Admitted,
+    vouch: async (peer: string) => await post(`${ofPeer(peer)}/vouch`) as Omit<Admitted, 'fromEpoch'>,
+    audit: async (peer: string) => await post(`${ofPeer(peer)}/audit`) as AuditJson,
+    epoch: async (epoch: string | number) => await get(ofEpoch(epoch)) as EpochJson,
+    records: async (epoch: string | number) => await get(`${ofEpoch(epoch)}/records`) as RecordsJson,
+    file: async (epoch: string | number, format = '') =>
+      await get(`${ofEpoch(epoch)}/file${query('format', format)}`) as FileJson
+  }
+}

@@ -1,0 +1,71 @@
+/** What only a peer with rewards answers. Tabs do not carry it. */
+import { errorText } from '../../component.ts'
+import { readPeerId } from '../../input/peer-id.ts'
+import { RewardsError } from '../../rewards/errors.ts'
+import type { Rewards } from '../../rewards/rewards.ts'
+import { fileFormats } from '../../rewards/views.ts'
+import { ApiError, badRequest } from '../errors.ts'
+import type { Json } from '../json/json.ts'
+import { json } from '../response.ts'
+import type { Handler, RestRoute, RouteContext } from './route.ts'
+
+const off =
+  'this peer has no rewards. A community begins them by `ipfs-cluster-service rewards init`, and an owner by `join --pay-to`'
+
+function peerOf ({ param }: RouteContext): string {
+  try {
+    return readPeerId(param('peer'))
+  } catch (error) {
+    throw badRequest(`error decoding Peer ID: ${errorText(error)}`)
+  }
+}
+
+async function epochOf ({ reader }: Rewards, text: string): Promise<number> {
+  if (text === 'last') return await reader.lastEpoch()
+  if (!/^\d{1,12}$/.test(text)) throw badRequest('an epoch is a number, or "last"')
+  return Number(text)
+}
+
+export function rewardsRoutes (running: Rewards | undefined): readonly RestRoute[] {
+  const by = (answer: (rewards: Rewards, context: RouteContext) => Promise<Json>): Handler => async (context) => {
+    if (running === undefined) throw new ApiError(404, off)
+    try {
+      return json(await answer(running, context))
+    } catch (error) {
+      throw error instanceof RewardsError ? new ApiError(409, error.message) : error
+    }
+  }
+  const overview = by(async (rewards, { cluster, request }) =>
+    await rewards.overview(new Map(cluster.members?.().map(({ id, name }) => [id.toString(), name])), request)
+  )
+  const peer = by(async (rewards, context) => {
+    const epoch = context.query.get('epoch')
+    return await rewards.reader.peer(
+      peerOf(context),
+      epoch === null ? undefined : await epochOf(rewards, epoch),
+      context.request
+    )
+  })
+  const admit = by(async (rewards, context) =>
+    await rewards.admit(peerOf(context), context.query.get('pay-to') ?? undefined)
+  )
+  const vouch = by(async (rewards, context) => await rewards.vouch(peerOf(context), context.request))
+  const audit = by(async (rewards, context) => await rewards.auditNow(peerOf(context), context.request))
+  const epoch = by(async (rewards, { param }) => await rewards.reader.epoch(await epochOf(rewards, param('epoch'))))
+  const records = by(async (rewards, { param }) => await rewards.reader.records(await epochOf(rewards, param('epoch'))))
+  const file = by(async (rewards, { param, query }) => {
+    const format = fileFormats.find((each) => each === (query.get('format') ?? 'payout'))
+    if (format === undefined) throw badRequest(`the format is one of ${fileFormats.join(', ')}`)
+    return await rewards.reader.file(await epochOf(rewards, param('epoch')), format)
+  })
+  return [
+    ['GET', '/rewards', overview, 'rewards'],
+    ['GET', '/rewards/peers/:peer', peer, 'rewardsPeer'],
+    ['POST', '/rewards/peers/:peer/admit', admit, 'rewardsAdmit'],
+    ['POST', '/rewards/peers/:peer/vouch', vouch, 'rewardsVouch'],
+    ['POST', '/rewards/peers/:peer/audit', audit, 'rewardsAudit'],
+    ['GET', '/rewards/epochs/:epoch', epoch, 'rewardsEpoch'],
+    ['GET', '/rewards/epochs/:epoch/records', records, 'rewardsRecords'],
+    ['GET', '/rewards/epochs/:epoch/file', file, 'rewardsFile']
+  ]
+}

@@ -1,0 +1,79 @@
+/** Rewards: what storage earns, what this peer has earned, and the whole community. */
+import type { JSX } from 'preact'
+import '../styles/rewards.css'
+import { rewardsCalls } from '../../../src/api/client/rewards-calls.ts'
+import { type OverviewJson, termsText, whatAnAuditShows } from '../../../src/rewards/views.ts'
+import { unlessAbsent } from '../absent.ts'
+import type { Route } from '../route.ts'
+import type { Session } from '../session.ts'
+import { Empty, formatBytes, formatTime, Notice, Panel, useLoaded, ViewHead } from '../ui/index.ts'
+import { Community } from './rewards/community.tsx'
+import { EpochPage } from './rewards/epoch.tsx'
+import { Owner } from './rewards/owner.tsx'
+import { nameIn, Pending, type RewardsProps, Sentences, usePolled } from './rewards/parts.tsx'
+
+const overviewOf = async ({ mode, client }: Session, signal: AbortSignal): Promise<OverviewJson | undefined> =>
+  mode === 'tab' ? undefined : await unlessAbsent(rewardsCalls(client.json, { signal }).overview())
+
+export function useHasRewards (session: Session): boolean {
+  const [loaded] = useLoaded(session, 'rewards', async (signal) => await overviewOf(session, signal))
+  return loaded.kind === 'loaded' && loaded.value !== undefined
+}
+
+function Overview (props: RewardsProps): JSX.Element {
+  const { self, now, offered, problems, owners } = props.overview
+  return (
+    <>
+      <ViewHead
+        title="Rewards"
+        note={now === null
+          ? 'The policy of the payer is not here yet.'
+          : `Epoch ${now.epoch + 1} begins ${formatTime(now.ends)}`}
+      />
+      {problems.map((problem) => <Notice key={problem} tone="warning">{problem}</Notice>)}
+      {now !== null && (
+        <Panel title="What storage earns">
+          <Sentences all={termsText(now.terms, offered, formatBytes)} />
+          <p class="muted">{whatAnAuditShows}</p>
+        </Panel>
+      )}
+      {now !== null && now.next !== null && (
+        <Panel title={`From epoch ${now.next.fromEpoch}`}>
+          <Sentences all={termsText(now.next, offered, formatBytes)} />
+        </Panel>
+      )}
+      {owners.some(({ peer }) => peer === self) && <Owner {...props} peer={self} />}
+      {now !== null && <Community {...props} />}
+    </>
+  )
+}
+
+function Page (
+  { route: { parts: [, kind, name = ''] }, ...props }: RewardsProps & { readonly route: Route }
+): JSX.Element {
+  if (kind === 'epochs') return <EpochPage key={name} {...props} epoch={name} />
+  if (kind !== 'peers') return <Overview {...props} />
+  return (
+    <>
+      <ViewHead title={`Rewards of ${nameIn(props.overview)(name)}`} />
+      <Owner key={name} {...props} peer={name} />
+    </>
+  )
+}
+
+export function RewardsView ({ session, route }: { readonly session: Session, readonly route: Route }): JSX.Element {
+  const [loaded, reload] = usePolled(session, 'rewards', async (signal) => await overviewOf(session, signal))
+  if (loaded.kind !== 'loaded') return <Pending loaded={loaded} reload={reload} />
+  if (loaded.value === undefined) {
+    return (
+      <Empty icon="rewards" title="This peer has no rewards">
+        Open the dashboard of a server that takes part in them.
+      </Empty>
+    )
+  }
+  return (
+    <div class="view rewards">
+      <Page session={session} route={route} overview={loaded.value} reload={reload} />
+    </div>
+  )
+}

@@ -1,0 +1,72 @@
+/** One closed epoch, which this tab can compute again from the signed records. */
+import type { JSX } from 'preact'
+import { useState } from 'preact/hooks'
+import { rewardsCalls } from '../../../../src/api/client/rewards-calls.ts'
+import { errorText } from '../../../../src/component.ts'
+import type { FileJson, LineJson } from '../../../../src/rewards/views.ts'
+import { hrefOf } from '../../route.ts'
+import { type Column, Facts, formatTime, Notice, Panel, Table, ViewHead } from '../../ui/index.ts'
+import { Action, lineColumns, nameIn, Pending, type RewardsProps, Sentences, StateBadge, usePolled } from './parts.tsx'
+
+function save ({ name, text }: FileJson, epoch: number): void {
+  const href = URL.createObjectURL(new Blob([text]))
+  Object.assign(document.createElement('a'), { href, download: `epoch-${epoch}-${name}` }).click()
+  setTimeout(() => URL.revokeObjectURL(href), 60_000)
+}
+
+export function EpochPage ({ session, overview, epoch }: RewardsProps & { readonly epoch: string }): JSX.Element {
+  const { json } = session.client
+  const [loaded, reload] = usePolled(
+    session,
+    epoch,
+    async (signal) => await rewardsCalls(json, { signal }).epoch(epoch)
+  )
+  const [verdict, setVerdict] = useState<JSX.Element>()
+  if (loaded.kind !== 'loaded') return <Pending loaded={loaded} reload={reload} />
+  const shown = loaded.value
+  const nameOf = nameIn(overview)
+  const recompute = async (): Promise<void> => {
+    const { recomputeShown } = await import('../../../../src/rewards/settle/recompute.ts')
+    const records = await rewardsCalls(json).records(shown.epoch)
+    try {
+      await recomputeShown(shown, { ...records, payer: overview.payer })
+      setVerdict(
+        <Notice>This tab has checked {records.records.length} signed records, and gets the same report.</Notice>
+      )
+    } catch (error) {
+      setVerdict(<Notice tone="error">This tab does not get the same: {errorText(error)}</Notice>)
+    }
+  }
+  const peerColumn: Column<LineJson> = {
+    key: 'peer',
+    title: 'Peer',
+    cell: ({ peer }) => <a href={hrefOf('rewards', 'peers', peer)}>{nameOf(peer)}</a>
+  }
+  return (
+    <>
+      <ViewHead title={`Epoch ${shown.epoch}`} note={`from ${formatTime(shown.begin)}`}>
+        <Action title="Recompute in this tab" run={recompute} />
+        {shown.state === 'agreed' && (
+          <Action title="Payout file" run={async () => save(await rewardsCalls(json).file(shown.epoch), shown.epoch)} />
+        )}
+      </ViewHead>
+      <Panel title="Report" aside={<StateBadge {...shown} />}>
+        <div role="status">{verdict}</div>
+        <Facts
+          items={[['SHA-256', shown.reportSha256], ['Payer', overview.payer], ['Signatures', shown.signers.length]]}
+        />
+        <Table
+          caption="What each peer earned"
+          columns={[peerColumn, ...lineColumns]}
+          rows={shown.lines.map((line) => ({ ...line, unit: shown.unit }))}
+          keyOf={({ peer }) => peer}
+        />
+      </Panel>
+      {shown.remarks.length > 0 && (
+        <Panel title="Remarks">
+          <Sentences all={shown.remarks} />
+        </Panel>
+      )}
+    </>
+  )
+}

@@ -1,0 +1,82 @@
+/** One peer: what it earned and why, and its audits. */
+import type { JSX } from 'preact'
+import { useState } from 'preact/hooks'
+import { rewardsCalls } from '../../../../src/api/client/rewards-calls.ts'
+import { type AuditJson, auditText, type PeerRewardsJson } from '../../../../src/rewards/views.ts'
+import { type Column, Facts, formatTime, Notice, Panel, plural, Table } from '../../ui/index.ts'
+import {
+  Action,
+  epochColumn,
+  HeldChart,
+  lineColumns,
+  Pending,
+  type RewardsProps,
+  StateBadge,
+  usePolled
+} from './parts.tsx'
+
+const shownAudits = 20
+
+const earnedColumns: ReadonlyArray<Column<PeerRewardsJson['epochs'][number]>> = [
+  epochColumn,
+  { key: 'state', title: 'State', wideOnly: true, cell: (line) => <StateBadge {...line} /> },
+  ...lineColumns
+]
+const auditColumns: ReadonlyArray<Column<AuditJson>> = [
+  { key: 'at', title: 'When', cell: ({ at }) => formatTime(at) },
+  { key: 'what', title: 'What went wrong', cell: (audit) => <span class="long-text">{auditText(audit)}</span> }
+]
+
+function History ({ epochs, audits }: PeerRewardsJson): JSX.Element {
+  const failed = audits.filter(({ verdict }) => verdict !== 'pass')
+  return (
+    <>
+      {epochs.length === 0
+        ? <p class="muted">No epoch with this peer is closed yet.</p>
+        : <HeldChart epochs={epochs} />}
+      {epochs.length > 0 && (
+        <Table caption="Earned" columns={earnedColumns} rows={epochs} keyOf={({ epoch }) => String(epoch)} />
+      )}
+      {audits.length > 0 && (
+        <p>
+          It has passed {audits.length - failed.length} of {plural(audits.length, 'audit')} in this epoch and the last.
+        </p>
+      )}
+      {failed.length > 0 && (
+        <Table
+          caption="Audits not passed"
+          columns={auditColumns}
+          rows={failed.slice(0, shownAudits)}
+          keyOf={({ auditor, at }) => auditor + at}
+        />
+      )}
+    </>
+  )
+}
+
+export function Owner (
+  { session, overview: { self, payer, now, owners }, peer }: RewardsProps & { readonly peer: string }
+): JSX.Element {
+  const { json } = session.client
+  const [loaded, reload] = usePolled(session, peer, async (signal) => await rewardsCalls(json, { signal }).peer(peer))
+  const [audit, setAudit] = useState<AuditJson>()
+  const { standing = 'it has sent no claim', operator = '', claimed = '–' } =
+    owners.find((owner) => owner.peer === peer) ?? {}
+  const mayAudit = [payer, ...now?.terms.auditors ?? []].includes(self) || (peer === self && operator !== '')
+  const aside = mayAudit && (
+    <Action title="Audit this peer now" run={async () => setAudit(await rewardsCalls(json).audit(peer))} />
+  )
+  return (
+    <Panel title={peer === self ? 'This peer' : 'Earnings'} aside={aside}>
+      <div role="status">
+        {audit !== undefined && (
+          <Notice tone={audit.verdict === 'pass' ? 'note' : 'warning'}>
+            {auditText(audit)}. This audit has no effect on pay.
+          </Notice>
+        )}
+      </div>
+      <Facts items={[['Standing', standing], ['Payout address', operator || claimed], ['Peer ID', peer]]} />
+      {loaded.kind === 'loaded' ? <History {...loaded.value} /> : <Pending loaded={loaded} reload={reload} />}
+    </Panel>
+  )
+}
