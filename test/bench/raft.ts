@@ -13,7 +13,7 @@ const say = (text: string): boolean => process.stderr.write(`${text}\n`)
 type Figures = Map<string, number>
 
 async function termLed (member: RaftProcess): Promise<number> {
-  if (member.side === 'go') return Number([...member.log().matchAll(/election won\D*(\d+)/g)].at(-1)?.[1] ?? 0)
+  if (member.side === 'go') return Number([...member.log().matchAll(/election won.*?uint64=(\d+)/g)].at(-1)?.[1] ?? 0)
   const { role, term } = JSON.parse(await member.get('/raft')) as { role: string, term: number }
   return role === 'leader' ? term : 0
 }

@@ -6,6 +6,7 @@
  * npm run bench -- --browser [--rounds 3] [--only member,pins,content,tabs,scroll,size] [--pins 20000,100000] [--profile FOLDER]   tabs (browser.ts)
  * npm run bench -- --sync [--rounds 3] [--pins 20000,100000] [--batch 1]   a pinset into a fresh Node member (sync.ts)
  * npm run bench -- --raft [--pins 20000]   three peers with Raft, ours and Go's (raft.ts)
+ * npm run bench -- --rewards               audits and settlement; it writes 10 GiB (rewards.ts)
  * npm run bench -- --costs   what nobody can go below here: signature, hash, fsync, round trip (costs.ts)
  */
 import { mkdir, writeFile } from 'node:fs/promises'
@@ -19,6 +20,7 @@ import { serverBenchOptions } from './options.ts'
 import { profileLines } from './profile.ts'
 import { raftLines } from './raft.ts'
 import { reportHtml } from './report.ts'
+import { rewardsLines } from './rewards.ts'
 import { benchServers } from './servers.ts'
 import { syncLines } from './sync.ts'
 import { tableOf, tableText } from './table.ts'
@@ -43,6 +45,7 @@ const { values } = parseArgs({
     browser: { type: 'boolean', default: false },
     profile: { type: 'string' },
     sync: { type: 'boolean', default: false },
+    rewards: { type: 'boolean', default: false },
     raft: { type: 'boolean', default: false },
     costs: { type: 'boolean', default: false },
     batch: { type: 'string', default: '1' }
@@ -90,6 +93,9 @@ if (values.browser) {
 } else if (values.sync) {
   const sizes = (values.pins ?? '20000,100000').split(',').map(Number)
   console.log([machine, ...await syncLines(sizes, Number(values.rounds ?? 3), Number(values.batch))].join('\n'))
+} else if (values.rewards) {
+  console.log(machine)
+  for await (const line of rewardsLines()) console.log(line)
 } else if (values.raft) {
   console.log([machine, ...await raftLines(Number(values.pins ?? 20_000), Number(values.clients))].join('\n'))
 } else if (values.costs) console.log([machine, ...await costLines()].join('\n'))

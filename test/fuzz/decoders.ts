@@ -73,6 +73,7 @@ import type { Decoder } from './decoder.ts'
 import { pieces, readAll } from './decoder.ts'
 import { levelFiles, tableAround } from './level-files.ts'
 import { raftDecoders } from './raft.ts'
+import { rewardsDecoders } from './rewards.ts'
 
 const encoder = new TextEncoder()
 const textDecoder = new TextDecoder()
@@ -576,4 +577,4 @@ const texts: readonly Decoder[] = [
   }
 ]
 
-export const decoders: readonly Decoder[] = [...wire, ...raftDecoders, ...files, ...texts]
+export const decoders: readonly Decoder[] = [...wire, ...raftDecoders, ...rewardsDecoders, ...files, ...texts]

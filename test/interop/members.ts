@@ -36,6 +36,7 @@ export interface Member {
   readonly id: string
   readonly base: string
   readonly host: string
+  readonly folder: string
   readonly kubo: Kubo | undefined
   readonly pid: () => number
   readonly log: () => string

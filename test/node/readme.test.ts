@@ -50,7 +50,7 @@ test('the example of the library runs', async () => {
 })
 
 test('its scripts exist', () => {
-  const scripts = commands.flatMap((command) => /^npm (?:run (?:-s )?)?([a-z]+)/.exec(command)?.[1] ?? []).filter((
+  const scripts = commands.flatMap((command) => /^npm (?:run (?:-s )?)?([a-z:]+)/.exec(command)?.[1] ?? []).filter((
     script
   ) => !['ci', 'install'].includes(script))
   expect(scripts).toEqual(expect.arrayContaining(['start', 'ctl', 'service', 'test', 'check', 'bench', 'size']))

@@ -1,0 +1,50 @@
+/** Rewards in the dashboards of a payer and of an owner. */
+import { readFile } from 'node:fs/promises'
+import { createPeerProcess } from '../processes.ts'
+import { eventually } from '../raft/processes.ts'
+import { addFor, foundPair, rewardsAt } from '../rewards/processes.ts'
+import { errorsOf, expectAccessible, expectInside } from './support/dashboard.ts'
+import { expect, test } from './support/fixtures.ts'
+
+test('the payer admits, and the owner sees his pay and computes it again', async ({ page }) => {
+  const create = async (name: string) => await createPeerProcess({ name, secret: '18'.repeat(32), ipfs: 'helia' })
+  const [payer, owner] = [await create('payer'), await create('attic')]
+  try {
+    const errors = errorsOf(page)
+    const id = await foundPair(payer, owner, 'iban:DE89370400440532013000')
+    const size = await addFor(payer, [])
+    await page.goto(`${payer.base}/webui/`)
+    await page.getByRole('link', { name: 'Rewards' }).click()
+    await page.getByRole('row', { name: /attic iban:DE89/ }).getByRole('button', { name: 'Admit' }).click()
+    await page.getByRole('dialog').getByRole('button', { name: 'Admit' }).click()
+    await expect(page.getByRole('row', { name: /attic.*admitted/ })).toBeVisible()
+
+    const { epoch } = await eventually(async () =>
+      (await rewardsAt(owner).peer(id)).epochs.find(({ why }) => why === 'paid in full') ?? false
+    )
+    await page.setViewportSize({ width: 390, height: 800 })
+    await page.goto(`${owner.base}/webui/#/rewards`)
+    await page.getByRole('button', { name: 'Audit this peer now' }).click()
+    await expect(page.getByText(/byte \d+ of .* This audit has no effect on pay/)).toBeVisible()
+    await expectInside(page)
+    await expectAccessible(page)
+    await page.getByRole('row', { name: new RegExp(`^Epoch ${epoch} .*EUR paid in full`) }).getByRole('link').click()
+    const recompute = page.getByRole('button', { name: 'Recompute in this tab' })
+    await recompute.click()
+    await expect(page.getByText('has checked 4 signed records, and gets the same report')).toBeVisible()
+    await expectInside(page)
+    const download = page.waitForEvent('download')
+    await page.getByRole('button', { name: 'Payout file' }).click()
+    expect(await readFile(await (await download).path(), 'utf8')).toContain(`,EUR,${size}\n`)
+
+    const shown = await rewardsAt(owner).epoch(epoch)
+    const json = { ...shown, lines: shown.lines.map((line) => ({ ...line, amountMicro: '1' })) }
+    await page.route(`${owner.base}/rewards/epochs/${epoch}`, async (route) => await route.fulfill({ json }))
+    await page.reload()
+    await recompute.click()
+    await expect(page.getByText('the peer shows other figures than the records give')).toBeVisible()
+    expect(errors).toEqual([])
+  } finally {
+    for (const peer of [payer, owner]) await peer.stop('SIGKILL').then(peer.remove)
+  }
+})

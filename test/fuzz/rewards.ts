@@ -1,0 +1,31 @@
+/** The records of the ledger, and what auditors and owners send each other. */
+import * as dagCbor from '@ipld/dag-cbor'
+import { readRecord } from '../../src/rewards/ledger/records.ts'
+import { decodeAnswer, decodeRequest } from '../../src/rewards/protocol.ts'
+import { signedEpoch } from '../rewards/values.ts'
+import type { Decoder } from './decoder.ts'
+
+export const rewardsDecoders: readonly Decoder[] = [
+  {
+    name: 'rewards-record',
+    errors: ['DecodeError'],
+    seeds: async () => (await signedEpoch(1)).records.map(({ bytes }) => bytes),
+    decode: readRecord
+  },
+  {
+    name: 'rewards-request',
+    errors: ['DecodeError'],
+    seeds: () =>
+      [{ method: 'NotHeld', argument: null }, { method: 'Piece', argument: { cid: 'bafkqaaa', index: 7 } }].map(
+        dagCbor.encode
+      ),
+    decode: decodeRequest,
+    encode: dagCbor.encode
+  },
+  {
+    name: 'rewards-answer',
+    errors: ['DecodeError', 'RewardsError'],
+    seeds: () => [dagCbor.encode({ value: { piece: new Uint8Array(9), path: [new Uint8Array(32)] } })],
+    decode: (bytes) => decodeAnswer('Piece', bytes)
+  }
+]

@@ -1,0 +1,218 @@
+/** A community of whole peers in one process. Network, disks and time are simulated. */
+import type { PrivateKey } from '@libp2p/interface'
+import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id'
+import { multiaddr } from '@multiformats/multiaddr'
+import { createAdder } from '../../src/adder/unixfs.ts'
+import type { PeerContext } from '../../src/cluster/components.ts'
+import { createPeer } from '../../src/cluster/peer.ts'
+import { type Startable, startAll, stopAll } from '../../src/component.ts'
+import { createCrdtConsensus } from '../../src/consensus/crdt/crdt-consensus.ts'
+import { ContentExchange } from '../../src/exchange/content.ts'
+import { ServedBlocks } from '../../src/exchange/served-blocks.ts'
+import { informers } from '../../src/informer/index.ts'
+import { MemoryConnector } from '../../src/ipfs/memory.ts'
+import { pinWith } from '../../src/pin/pin.ts'
+import type { OpenLink } from '../../src/rewards/audit/provers.ts'
+import { beginOf, epochAt, readTerms, type Terms } from '../../src/rewards/policy.ts'
+import { Rewards } from '../../src/rewards/rewards.ts'
+import type { EpochJson } from '../../src/rewards/views.ts'
+import { MemoryStore } from '../../src/store/memory.ts'
+import { createMemoryNetwork } from '../../src/transport/memory.ts'
+import { seededRandom } from '../../src/transport/random.ts'
+import type { Transport } from '../../src/transport/transport.ts'
+import { ManualClock } from '../contract/values.ts'
+import { clusterName, type Content, idOfKey, keyNamed } from './values.ts'
+
+export interface MemberSettings {
+  /** @default one of its own */
+  readonly payTo?: string
+  /** Ms by which its clock is ahead. */
+  readonly skew?: number
+  /** It runs no rewards, as a Go peer, and announces the kubo of this name. */
+  readonly kubo?: string
+  readonly connector?: MemoryConnector
+  readonly store?: MemoryStore
+}
+
+export interface Member {
+  readonly id: string
+  readonly key: PrivateKey
+  readonly connector: MemoryConnector
+  readonly store: MemoryStore
+  readonly rewards: Rewards
+  readonly stop: () => Promise<void>
+}
+
+const rarely = 86_400_000
+export const auditorNames = ['payer', 'second', 'third'] as const
+
+export class MemoryCommunity {
+  readonly clock = new ManualClock()
+  readonly network = createMemoryNetwork({ clock: this.clock })
+  readonly lines: string[] = []
+  /** The payer's file. One byte earns one millionth in an epoch. */
+  terms!: Terms
+  readonly #members = new Map<string, Member>()
+  readonly #transports = new Map<string, Transport>()
+  readonly #kubos = new Map<string, MemoryConnector>()
+  readonly #random: () => number
+
+  constructor (seed = 1) {
+    this.#random = seededRandom(seed)
+  }
+
+  member (name: string): Member {
+    const member = this.#members.get(name)
+    if (member === undefined) throw new Error(`no member ${name}`)
+    return member
+  }
+
+  get payer (): Rewards {
+    return this.member('payer').rewards
+  }
+
+  get epoch (): number {
+    return epochAt(this.terms, this.clock.now())
+  }
+
+  async found (terms: Partial<Terms> = {}): Promise<void> {
+    const auditors = (await Promise.all(auditorNames.map(keyNamed))).map(idOfKey)
+    const times = {
+      start: this.clock.now() + 1000,
+      slotSeconds: 8,
+      deadlineMs: 1000,
+      retryAfterMs: [2000, 5000],
+      closeAfterMs: 20_000,
+      minAgeSeconds: 0
+    }
+    this.terms = readTerms(
+      { unit: 'EUR', rateMicroPerTiB: 2 ** 40, poolMicro: 1e12, auditors, ...times, ...terms },
+      auditors[0] ?? ''
+    )
+    for (const name of auditorNames) await this.join(name, { payTo: '' })
+    await this.clock.advance(100)
+  }
+
+  /** A member of the same name is stopped first. */
+  async join (
+    name: string,
+    { payTo = `test:${name.replaceAll(/\W/g, '')}`, skew = 0, kubo, store = new MemoryStore(), ...given }:
+      MemberSettings = {}
+  ): Promise<Member> {
+    await this.#members.get(name)?.stop()
+    const key = await keyNamed(name)
+    const kuboId = peerIdFromPrivateKey(await keyNamed(`kubo ${kubo ?? name}`))
+    const { connector = new MemoryConnector({ id: kuboId, addresses: [multiaddr('/ip4/127.0.0.1/tcp/4001')] }) } = given
+    if (kubo === name) this.#kubos.set(kuboId.toString(), connector)
+    const transport = this.#transports.get(name) ?? this.network.join(peerIdFromPrivateKey(key))
+    this.#transports.set(name, transport)
+    const clock = { now: () => this.clock.now() + skew, sleep: this.clock.sleep }
+    const write = (...words: unknown[]): void => void this.lines.push(`${name}: ${words.join(' ')}`)
+    const log = { debug: () => {}, info: () => {}, warn: write, error: write }
+    const served = new ServedBlocks()
+    const shared = { transport, store, clock, random: this.#random, logger: { forComponent: () => log } }
+    const exchange = new ContentExchange({ ...shared, blocks: served })
+    const { auditors } = this.terms
+    let context!: PeerContext
+    const peer = createPeer(
+      {
+        ...shared,
+        connector,
+        adder: createAdder,
+        informers: [informers.tags({ metricTtl: rarely })],
+        services: [(parts) => {
+          context = parts
+          return exchange
+        }],
+        consensus: ({ hooks, monitor }) => {
+          const parts = {
+            ...shared,
+            exchange,
+            hooks,
+            monitor,
+            pubsub: transport.pubsub,
+            peerId: transport.peerId,
+            streams: transport
+          }
+          const consensus = createCrdtConsensus(parts, { trustedPeers: auditors.map((id) => peerIdFromString(id)) })
+          served.add(consensus.blocks)
+          return consensus
+        }
+      },
+      { peername: name, monitorPingInterval: rarely }
+    )
+    const files = { termsName: 'rewards.json', readTerms: async () => this.terms, save: async () => {} }
+    const rewards = new Rewards(
+      {
+        ...shared,
+        key,
+        exchange,
+        served,
+        files,
+        log,
+        peer: context,
+        isReady: () => peer.isReady,
+        openLink: this.#openLink
+      },
+      { clusterName, payer: auditors[0] ?? '', payTo, offered: 0, trustedPeers: () => auditors }
+    )
+    served.add({ get: async (cid, options) => await connector.blockGetLocal(cid, options) })
+    const parts: Startable[] = kubo === undefined ? [peer, rewards] : [peer]
+    await startAll(parts)
+    await this.network.connectAll()
+    this.#members.set(name, {
+      id: idOfKey(key),
+      key,
+      connector,
+      store,
+      rewards,
+      stop: async () => await stopAll(parts.splice(0))
+    })
+    return this.member(name)
+  }
+
+  /** Joins, and is admitted on the payer's word. */
+  async admit (name: string, settings: MemberSettings = {}): Promise<Member> {
+    const member = await this.join(name, settings)
+    await this.payer.admit(member.id, settings.payTo ?? `test:${name.replaceAll(/\W/g, '')}`)
+    return member
+  }
+
+  async pin ({ root, leaves }: Content, holders: readonly Member[], isEverywhere = false): Promise<void> {
+    for (const { connector } of holders) for (const block of [root, ...leaves]) connector.addBlock(block)
+    const factor = isEverywhere ? -1 : holders.length
+    const allocations = isEverywhere ? [] : holders.map(({ id }) => peerIdFromString(id))
+    await this.payer.context.consensus.log.put({
+      ...pinWith(root.cid, { replicationFactorMin: factor, replicationFactorMax: factor }),
+      allocations
+    })
+  }
+
+  async runTo (epoch: number, slot = 0): Promise<void> {
+    await this.clock.advance(Math.max(0, beginOf(this.terms, epoch, slot) - this.clock.now()))
+    for (const { connector } of this.#members.values()) connector.calls.length = 0
+  }
+
+  /** Runs until it is closed and signed. */
+  async closed (epoch: number): Promise<EpochJson> {
+    await this.runTo(epoch + 1, 4)
+    return await this.payer.reader.epoch(epoch)
+  }
+
+  async stop (): Promise<void> {
+    await Promise.all(Array.from(this.#members.values(), async ({ stop }) => await stop()))
+  }
+
+  /** Bitswap does not end a want for a block that nobody has. */
+  readonly #openLink: OpenLink = async () => {
+    let kubo: MemoryConnector | undefined
+    return {
+      dial: async ([address]) => {
+        kubo = this.#kubos.get(String(address).split('/').at(-1) ?? '')
+        if (kubo === undefined) throw new Error('connection refused')
+      },
+      get: async (cid, options) => await kubo?.blockGetLocal(cid) ?? await this.clock.sleep(Infinity, options) as never,
+      stop: async () => {}
+    }
+  }
+}

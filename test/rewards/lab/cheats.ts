@@ -1,0 +1,182 @@
+/** Each cheat in a simulated community of its own, with the auditors and the ledger that real peers run. */
+import type { Body } from '../../../src/rewards/ledger/records.ts'
+import type { Report } from '../../../src/rewards/settle/report.ts'
+import { type Member, type MemberSettings, MemoryCommunity } from '../in-memory.ts'
+import { type Content, contentOf, leavesOf } from '../values.ts'
+import { chanceSeen, expectedPay } from './law.ts'
+
+export interface Cheat {
+  readonly name: string
+  /** The chance that a day shows it, and the pay as a share of an honest holder's. */
+  readonly predicted: { readonly seen: number, readonly pay: number }
+  readonly content?: Content
+  readonly settings?: MemberSettings
+  /** What the report says of it. @default a question that was not passed shows it */
+  readonly remark?: string
+  readonly play?: (community: MemoryCommunity, cheater: Member) => Promise<unknown> | void
+}
+
+const usual = contentOf(leavesOf('usual'))
+const repeated = contentOf(leavesOf('once', 1).flatMap((leaf) => Array.from({ length: 100 }, () => leaf)))
+const [caught, unseen] = [{ seen: 1, pay: 0 }, { seen: 0, pay: 1 }]
+
+/** The root has about 1 % of the bytes, and is kept. */
+export const lostShare = (percent: number): number => percent * 4096 / usual.size
+
+function lose ({ connector }: Member, percent: number): void {
+  for (const { cid } of usual.leaves.slice(0, percent)) connector.loseBlock(cid)
+}
+
+export const losing = (percent: number): Cheat => ({
+  name: `loses ${percent} %`,
+  predicted: { seen: chanceSeen(lostShare(percent), 96), pay: expectedPay(lostShare(percent), 32) },
+  play: (_, cheater) => lose(cheater, percent)
+})
+
+function lie ({ rewards: { context: { ledger } } }: Member, rows: Body<'day'>['rows']): void {
+  const sign = ledger.sign.bind(ledger)
+  ledger.sign = async (type, body) => await sign(type, type === 'day' ? { ...body, rows } : body)
+}
+
+const twin = (payTo: string): Cheat['play'] & {} => async (community, cheater) =>
+  await community.pin(usual, [cheater, await community.admit('twin', { payTo, connector: cheater.connector })])
+
+/** Those whose result is no matter of chance. */
+export const cheats: readonly Cheat[] = [
+  { name: 'honest', predicted: unseen },
+  { name: 'honest Go peer', predicted: unseen, settings: { kubo: 'cheater' } },
+  { name: 'stores nothing', predicted: caught, play: (_, cheater) => lose(cheater, 100) },
+  { name: 'stays away', predicted: caught, play: async (_, cheater) => await cheater.stop() },
+  {
+    name: 'stays silent when asked',
+    predicted: caught,
+    play: ({ clock }, { connector }) => connector.before('blockGet', async (cid, options) => {
+      if (!usual.root.cid.equals(cid)) await clock.sleep(Infinity, options)
+    })
+  },
+  {
+    name: 'answers late',
+    // A few questions come while the block is at hand, or are about the root.
+    predicted: { seen: 1, pay: 0.02 },
+    play: ({ clock }, { connector }) => {
+      const ordered = new Set<string>()
+      connector.before('blockGet', async (cid, options) => {
+        if (usual.root.cid.equals(cid) || ordered.delete(String(cid))) return
+        ordered.add(String(cid))
+        await clock.sleep(1500, options)
+      })
+    }
+  },
+  {
+    name: 'fetches on demand (succeeds)',
+    predicted: unseen,
+    play: ({ clock }, cheater) => cheater.connector.before('blockGet', async (wanted, options) => {
+      await clock.sleep(200, options)
+      lose(cheater, 100)
+      for (const block of usual.leaves) if (block.cid.equals(wanted)) cheater.connector.addBlock(block)
+    })
+  },
+  { name: 'two identities, one disk, one address', predicted: unseen, play: twin('test:cheater') },
+  { name: 'two identities, two addresses (succeeds)', predicted: { seen: 0, pay: 2 }, play: twin('test:twin') },
+  {
+    name: "announces somebody else's kubo",
+    predicted: caught,
+    settings: { kubo: 'other' },
+    play: async (community, cheater) =>
+      await community.pin(usual, [cheater, await community.join('other', { kubo: 'other' })])
+  },
+  {
+    name: 'inflates sizes 1,000 times',
+    predicted: caught,
+    content: contentOf(usual.leaves, 1000),
+    remark: 'false size'
+  },
+  {
+    name: 'repeats content (paid until unlisted)',
+    predicted: { seen: 1, pay: usual.size / repeated.size },
+    content: repeated,
+    remark: 'repeated content'
+  },
+  {
+    name: 'a friend pins for it (succeeds)',
+    predicted: { seen: 1, pay: 2 },
+    remark: `large new pin: ${contentOf(leavesOf('junk')).root.cid.toString()}`,
+    play: async (community, cheater) => await community.pin(contentOf(leavesOf('junk')), [cheater])
+  },
+  {
+    name: 'an auditor frames it',
+    predicted: { seen: 1, pay: 1 },
+    play: (community, { id }) => lie(community.member('second'), { [id]: [0, 32, 32, 0, 0] })
+  },
+  {
+    name: 'an auditor covers for it',
+    predicted: caught,
+    play: (community, cheater) => {
+      lose(cheater, 100)
+      lie(community.member('second'), { [cheater.id]: [32 * usual.size, 32, 0, 0, 0] })
+    }
+  },
+  {
+    name: 'the payer leaves out a Day',
+    predicted: { seen: 1, pay: 1 },
+    remark: 'does not sign: It leaves out the Day',
+    play: (community) => {
+      const { ledger } = community.payer.context
+      const list = ledger.list.bind(ledger)
+      ledger.list = async (type, subject) =>
+        (await list(type, subject)).filter(({ signer }) => type !== 'day' || signer !== community.member('third').id)
+    }
+  },
+  { name: 'its clock is a year ahead', predicted: unseen, settings: { skew: 365 * 86_400_000 } },
+  {
+    name: "an auditor's clock is half a day behind",
+    predicted: { seen: 1, pay: 1 },
+    remark: 'wrote no Day',
+    play: async (community) => await community.join('third', { payTo: '', skew: -128_000 })
+  }
+]
+
+export interface Measured {
+  /** Days that showed it. */
+  seen: number
+  /** On average. */
+  pay: number
+  asked: number
+  missed: number
+}
+
+export async function measure (
+  { content = usual, settings, remark, play }: Cheat,
+  days: number,
+  seed: number
+): Promise<Measured> {
+  const community = new MemoryCommunity(seed)
+  try {
+    await community.found()
+    const cheater = await community.admit('cheater', settings)
+    await community.pin(content, [cheater])
+    await play?.(community, cheater)
+    const measured = { seen: 0, pay: 0, asked: 0, missed: 0 }
+    for (let epoch = 0; epoch < days; epoch++) {
+      const { lines, remarks, state } = await community.closed(epoch)
+      if (state !== 'agreed') {
+        throw new Error(`epoch ${epoch} is ${state}: ${[...remarks, ...community.lines].join('\n')}`)
+      }
+      const report = JSON.parse((await community.payer.reader.file(epoch, 'report')).text) as Report
+      const rows = report.days.flatMap((day) => day.rows[cheater.id] ?? [])
+      measured.seen += Number(
+        remark === undefined
+          ? rows.some(({ missed, late, absent }) => missed + late + absent > 0)
+          : remarks.join().includes(remark)
+      )
+      for (const { amountMicro } of lines) measured.pay += Number(amountMicro) / content.size / days
+      for (const { asked, missed } of rows) {
+        measured.asked += asked
+        measured.missed += missed
+      }
+    }
+    return measured
+  } finally {
+    await community.stop()
+  }
+}

@@ -1,0 +1,142 @@
+/** A community of real processes, with epochs of seconds or minutes. */
+import { randomBytes } from 'node:crypto'
+import { readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { writeWhole } from '../../node/files.ts'
+import { JsonClient } from '../../src/api/client/json-client.ts'
+import { rewardsCalls } from '../../src/api/client/rewards-calls.ts'
+import type { Terms } from '../../src/rewards/policy.ts'
+import type { EpochJson } from '../../src/rewards/views.ts'
+import { type Member, type MemberSettings, type MixedCluster, output, startMixed } from '../interop/members.ts'
+import type { PeerProcess } from '../processes.ts'
+import { eventually } from '../raft/processes.ts'
+
+export const rewardsAt = ({ base }: { readonly base: string }) => rewardsCalls(new JsonClient({ url: base }))
+
+const blockSize = 16_384
+/** One byte earns one millionth in an epoch. */
+const shortTerms = {
+  unit: 'EUR',
+  rateMicroPerTiB: 2 ** 40,
+  poolMicro: 1e9,
+  slots: 4,
+  slotSeconds: 1,
+  minAgeSeconds: 0,
+  deadlineMs: 2000,
+  retryAfterMs: [200],
+  closeAfterMs: 2500
+} satisfies Partial<Terms>
+
+/** Adds random bytes in 100 blocks, for everybody where no holder is named. Resolves with the size of the DAG. */
+export async function addFor (
+  at: Pick<PeerProcess, 'host' | 'folder'>,
+  holders: readonly string[],
+  chunk = blockSize
+): Promise<number> {
+  const file = join(at.folder, 'content')
+  await writeFile(file, randomBytes(100 * chunk))
+  const flags = [
+    `--rmin=${holders.length || -1}`,
+    `--rmax=${holders.length || -1}`,
+    `--allocations=${holders.join()}`,
+    `--chunker=size-${chunk}`,
+    '--raw-leaves',
+    '--wait'
+  ]
+  return Number(
+    /"size": (\d+)/.exec(await output('ipfs-cluster-ctl', ['--host', at.host, '--enc=json', 'add', ...flags, file]))
+      ?.[1]
+  )
+}
+
+/** Deletes files of the embedded store while its peer runs. Resolves with their bytes. */
+export async function deleteBlocks ({ folder }: Pick<Member, 'folder'>, count: number): Promise<number> {
+  let deleted = 0
+  for (const name of await readdir(folder, { recursive: true })) {
+    const found = await stat(join(folder, name)).catch(() => undefined)
+    if (deleted === count || found?.isFile() !== true || found.size !== blockSize) continue
+    await rm(join(folder, name))
+    deleted++
+  }
+  if (deleted < count) throw new Error(`only ${deleted} blocks are in ${folder}`)
+  return count * blockSize
+}
+
+/** By the commands of docs/rewards.md, until the owner waits to be admitted. Neither peer runs before. */
+export async function foundPair (payer: PeerProcess, owner: PeerProcess, payTo: string): Promise<string> {
+  await output(
+    'ipfs-cluster-service',
+    'rewards init --rate 0.08 --pool 10 --unit EUR --only-this-peer-pins'.split(' '),
+    payer.env
+  )
+  const file = join(payer.folder, 'rewards.json')
+  await writeFile(
+    file,
+    JSON.stringify({ ...JSON.parse(await readFile(file, 'utf8')) as Terms, ...shortTerms, start: Date.now() })
+  )
+  await payer.start()
+  const [invitation = ''] = /eyJ\S+/.exec(await output('ipfs-cluster-service', ['invite'], payer.env)) ?? []
+  await output(
+    'ipfs-cluster-service',
+    ['join', invitation, '--yes', '--max-storage', '500MB', '--pay-to', payTo],
+    owner.env
+  )
+  await owner.start()
+  await eventually(async () => (await new JsonClient({ url: payer.base }).metrics('ping')).length === 2)
+  return await eventually(async () => (await rewardsAt(payer).overview()).owners[0]?.peer ?? false)
+}
+
+export const auditors = ['payer', 'second', 'third']
+
+/** Three auditors and these owners, who are admitted and hold one pin. */
+export async function startCommunity (
+  owners: readonly MemberSettings[],
+  terms: Partial<Terms>,
+  chunk?: number
+): Promise<MixedCluster & { readonly size: number }> {
+  const all = [...auditors.map((name): MemberSettings => ({ name, side: 'ours', ipfs: 'helia' })), ...owners]
+  const cluster = await startMixed(
+    all.map((each) => ({
+      ...each,
+      env: (ids) => ({
+        CLUSTER_CRDT_TRUSTEDPEERS: auditors.map((name) => ids[name]).join(),
+        CLUSTER_REWARDS_PAYER: ids['payer'],
+        CLUSTER_DISABLEREPINNING: 'true'
+      })
+    })),
+    { trust: false }
+  )
+  try {
+    const payer = cluster.member('payer')
+    const size = await eventually(async () =>
+      await addFor(payer, owners.map(({ name }) => cluster.member(name).id), chunk)
+    )
+    const file = {
+      ...shortTerms,
+      closeAfterMs: 12_000,
+      start: Date.now() + 15_000,
+      auditors: auditors.map((name) => cluster.member(name).id),
+      ...terms
+    }
+    await writeWhole(join(payer.folder, 'rewards.json'), JSON.stringify(file), 0o644)
+    for (const [place, { name }] of owners.entries()) {
+      await eventually(async () => await rewardsAt(payer).admit(cluster.member(name).id, `test:${place}`))
+    }
+    return { ...cluster, size }
+  } catch (error) {
+    await cluster.close()
+    throw error
+  }
+}
+
+/** Waits for the next whole epoch, until it is agreed. */
+export async function nextEpoch (at: Member): Promise<EpochJson> {
+  const { now } = await rewardsAt(at).overview()
+  if (now === null) throw new Error('there is no policy')
+  await sleep(now.ends + now.terms.slots * now.terms.slotSeconds * 1000 - Date.now())
+  return await eventually(async () => {
+    const closed = await rewardsAt(at).epoch(now.epoch + 1)
+    return closed.state === 'agreed' && closed
+  })
+}

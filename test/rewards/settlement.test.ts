@@ -1,0 +1,153 @@
+/** From signed records to the files that are paid from. */
+import * as dagCbor from '@ipld/dag-cbor'
+import { keccak_256 as keccak } from '@noble/hashes/sha3.js'
+import fc from 'fast-check'
+import { fromHex, toHex } from 'multiformats/bytes'
+import { describe, expect, it } from 'vitest'
+import { readAddress } from '../../src/rewards/address.ts'
+import { readAmount } from '../../src/rewards/amounts.ts'
+import { refusalOf } from '../../src/rewards/ledger/ledger.ts'
+import { keyOf, type LedgerRecord, signRecord } from '../../src/rewards/ledger/records.ts'
+import { readTerms } from '../../src/rewards/policy.ts'
+import { linesOf } from '../../src/rewards/settle/lines.ts'
+import { bundleOf, judgeEpoch } from '../../src/rewards/settle/outcome.ts'
+import { adapters, type MerkleClaim } from '../../src/rewards/settle/payout.ts'
+import { makeReport, reportHash } from '../../src/rewards/settle/report.ts'
+import { settle } from '../../src/rewards/settle/settlement.ts'
+import { verifyPayout } from '../../src/rewards/settle/verify-payout.ts'
+import golden from '../vectors/rewards.json' with { type: 'json' }
+import { clusterName, signedEpoch } from './values.ts'
+
+const { keys, community, sign, policy, claims, day, days, report, close, checks, records } = await signedEpoch(3)
+const bundle = bundleOf(community, 1, records)
+
+it.each(golden.vectors)('vector: $name', ({ input, expected }) => {
+  expect(settle(input)).toEqual(expected)
+})
+
+describe('an epoch', () => {
+  it('has one report in any order of records, and none while an input is lost', () => {
+    fc.assert(
+      fc.property(fc.shuffledSubarray(records), (arrived) => {
+        const isWhole = [policy, ...claims, ...days, close].every((record) => arrived.includes(record))
+        expect(judgeEpoch(community, 1, arrived)?.report).toEqual(isWhole ? report : undefined)
+        const later = judgeEpoch(community, 1, [...arrived, ...records.filter((record) => !arrived.includes(record))])
+        expect(later?.report && reportHash(later.report)).toBe(close.body.reportSha256)
+      }),
+      { seed: 18, numRuns: 200 }
+    )
+  })
+
+  it('has another hash with one record changed, even where no amount changes', async () => {
+    const changed = days.with(1, await sign('day', { ...day, slots: 31 }, keys[1]))
+    const other = makeReport(clusterName, 1, { policy, claims, days: changed })
+    expect(other.operators).toEqual(report.operators)
+    expect(reportHash(other)).not.toBe(close.body.reportSha256)
+    const lie = await sign('close', { ...close.body, days: changed.map(({ cid }) => cid) })
+    expect(judgeEpoch(community, 1, [policy, ...claims, ...changed, lie])?.state).toBe('wrong')
+  })
+
+  it('is agreed only with enough signatures', () => {
+    expect(judgeEpoch(community, 1, records.slice(0, -checks.length))?.state).toBe('unsigned')
+    expect(judgeEpoch(community, 1, records.slice(0, -1))?.state).toBe('agreed')
+  })
+
+  it('shows two Days of one auditor, and counts one at most', async () => {
+    const second = await sign('day', { ...day, rows: {} }, keys[1])
+    expect(judgeEpoch(community, 1, [second, ...records])).toMatchObject({
+      report,
+      remarks: [`${second.signer} signed different Days for this epoch.`]
+    })
+    const both = await sign('close', { ...close.body, days: [...close.body.days, second.cid] })
+    expect(judgeEpoch(community, 1, [policy, ...claims, ...days, second, both])?.remarks).toEqual([
+      'It names two Days of one auditor.'
+    ])
+  })
+
+  it('pays nobody from a pool of zero, and says so', async () => {
+    const { report: empty } = await signedEpoch(1, { poolMicro: 0 })
+    expect(linesOf(empty)).toMatchObject([{ amountMicro: '0', why: 'the pool covers 0 % of the rate' }])
+    expect(await verifyPayout(JSON.parse(adapters.merkle.plan(empty, bundle).text))).toBe('Nobody is paid for epoch 1.')
+  })
+})
+
+it('the ledger refuses a record by its key and value alone, with the reason', async () => {
+  const of = async (record: LedgerRecord, bytes = record.bytes): Promise<unknown> =>
+    await refusalOf(community, keyOf(record), bytes)
+  const { type, body, signer, sig } = policy
+  expect(await of(policy)).toBeUndefined()
+  expect(await refusalOf(community, keyOf(policy))).toMatch('nothing is deleted')
+  expect(await of(policy, close.bytes)).toMatch('the key is that of another record')
+  expect(await of(policy, policy.bytes.subarray(0, 50))).toMatch('CBOR')
+  expect(await of(policy, new Uint8Array(2 ** 20 + 1))).toMatch('1048576 are allowed')
+  expect(await of(policy, dagCbor.encode({ type, body: { ...body, slots: 0 }, signer, sig }))).toMatch('slots: must be')
+  expect(await of(policy, dagCbor.encode({ type, body: { ...body, poolMicro: 1 }, signer, sig }))).toMatch(
+    'signature is wrong'
+  )
+  expect(await of(await signRecord(keys[0], 'another cluster', type, body))).toMatch('signature is wrong')
+  expect(await of(await sign(type, body, keys[1]))).toMatch('only the payer')
+  expect(await of(await sign('claim', { peer: signer, operator: 'a:b', seq: 1 }, keys[1]))).toMatch(
+    "somebody else's peer"
+  )
+})
+
+describe('payout files', () => {
+  it('csv', () => {
+    expect(adapters.csv.plan(report, bundle).text.split('\n').slice(0, 2)).toEqual([
+      'epoch,operator,amount,unit,amount_micro',
+      `1,eth:0x${'0'.repeat(40)},0.080000,EUR,80000`
+    ])
+  })
+
+  it.each(['json-signed', 'merkle'] as const)('%s verifies, and not with another amount', async (name) => {
+    const { text } = adapters[name].plan(report, bundle)
+    expect(await verifyPayout(JSON.parse(text))).toMatch('of epoch 1')
+    await expect(verifyPayout(JSON.parse(text.replace('"80000"', '"80001"')))).rejects.toThrow(
+      /does not lead|are not those/
+    )
+  })
+
+  it('merkle has the leaves that the contract in docs/rewards.md computes', () => {
+    const file = JSON.parse(adapters.merkle.plan(report, bundle).text) as { root: string, claims: MerkleClaim[] }
+    const hash = (hex: string): string => toHex(keccak(fromHex(hex)))
+    const roots = file.claims.map(({ account, amountMicro, proof }) => {
+      const leaf = hash(
+        hash([1, account, amountMicro].map((word) => BigInt(word).toString(16).padStart(64, '0')).join(''))
+      )
+      return `0x${proof.reduce((node, other) => hash([node, other.slice(2)].sort().join('')), leaf)}`
+    })
+    expect(roots).toEqual([file.root, file.root, file.root])
+  })
+})
+
+describe('what people write', () => {
+  it.each([
+    [' 0x5aAeb6053F3E94C9b9A09f33669435E7Ef1BeAed\n', 'eth:0x5aaeb6053f3e94c9b9a09f33669435e7ef1beaed'],
+    ['IBAN: de89 3704 0044 0532 0130 00', 'iban:DE89370400440532013000']
+  ])('%j is one address', (text, address) => {
+    expect(readAddress(text)).toBe(address)
+  })
+
+  it.each([
+    ['0x5aAeb6053F3E94C9b9A09f33669435E7Ef1BeAe0', 'checksum'],
+    ['iban:DE89370400440532013001', 'checksum'],
+    ['eth:0x5aaeb6', '40 hexadecimal'],
+    ['a:=SUM(A1),2', 'no payout address']
+  ])('%j is no address', (text, reason) => {
+    expect(() => readAddress(text)).toThrow(reason)
+  })
+
+  it('amounts are exact, and have no comma', () => {
+    expect(['0.07', '10', '0.000001'].map(readAmount)).toEqual([70_000, 10_000_000, 1])
+    expect(() => readAmount('1,000')).toThrow('no amount')
+  })
+
+  it.each([
+    [{ pool: 1 }, 'pool: is no known key'],
+    [{ poolMicro: 0.5 }, 'poolMicro: must be a whole'],
+    [{ closes: 2 }, 'only 1 can sign']
+  ])('terms with %j are refused', (more, reason) => {
+    expect(() => readTerms({ unit: 'EUR', rateMicroPerTiB: 1, poolMicro: 1, start: 0, ...more }, community.payer))
+      .toThrow(reason)
+  })
+})
