@@ -1,4 +1,5 @@
 /** An auditor's day: in each slot one question for each of its peers, at a random moment. */
+import { peerIdOfText } from '../../address-text.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import { Mutex } from '../../mutex.ts'
@@ -96,6 +97,8 @@ export class Auditor {
       return
     }
     const round = await this.#prepare(policy, epoch, options)
+    // A peer behind a home router would be absent once its connection is trimmed.
+    for (const peer of round.peers) transport.protect(peerIdOfText(peer))
     const [begin, end] = [clock.now(), beginOf(policy, epoch, slot + 1)]
     const moments = round.peers.map((peer) => ({ peer, at: begin + random() * (end - begin) })).sort((one, other) =>
       one.at - other.at

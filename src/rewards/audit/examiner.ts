@@ -77,7 +77,8 @@ export class Examiner {
       }
       shares = shares.filter((share) => share.pin !== pin)
     }
-    return { audit: { ...blank, verdict: 'empty', reason: 'it holds no pin that is paid' } }
+    const reason = `it holds no paid pin; a new pin counts after ${Math.ceil(policy.minAgeSeconds / 60)} minutes`
+    return { audit: { ...blank, verdict: 'empty', reason } }
   }
 
   /** How to ask the peer, or why it is absent; and what it is paid for. */
