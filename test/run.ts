@@ -16,7 +16,7 @@ interface Outcome {
   readonly skipped: number
   /** What was not run, by name: suites that need a program which is absent here. */
   readonly skippedNames: readonly string[]
-  /** What failed, by name: the output above it is long. */
+  /** What failed, and why: the output above it is long, and a log may keep only its end. */
   readonly failedNames: readonly string[]
   /** What went wrong outside of every test: a file that did not load, an error that nobody waited for. */
   readonly escaped: readonly string[]
@@ -34,7 +34,12 @@ interface VitestReport {
     {
       readonly name: string,
       readonly assertionResults: ReadonlyArray<
-        { readonly status: string, readonly ancestorTitles: readonly string[], readonly title: string }
+        {
+          readonly status: string,
+          readonly ancestorTitles: readonly string[],
+          readonly title: string,
+          readonly failureMessages: readonly string[]
+        }
       >
     }
   >
@@ -93,9 +98,9 @@ async function runVitest (folder: string, env: NodeJS.ProcessEnv, args: readonly
     ) => ancestorTitles[0] ?? title)
   )
   const failed = testResults.flatMap(({ name, assertionResults }) =>
-    assertionResults.filter(({ status }) => status === 'failed').map(({ ancestorTitles, title }) =>
-      [relative(root, name), ...ancestorTitles, title].join(': ')
-    )
+    assertionResults.filter(({ status }) => status === 'failed').map((
+      { ancestorTitles, title, failureMessages: [reason = ''] }
+    ) => [[relative(root, name), ...ancestorTitles, title].join(': '), ...reason.split('\n', 8)].join('\n  '))
   )
   return {
     passed: numPassedTests,

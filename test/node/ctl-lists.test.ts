@@ -187,7 +187,8 @@ describe('a list', () => {
     await ctl('pin', 'add', one)
     const child = spawn('script', [
       '-qec',
-      `'${process.execPath}' '${programPath('ipfs-cluster-ctl')}' --host ${host} pin rm --from '${file}'`,
+      // Without `exec`, dash stays between them, and its own end by the signal is reported.
+      `exec '${process.execPath}' '${programPath('ipfs-cluster-ctl')}' --host ${host} pin rm --from '${file}'`,
       '/dev/null'
     ], { stdio: ['pipe', 'pipe', 'inherit'] })
     let shown = ''

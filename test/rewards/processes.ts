@@ -83,8 +83,8 @@ export async function foundPair (payer: PeerProcess, owner: PeerProcess, payTo: 
     owner.env
   )
   await owner.start()
-  await eventually(async () => (await new JsonClient({ url: payer.base }).metrics('ping')).length === 2)
-  return await eventually(async () => (await rewardsAt(payer).overview()).owners[0]?.peer ?? false)
+  // The name comes with a ping, which may be later than the claim.
+  return await eventually(async () => (await rewardsAt(payer).overview()).owners.find(({ name }) => name !== '')?.peer)
 }
 
 export const auditors = ['payer', 'second', 'third']
