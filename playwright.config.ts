@@ -20,6 +20,8 @@ export default defineConfig({
     actionTimeout: 20_000,
     launchOptions: {
       ...executablePath === undefined ? {} : { executablePath },
+      // In the locale C, Chromium calls a download "download" unless its name is ASCII.
+      env: { ...process.env, LC_ALL: 'C.UTF-8' },
       args: [
         '--no-sandbox',
         '--disable-gpu',
