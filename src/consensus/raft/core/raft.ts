@@ -255,9 +255,9 @@ export class Raft<Token> {
     // A pre-vote disturbs nobody, so it is repeated soon. Go's followers refuse it for up to three timeouts.
     this.#postponeElection(this.#settings.electionTimeout / (kind === 'vote' ? 1 : 5))
     // A member whose removal is not committed may be the only one who can commit it.
-    const isVoter = [log.configuration, log.configurationAt(log.commit)].some(({ voters }) =>
-      voters.includes(this.#self)
-    )
+    // The change before the newest is committed, also where a restart has made this member forget that.
+    const committed = log.configurationAt(Math.max(log.commit, log.configuration.index - 1))
+    const isVoter = [log.configuration, committed].some(({ voters }) => voters.includes(this.#self))
     if (this.isJoining || !isVoter) return
     const request = { kind, term: this.term + 1, last: { index: log.last.index, term: log.last.term }, isTransfer }
     this.#leader = undefined
@@ -297,9 +297,10 @@ export class Raft<Token> {
 
   #follow (term: number, leader: string | undefined): void {
     if (term > this.term) this.#keep({ term, votedFor: undefined })
+    // A new term alone is no sign of a leader. Otherwise a stranger would be given the vote, and then be refused.
+    if (leader !== undefined || this.#leading !== undefined) this.#heardAt = this.#now
     this.#leading = this.#election = undefined
     this.#leader = leader
-    this.#heardAt = this.#now
     this.#postponeElection(this.#settings.heartbeatTimeout)
   }
 
