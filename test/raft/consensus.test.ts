@@ -299,6 +299,14 @@ describe('disks', () => {
     expect([await confirmedNames(damaged), damaged.storage.backups]).toEqual([['1'], 1])
   })
 
+  it('a stop leaves a short log for the next start', async () => {
+    const [only] = await new MemoryCluster({ ...shortLog, snapshotInterval: Infinity }).found(1)
+    await put(only, 1, 2, 3)
+    await only.stop()
+    expect((await new LogStore(only.storage.log).load()).state?.entries).toHaveLength(1)
+    expect(await confirmedNames(await only.start())).toEqual(['1', '2', '3'])
+  })
+
   it('a damaged entry that the snapshot covers is dropped', async () => {
     const cluster = new MemoryCluster(shortLog)
     const [only] = await cluster.found(1)

@@ -50,6 +50,7 @@ export class RaftNode {
   /** When a snapshot was last considered, and at which index. */
   #looked: { readonly at: number, readonly index: number }
   #isSnapshotDamaged = false
+  #isLookWanted = false
 
   constructor (parts: NodeParts, stored: StoredRaft, state: DurableState) {
     this.#parts = parts
@@ -123,6 +124,13 @@ export class RaftNode {
     else await this.#parts.snapshots.write(snapshot, encodeSnapshot(decodeSnapshot(chunks)))
   }
 
+  /** Does not wait for the interval of snapshots. Their threshold still holds. */
+  async shortenLog (options: AbortOptions): Promise<void> {
+    this.#isLookWanted = true
+    this.wake()
+    await this.until(() => !this.#isLookWanted, options)
+  }
+
   #carryOut (output: Output<Caller>): void {
     switch (output.kind) {
       case 'call':
@@ -184,7 +192,7 @@ export class RaftNode {
     const { hooks, conditions, options } = this.#parts
     const canApply = (): boolean => machine.applied < log.applicable && log.snapshot.index <= log.applicable
     const isTimeToLook = (): boolean =>
-      this.#isSnapshotDamaged || raft.now - this.#looked.at >= options.snapshotInterval
+      this.#isSnapshotDamaged || this.#isLookWanted || raft.now - this.#looked.at >= options.snapshotInterval
       || machine.applied - this.#looked.index >= crowdedLog
     while (!this.hasEnded) {
       await this.until(() => canApply() || isTimeToLook())
@@ -204,14 +212,14 @@ export class RaftNode {
       const snapshot = raft.log.snapshotAt(machine.applied) ?? raft.log.snapshot
       await machine.saveSnapshot(snapshot, this.#ended)
       raft.compact(snapshot)
-      this.wake()
       log.info(`wrote the snapshot of entry ${snapshot.index}: ${machine.count()} pins`)
     } catch (error) {
       if (!this.hasEnded) {
         log.error('no snapshot could be written, so the log stays as long as it is:', errorText(error))
       }
     } finally {
-      this.#isSnapshotDamaged = false
+      this.#isSnapshotDamaged = this.#isLookWanted = false
+      this.wake()
     }
   }
 

@@ -43,6 +43,9 @@ export interface RaftConsensusComponents {
 /** Whoever has the cluster secret may become a voter, so there is nobody to distrust. */
 const trustAll: Trust = { isTrusted: () => true, configure: () => {}, trust: () => {}, distrust: () => {} }
 
+/** Ms that a stop waits for a snapshot. Without one, the next start only has more of the log to read. */
+const lastSnapshotTime = 3000
+
 export class RaftConsensus implements Consensus {
   readonly name = 'raft'
   readonly trust = trustAll
@@ -241,8 +244,10 @@ export class RaftConsensus implements Consensus {
   }
 
   async #stop (): Promise<void> {
-    const { voter, client, storage, conditions, log } = this.#parts
+    const { voter, client, storage, conditions, clock, log } = this.#parts
     await this.#takeLeave().catch((error: unknown) => log.warn('could not hand over to the others:', errorText(error)))
+    await within(clock, lastSnapshotTime, {}, async (limited) => await voter.running?.node.shortenLog(limited))
+      .catch(() => {})
     this.#stopped.abort(new Error('the peer stops'))
     this.#ready.reject(this.#stopped.signal.reason)
     conditions.check()
