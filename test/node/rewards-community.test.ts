@@ -152,7 +152,7 @@ describe('slices', { timeout: 60_000 }, () => {
     expect([await paid(5), await kinds(5)]).toEqual([0, new Set(['piece'])])
   })
 
-  it('drop a false root and name its signers', async () => {
+  it('drop a false root and name the signers who could be asked', async () => {
     const { community, owner } = await open({ sliceMinBytes: 1 })
     const plotters = [owner, community.member('second'), community.member('third')]
     // They make the tree of bytes that need no disk.
@@ -162,9 +162,10 @@ describe('slices', { timeout: 60_000 }, () => {
     )
     await community.runTo(0, 4)
     for (const block of content.leaves) owner.connector.addBlock(block)
+    await community.member('third').stop()
     await community.join('payer', { payTo: '', store: community.member('payer').store })
     expect((await community.closed(0)).remarks.join('\n')).toMatch(
-      new RegExp(`false slice root: ${pin}.*signed by .*${plotters[1]?.id}`)
+      new RegExp(`false slice root: ${pin}.*signed by ${plotters[1]?.id}$`, 'm')
     )
   })
 })

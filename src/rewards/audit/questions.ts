@@ -89,7 +89,7 @@ export class Questions {
 
   /** With a tree, the block is also looked for in it. */
   #forBlock ({ peer, prover, pin: { cid, size }, policy }: Subject, tree: SignedTree | undefined): Question {
-    const { clock, random } = this.#context
+    const { transport, clock, random } = this.#context
     const bytes = size ?? 0
     const offset = Math.floor(random() * bytes)
     return {
@@ -113,7 +113,10 @@ export class Questions {
             options
           )
         ) {
-          return { kind: 'false slice root', cid, bytes, peers: tree.signers.slice(0, 10) }
+          // A signer who is away had no chance to show it.
+          const connected = new Set(transport.connectedPeers().map(String))
+          const peers = tree.signers.filter((signer) => connected.has(signer)).slice(0, 10)
+          return { kind: 'false slice root', cid, bytes, peers }
         }
         return this.#isRepeated(cid, reached) ? { kind: 'repeated content', cid, bytes, peers: [] } : undefined
       }
