@@ -44,6 +44,17 @@ async function slowness (decoder: Decoder, bytes: Uint8Array): Promise<string | 
   return least > maxTime ? `it takes ${Math.round(least)} ms` : undefined
 }
 
+/** What is wrong with an input during which the heap grew: its figure can jump without the decoder's doing. */
+async function greed (decoder: Decoder, bytes: Uint8Array): Promise<string | undefined> {
+  for (let left = tries; left > 0; left--) {
+    const before = memory()
+    await faultOf(decoder, bytes)
+    const taken = memory() - before
+    if (taken > maxMemory) return `it takes ${Math.round(taken / 2 ** 20)} MiB of memory`
+  }
+  return undefined
+}
+
 async function run ({ decoder: name, inputs, skipped, seed, buffer }: WorkerTask): Promise<void> {
   const decoder = decoders.find((each) => each.name === name)
   if (decoder === undefined) throw new Error(`there is no decoder ${name}`)
@@ -70,7 +81,7 @@ async function run ({ decoder: name, inputs, skipped, seed, buffer }: WorkerTask
       shared.found(kept.length, coverage()[0])
     }
     const [now, holds] = [performance.now(), memory()]
-    if (holds - held > maxMemory) what ??= `it takes ${Math.round((holds - held) / 2 ** 20)} MiB of memory`
+    if (holds - held > maxMemory) what ??= await greed(decoder, bytes)
     if (now - time > maxTime) what ??= await slowness(decoder, bytes)
     ;[time, held] = [performance.now(), holds]
     if (what === undefined || told.size === toldFaults) continue
