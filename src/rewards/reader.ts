@@ -7,7 +7,7 @@ import type { RewardsContext } from './context.ts'
 import { RewardsError } from './errors.ts'
 import { newestByPeer } from './ledger/roster.ts'
 import { beginOf, epochAt, type Policy, recentEpochs } from './policy.ts'
-import { linesOf, peersCsv } from './settle/lines.ts'
+import { linesOf, outvotedMisses, peersCsv } from './settle/lines.ts'
 import { bundleOf, type Outcome } from './settle/outcome.ts'
 import { adapters } from './settle/payout.ts'
 import { type Report, reportText } from './settle/report.ts'
@@ -122,7 +122,7 @@ export class RewardsReader {
       ...closedOf(await this.policy(), outcome),
       reportSha256: close.body.reportSha256,
       signers,
-      remarks: [...remarks, ...report === undefined ? [] : findingsOf(report)]
+      remarks: [...remarks, ...report === undefined ? [] : [...outvotedMisses(report), ...findingsOf(report)]]
     }
   }
 

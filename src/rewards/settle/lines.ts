@@ -56,6 +56,19 @@ function linesOfOperator (
   })
 }
 
+const mostNamed = 10
+
+/** The median hides what only one auditor has seen. That may be a small loss, or an auditor that lies. */
+export function outvotedMisses (report: Report): readonly string[] {
+  const unblamed = linesOf(report).filter(({ missed }) => missed === 0).map(({ peer }) => peer)
+  return report.days.flatMap(({ auditor, rows }) => {
+    const peers = unblamed.filter((peer) => (rows[peer]?.missed ?? 0) > 0)
+    const more = peers.length > mostNamed ? ` and ${peers.length - mostNamed} more` : ''
+    const named = peers.slice(0, mostNamed).join(', ') + more
+    return named === '' ? [] : `The auditor ${auditor} reports misses of ${named}. It is outvoted, so they cost no pay.`
+  })
+}
+
 export const csvOf = (rows: ReadonlyArray<ReadonlyArray<string | number>>): string =>
   rows.map((cells) => `${cells.map((cell) => String(cell).includes(',') ? `"${cell}"` : cell).join(',')}\n`).join('')
 

@@ -166,7 +166,8 @@ export async function measure (
       const rows = report.days.flatMap((day) => day.rows[cheater.id] ?? [])
       measured.seen += Number(
         remark === undefined
-          ? rows.some(({ missed, late, absent }) => missed + late + absent > 0)
+          ? lines.some(({ missed, late, absent }) => missed + late + absent > 0)
+            || remarks.join().includes(`misses of ${cheater.id}`)
           : remarks.join().includes(remark)
       )
       for (const { amountMicro } of lines) measured.pay += Number(amountMicro) / content.size / days
