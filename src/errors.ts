@@ -1,4 +1,5 @@
 /** Named errors that cross rooms. Check by `name`. Texts are part of the REST and RPC contract. */
+import { listText } from './list-text.ts'
 
 /** A CID that is not in the pinset; the REST API maps this text to 404. */
 export class PinNotFoundError extends Error {
@@ -67,12 +68,9 @@ export const candidatesIn = (error: unknown): readonly Candidates[] | undefined 
 
 /** One line: `can hold it: alpha; no metric tag:group: beta, gamma and 3 more`. */
 export const candidatesText = (candidates: readonly Candidates[]): string =>
-  candidates.map(({ reason, count, peers }) => {
-    const more = count - peers.length
-    return `${reason}: ${peers.map(({ id, peername }) => peername === '' ? id : peername).join(', ')}${
-      more > 0 ? ` and ${more} more` : ''
-    }`
-  }).join('; ')
+  candidates.map(({ reason, count, peers }) =>
+    `${reason}: ${listText(peers.map(({ id, peername }) => peername === '' ? id : peername), count)}`
+  ).join('; ')
 
 /** Content was added and pinned, and too few peers took it. The others are asked again by themselves. */
 export class FewerCopiesError extends Error {

@@ -2,6 +2,7 @@
 import type { AddRequest } from '../../../src/api/client/query.ts'
 import type { JsonObject } from '../../../src/api/json/json.ts'
 import { asText } from '../../../src/api/json/json.ts'
+import { listText } from '../../../src/list-text.ts'
 import type { CommandContext, Values } from './command.ts'
 import { command, integer, text, toggle, UsageError } from './command.ts'
 import { prettyJson } from './output.ts'
@@ -72,8 +73,7 @@ function requestOf (given: AddFlags, paths: readonly string[]): AddRequest {
 
 /** As many as people read. */
 const mostNamed = 20
-const listed = (texts: readonly string[]): string =>
-  texts.slice(0, mostNamed).join(', ') + (texts.length > mostNamed ? ` and ${texts.length - mostNamed} more` : '')
+const listed = (texts: readonly string[]): string => listText(texts.slice(0, mostNamed), texts.length)
 
 async function printOne (added: JsonObject, given: AddFlags, out: CommandContext<typeof flags>['out']): Promise<void> {
   const cid = asText(added['cid'], 'cid')

@@ -1,4 +1,5 @@
 /** A report for people: a line for each peer, with what it earned and why. */
+import { listText } from '../../list-text.ts'
 import { amountText, apportion, sum } from '../amounts.ts'
 import type { LineJson } from '../views.ts'
 import type { Report } from './report.ts'
@@ -63,8 +64,7 @@ export function outvotedMisses (report: Report): readonly string[] {
   const unblamed = linesOf(report).filter(({ missed }) => missed === 0).map(({ peer }) => peer)
   return report.days.flatMap(({ auditor, rows }) => {
     const peers = unblamed.filter((peer) => (rows[peer]?.missed ?? 0) > 0)
-    const more = peers.length > mostNamed ? ` and ${peers.length - mostNamed} more` : ''
-    const named = peers.slice(0, mostNamed).join(', ') + more
+    const named = listText(peers.slice(0, mostNamed), peers.length)
     return named === '' ? [] : `The auditor ${auditor} reports misses of ${named}. It is outvoted, so they cost no pay.`
   })
 }
