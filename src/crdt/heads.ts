@@ -2,6 +2,7 @@
 import type { CID } from 'multiformats/cid'
 import { compareBytes } from '../bytes.ts'
 import type { DeltaBlock } from './block.ts'
+import { maxPriority } from './limits.ts'
 
 export interface Head {
   readonly cid: CID
@@ -27,9 +28,12 @@ export function advanceHeads (
   return next
 }
 
-/** Priority of a new block on top of these heads: one more than the highest. */
+/**
+ * Priority of a new block on top of these heads: one more than the highest. It stops at the limit. Otherwise one hostile
+ * block at the limit would make all later blocks unreadable.
+ */
 export const nextPriority = (heads: Heads): number =>
-  1 + [...heads.values()].reduce((most, { height }) => Math.max(most, height), 0)
+  Math.min(maxPriority, 1 + [...heads.values()].reduce((most, { height }) => Math.max(most, height), 0))
 
 /** In the order that blocks link them and broadcasts list them. */
 export const sortedHeads = (heads: Heads): readonly Head[] =>

@@ -4,6 +4,9 @@
 export const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
   typeof value === 'object' && value !== null && !Array.isArray(value)
 
+/** A number that is finite and not negative. JSON reads `1e999` as Infinity. */
+export const isAmount = (value: unknown): value is number => typeof value === 'number' && value >= 0 && value < Infinity
+
 /** The name as the object spells it. `name` is in lower case. */
 export const spellingOf = (object: object, name: string): string | undefined =>
   Object.keys(object).findLast((key) => key.toLowerCase() === name)

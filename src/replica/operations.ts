@@ -27,11 +27,18 @@ export interface Operation<T> extends Change<T> {
 
 type Read<T> = (key: string, value: Uint8Array) => T | undefined
 
-/** Makes a delta of at most about 1 MiB from the first operations, and tells how many of them are in it. */
+/** Elements that one new value removes, the winner first. */
+const maxReplaced = 100
+
+/**
+ * Makes a delta of at most about 1 MiB from the first operations, and tells how many of them are in it. Where `replaces`
+ * says so, a new value also removes the live elements of its key.
+ */
 export function draftOf<T> (
   operations: ReadonlyArray<Operation<T>>,
   states: ReadonlyMap<string, KeyState>,
-  read: Read<T>
+  read: Read<T>,
+  replaces?: (key: string) => boolean
 ): { readonly draft: DeltaDraft, readonly done: number } {
   const draft = new DeltaDraft()
   /** By key: what the draft makes of it; undefined where it deletes it. */
@@ -49,6 +56,7 @@ export function draftOf<T> (
     }
     if (value !== undefined) {
       if (!draft.isEmpty && draft.size + value.length > maxDeltaBytes) break
+      if (replaces?.(key) === true) draft.delete(key, liveIdsOf(states.get(key) ?? unknownKey).slice(0, maxReplaced))
       draft.put(key, value)
     } else {
       const live = liveIdsOf(states.get(key) ?? unknownKey)

@@ -5,6 +5,7 @@ import type { Heads } from '../crdt/heads.ts'
 import { sortedHeads } from '../crdt/heads.ts'
 import { multihashKey } from '../crdt/names.ts'
 import { DecodeError } from '../errors.ts'
+import { isAmount, isObject } from '../input/field.ts'
 import type { Store, StoreOperation } from '../store/store.ts'
 import type { Layout } from './layout.ts'
 
@@ -42,7 +43,7 @@ export async function readState (store: Store, layout: Layout): Promise<ReplicaS
   const list: unknown = fields['heads']
   if (!Array.isArray(list)) throw new DecodeError('the store holds a damaged CRDT state')
   const heads = new Map(list.map((item: unknown) => {
-    if (!Array.isArray(item) || typeof item[0] !== 'string' || typeof item[1] !== 'number') {
+    if (!Array.isArray(item) || typeof item[0] !== 'string' || !isAmount(item[1])) {
       throw new DecodeError('the store holds a damaged CRDT state')
     }
     const cid = parseCid(item[0])
@@ -74,7 +75,9 @@ export async function readJson (store: Store, key: string): Promise<Readonly<Rec
   const bytes = await store.get(key)
   if (bytes === undefined) return undefined
   try {
-    return JSON.parse(new TextDecoder().decode(bytes)) as Readonly<Record<string, unknown>>
+    const value: unknown = JSON.parse(new TextDecoder().decode(bytes))
+    if (!isObject(value)) throw new Error('not an object')
+    return value
   } catch (error) {
     throw new DecodeError(`the store holds a damaged record: ${errorText(error)}`, { cause: error })
   }
@@ -82,6 +85,6 @@ export async function readJson (store: Store, key: string): Promise<Readonly<Rec
 
 export function numberField (fields: Readonly<Record<string, unknown>>, name: string): number {
   const value = fields[name]
-  if (typeof value !== 'number') throw new DecodeError('the store holds a damaged CRDT state')
+  if (!isAmount(value)) throw new DecodeError('the store holds a damaged CRDT state')
   return value
 }

@@ -10,7 +10,7 @@ import type { Logger } from '../component.ts'
 import { errorText } from '../component.ts'
 import { decodeBlock, type DeltaBlock, encodeBlock } from '../crdt/block.ts'
 import { advanceHeads, type Heads, nextPriority, sortedHeads } from '../crdt/heads.ts'
-import { maxLinks } from '../crdt/limits.ts'
+import { maxLinks, maxPriority } from '../crdt/limits.ts'
 import { mergeBlocks, parentsFirst } from '../crdt/merge.ts'
 import { multihashKey } from '../crdt/names.ts'
 import { liveIdsOf, unknownKey } from '../crdt/set.ts'
@@ -289,18 +289,21 @@ export class StoredReplica<T extends object> {
     return await this.#mutex.run(async () => {
       await this.#refresh()
       const operations = take()
-      const { view } = this.#storage
+      const { view, rules } = this.#storage
       for (const { value, item } of operations) {
         if (value !== undefined && item !== undefined) view.remember(value, item)
       }
-      const losing = operations.filter(({ value }) => value === undefined).map(({ key }) => key)
+      const priority = nextPriority(this.#state.heads)
+      // At the limit, a new value cannot win by its priority.
+      const replaces = (key: string): boolean => priority === maxPriority && rules.refusal(key) === undefined
+      const losing = operations.filter(({ key, value }) => value === undefined || replaces(key)).map(({ key }) => key)
       const reads = await this.#healed(async () =>
         await readKeys(this.#reads, this.#layout, operations.map(({ key }) => key), losing)
       )
-      const { draft, done } = draftOf(operations, reads.states, view.read)
+      const { draft, done } = draftOf(operations, reads.states, view.read, replaces)
       if (draft.isEmpty) return { done, block: undefined }
       const links = sortedHeads(this.#state.heads).slice(0, maxLinks).map(({ cid }) => cid)
-      const block = encodeBlock(draft.delta(nextPriority(this.#state.heads)), links)
+      const block = encodeBlock(draft.delta(priority), links)
       await this.#write([block], reads, this.#options.sync)
       return { done, block }
     })

@@ -5,7 +5,7 @@ import { silentLogger } from '../../src/component.ts'
 import { openOfflineCrdtState } from '../../src/consensus/crdt/offline.ts'
 import type { DeltaBlock } from '../../src/crdt/block.ts'
 import { decodeBlock, encodeBlock } from '../../src/crdt/block.ts'
-import { maxDeltaBytes, maxLinks } from '../../src/crdt/limits.ts'
+import { maxDeltaBytes, maxLinks, maxPriority } from '../../src/crdt/limits.ts'
 import { cidKey, keyToCid } from '../../src/pin/keys.ts'
 import { asStored } from '../../src/pin/pin-json.ts'
 import { encodePin } from '../../src/pin/pin-proto.ts'
@@ -95,6 +95,35 @@ describe('a replica in its store', () => {
         replica = await openReplica(store)
         expect([replica.heads, replica.pinset.count(), replica.blocks], `seed ${seed}`).toEqual(before)
       }
+    }
+  )
+
+  it('goes on writing above a block of the highest priority, and others read it', async () => {
+    const [writer, reader] = [await openReplica(), await openReplica()]
+    const hostile = encodeBlock({ elements: [], tombstones: [], priority: maxPriority }, [])
+    await writer.merge([hostile])
+    const blocks = [hostile]
+    // Of equal priorities, "z" would win against "a".
+    for (const operation of [putOf(1, 'z'), putOf(2, 'gone'), putOf(1, 'a'), deleteOf(2)]) {
+      const { block } = await writer.commit(() => [operation])
+      if (block !== undefined) blocks.push(decodeBlock(block.cid, block.bytes))
+    }
+    await reader.merge(blocks.toReversed())
+    await writer.rebuild()
+    for (const replica of [writer, reader]) {
+      expect((await collect(replica.pinset.pins())).map(({ name }) => name)).toEqual(['a'])
+      expect([...replica.heads.keys()]).toEqual([blocks.at(-1)?.id])
+    }
+  })
+
+  it.each(['null', '{"heads":[],"pins":1e999,"early":0,"blocks":1}', '{"heads":[],"pins":1,"early":0,"blocks":-1}'])(
+    'rebuilds a state that reads %s',
+    async (text) => {
+      const store = new MemoryStore()
+      await (await openReplica(store)).commit(() => [putOf(1, 'a')])
+      await store.batch([{ type: 'put', key: layout.state, value: new TextEncoder().encode(text) }])
+      const replica = await openReplica(store)
+      expect([replica.pinset.count(), replica.blocks, replica.heads.size]).toEqual([1, 1, 1])
     }
   )
 
