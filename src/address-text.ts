@@ -7,24 +7,50 @@ import { multiaddr } from '@multiformats/multiaddr'
 /** Characters, with much room: to read base58 takes the square of its length. */
 const maxLength = 4096
 const maxIdLength = 128
+const maxHashLength = 256
+
+/** libp2p also takes a URL for a peer ID. Neither libp2p nor Go can read the text of such an ID again. */
+export function withKey (peer: PeerId): PeerId {
+  if (peer.type === 'url') throw new Error('it holds no public key')
+  return peer
+}
 
 /** The peer ID that this text is. Throws where it is none. */
 export function peerIdOfText (text: string): PeerId {
   if (text.length > maxIdLength) throw new Error(`${text.length} characters are no peer ID`)
-  return peerIdFromString(text)
+  return withKey(peerIdFromString(text))
 }
 
-/** The address that this text is. Throws where it is none, or has a peer ID that is none: the library does not look at those, and Go's peers cannot read a pin with such an origin. */
-export function addressOfText (text: string): Multiaddr {
+/** Throws if the address has no binary form. The library checks the values only when it is asked for the bytes. */
+export function encodableAddress (text: string, checkId?: (id: string) => void): Multiaddr {
   if (text.length > maxLength) throw new Error(`an address of ${text.length} characters`)
   const address = multiaddr(text)
-  for (const { name, value } of address.getComponents()) {
-    if (name !== 'p2p') continue
-    try {
-      peerIdOfText(value ?? '')
-    } catch (cause) {
-      throw new Error(`${JSON.stringify(value ?? '')} is no peer ID, or a part of one`, { cause })
+  for (const { name, value = '' } of address.getComponents()) {
+    if (name === 'p2p') checkId?.(value)
+    if ((name === 'p2p' || name === 'certhash') && value.length > maxHashLength) {
+      throw new Error(`its ${name} is too long`)
     }
   }
+  if (address.bytes.length === 0) throw new Error('the address is empty')
   return address
 }
+
+/** Also throws if a peer ID in the address is invalid. Go's peers cannot read a message with such an address. */
+export const addressOfText = (text: string): Multiaddr =>
+  encodableAddress(text, (id) => {
+    try {
+      peerIdOfText(id)
+    } catch (cause) {
+      throw new Error(`${JSON.stringify(id)} is no peer ID, or a part of one`, { cause })
+    }
+  })
+
+/** Leaves out what is no valid address. Other programs may know transports that we do not. */
+export const addressesAmong = (values: readonly unknown[]): Multiaddr[] =>
+  values.flatMap((value) => {
+    try {
+      return typeof value === 'string' && value.startsWith('/') ? [addressOfText(value)] : []
+    } catch {
+      return []
+    }
+  })

@@ -1,9 +1,16 @@
+import { peerIdFromMultihash } from '@libp2p/peer-id'
 import { multiaddr } from '@multiformats/multiaddr'
 import { varint } from 'multiformats'
-import { expect, it } from 'vitest'
+import { base58btc } from 'multiformats/bases/base58'
+import { identity } from 'multiformats/hashes/identity'
+import { describe, expect, it } from 'vitest'
 import { addressOfText, peerIdOfText } from '../src/address-text.ts'
 import { decodePingValue } from '../src/monitor/ping-value.ts'
-import { multiaddrFromBytes } from '../src/pin/peer-ids.ts'
+import { multiaddrFromBytes, peerIdFromBytes } from '../src/pin/peer-ids.ts'
+import { encodePinLine, parseLines, pinFromJson, summaryOfPinJson } from '../src/pin/pin-json.ts'
+import { decodePin, encodePin } from '../src/pin/pin-proto.ts'
+import type { Pin } from '../src/pin/pin.ts'
+import { testPin } from './contract/consensus.ts'
 import { testPeer } from './contract/values.ts'
 
 const peer = testPeer(1).toString()
@@ -43,4 +50,42 @@ it('refuses long peer IDs in the bytes of an address, too', () => {
   expect(multiaddrFromBytes(long.bytes).toString()).toBe(long.toString())
   expect(multiaddrFromBytes(ends(testPeer(1).toMultihash().bytes)).toString()).toBe(`/ip4/1.2.3.4/tcp/1/ws/p2p/${peer}`)
   expect(() => multiaddrFromBytes(ends(new Uint8Array(4000).fill(200)))).toThrow('its peer ID is too long')
+})
+
+it.each(['/p2p/0', '/onion/a', '/ip4/1.2.3.4/udp/1/certhash/x'])('refuses %s, which has no bytes', (text) => {
+  expect(() => addressOfText(text)).toThrow()
+  expect(decodePingValue(JSON.stringify({ ipfs_addresses: [text] })).ipfsAddresses).toEqual([])
+  expect(() => pinFromJson({ cid: String(testPin(1).cid), origins: [text] })).toThrow('origins')
+})
+
+it('refuses a long hash before it reads its base58', () => {
+  expect(() => addressOfText(`/certhash/z${'2'.repeat(4000)}`)).toThrow('its certhash is too long')
+})
+
+/** What a status and a client read of a pin that came through the log. */
+const listed = (pin: Pin) =>
+  parseLines([encodePinLine(decodePin(encodePin(pin)))]).flatMap((
+    json
+  ) => [summaryOfPinJson(json, 0), pinFromJson(json)])
+
+it('lists a pin without an origin that has no text', () => {
+  const nameWithSlash = multiaddr(Uint8Array.of(54, 3, ...new TextEncoder().encode('a/b')))
+  const found = listed(testPin(1, { origins: [nameWithSlash, multiaddr('/dns4/a.b')] }))
+  expect(found.map(({ origins }) => origins.join())).toEqual(['/dns4/a.b', '/dns4/a.b'])
+})
+
+describe('a URL in the place of a public key', () => {
+  const url = identity.digest(new TextEncoder().encode('http://a/'))
+
+  it('is no peer ID', () => {
+    const text = base58btc.baseEncode(url.bytes)
+    expect(() => peerIdOfText(text)).toThrow('it holds no public key')
+    expect(() => peerIdFromBytes(url.bytes)).toThrow('it holds no public key')
+    expect(decodePingValue(JSON.stringify({ ipfs_id: text })).ipfsId).toBeUndefined()
+  })
+
+  it('is left out of the allocations of a pin', () => {
+    const found = listed({ ...testPin(1), allocations: [peerIdFromMultihash(url), testPeer(1)] })
+    expect(found.map(({ allocations }) => allocations.join())).toEqual([peer, peer])
+  })
 })

@@ -12,6 +12,8 @@ export interface MemberRecord {
 
 /** UTF-16 units. */
 export const maxName = 256
+/** The end of the year 9999. Later times cannot be printed. */
+const lastTime = 253_402_300_799_999
 
 export const encodeMember = ({ name, lastSeen, isHolder, isRemoved }: MemberRecord): Uint8Array =>
   new TextEncoder().encode(
@@ -36,7 +38,7 @@ export function decodeMember (bytes: Uint8Array): MemberRecord | undefined {
   if (typeof name !== 'string') return undefined
   return {
     name: name.slice(0, maxName),
-    lastSeen: typeof seen === 'number' && seen > 0 ? seen : undefined,
+    lastSeen: typeof seen === 'number' && seen > 0 && seen <= lastTime ? seen : undefined,
     isHolder: holder === true,
     isRemoved: removed === true
   }

@@ -1,8 +1,8 @@
 /** The types of configuration values. */
 import type { PeerId } from '@libp2p/interface'
-import { peerIdFromString } from '@libp2p/peer-id'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
+import { peerIdOfText } from '../address-text.ts'
 import { isObject } from '../input/field.ts'
 import { readSize } from '../input/size.ts'
 import { formatDuration, parseDuration } from '../pin/go-duration.ts'
@@ -67,6 +67,7 @@ export const numberKind: Kind<number> = {
   expected: 'a number',
   decode: (value) => {
     if (typeof value !== 'number') throw expected('a number', value)
+    if (!Number.isFinite(value)) throw new Error('the number is too large')
     return value
   },
   encode: (value) => value,
@@ -156,7 +157,7 @@ export const peerList: Kind<readonly PeerId[]> = {
   expected: 'a list of peer IDs',
   decode: (value) => asList(value).map(asText).map((item) => {
     try {
-      return peerIdFromString(item)
+      return peerIdOfText(item)
     } catch {
       throw new Error(`${JSON.stringify(item)} is not a peer ID`)
     }

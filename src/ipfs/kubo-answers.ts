@@ -1,10 +1,9 @@
 /** Kubo's JSON answers, named field by field. */
 import type { PeerId } from '@libp2p/interface'
-import { peerIdFromString } from '@libp2p/peer-id'
-import type { Multiaddr } from '@multiformats/multiaddr'
-import { multiaddr } from '@multiformats/multiaddr'
 import { CID } from 'multiformats/cid'
+import { addressesAmong, peerIdOfText } from '../address-text.ts'
 import { DecodeError, InvalidValueError } from '../errors.ts'
+import { isAmount } from '../input/field.ts'
 import { textKey } from '../pin/keys.ts'
 import type { IpfsId, RepoGcKey, RepoStat } from './ipfs.ts'
 
@@ -34,27 +33,18 @@ function named<T> (what: string, read: () => T): T {
 }
 
 const cidFrom = (value: string): CID => named('CID', () => CID.parse(value))
-const peerFrom = (value: string): PeerId => named('peer ID', () => peerIdFromString(value))
+const peerFrom = (value: string): PeerId => named('peer ID', () => peerIdOfText(value))
 const maxUint64 = 2n ** 64n - 1n
 
 export const decodeId = (value: unknown): IpfsId => ({
   id: peerFrom(text(value, 'ID')),
-  addresses: list(value, 'Addresses').flatMap((address) => typeof address === 'string' ? addressFrom(address) : []),
+  addresses: addressesAmong(list(value, 'Addresses')),
   error: ''
 })
 
-/** Kubo may know transports that we do not: such an address is left out. */
-const addressFrom = (value: string): readonly Multiaddr[] => {
-  try {
-    return [multiaddr(value)]
-  } catch {
-    return []
-  }
-}
-
 const bytesOf = (value: unknown, name: string): bigint => {
   const found = field(value, name)
-  if (typeof found !== 'number' || !(found >= 0)) throw new DecodeError(`IPFS answered without ${name}`)
+  if (!isAmount(found)) throw new DecodeError(`IPFS answered without ${name}`)
   const count = BigInt(Math.floor(found))
   return count > maxUint64 ? maxUint64 : count
 }
@@ -66,8 +56,7 @@ export const decodeRepoStat = (value: unknown): RepoStat => ({
 
 /**
  * Where kubo keeps its repository, and what that disk has left, from `diag/sys`. `total_space` is what an ordinary user
- * may still take. It is less than
- * `free_space` where the system keeps some for root.
+ * may still take. It is less than `free_space` where the system keeps some for root.
  */
 export function decodeSystem (value: unknown): { readonly repo: string, readonly free: bigint } {
   const disk = field(value, 'diskinfo')
@@ -109,8 +98,8 @@ export function decodePinProgress (
   const bytes = field(value, 'Bytes')
   return {
     done: Array.isArray(field(value, 'Pins')),
-    blocks: typeof blocks === 'number' ? blocks : 0,
-    bytes: typeof bytes === 'number' ? bytes : undefined
+    blocks: isAmount(blocks) ? blocks : 0,
+    bytes: isAmount(bytes) ? bytes : undefined
   }
 }
 
@@ -120,7 +109,7 @@ export const decodePinCount = (value: unknown): number => list(value, 'Pins').le
 /** Of `bitswap/stat`: the blocks that came since kubo's start, and what it waits for. */
 export function decodeExchange (value: unknown): { readonly received: number, readonly wanted: readonly string[] } {
   const received = field(value, 'BlocksReceived')
-  if (typeof received !== 'number') throw new DecodeError('IPFS answered without BlocksReceived')
+  if (!isAmount(received)) throw new DecodeError('IPFS answered without BlocksReceived')
   return { received, wanted: list(value, 'Wantlist').map((link) => JSON.stringify(link)) }
 }
 
@@ -146,7 +135,7 @@ export function decodeResolved (value: unknown): CID {
 export function decodeDagStat (value: unknown): { readonly bytes: number, readonly isLast: boolean } {
   const bytes = field(list(value, 'DagStats')[0], 'Size')
   const unique = field(value, 'UniqueBlocks')
-  return { bytes: typeof bytes === 'number' ? bytes : 0, isLast: typeof unique === 'number' && unique > 0 }
+  return { bytes: isAmount(bytes) ? bytes : 0, isLast: isAmount(unique) && unique > 0 }
 }
 
 /** The CID of a block that `block/put` stored. */

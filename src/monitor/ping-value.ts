@@ -1,17 +1,14 @@
 /** The JSON that a `ping` metric carries; absent fields are unknown. */
 import type { PeerId } from '@libp2p/interface'
-import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
-import { peerIdOfText } from '../address-text.ts'
+import { addressesAmong, peerIdOfText } from '../address-text.ts'
 import { DecodeError } from '../errors.ts'
-import { isObject } from '../input/field.ts'
+import { isAmount, isObject } from '../input/field.ts'
 import { stringifyGo } from '../pin/go-json.ts'
 import { nilList } from '../pin/nil.ts'
 import type { PingValue } from './metric.ts'
 
 const maxPingLength = 256 * 1024
 const maxAddresses = 1024
-/** Characters of an address. */
-const maxAddress = 4096
 /** UTF-16 units of the name of a process. */
 export const maxInstance = 64
 
@@ -38,10 +35,10 @@ export function decodePingValue (text: string): PingValue {
   return {
     peerName: typeof peerName === 'string' ? peerName : '',
     ipfsId: typeof ipfsId === 'string' ? parsePeerId(ipfsId) : undefined,
-    ipfsAddresses: Array.isArray(addresses) ? addresses.slice(0, maxAddresses).flatMap(parseAddress) : nilList,
+    ipfsAddresses: Array.isArray(addresses) ? addressesAmong(addresses.slice(0, maxAddresses)) : nilList,
     ...light === true ? { light } : {},
     ...typeof instance === 'string' && instance.length <= maxInstance ? { instance } : {},
-    ...typeof life === 'number' ? { life } : {}
+    ...isAmount(life) ? { life } : {}
   }
 }
 
@@ -59,14 +56,5 @@ export function parsePeerId (text: string): PeerId | undefined {
     return peerIdOfText(text)
   } catch {
     return undefined
-  }
-}
-
-function parseAddress (value: unknown): Multiaddr[] {
-  if (typeof value !== 'string' || !value.startsWith('/') || value.length > maxAddress) return []
-  try {
-    return [multiaddr(value)]
-  } catch {
-    return []
   }
 }

@@ -4,7 +4,7 @@ import { peerIdFromMultihash } from '@libp2p/peer-id'
 import { CODE_P2P, type Multiaddr, multiaddr, registry, V } from '@multiformats/multiaddr'
 import { varint } from 'multiformats'
 import * as Digest from 'multiformats/hashes/digest'
-import { peerIdOfText } from '../address-text.ts'
+import { encodableAddress, peerIdOfText, withKey } from '../address-text.ts'
 import { errorText } from '../component.ts'
 import { DecodeError } from '../errors.ts'
 import { LruMap } from '../lru-map.ts'
@@ -37,26 +37,36 @@ function shared<T> (decode: (bytes: Uint8Array) => T): (bytes: Uint8Array) => T 
 const maxPeerIdBytes = 1024
 const maxMultiaddrBytes = 4096
 
-/** The peer ID with this binary multihash. Throws DecodeError. */
-export const peerIdFromBytes: (bytes: Uint8Array) => PeerId = shared((bytes) => {
+const peerIdReader = (check: (peer: PeerId) => PeerId): (bytes: Uint8Array) => PeerId => shared((bytes) => {
   if (bytes.length > maxPeerIdBytes) throw new DecodeError(`peer ID of ${bytes.length} bytes`)
   try {
-    return peerIdFromMultihash(Digest.decode(bytes))
+    return check(peerIdFromMultihash(Digest.decode(bytes)))
   } catch (error) {
     throw new DecodeError(`invalid peer ID: ${errorText(error)}`, { cause: error })
   }
 })
 
-const byText = new LruMap<string, PeerId>(maxShared)
+/** The peer ID with this binary multihash. Throws DecodeError. */
+export const peerIdFromBytes = peerIdReader(withKey)
+const peerIdOrUrl = peerIdReader((peer) => peer)
 
-/** The peer ID that this text is. Throws where it is none. */
-export function peerIdFromText (text: string): PeerId {
-  const known = byText.get(text)
-  if (known !== undefined) return known
-  const peer = peerIdOfText(text)
-  byText.set(text, peer)
-  return peer
+/** Leaves out URLs instead of refusing them, so that a stored pin with one can still be read and removed. */
+export const allocationsFromBytes = (list: readonly Uint8Array[]): PeerId[] =>
+  list.map(peerIdOrUrl).filter(({ type }) => type !== 'url')
+
+function sharedByText<T> (parse: (text: string) => T): (text: string) => T {
+  const known = new LruMap<string, T>(maxShared)
+  return (text) => {
+    let value = known.get(text)
+    if (value === undefined) known.set(text, value = parse(text))
+    return value
+  }
 }
+
+/** Throws if the text is no peer ID. */
+export const peerIdFromText = sharedByText(peerIdOfText)
+/** Throws if the text is no address. */
+export const multiaddrFromText = sharedByText(encodableAddress)
 
 /** The binary multihash of a peer ID. */
 export const peerIdToBytes = (peer: PeerId): Uint8Array => peer.toMultihash().bytes

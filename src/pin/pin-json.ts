@@ -1,5 +1,5 @@
 /** JSON of a pin, as the REST API answers and `state export` writes it. */
-import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
+import type { Multiaddr } from '@multiformats/multiaddr'
 import { CID } from 'multiformats/cid'
 import { peerIdOfText } from '../address-text.ts'
 import { cidOfBytes } from '../cid-bytes.ts'
@@ -9,7 +9,7 @@ import { stringifyGo } from './go-json.ts'
 import { formatGoTime, isZeroTime, parseGoTime } from './go-time.ts'
 import { textBytes } from './keys.ts'
 import { nilList, nilMap } from './nil.ts'
-import { peerIdFromText } from './peer-ids.ts'
+import { multiaddrFromText, peerIdFromText } from './peer-ids.ts'
 import type { PinSummary } from './pin-info.ts'
 import { compareText } from './pin-proto.ts'
 import { depthOf, modeOf, type Pin, type PinMode, type PinType, pinTypes } from './pin.ts'
@@ -37,6 +37,16 @@ export interface PinJson {
 const texts = (list: ReadonlyArray<{ toString: () => string }>): readonly string[] | null =>
   list === nilList ? null : list.map(String)
 
+/** Some bytes give an address whose text cannot be read again. One of them would end a listing of all pins. */
+function isAddress (text: string): boolean {
+  try {
+    multiaddrFromText(text)
+    return true
+  } catch {
+    return false
+  }
+}
+
 /** Keys in byte order, as Go prints maps; null for Go's nil. */
 export function metadataToJson (metadata: Readonly<Record<string, string>>): Readonly<Record<string, string>> | null {
   if (metadata === nilMap) return null
@@ -55,11 +65,12 @@ export const pinToJson = (pin: Pin): PinJson => ({
   expire_at: formatGoTime(pin.expireAt),
   metadata: metadataToJson(pin.metadata),
   pin_update: pin.pinUpdate?.toString() ?? null,
-  origins: texts(pin.origins),
+  origins: texts(pin.origins)?.filter(isAddress) ?? null,
   cid: pin.cid.toString(),
   type: pin.type,
   allocations: texts(pin.allocations),
-  max_depth: pin.maxDepth,
+  // Every negative depth means the same, and readers know it as -1.
+  max_depth: Math.max(-1, pin.maxDepth),
   reference: pin.reference?.toString() ?? null,
   timestamp: formatGoTime(pin.timestamp)
 })
@@ -110,7 +121,7 @@ export const summaryOfPinJson = (pin: PinJson, now: number): PinSummary => ({
   cid: cidOfBytes(textBytes(pin.cid)),
   name: pin.name,
   allocations: pin.allocations?.map(peerIdFromText) ?? nilList,
-  origins: pin.origins?.map((origin) => multiaddr(origin)) ?? nilList,
+  origins: pin.origins?.filter(isAddress).map(multiaddrFromText) ?? nilList,
   created: timeOfPinJson(pin) ?? now,
   metadata: pin.metadata ?? nilMap
 })
@@ -184,7 +195,7 @@ function parsed<T> (name: string, text: string, parse: (text: string) => T): T {
 
 const parseMultiaddr = (text: string): Multiaddr => {
   if (!text.startsWith('/')) throw new Error('multiaddr must begin with /')
-  return multiaddr(text)
+  return multiaddrFromText(text)
 }
 
 function cidField (fields: Fields, name: string): CID | undefined {

@@ -5,7 +5,7 @@ import { cidOfBytes } from '../cid-bytes.ts'
 import { errorText } from '../component.ts'
 import { DecodeError } from '../errors.ts'
 import { nilList, nilMap } from './nil.ts'
-import { multiaddrFromBytes, peerIdFromBytes, peerIdToBytes } from './peer-ids.ts'
+import { allocationsFromBytes, multiaddrFromBytes, peerIdToBytes } from './peer-ids.ts'
 import { modeOf, type Pin, pinTypes } from './pin.ts'
 import {
   MetadataSchema,
@@ -88,7 +88,7 @@ export function decodePin (bytes: Uint8Array, options: DecodePinOptions = {}): P
     origins: pinOptions.Origins.map(multiaddrFromBytes),
     cid: options.cid ?? cidOf(message.Cid),
     type: pinTypes[message.Type] ?? 'bad-type',
-    allocations: message.Allocations.map(peerIdFromBytes),
+    allocations: allocationsFromBytes(message.Allocations),
     maxDepth: message.MaxDepth,
     reference: cidOrUnset(message.Reference),
     timestamp: milliseconds(message.Timestamp, 'timestamp')

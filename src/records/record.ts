@@ -1,7 +1,7 @@
 /** Stored form of what a log says of a key, with the part that listings need. */
-import { varint } from 'multiformats'
 import { concat } from '../bytes.ts'
 import { DecodeError } from '../errors.ts'
+import { readVarint, varintBytes } from './varint.ts'
 import type { Part } from './view.ts'
 
 /** The current value of a key. In Raft it has no id, and its priority is the index in the log. */
@@ -26,9 +26,6 @@ export interface KeyRecord {
 const headerLength = 6
 const hasPart = 1
 const hasGreatest = 2
-
-export const varintBytes = (value: number): Uint8Array =>
-  varint.encodeTo(value, new Uint8Array(varint.encodingLength(value)))
 
 export function encodeRecord ({ winner, others, part }: KeyRecord): Uint8Array {
   const header = new Uint8Array(headerLength)
@@ -106,7 +103,7 @@ class Reader {
 
   number (): number {
     try {
-      const [value, length] = varint.decode(this.#bytes, this.#at)
+      const [value, length] = readVarint(this.#bytes, this.#at)
       this.#at += length
       return value
     } catch (error) {

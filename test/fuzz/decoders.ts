@@ -45,7 +45,7 @@ import { decodeMetric, encodeMetric } from '../../src/monitor/metric-codec.ts'
 import { decodePingValue, encodePingValue } from '../../src/monitor/ping-value.ts'
 import { parseDuration } from '../../src/pin/go-duration.ts'
 import { formatGoTime, parseGoTime } from '../../src/pin/go-time.ts'
-import { encodePinLine, pinFromJson } from '../../src/pin/pin-json.ts'
+import { encodePinLine, parseLines, pinFromJson, summaryOfPinJson } from '../../src/pin/pin-json.ts'
 import { decodePin, encodePin } from '../../src/pin/pin-proto.ts'
 import { decodeRecord, encodeRecord } from '../../src/records/record.ts'
 import { decodeElement, encodeElement } from '../../src/replica/elements.ts'
@@ -187,6 +187,17 @@ const wire: readonly Decoder[] = [
     encode: encodePin
   },
   {
+    // A pin of the log becomes a stored line. Statuses, clients and `state import` read that line, and send it on.
+    name: 'pin-line',
+    errors: decodeError,
+    seeds: () => pins.map(({ hex }) => fromHex(hex)),
+    decode: (bytes) => {
+      for (const json of parseLines([encodePinLine(decodePin(bytes), { fromState: true })])) {
+        encodePin({ ...pinFromJson(json), ...summaryOfPinJson(json, 0) })
+      }
+    }
+  },
+  {
     name: 'delta',
     errors: decodeError,
     seeds: () => crdt.concurrent.blocks_in_order.map((block) => fromHex(block.delta_hex)),
@@ -266,7 +277,13 @@ const wire: readonly Decoder[] = [
     decode: decodeMetric,
     encode: encodeMetric
   },
-  ofText('ping', decodeError, [pubsub.ping_value_json, pubsub.ping_value_empty], decodePingValue, encodePingValue),
+  ofText(
+    'ping',
+    decodeError,
+    [pubsub.ping_value_json, pubsub.ping_value_empty, '{"light":true,"instance":"a","life":30000}'],
+    decodePingValue,
+    encodePingValue
+  ),
   {
     name: 'frames',
     errors: decodeError,

@@ -3,6 +3,7 @@ import { getHeapStatistics } from 'node:v8'
 import { parentPort, workerData } from 'node:worker_threads'
 import { countBranches, coverage, forgetHits, isNew } from './coverage.ts'
 import type { Decoder, Finding } from './decoder.ts'
+import { extremeInputs } from './extremes.ts'
 import { longInputs } from './long.ts'
 import { Mutator, randomOf } from './mutate.ts'
 import { maxInput, maxLongInput, Shared } from './shared.ts'
@@ -62,7 +63,9 @@ async function run ({ decoder: name, inputs, skipped, seed, buffer }: WorkerTask
   const mutator = new Mutator(random, maxInput)
   const kept: Uint8Array[] = [new Uint8Array(), ...await decoder.seeds()].map((bytes) => bytes.slice(0, maxInput))
   const one = (from = 0): Uint8Array => kept[from + random(kept.length - from)] as Uint8Array
-  const given = [...kept, ...longInputs(kept.slice(1, 2), maxLongInput - maxInput - 128)].slice(skipped).toReversed()
+  const given = [...kept, ...extremeInputs(kept), ...longInputs(kept.slice(1, 2), maxLongInput - maxInput - 128)].slice(
+    skipped
+  ).toReversed()
   const told = new Set<string>()
   const { stackTraceLimit } = Error
   forgetHits()

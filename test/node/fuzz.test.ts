@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { DecodeError } from '../../src/errors.ts'
 import { faultOf, findingText } from '../fuzz/decoder.ts'
 import { decoders } from '../fuzz/decoders.ts'
+import { extremeInputs } from '../fuzz/extremes.ts'
 import { longInputs } from '../fuzz/long.ts'
 import { Mutator, randomOf } from '../fuzz/mutate.ts'
 
@@ -41,7 +42,7 @@ it.each(decoders)('$name', async (decoder) => {
   const mutator = new Mutator(random, 4096)
   const one = (): Uint8Array => seeds[random(seeds.length)] ?? new Uint8Array()
   for (const bytes of seeds) await decoder.decode(bytes)
-  for (const bytes of [new Uint8Array(), ...seeds, ...longInputs(seeds, 20_000)]) {
+  for (const bytes of [new Uint8Array(), ...seeds, ...extremeInputs(seeds), ...longInputs(seeds, 20_000)]) {
     expect(await faultOf(decoder, bytes)).toBeUndefined()
   }
   for (let left = inputs; left > 0; left--) {

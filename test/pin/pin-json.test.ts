@@ -7,6 +7,7 @@ import { nilList, nilMap } from '../../src/pin/nil.ts'
 import { encodePinLine, pinFromJson, pinToJson } from '../../src/pin/pin-json.ts'
 import { decodePin, encodePin } from '../../src/pin/pin-proto.ts'
 import { pinWith } from '../../src/pin/pin.ts'
+import { testPin } from '../contract/consensus.ts'
 import rest from '../vectors/wire/live-capture.json' with { type: 'json' }
 import vectors from '../vectors/wire/pin-proto.json' with { type: 'json' }
 
@@ -48,6 +49,10 @@ describe('pin JSON', () => {
       JSON.parse(text.decode(encodePinLine(pinWith(cid, { userAllocations, metadata }))))
     expect(line(nilList, nilMap)).toMatchObject({ user_allocations: null, metadata: null })
     expect(line([], {})).toMatchObject({ user_allocations: [], metadata: {} })
+  })
+
+  it('prints a depth below -1, which the log may hold, so that it reads back', () => {
+    expect(pinFromJson(pinToJson({ ...testPin(1), maxDepth: -7 })).maxDepth).toBe(-1)
   })
 
   it('names the field that is wrong', () => {

@@ -1,7 +1,7 @@
 /** `GET /events`: what happens at this peer, as it happens. */
 import type { PeerId } from '@libp2p/interface'
-import { peerIdFromString } from '@libp2p/peer-id'
 import type { CID } from 'multiformats/cid'
+import { peerIdOfText } from '../../address-text.ts'
 import type { Cluster, ClusterEvents } from '../../cluster/cluster.ts'
 import type { Clock } from '../../component.ts'
 import { errorText, every } from '../../component.ts'
@@ -203,7 +203,7 @@ export const eventRoutes: readonly RestRoute[] = [
     body: stream(context.cluster, context.clock, {
       types: typesOf(context),
       cids: listed(context.query, 'cids', decodeCid),
-      peers: listed(context.query, 'peers', peerIdFromString)
+      peers: listed(context.query, 'peers', peerIdOfText)
     }, [context.request.signal, context.closing])
   }), 'events']
 ]

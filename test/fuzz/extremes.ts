@@ -1,0 +1,22 @@
+/** Valid inputs with one number at the end of a range, or beyond it. Random changes need millions of tries for these. */
+import { concat } from '../../src/bytes.ts'
+
+/** JSON reads 1e999 as Infinity. A Date ends below 1e16. */
+const texts = ['1e999', '-1e999', '1e300', '1e16', '-1', '0.5'].map((text) => new TextEncoder().encode(text))
+/** 2^53, and 2^63 - 1, which a double rounds up. */
+const varints = [[...Array<number>(7).fill(0x80), 0x10], [...Array<number>(8).fill(0xff), 0x7f]]
+  .map((bytes) => Uint8Array.from(bytes))
+/** Varints are tried at each of so many first bytes. */
+const header = 16
+const maxSeeds = 16
+
+export const extremeInputs = (seeds: readonly Uint8Array[]): readonly Uint8Array[] =>
+  seeds.slice(0, maxSeeds).flatMap((seed) => {
+    const replaced = (at: number, length: number) => (number: Uint8Array): Uint8Array =>
+      concat([seed.subarray(0, at), number, seed.subarray(at + length)])
+    const inJson = [...new TextDecoder('latin1').decode(seed).matchAll(/(?<=[:,[])-?[\d.]+(?=[,}\]])/g)]
+    return [
+      ...inJson.flatMap(({ index, 0: digits }) => texts.map(replaced(index, digits.length))),
+      ...[...seed.subarray(0, header).keys()].flatMap((at) => varints.map(replaced(at, 1)))
+    ]
+  })
