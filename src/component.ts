@@ -126,3 +126,5 @@ export async function every (
     }
   }
 }
+
+export const asError = (reason: unknown): Error => reason instanceof Error ? reason : new Error(String(reason))

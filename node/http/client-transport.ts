@@ -8,7 +8,7 @@ import type { Duplex } from 'node:stream'
 import type { ConnectionOptions } from 'node:tls'
 import type { ClientRequest, ClientResponse, Transport } from '../../src/api/client/transport.ts'
 import { failingAs } from '../../src/api/client/transport.ts'
-import { errorText, longestTimer } from '../../src/component.ts'
+import { asError, errorText, longestTimer } from '../../src/component.ts'
 import { drained, pairsOf } from './request.ts'
 
 // An `import` of `node:http` reads all its exports. One of them loads Node's fetch, which takes longer than everything
@@ -154,7 +154,7 @@ async function exchange (
   }
   onConnect()
   const sending = writeBody(outgoing, request.body).catch((error: unknown) => {
-    failure = error instanceof Error ? error : new Error(String(error))
+    failure = asError(error)
     outgoing.destroy(failure)
   })
   const incoming = await answer.catch((error: unknown) => {
@@ -218,7 +218,7 @@ async function trustingExchange (
 /** Happy-eyeballs failures have their reasons inside. */
 const messageOf = (error: Error): string =>
   error instanceof AggregateError
-    ? error.errors.map((each) => each instanceof Error ? each.message : String(each)).join('; ')
+    ? error.errors.map(errorText).join('; ')
     : error.message
 
 /** Ms to wait for a machine that does not respond before the next one is asked. */

@@ -1,5 +1,6 @@
 /** A stream of libp2p as the socket that Node's HTTP reads and writes. */
 import { Duplex } from 'node:stream'
+import { asError } from '../../src/component.ts'
 import type { ByteStream } from '../../src/transport/transport.ts'
 
 /** For the remote to read what is left and close its side, in ms. */
@@ -89,8 +90,6 @@ export class StreamSocket extends Duplex {
     }
   }
 }
-
-const asError = (error: unknown): Error => error instanceof Error ? error : new Error(String(error))
 
 async function settle (work: Promise<void>, done: (error?: Error) => void): Promise<void> {
   try {

@@ -5,6 +5,7 @@
 import type { Dispatcher } from 'undici'
 import { Pool } from 'undici'
 import { concat } from '../../src/bytes.ts'
+import { asError } from '../../src/component.ts'
 import type { KuboAsk, KuboShortAnswer } from '../../src/ipfs/kubo-http.ts'
 import { headersOf, unixProtocol } from '../../src/ipfs/kubo-http.ts'
 import { onAbort } from '../../src/signals.ts'
@@ -81,7 +82,7 @@ async function together (
     for (const controller of running) controller.abort(failure)
   }
   const leave = onAbort(signal, (reason) => {
-    fail(reason instanceof Error ? reason : new Error(String(reason)))
+    fail(asError(reason))
   })
   const send = (request: Dispatcher.DispatchOptions, index: number, again: boolean): void => {
     const parts: Buffer[] = []

@@ -1,5 +1,5 @@
 /** What LevelDB's errors mean. */
-import { errorText } from '../../src/component.ts'
+import { asError, errorText } from '../../src/component.ts'
 import { StoreError } from '../../src/store/errors.ts'
 
 /** How to mend a damaged folder, in the words of an error. */
@@ -59,5 +59,5 @@ export function useError (folder: string, error: unknown, isOpen: boolean): Erro
   }
   if (isDamage(error)) return damagedError(folder, rootText(error), { cause: error })
   if (isFull(error)) return fullError(folder, rootText(error), { cause: error })
-  return error instanceof Error ? error : new Error(String(error))
+  return asError(error)
 }

@@ -15,7 +15,7 @@ import type {
 import { transportSymbol } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Logger } from '../../src/component.ts'
-import { errorText } from '../../src/component.ts'
+import { asError, errorText } from '../../src/component.ts'
 import { isWebRtc, isWebRtcDirect } from '../../src/transport/addresses.ts'
 import type { Libp2pParts } from '../../src/transport/libp2p.ts'
 import type { DirectCertificate, webRtcTransports } from '../../src/transport/webrtc.ts'
@@ -68,7 +68,7 @@ class LazyTransport implements Transport, Startable {
       try {
         await this.#load()
       } catch (error) {
-        stream.abort(error instanceof Error ? error : new Error(String(error)))
+        stream.abort(asError(error))
         return
       }
       await this.#onSignal(stream, connection)

@@ -1,3 +1,4 @@
+import { errorText } from '../component.ts'
 import { mapConcurrently } from '../concurrently.ts'
 
 /** Asks for several things at the same time; yields answers as they come. What failed is thrown after the rest has been yielded. */
@@ -15,7 +16,7 @@ export async function* merged<I, O> (
   if (failures.length > 1) {
     throw new AggregateError(
       failures,
-      failures.map((failure) => failure instanceof Error ? failure.message : String(failure)).join('; ')
+      failures.map(errorText).join('; ')
     )
   }
 }

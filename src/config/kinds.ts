@@ -3,6 +3,7 @@ import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
 import { peerIdOfText } from '../address-text.ts'
+import { errorText } from '../component.ts'
 import { isObject } from '../input/field.ts'
 import { readSize } from '../input/size.ts'
 import { formatDuration, parseDuration } from '../pin/go-duration.ts'
@@ -113,7 +114,7 @@ const multiaddrOf = (text: string): Multiaddr => {
     return multiaddr(escapedUnix(text))
   } catch (error) {
     throw new Error(
-      `${JSON.stringify(text)} is not a multiaddress: ${error instanceof Error ? error.message : String(error)}`,
+      `${JSON.stringify(text)} is not a multiaddress: ${errorText(error)}`,
       { cause: error }
     )
   }

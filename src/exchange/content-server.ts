@@ -2,6 +2,7 @@
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { Clock, Logger } from '../component.ts'
+import { asError } from '../component.ts'
 import { DecodeError } from '../errors.ts'
 import { framesOf } from '../frames.ts'
 import { maxBlockSize } from '../ipfs/block.ts'
@@ -70,7 +71,7 @@ export async function serveContent (stream: ByteStream, parts: ServeParts): Prom
     for await (const body of framesOf(stream.source, maxRequestLength)) await answer(stream, decodeRequest(body), parts)
     await stream.closeWrite()
   } catch (error) {
-    const reason = error instanceof Error ? error : new Error(String(error))
+    const reason = asError(error)
     log.debug('content stream of %s ended: %s', stream.remotePeer, reason.message)
     if (reason instanceof DecodeError) penalize(reason.message, 10)
     if (reason === tooSlow) penalize(reason.message, 20)

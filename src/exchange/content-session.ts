@@ -3,6 +3,7 @@ import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { Backoff } from '../backoff.ts'
 import type { Clock } from '../component.ts'
+import { asError } from '../component.ts'
 import { framesOf } from '../frames.ts'
 import { matchesCid } from '../ipfs/block.ts'
 import { BlockMismatchError } from '../ipfs/errors.ts'
@@ -123,7 +124,7 @@ export class ContentSession {
       this.#send()
       for await (const body of framesOf(this.#watched(stream.source), maxAnswerLength)) await this.#take(body)
     } catch (error) {
-      reason = error instanceof Error ? error : new Error(String(error))
+      reason = asError(error)
     }
     // An idle stream was closed by us. What is asked by now belongs to the next one.
     if (this.#stream !== stream) return
@@ -218,7 +219,7 @@ export class ContentSession {
       },
       (error: unknown) => {
         this.#sending = false
-        stream.abort(error instanceof Error ? error : new Error(String(error)))
+        stream.abort(asError(error))
       }
     )
   }

@@ -2,6 +2,7 @@
 import { base32 } from 'multiformats/bases/base32'
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
+import { inlineBlock } from './block.ts'
 import { StorageFullError } from './errors.ts'
 import type { Block } from './ipfs.ts'
 
@@ -76,3 +77,7 @@ export class MemoryBlockStorage implements BlockStorage {
   }
   async close (): Promise<void> {}
 }
+
+/** A block that is stored, or that its CID holds. */
+export const localBlock = async (storage: BlockStorage, cid: CID): Promise<Uint8Array | undefined> =>
+  inlineBlock(cid) ?? await storage.get(cid)

@@ -5,51 +5,30 @@
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
-import * as raw from 'multiformats/codecs/raw'
 import type { AbortOptions, Clock, ComponentLogger, Logger } from '../component.ts'
-import { systemClock } from '../component.ts'
+import { errorText, systemClock } from '../component.ts'
 import { forEachConcurrently } from '../concurrently.ts'
-import type { BlockExchange, FetchOptions } from '../exchange/exchange.ts'
 import type { Measures } from '../observations/measures.ts'
 import { newMeasures } from '../observations/measures.ts'
 import type { Pin } from '../pin/pin.ts'
-import { abortWith, TimeoutError, withTimeout } from '../signals.ts'
+import { TimeoutError, withTimeout } from '../signals.ts'
 import type { Store } from '../store/store.ts'
 import { batches } from './batches.ts'
 import type { BlockStorage } from './block-storage.ts'
-import { blockKey } from './block-storage.ts'
+import { blockKey, localBlock } from './block-storage.ts'
 import { inlineBlock, matchesCid, maxBlockSize } from './block.ts'
 import { walkDag } from './dag-walk.ts'
 import { withinDisk } from './disk-room.ts'
 import { BlockMismatchError, BlockNotFoundError, StorageFullError, UnpinDisabledError } from './errors.ts'
 import { GcGuard } from './gc-guard.ts'
+import { markIfWhole, markPin } from './gc-mark.ts'
 import type { IpfsId, RepoGcKey, RepoStat } from './ipfs.ts'
 import type { Block, GcOptions, IpfsConnector, IpfsPinStatus, PinProgressOptions } from './ipfs.ts'
 import { PinRecords } from './pin-records.ts'
 import { ProgressWatch } from './progress-watch.ts'
+import { type ContentNetwork, fetchRemote, type MemberBlocks, type Wanted } from './remote-blocks.ts'
 import { resolvePath } from './resolve.ts'
 import { tidy } from './tidy.ts'
-
-/** Members who keep content too. */
-export interface MemberBlocks extends Pick<BlockExchange, 'fetch'> {
-  /** Asks everybody once; undefined when none of them has it. */
-  readonly fetchNow: (cid: CID, options?: FetchOptions) => Promise<Uint8Array | undefined>
-}
-
-/** The IPFS network beyond the cluster: the kubo of members (`private`), or everybody (`public`). */
-export interface ContentNetwork {
-  /** Own IPFS identity; addresses only where others may dial. */
-  readonly id: () => Promise<IpfsId>
-  /** Waits until somebody gives the block, or the signal fires. */
-  readonly fetch: (cid: CID, options: AbortOptions & { readonly origins: readonly Multiaddr[] }) => Promise<Uint8Array>
-  readonly connect: (addresses: readonly Multiaddr[], options?: AbortOptions) => Promise<void>
-  readonly peers: () => readonly PeerId[]
-  /** As of an IpfsConnector. @default nobody is served, or everybody */
-  readonly feed?: ((nodes: readonly IpfsId[]) => void) | undefined
-  /** The block is here now: whoever waits for it may have it. @default they ask again */
-  readonly offer?: ((cid: CID) => void) | undefined
-  readonly stop: () => Promise<void>
-}
 
 export interface HeliaComponents {
   readonly storage: BlockStorage
@@ -74,11 +53,6 @@ export interface HeliaOptions {
   readonly concurrency?: number | undefined
   /** Refuse to unpin. @default false */
   readonly unpinDisable?: boolean | undefined
-}
-
-/** Where a missing block may come from. */
-interface Wanted extends Pick<FetchOptions, 'signal' | 'from' | 'onBytes'>, Pick<PinProgressOptions, 'pace'> {
-  readonly origins?: readonly Multiaddr[] | undefined
 }
 
 /** For this long after they were put, in ms, blocks are safe from a collection that keeps recent ones. */
@@ -196,49 +170,17 @@ export class HeliaConnector implements IpfsConnector {
   /** A block of a pin, kept here when it resolves. */
   async #blockFor (pin: Pin, cid: CID, wanted: Wanted): Promise<Uint8Array> {
     await this.#guard.deleted(blockKey(cid))
-    const here = await this.#local(cid)
+    const here = await localBlock(this.#storage, cid)
     if (here !== undefined) return here
     await wanted.pace?.({ signal: wanted.signal })
     return await this.#fetched(cid, { ...wanted, from: pin.allocations, origins: pin.origins })
   }
 
-  async #local (cid: CID): Promise<Uint8Array | undefined> {
-    return inlineBlock(cid) ?? await this.#storage.get(cid)
-  }
-
   /** Fetches a block and stores it. */
   async #fetched (cid: CID, wanted: Wanted): Promise<Uint8Array> {
-    const bytes = await this.#remote(cid, wanted)
+    const bytes = await fetchRemote(this.#members, this.#network, cid, wanted)
     await this.#put({ cid, bytes })
     return bytes
-  }
-
-  /** Members first; when none of them has it, they and the network are asked until somebody does. */
-  async #remote (cid: CID, { signal, from, onBytes, origins = [] }: Wanted): Promise<Uint8Array> {
-    signal?.throwIfAborted()
-    const members = this.#members
-    const now = await members?.fetchNow(cid, { signal, from, onBytes })
-    if (now !== undefined) return now
-    const either = new AbortController()
-    const part = abortWith(either, signal)
-    // The network stores what it fetches. So a full store ends the search among members, too.
-    let full: unknown
-    const network = this.#network.fetch(cid, { signal: either.signal, origins }).catch((error: unknown) => {
-      if (error instanceof StorageFullError) either.abort(full = error)
-      throw error
-    })
-    try {
-      return await Promise.any([
-        network,
-        ...(members === undefined ? [] : [members.fetch(cid, { signal: either.signal, from, onBytes })])
-      ])
-    } catch (error) {
-      signal?.throwIfAborted()
-      throw full ?? new BlockNotFoundError(cid, { cause: error })
-    } finally {
-      part()
-      either.abort(new Error('another source had the block'))
-    }
   }
 
   async #put (block: Block): Promise<void> {
@@ -292,49 +234,22 @@ export class HeliaConnector implements IpfsConnector {
     try {
       for (const keys of [...this.#coming, ...keepRecent ? this.#recent : []]) for (const key of keys) sweep.keep(key)
       await forEachConcurrently(this.#awaited(), 8, async (cid) => {
-        await this.#keepWhole(cid, sweep.keep, options)
+        await markIfWhole(this.#storage, cid, sweep.keep, options)
       })
       for await (const { cid, maxDepth } of this.#pins.all(options)) {
-        await this.#mark(cid, maxDepth, sweep.keep, options)
+        await markPin(this.#storage, this.#log, cid, maxDepth, sweep.keep, options)
       }
       for await (const cid of this.#storage.all()) {
         options.signal?.throwIfAborted()
         try {
           if (await sweep.remove(blockKey(cid), () => this.#storage.delete(cid))) yield { key: cid, error: '' }
         } catch (error) {
-          yield { key: cid, error: error instanceof Error ? error.message : String(error) }
+          yield { key: cid, error: errorText(error) }
         }
       }
     } finally {
       sweep.end()
     }
-  }
-
-  /** A part of it is what an attempt to fetch it has left, and makes way. */
-  async #keepWhole (root: CID, keep: (key: string) => void, { signal }: AbortOptions): Promise<void> {
-    const keys: string[] = []
-    try {
-      await walkDag(root, async (cid) => {
-        const isLeaf = cid.code === raw.code && inlineBlock(cid) === undefined
-        const bytes = isLeaf ? undefined : await this.#local(cid)
-        if (bytes === undefined && !(isLeaf && await this.#storage.has(cid))) throw new BlockNotFoundError(cid)
-        return bytes
-      }, { maxDepth: -1, signal, onVisit: (key) => keys.push(key), concurrency: 8 })
-    } catch {
-      signal?.throwIfAborted()
-      return
-    }
-    for (const key of keys) keep(key)
-  }
-
-  /** A block that is missing or damaged protects nothing below it. One without links is not even read. */
-  async #mark (root: CID, maxDepth: number, keep: (key: string) => void, { signal }: AbortOptions): Promise<void> {
-    await walkDag(root, async (cid) => {
-      if (cid.code === raw.code) return undefined
-      const bytes = await this.#local(cid)
-      if (bytes === undefined) this.#log.warn('block %s of the pin %s is missing', cid, root)
-      return bytes
-    }, { maxDepth, signal, onVisit: keep, concurrency: 8, ignoreBroken: true })
   }
 
   async swarmConnect (addresses: readonly Multiaddr[], options?: AbortOptions): Promise<void> {
@@ -403,12 +318,12 @@ export class HeliaConnector implements IpfsConnector {
   }
 
   async blockGetLocal (cid: CID): Promise<Uint8Array | undefined> {
-    return await this.#local(cid)
+    return await localBlock(this.#storage, cid)
   }
 
   async blockGet (cid: CID, { signal }: AbortOptions = {}): Promise<Uint8Array> {
     signal?.throwIfAborted()
-    return await this.#local(cid) ?? await this.#read(cid, signal)
+    return await localBlock(this.#storage, cid) ?? await this.#read(cid, signal)
   }
 
   /** What is read stays here until the next garbage collection. A full store only reads. */
@@ -418,7 +333,7 @@ export class HeliaConnector implements IpfsConnector {
         this.#clock,
         this.#options.requestTimeout ?? 300_000,
         { signal: outer },
-        async (options) => await this.#remote(cid, options)
+        async (options) => await fetchRemote(this.#members, this.#network, cid, options)
       )
       await this.#put({ cid, bytes }).catch((error: unknown) => {
         if (!(error instanceof StorageFullError)) throw error

@@ -10,8 +10,8 @@ import type { AbortOptions, Clock, ComponentLogger, Logger } from '../component.
 import { errorText, systemClock, timeSince } from '../component.ts'
 import { LruMap } from '../lru-map.ts'
 import { abortWith, pauseFor, raceSignal, withTimeout } from '../signals.ts'
-import type { ContentNetwork } from './helia.ts'
 import type { IpfsId } from './ipfs.ts'
+import type { ContentNetwork } from './remote-blocks.ts'
 
 /** The node once it runs. */
 export interface ContentLink {

@@ -10,8 +10,8 @@ import { replacing } from '../replacing.ts'
 import { abortWith } from '../signals.ts'
 import { walkDag } from './dag-walk.ts'
 import { BlockNotFoundError } from './errors.ts'
-import type { MemberBlocks } from './helia.ts'
 import type { Block, IpfsConnector, PinProgressOptions } from './ipfs.ts'
+import type { MemberBlocks } from './remote-blocks.ts'
 
 export interface WithMembersComponents {
   readonly connector: IpfsConnector

@@ -2,16 +2,12 @@
  * A replica in its store: blocks, set, records, heads and counters. Each merge or commit changes them in one atomic
  * batch. It knows no network.
  */
-import { code as dagPbCode } from '@ipld/dag-pb'
-import { base32upper } from 'multiformats/bases/base32'
-import { CID } from 'multiformats/cid'
-import { decode as decodeDigest } from 'multiformats/hashes/digest'
+import type { CID } from 'multiformats/cid'
 import type { Logger } from '../component.ts'
 import { errorText } from '../component.ts'
-import { decodeBlock, type DeltaBlock, encodeBlock } from '../crdt/block.ts'
-import { advanceHeads, type Heads, nextPriority, sortedHeads } from '../crdt/heads.ts'
+import { type DeltaBlock, encodeBlock } from '../crdt/block.ts'
+import { type Heads, nextPriority, sortedHeads } from '../crdt/heads.ts'
 import { maxLinks, maxPriority } from '../crdt/limits.ts'
-import { mergeBlocks, parentsFirst } from '../crdt/merge.ts'
 import { multihashKey } from '../crdt/names.ts'
 import { liveIdsOf, unknownKey } from '../crdt/set.ts'
 import { Mutex } from '../mutex.ts'
@@ -19,24 +15,21 @@ import type { Records } from '../records/records.ts'
 import { RememberingView, type View } from '../records/view.ts'
 import type { Store, StoreOperation } from '../store/store.ts'
 import { prefixRange } from '../store/store.ts'
-import { blockOrder, orderOperations, type Place, placeId } from './block-order.ts'
+import { blockOrder, type Place, placeId } from './block-order.ts'
 import { BloomFilter } from './bloom-filter.ts'
-import { applyChange, noEffects } from './effects.ts'
 import { beginRebuild, clearReplica, endRebuild, loadReplica, type ReplicaStorage } from './format.ts'
 import { damagedKeys, healKeys } from './heal.ts'
 import { type Layout, layoutOf } from './layout.ts'
+import { mergeBatch, mergeGroups } from './merge-batch.ts'
+import { type KnownBlocks, missingOrDamaged } from './missing.ts'
 import { draftOf, type Operation } from './operations.ts'
 import { DamagedRecordsError, earlyTombstones, type KeyReads, mergedAmong, readKeys, type Reads } from './reads.ts'
 import { blocksAside, setAside } from './rebuild.ts'
 import { anyChange, counting, type Rules } from './rules.ts'
-import { emptyState, type ReplicaState, stateOperation } from './state.ts'
+import { emptyState, stateOperation } from './state.ts'
 
-/** Delta entries that one batch merges at most, unless a single block has more. */
-const maxBatchEntries = 4000
 /** Stored blocks that are checked under one lock. Commits can run in between. */
 const lookedAtOnce = 100
-/** Known but missing blocks; a DAG that is wider than this is refused. */
-const maxWanted = 200_000
 
 export interface StoredReplicaOptions<T extends object> {
   /** Decodes the values. */
@@ -248,19 +241,7 @@ export class StoredReplica<T extends object> {
       const left = counting(this.#storage.rules, block)
       counted.push(left instanceof Promise ? await left : left)
     }
-    let group: DeltaBlock[] = []
-    let entries = 0
-    for (const block of parentsFirst(counted)) {
-      const size = block.delta.elements.length + block.delta.tombstones.length
-      if (group.length > 0 && entries + size > maxBatchEntries) {
-        await this.#mergeGroup(group)
-        group = []
-        entries = 0
-      }
-      group.push(block)
-      entries += size
-    }
-    if (group.length > 0) await this.#mergeGroup(group)
+    for (const group of mergeGroups(counted)) await this.#mergeGroup(group)
   }
 
   /**
@@ -437,40 +418,20 @@ export class StoredReplica<T extends object> {
     await this.#load()
   }
 
-  async #write (blocks: readonly DeltaBlock[], { states, records }: KeyReads, sync = false): Promise<void> {
-    const ids = new Set(blocks.map(({ id }) => id))
-    // A tombstone is early when its block is not merged yet. For a merged block it removes the live element, or there
-    // is nothing left to remove.
-    const live = new Set([...states.values()].flatMap(liveIdsOf))
-    const named = blocks.flatMap(({ delta }) => delta.tombstones.map(({ id }) => id)).filter((id) => !ids.has(id))
-    const merged = await mergedAmong(this.#reads, this.#layout, named, (id) => live.has(id))
-    const effects = noEffects<T>()
-    const context = { ...this.#storage, records, merged: ids }
-    for (const [key, change] of mergeBlocks(states, blocks, (id) => merged.has(id))) {
-      applyChange(effects, key, change, context)
-    }
-    const missing = await this.#missing(blocks, ids)
-    const state: ReplicaState = {
-      heads: advanceHeads(this.#state.heads, blocks, multihashKey, (id) => this.#wanted.has(id)),
-      items: this.#state.items + effects.items,
-      early: this.#state.early + effects.early,
-      blocks: this.#state.blocks + blocks.length
-    }
-    const operations: StoreOperation[] = effects.operations
-    for (const block of blocks) {
-      operations.push({ type: 'put', key: this.#layout.block(block.id), value: block.bytes })
-      if (this.#wanted.has(block.id)) operations.push({ type: 'del', key: this.#layout.want(block.id) })
-    }
-    for (const [id, cid] of missing) operations.push({ type: 'put', key: this.#layout.want(id), value: cid.bytes })
-    operations.push(...orderOperations(this.#layout, blocks), stateOperation(this.#layout, state))
+  #known (): KnownBlocks {
+    return { reads: this.#reads, layout: this.#layout, state: this.#state, wanted: this.#wanted }
+  }
+
+  async #write (blocks: readonly DeltaBlock[], keys: KeyReads, sync = false): Promise<void> {
+    const { operations, state, missing, changes } = await mergeBatch(this.#storage, this.#known(), blocks, keys)
     if (this.#filter !== undefined) {
       for (const operation of operations) if (operation.type === 'put') this.#filter.add(operation.key)
     }
     await this.#batch(operations, sync)
     this.#state = state
-    for (const id of ids) this.#wanted.delete(id)
+    for (const { id } of blocks) this.#wanted.delete(id)
     for (const [id, cid] of missing) this.#wanted.set(id, cid)
-    for (const { key, item } of effects.changes) this.#tell(key, item)
+    for (const { key, item } of changes) this.#tell(key, item)
     this.#options.onMerged?.()
   }
 
@@ -495,39 +456,10 @@ export class StoredReplica<T extends object> {
     }
   }
 
-  /** Links of these blocks that are neither merged, wanted before, nor among the blocks. */
-  async #missing (blocks: readonly DeltaBlock[], ids: ReadonlySet<string>): Promise<ReadonlyMap<string, CID>> {
-    const links = new Map<string, CID>()
-    for (const block of blocks) {
-      for (const link of block.links) {
-        const id = multihashKey(link)
-        if (!ids.has(id) && !this.#wanted.has(id) && !this.#state.heads.has(id)) links.set(id, link)
-      }
-    }
-    for (const id of await mergedAmong(this.#reads, this.#layout, [...links.keys()], () => false)) links.delete(id)
-    if (links.size + this.#wanted.size > maxWanted) {
-      throw new RangeError(`more than ${maxWanted} blocks of the DAG are missing`)
-    }
-    return links
-  }
-
-  /** Marks blocks as wanted: missing ones that these stored blocks link to, and stored ones that are damaged. */
   async #wantMissing (entries: ReadonlyArray<readonly [key: string, bytes: Uint8Array]>): Promise<void> {
     await this.#mutex.run(async () => {
       await this.#refresh()
-      const blocks: DeltaBlock[] = []
-      const missing = new Map<string, CID>()
-      for (const [key, bytes] of entries) {
-        let cid: CID | undefined
-        try {
-          cid = CID.createV1(dagPbCode, decodeDigest(base32upper.baseDecode(key.slice(this.#layout.blocks.length))))
-          blocks.push(decodeBlock(cid, bytes))
-        } catch (error) {
-          this.#logger.error('a stored block is damaged and will be fetched again', key, errorText(error))
-          if (cid !== undefined && !this.#wanted.has(multihashKey(cid))) missing.set(multihashKey(cid), cid)
-        }
-      }
-      for (const [id, cid] of await this.#missing(blocks, new Set())) missing.set(id, cid)
+      const missing = await missingOrDamaged(this.#known(), entries, this.#logger)
       if (missing.size === 0) return
       await this.#batch(
         [...missing].map(([id, cid]) => ({ type: 'put', key: this.#layout.want(id), value: cid.bytes }))

@@ -1,5 +1,6 @@
 /** Sends other pinswarm members the part of the DAG that they lack. */
 import type { Logger } from '../component.ts'
+import { asError } from '../component.ts'
 import { sortedHeads } from '../crdt/heads.ts'
 import { DecodeError } from '../errors.ts'
 import { framesOf } from '../frames.ts'
@@ -58,7 +59,7 @@ export async function serveSync (
     else await answer(replica, request, stream.closed, send)
     await stream.closeWrite()
   } catch (error) {
-    const reason = error instanceof Error ? error : new Error(String(error))
+    const reason = asError(error)
     log.debug('sync stream of %s ended: %s', stream.remotePeer, reason.message)
     if (reason instanceof DecodeError) onBadRequest(reason.message)
     stream.abort(reason)

@@ -1,5 +1,6 @@
 /** The end of a call: both sides close the stream, and the wait for the other side is limited. */
 import type { Clock } from '../component.ts'
+import { asError } from '../component.ts'
 import { alarm } from '../signals.ts'
 import type { ByteStream } from '../transport/transport.ts'
 import type { ValueReader } from './value-reader.ts'
@@ -38,6 +39,6 @@ export async function finish (clock: Clock, ms: number, stream: ByteStream, read
       await reader.drain()
     })
   } catch (error) {
-    stream.abort(error instanceof Error ? error : new Error(String(error)))
+    stream.abort(asError(error))
   }
 }

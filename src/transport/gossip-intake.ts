@@ -3,6 +3,7 @@
  * that comes.
  */
 import type { Stream } from '@libp2p/interface'
+import { asError } from '../component.ts'
 
 export interface Frame {
   readonly byteLength: number
@@ -72,7 +73,7 @@ export class Intake {
         if (this.#unread <= low) this.#resume()
       }
     } catch (error) {
-      this.#stream.abort(error instanceof Error ? error : new Error(String(error)))
+      this.#stream.abort(asError(error))
       throw error
     } finally {
       await iterator.return?.(undefined)

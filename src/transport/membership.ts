@@ -10,7 +10,7 @@ import type {
   Transport,
   Upgrader
 } from '@libp2p/interface'
-import { systemClock } from '../component.ts'
+import { asError, systemClock } from '../component.ts'
 import { withTimeout } from '../signals.ts'
 import { ChannelConnection } from './channel-connection.ts'
 import type { PeerConnection } from './data-channel.ts'
@@ -167,7 +167,7 @@ export class Membership {
       this.#guarded.add(proven)
       return proven
     } catch (error) {
-      const reason = error instanceof Error ? error : new Error(String(error))
+      const reason = asError(error)
       if (reason instanceof DifferentSecretError) {
         if (attempt !== undefined) attempt.refused = true
         if (attempt?.isLast !== false) watch.report(connection.remoteAddr, role === 'dialler' ? 'outbound' : 'inbound')

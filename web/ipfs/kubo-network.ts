@@ -7,7 +7,7 @@ import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { ComponentLogger } from '../../src/component.ts'
 import type { LocalBlocks } from '../../src/exchange/exchange.ts'
-import type { ContentNetwork } from '../../src/ipfs/helia.ts'
+import type { ContentNetwork } from '../../src/ipfs/remote-blocks.ts'
 import { SourceNetwork } from '../../src/ipfs/source-network.ts'
 import { isLoopback } from '../../src/transport/addresses.ts'
 
