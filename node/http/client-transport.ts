@@ -9,6 +9,7 @@ import type { ConnectionOptions } from 'node:tls'
 import type { ClientRequest, ClientResponse, Transport } from '../../src/api/client/transport.ts'
 import { failingAs } from '../../src/api/client/transport.ts'
 import { asError, errorText, longestTimer } from '../../src/component.ts'
+import { anySignal } from '../../src/signals.ts'
 import { drained, pairsOf } from './request.ts'
 
 // An `import` of `node:http` reads all its exports. One of them loads Node's fetch, which takes longer than everything
@@ -221,6 +222,14 @@ const messageOf = (error: Error): string =>
     ? error.errors.map(errorText).join('; ')
     : error.message
 
+async function* withEnd (body: AsyncIterable<Uint8Array>, onEnd: () => void): AsyncGenerator<Uint8Array> {
+  try {
+    yield* body
+  } finally {
+    onEnd()
+  }
+}
+
 /** Ms to wait for a machine that does not respond before the next one is asked. */
 const connectTime = 10_000
 /** The same if a proxy can be tried next. Firewalls often drop direct connections without an answer. */
@@ -229,7 +238,6 @@ const directTime = 3_000
 export const nodeTransport =
   ({ endpoints, timeout = 0, checkCertificate = true }: NodeTransportOptions): Transport => async (request) => {
     const deadline = timeout === 0 ? undefined : AbortSignal.timeout(Math.min(timeout, longestTimer))
-    const signal = deadline === undefined ? request.signal : AbortSignal.any([request.signal, deadline])
     const isLate = (): boolean => deadline?.aborted === true && !request.signal.aborted
     const failures: string[] = []
     const limit = Math.min(
@@ -242,26 +250,24 @@ export const nodeTransport =
       const timer = isLast ? undefined : setTimeout(() => {
         silent.abort()
       }, limit)
+      const signal = anySignal([request.signal, deadline, silent.signal])
       try {
         const response = await trustingExchange(endpoint, request, checkCertificate, {
-          signal: isLast ? signal : AbortSignal.any([signal, silent.signal]),
+          signal,
           onConnect: () => {
             clearTimeout(timer)
           }
         })
-        return deadline === undefined
-          ? response
-          : {
-            ...response,
-            body: failingAs(
-              response.body,
-              (error) =>
-                isLate()
-                  ? new TimeoutError(`no whole answer within ${timeout / 1000} seconds`, { cause: error })
-                  : error
-            )
-          }
+        const body = failingAs(
+          withEnd(response.body, () => {
+            signal.clear()
+          }),
+          (error) =>
+            isLate() ? new TimeoutError(`no whole answer within ${timeout / 1000} seconds`, { cause: error }) : error
+        )
+        return { ...response, body }
       } catch (error) {
+        signal.clear()
         if (isLate()) throw new TimeoutError(`no answer within ${timeout / 1000} seconds`, { cause: error })
         if (!silent.signal.aborted && !(error instanceof ConnectError)) throw error
         failures.push(silent.signal.aborted ? 'no connection came about in time' : errorText(error))

@@ -7,6 +7,7 @@ import { pipeline } from 'node:stream/promises'
 import type { RemoteNode } from '../../../src/api/client/content.ts'
 import { nodeOf } from '../../../src/api/client/content.ts'
 import type { JsonClient } from '../../../src/api/client/json-client.ts'
+import { abortWith } from '../../../src/signals.ts'
 import { UsageError } from './command.ts'
 
 const concurrentFiles = 8
@@ -17,11 +18,11 @@ class Tasks {
   readonly #running = new Set<Promise<void>>()
   readonly #failed = new AbortController()
   /** For the tasks: fires with the first failure, too. */
-  readonly signal: AbortSignal
+  readonly signal = this.#failed.signal
 
   constructor (limit: number, signal: AbortSignal) {
     this.#limit = limit
-    this.signal = AbortSignal.any([signal, this.#failed.signal])
+    abortWith(this.#failed, signal)
   }
 
   /** Returns once there was room for it. */

@@ -4,6 +4,7 @@ import type { JsonObject } from '../../../src/api/json/json.ts'
 import { asInteger, asObject, asText } from '../../../src/api/json/json.ts'
 import { backoffTime } from '../../../src/backoff.ts'
 import { longestTimer, systemClock } from '../../../src/component.ts'
+import { anySignal } from '../../../src/signals.ts'
 import type { CommandContext, Flags, Values } from './command.ts'
 import { integer, toggle } from './command.ts'
 import { formatPin, formatStatus } from './format/pin.ts'
@@ -62,7 +63,7 @@ export async function waitUntil (
   isAlone = true
 ): Promise<JsonObject> {
   const deadline = timeout === 0 ? undefined : AbortSignal.timeout(Math.min(timeout, longestTimer))
-  const both = deadline === undefined ? signal : AbortSignal.any([signal, deadline])
+  const both = anySignal([signal, deadline])
   const bar = isAlone && isWatched() ? waitBar(target, limit, tell) : undefined
   try {
     return await waitForStatus(
@@ -82,6 +83,7 @@ export async function waitUntil (
     }
     throw error
   } finally {
+    both.clear()
     bar?.clear()
   }
 }
