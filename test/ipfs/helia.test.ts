@@ -50,7 +50,7 @@ const helia = (
 ): HeliaConnector =>
   new HeliaConnector(
     { storage, store: new MemoryStore(), network, members, logger: silentLogger },
-    { pinTimeout: 200, ...options }
+    options
   )
 
 const membersWith = (blocks: readonly Block[], asked: string[] = []): MemberBlocks => {
@@ -65,7 +65,7 @@ const membersWith = (blocks: readonly Block[], asked: string[] = []): MemberBloc
 }
 
 ipfsConnectorContract('helia, blocks in memory', async () => {
-  const connector = helia()
+  const connector = helia({ options: { pinTimeout: 200 } })
   return { connector, close: () => connector.stop() }
 })
 
@@ -153,14 +153,13 @@ it('gives up a pin only when nothing comes any more', async () => {
   const slow: MemberBlocks = {
     fetchNow: async () => undefined,
     fetch: async (cid, options) => {
-      await new Promise((resolve) => {
-        setTimeout(resolve, 60)
-      })
+      vi.advanceTimersByTime(399)
       return blocks.find((block) => block.cid.equals(cid))?.bytes ?? await untilAborted(options?.signal)
     }
   }
   const ipfs = helia({ members: slow, options: { pinTimeout: 400, concurrency: 1 } })
-  await ipfs.pin(pinWith(root.cid))
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
+  await ipfs.pin(pinWith(root.cid)).finally(() => vi.useRealTimers())
   const without = helia({ members: membersWith(blocks.slice(1)), options: { pinTimeout: 50 } })
   await expect(without.pin(pinWith(root.cid))).rejects.toThrow(
     `context canceled: pinning ${root.cid} made no progress for 0.05 s`

@@ -4,39 +4,13 @@ import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import type { Clock } from '../../src/component.ts'
 import { silentLogger } from '../../src/component.ts'
 import { peerOf } from '../../src/transport/addresses.ts'
 import { Bootstrap, type BootstrapOptions } from '../../src/transport/bootstrap.ts'
 import { createMemoryNetwork } from '../../src/transport/memory.ts'
 import { seededRandom } from '../../src/transport/random.ts'
 import type { AddressBook, Transport } from '../../src/transport/transport.ts'
-
-/** Time that passes only when told; sleepers wake in order. */
-function manualClock (): Clock & { advance: (ms: number) => Promise<void> } {
-  let now = 0
-  let sleepers: Array<{ at: number, wake: () => void }> = []
-  return {
-    now: () => now,
-    sleep: async (ms, { signal } = {}) => {
-      const { promise, resolve, reject } = Promise.withResolvers<void>()
-      sleepers.push({ at: now + ms, wake: resolve })
-      signal?.addEventListener('abort', () => {
-        reject(signal.reason as Error)
-      }, { once: true })
-      await promise
-    },
-    advance: async (ms) => {
-      now += ms
-      const due = sleepers.filter(({ at }) => at <= now)
-      sleepers = sleepers.filter(({ at }) => at > now)
-      for (const { wake } of due) wake()
-      await new Promise((resolve) => {
-        setTimeout(resolve, 0)
-      })
-    }
-  }
-}
+import { ManualClock } from '../contract/values.ts'
 
 /** An address book in front of a transport, as libp2p has one; notes who is dialled. */
 function withBook (transport: Transport) {
@@ -79,7 +53,7 @@ async function setUp (
   }
   const [self, ...others] = members as [Transport, ...Transport[]]
   const { dialled, transport } = withBook(self)
-  const clock = manualClock()
+  const clock = new ManualClock(0)
   const bootstrap = new Bootstrap(
     { transport, logger: silentLogger, clock, random: seededRandom(5), resolve },
     options(others.flatMap((other) => other.addresses()))
@@ -177,7 +151,7 @@ it('looks again for who told it to in the middle of a look: that one may have be
   const connect = vi.fn(async () => await answer.promise)
   const bootstrap = new Bootstrap({
     logger: silentLogger,
-    clock: manualClock(),
+    clock: new ManualClock(0),
     transport: {
       peerId: peerIdFromPrivateKey(await generateKeyPair('Ed25519')),
       connectedPeers: () => [],

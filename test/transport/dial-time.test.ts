@@ -3,10 +3,13 @@ import { generateKeyPair } from '@libp2p/crypto/keys'
 import type { Transport } from '@libp2p/interface'
 import { transportSymbol } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
-import { expect, it, onTestFinished } from 'vitest'
-import { silentLogger } from '../../src/component.ts'
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { silentLogger, systemClock } from '../../src/component.ts'
+import { alarm } from '../../src/signals.ts'
 import { createLibp2pTransport } from '../../src/transport/libp2p.ts'
-import { testPeer } from '../contract/values.ts'
+import { ManualClock, testPeer } from '../contract/values.ts'
+
+let dialled = Promise.withResolvers<AbortSignal>()
 
 /** Nobody answers its dials. Each ends with its signal. */
 const silent = (): Transport => ({
@@ -14,6 +17,7 @@ const silent = (): Transport => ({
   [Symbol.toStringTag]: 'silent',
   dial: async (_, { signal }) =>
     await new Promise((_resolve, reject) => {
+      dialled.resolve(signal)
       signal.addEventListener('abort', () => {
         reject(new Error('nobody answers'))
       })
@@ -26,24 +30,39 @@ const silent = (): Transport => ({
 })
 
 it.each([
-  ['gives a dead address up soon', `/ip4/127.0.0.1/tcp/1/p2p/${testPeer(2)}`, true],
+  ['gives a dead address up soon', `/ip4/127.0.0.1/tcp/1/p2p/${testPeer(2)}`, 100],
   [
     'has patience with a peer that is met at a relay',
     `/ip4/127.0.0.1/tcp/1/p2p/${testPeer(1)}/p2p-circuit/webrtc/p2p/${testPeer(2)}`,
-    false
+    8_000
   ]
-])('%s', async (_, address, isSoon) => {
+])('%s', async (_, address, limit) => {
   const transport = await createLibp2pTransport(
     { transports: [silent], privateKey: await generateKeyPair('Ed25519'), logger: silentLogger },
     { secret: '', listen: [], dialTimeout: 100 }
   )
   await transport.start()
   onTestFinished(() => transport.stop())
-  for (const options of [undefined, { signal: AbortSignal.timeout(10_000) }]) {
-    const dialling = transport.connect(multiaddr(address), options).then(() => 'connected', () => 'given up')
-    const waiting = new Promise((resolve) => {
-      setTimeout(resolve, 1_000, 'waits')
+  const clock = new ManualClock()
+  // libp2p has limits of its own, which must not end the dial sooner.
+  vi.spyOn(AbortSignal, 'timeout').mockImplementation((ms) => {
+    const late = new AbortController()
+    alarm(clock, ms, () => {
+      late.abort()
     })
-    expect(await Promise.race([dialling, waiting])).toBe(isSoon ? 'given up' : 'waits')
+    return late.signal
+  })
+  vi.spyOn(systemClock, 'sleep').mockImplementation(clock.sleep)
+  onTestFinished(() => {
+    vi.restoreAllMocks()
+  })
+  for (const options of [undefined, { signal: new AbortController().signal }]) {
+    dialled = Promise.withResolvers()
+    const outcome = transport.connect(multiaddr(address), options).then(() => 'connected', () => 'given up')
+    const signal = await dialled.promise
+    await clock.advance(limit - 1)
+    expect(signal.aborted).toBe(false)
+    await clock.advance(1)
+    expect([signal.aborted, await outcome]).toEqual([true, 'given up'])
   }
 })
