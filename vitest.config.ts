@@ -45,6 +45,8 @@ const portable = process.env['ALL_IN_CHROMIUM'] === '1' ? [] : [
   'consensus/**',
   'raft/**',
   'records/**',
+  'address-text.test.ts',
+  'ipfs/kubo-answers.test.ts',
   'replica/**',
   'pinset/**',
   'exchange/**',
@@ -83,8 +85,7 @@ export default defineConfig({
           name: 'e2e',
           include: ['test/e2e/**/*.test.ts', 'test/chaos/processes/**/*.test.ts'],
           testTimeout: 300_000,
-          hookTimeout: 120_000,
-          fileParallelism: false
+          hookTimeout: 120_000
         }
       },
       {

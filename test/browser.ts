@@ -12,11 +12,15 @@ const say = (text: string): void => {
 const runs = (command: string, ...args: string[]): boolean =>
   spawnSync(command, args, { stdio: ['ignore', 'inherit', 'inherit'] }).status === 0
 
+/** Debian's Chromium without windows. The full one builds a window for each profile, a quarter of the work of the page tests. */
+const headlessShell = '/usr/lib/chromium/chromium-headless-shell'
+
 /** CHROMIUM_PATH, Playwright's own, or the system's; undefined when none starts. */
-export function findBrowser (): string | undefined {
+function findBrowser (prefersShell: boolean): string | undefined {
   const given = process.env['CHROMIUM_PATH']
   const candidates = [
     ...given === undefined || given === '' ? [] : [given],
+    ...prefersShell ? [headlessShell] : [],
     chromium.executablePath(),
     '/usr/bin/chromium',
     '/usr/bin/chromium-browser',
@@ -27,17 +31,22 @@ export function findBrowser (): string | undefined {
 }
 
 /** The browser found, or installed: by Playwright, else, as root on a Debian, by apt. Throws with what to do. */
-export function needBrowser (): string {
-  const found = findBrowser()
+export function needBrowser ({ prefersShell = false } = {}): string {
+  const found = findBrowser(prefersShell)
   if (found !== undefined) return found
   say('No Chromium found: trying to install one with Playwright…')
   runs(process.execPath, join(import.meta.dirname, '../node_modules/playwright/cli.js'), 'install', 'chromium')
-  const installed = findBrowser()
+  const installed = findBrowser(prefersShell)
   if (installed !== undefined) return installed
   if (process.getuid?.() === 0 && existsSync('/usr/bin/apt-get')) {
     say('Trying to install chromium with apt-get…')
-    if (runs('apt-get', 'update', '-q')) runs('apt-get', 'install', '-q', '-y', '--no-install-recommends', 'chromium')
-    const packaged = findBrowser()
+    if (runs('apt-get', 'update', '-q')) {
+      // Not every release has the shell.
+      for (const name of ['chromium', 'chromium-headless-shell']) {
+        runs('apt-get', 'install', '-q', '-y', '--no-install-recommends', name)
+      }
+    }
+    const packaged = findBrowser(prefersShell)
     if (packaged !== undefined) return packaged
   }
   throw new Error(

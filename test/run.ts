@@ -143,7 +143,7 @@ async function runPlaywright (folder: string, env: NodeJS.ProcessEnv, project: s
 }
 
 async function main (): Promise<number> {
-  const env = { ...process.env, CHROMIUM_PATH: needBrowser() }
+  const env = { ...process.env, CHROMIUM_PATH: needBrowser({ prefersShell: true }) }
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-test-'))
   const args = process.argv.slice(2)
   try {
