@@ -1,4 +1,7 @@
-/** Base58 as CIDs of version 0 are written. The library takes several times as long, and a folder of small files has thousands of them. */
+/**
+ * Base58 as CIDs of version 0 are written. The library takes several times as long, and a folder of small files has
+ * thousands of them.
+ */
 const alphabet = '123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz'
 /** Two letters at a time. */
 const pairs = Array.from(

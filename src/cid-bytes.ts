@@ -2,8 +2,8 @@
 import { CID } from 'multiformats/cid'
 
 /**
- * The CID that these bytes are. Throws where they are none. `CID.decode` also takes a version 0 that is spelled out, or has another hash
- * than sha2-256: Go's peers refuse both, and its bytes are others when it is written again.
+ * Throws if the bytes are no CID. This is stricter than `CID.decode`, which takes a version 0 that is spelled out or
+ * has another hash than sha2-256. Go's peers refuse both, and such a CID has other bytes when it is written again.
  */
 export function cidOfBytes (bytes: Uint8Array): CID {
   const cid = CID.decode(bytes)

@@ -88,7 +88,10 @@ export async function stopAll (components: readonly Startable[]): Promise<void> 
   if (failures.length > 0) throw new AggregateError(failures, 'peer did not stop cleanly')
 }
 
-/** The text of anything thrown; never empty. Node reports a host with several addresses, none of which answers, as an AggregateError without a message. */
+/**
+ * The text of anything thrown; never empty. Node reports a host with several addresses, none of which answers, as an
+ * AggregateError without a message.
+ */
 export function errorText (error: unknown): string {
   if (!(error instanceof Error)) return String(error) || 'unknown error'
   if (error.message !== '') return error.message

@@ -1,4 +1,7 @@
-/** A log for what others can make happen as often as they like: the first lines of many are written, and with the next one how many were not. */
+/**
+ * A rate-limited log, for events that others can cause at will. It writes the first lines of a burst. The next line
+ * that it writes says how many were dropped.
+ */
 import type { Logger } from './component.ts'
 import { TokenBucket } from './token-bucket.ts'
 

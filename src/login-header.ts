@@ -4,7 +4,10 @@
 export const basicLogin = (user: string, password: string): string =>
   `Basic ${btoa(String.fromCharCode(...new TextEncoder().encode(`${user}:${password}`)))}`
 
-/** What to fetch, and with which headers, for a URL with a login in it, `https://ana:secret@example.org/`: `fetch` refuses those. The address holds no password: errors may show it. */
+/**
+ * Moves the login of a URL (`https://ana:secret@example.org/`) into a header, because `fetch` refuses such URLs. The
+ * remaining address has no password, so errors may show it.
+ */
 export function withoutLogin (
   text: string
 ): { readonly address: string, readonly headers: Readonly<Record<string, string>> } {

@@ -1,4 +1,4 @@
-/** A Map with room for so many entries: the one that was set longest ago makes way for a new one. Reading does not count as use. */
+/** A Map of limited size. A new entry evicts the one that was set longest ago. Reading does not count as use. */
 export class LruMap<K, V> extends Map<K, V> {
   readonly #room: number
 

@@ -1,6 +1,6 @@
 /**
- * Names of files that are not UTF-8, as old archives and some network drives have them. Each byte that is no text becomes a lone surrogate
- * (U+DC80 to U+DCFF), which no text has: so names are strings everywhere, and keep their bytes.
+ * File names that are not UTF-8, as in old archives and on some network drives. Each invalid byte becomes a lone
+ * surrogate (U+DC80 to U+DCFF), which valid text never has. So names are always strings, and keep their bytes.
  */
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 const encoder = new TextEncoder()

@@ -1,4 +1,7 @@
-/** The object with some of its methods replaced. Everything else, what is optional or new included, is what the object itself has. */
+/**
+ * Wraps an object and replaces some of its methods. All other members pass through, also optional ones and those added
+ * later.
+ */
 export const replacing = <T extends object>(inner: T, methods: Partial<T>): T =>
   new Proxy(inner, {
     get: (target, name) => {

@@ -1,13 +1,16 @@
 /**
- * Time limits and signals, for every room. Whatever is set up here on a signal or a clock is gone when the work ends: most signals live as
- * long as their component. `AbortSignal.any` and `AbortSignal.timeout` do not do that: Node 22 never frees what the first leaves on such a
- * signal, some 2 KB each time (nodejs/node#54614), and the second knows no clock but the system's.
+ * Time limits and abort signals. These helpers remove their listeners and timers when the work ends, because most
+ * signals live as long as their component. Use them instead of `AbortSignal.any`, which leaks about 2 KB on such a
+ * signal in Node 22 (nodejs/node#54614). `AbortSignal.timeout` cannot use the injected clock.
  */
 import { anySignal } from 'any-signal'
 import { raceSignal } from 'race-signal'
 import type { AbortOptions, Clock } from './component.ts'
 
-/** `anySignal`: several signals as one, until its `clear()`. `raceSignal`: the promise's result, or the signal's reason when that fires first. */
+/**
+ * `anySignal` combines signals until its `clear()` is called. `raceSignal` gives the result of a promise, or rejects if
+ * the signal fires first.
+ */
 export { anySignal, raceSignal }
 
 /** The time for some work is over. The text is the one Go gives. */
@@ -68,7 +71,10 @@ export async function withAnySignal<T> (
   }
 }
 
-/** Runs `work` with a signal that fires after `ms`, with a TimeoutError as its reason, or with the outer signal. The work itself has to end then. */
+/**
+ * Runs `work` with a signal that fires after `ms`, with a TimeoutError as its reason, or with the outer signal. The
+ * work itself has to end then.
+ */
 export async function withTimeout<T> (
   clock: Clock,
   ms: number,

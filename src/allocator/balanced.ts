@@ -9,7 +9,10 @@ import { sortByPartitions } from './partition.ts'
 
 /** Options of the balanced allocator; `allocator.balanced` in the configuration. */
 export interface BalancedOptions {
-  /** Metrics to partition by, outermost first; a peer without all of them gets nothing. @default ['tag:group', 'freespace'] */
+  /**
+   * Metrics to partition by, outermost first; a peer without all of them gets nothing.
+   * @default ['tag:group', 'freespace']
+   */
   readonly allocateBy?: readonly string[] | undefined
   /** In [0, 1): orders peers that are equal in everything. @default Math.random */
   readonly random?: (() => number) | undefined

@@ -73,7 +73,10 @@ async function tabsOf (client: Pick<ClusterClient, 'members'>, options: AbortOpt
   }
 }
 
-/** Calls a peer. Failures are `ApiError`; streams throw at their end when they were cut. A call ends with its signal's reason. */
+/**
+ * Calls a peer. Failures are `ApiError`; streams throw at their end when they were cut. A call ends with its signal's
+ * reason.
+ */
 export class ClusterClient {
   static {
     named(this)
@@ -191,7 +194,10 @@ export class ClusterClient {
   async repoGc (options?: ScopeOptions): Promise<ReadonlyMap<string, RepoGc>> {
     return repoGcFromJson(await this.json.repoGc(options))
   }
-  /** Whether the IPFS of the peer has what it is to keep; `repair` fetches and pins what others still have. Needs `admin`. */
+  /**
+   * Checks that the peer's IPFS has all content that it should keep. `repair` fetches and pins what others still have.
+   * Needs `admin`.
+   */
   verify (options?: VerifyOptions): AsyncIterable<VerifyStep> {
     return mapped(this.json.verify(options), verifyStepFromJson)
   }
@@ -234,7 +240,10 @@ export class ClusterClient {
   async invite (request?: InviteRequest & AbortOptions): Promise<Invite> {
     return inviteFromJson(await this.json.invite(request))
   }
-  /** What happens at the peer, as it happens; all of it, or what the request names. Ends when the connection does: read the state anew and listen again. */
+  /**
+   * The peer's live events: all of them, or those that the request names. They end with the connection. Then read the
+   * state again, and listen again.
+   */
   async *events (request?: EventsRequest & AbortOptions): AsyncGenerator<ApiEvent> {
     for await (const { type, data } of this.json.events(request)) {
       const event = eventFromJson(type, parseJson(data))

@@ -1,7 +1,10 @@
 import { errorText } from '../component.ts'
 import { mapConcurrently } from '../concurrently.ts'
 
-/** Asks for several things at the same time; yields answers as they come. What failed is thrown after the rest has been yielded. */
+/**
+ * Asks for several things at the same time; yields answers as they come. What failed is thrown after the rest has been
+ * yielded.
+ */
 export async function* merged<I, O> (
   inputs: Iterable<I>,
   work: (input: I) => Promise<O>,

@@ -20,7 +20,11 @@ export interface ApiRequest {
   readonly body: AsyncIterable<Uint8Array> | null
   /** IP of who asks, where a network is in between. */
   readonly remoteAddress?: string | undefined
-  /** A client in the same process asks (`localTransport`), which has the peer itself. No binding to a network may set it. @default false */
+  /**
+   * The client is in the same process (`localTransport`), so it has full access to the peer anyway. A network server
+   * must never set this.
+   * @default false
+   */
   readonly isInProcess?: boolean | undefined
   /** Fires when the client is gone. */
   readonly signal: AbortSignal

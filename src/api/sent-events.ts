@@ -20,7 +20,10 @@ export const encodeComment = (text: string): Uint8Array => encoder.encode(`: ${t
 /** Events as they come. Throws DecodeError when one does not end. */
 export async function* sentEvents (body: AsyncIterable<Uint8Array>): AsyncGenerator<SentEvent> {
   const decoder = new TextDecoder()
-  /** What came behind the last line end. It is joined only when its own comes: a long line would be copied with every chunk. */
+  /**
+   * The pieces of the unfinished line. They are joined only at its end, because a long line would otherwise be copied
+   * for every chunk.
+   */
   let held: string[] = []
   let length = 0
   let type = ''

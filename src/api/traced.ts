@@ -10,7 +10,10 @@ import { withBody } from './upload-answer.ts'
 /** Characters of a path or host that a span tells: neither has a limit of its own below that of the headers. */
 const maxName = 1024
 
-/** The same API; a W3C trace context that a request brings is continued. The query is not told: it holds names and metadata. */
+/**
+ * Adds tracing to an API, and continues the W3C trace context of a request. The query is not recorded, because it holds
+ * names and metadata.
+ */
 export function tracedApi (api: Api, tracer: Tracer | undefined, prefix = ''): Api {
   if (tracer === undefined) return api
   return {

@@ -118,7 +118,11 @@ export interface Cluster {
   repoGc: (options?: LocalOptions) => Promise<ReadonlyMap<string, RepoGc>>
   /** Looks whether the IPFS of this peer has what it is to keep, and mends it if asked to. @default it cannot */
   verify?: ((options?: VerifyOptions) => AsyncIterable<VerifyStep>) | undefined
-  /** The same while it happens, for millions of blocks: parts of one peer follow each other, and its error is in its last one. @default repoGc, at its end */
+  /**
+   * Streams the result of `repoGc`, for millions of blocks. The parts of one peer follow each other, and the last one
+   * has its error.
+   * @default repoGc, at its end
+   */
   repoGcParts?: ((options?: LocalOptions) => AsyncIterable<RepoGc>) | undefined
 
   addEventListener: <K extends keyof ClusterEvents>(type: K, listener: (event: ClusterEvents[K]) => void) => void

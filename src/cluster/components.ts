@@ -35,7 +35,10 @@ export interface AdderParts {
   readonly connector: IpfsConnector
   /** Where the blocks go: the allocations, or every peer that is alive. */
   readonly allocate: (options: PinOptions) => readonly PeerId[]
-  /** Commits a pin whose allocations are set. Rejects with FewerCopiesError, once it is committed, where too few of them have the blocks. */
+  /**
+   * Commits a pin whose allocations are set. If too few of those peers have the blocks, it still commits, and then
+   * rejects with FewerCopiesError.
+   */
   readonly pin: (pin: Pin, options?: AddedPinOptions) => Promise<Pin>
   readonly isPinned: (cid: CID, options?: AbortOptions) => Promise<boolean>
   /** Takes back a shard or cluster DAG that has just been pinned. */
@@ -74,9 +77,15 @@ export interface PeerComponents {
   /** Where a light peer keeps what members tell it of others. @default it does not ask */
   readonly addressBook?: Pick<AddressBook, 'remember'> | undefined
   readonly adder: (parts: AdderParts) => Adder
-  /** Started after the transport and stopped before it: block exchanges, for instance. Given as a function they get the peer's parts. */
+  /**
+   * Started after the transport and stopped before it: block exchanges, for instance. Given as a function they get the
+   * peer's parts.
+   */
   readonly services?: ReadonlyArray<Startable | ((peer: PeerContext) => Startable)> | undefined
-  /** What this peer counts of its work; what its connector and consensus count is theirs to be given. @default nobody reads them */
+  /**
+   * The counters of this peer's work. The connector and the consensus must be given theirs separately.
+   * @default nobody reads them
+   */
   readonly measures?: Measures | undefined
   /** Records what this peer does; its consensus is given it, too. @default nothing is traced */
   readonly tracing?: PeerTracing | undefined

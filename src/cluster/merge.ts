@@ -86,7 +86,10 @@ class Cursor<T extends Keyed> {
   }
 }
 
-/** Chunks of one answer per CID. A peer whose listing failed is in every answer from then on. Throws when no listing worked at all. */
+/**
+ * Chunks of one answer per CID. A peer whose listing failed is in every answer from then on. Throws when no listing
+ * worked at all.
+ */
 export async function* mergeListings<T extends Keyed, R> (
   listings: ReadonlyArray<Listing<T>>,
   { join, onFailure }: MergeOptions<T, R>

@@ -55,7 +55,10 @@ export class PeersService {
     }
   }
 
-  /** Every member, each as soon as it answers; those that do not let us ask are left out. A peer that is alone also names those that refuse it for its secret. */
+  /**
+   * Yields each member as soon as it answers. Members that do not allow the call are left out. A peer that is alone
+   * also names those that refuse its secret.
+   */
   async *all (options: AbortOptions = {}): AsyncGenerator<PeerInfo> {
     const members = await this.#parts.consensus.peerset.peers()
     const waiting = new Map(members.map((peer) => {

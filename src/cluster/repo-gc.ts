@@ -66,7 +66,10 @@ export async function* repoGcHere (
   }
 }
 
-/** Collects on every member, or only here. Parts of one peer follow each other; its error is in its last part. No time limit: it may take hours. */
+/**
+ * Collects on every member, or only here. Parts of one peer follow each other; its error is in its last part. No time
+ * limit: it may take hours.
+ */
 export async function* repoGcParts (
   parts: Parts,
   { local = false, signal }: LocalOptions = {}

@@ -65,7 +65,7 @@ export interface SyncState extends LogProgress {
   readonly oldestQueued?: number | undefined
 }
 
-/** What a peer lacks to do its part: its agreement with the others, an IPFS that answers, blocks of the pinset that others have. */
+/** Why a peer is not ready: it lacks consensus, an IPFS that answers, or blocks of the pinset. */
 export type Lacking = 'consensus' | 'ipfs' | 'sync'
 
 /** Where the content of this peer lies and what room it has. */

@@ -18,7 +18,10 @@ const factor = {
 } as const
 const goOnly = 'js-libp2p limits itself'
 
-/** Where a peer of ours listens for browsers: WebSocket for pages on this machine or behind TLS, webrtc-direct for pages on https anywhere. */
+/**
+ * Where a peer of ours listens for browsers: WebSocket for pages on this machine or behind TLS, webrtc-direct for pages
+ * on https anywhere.
+ */
 export const browserListen = ['/ip4/0.0.0.0/tcp/9098/ws', '/ip4/0.0.0.0/udp/9098/webrtc-direct'].map((address) =>
   multiaddr(address)
 )

@@ -9,7 +9,10 @@ export const statelessSchema = schema({
   concurrentPins: count(10, { zeroIsDefault: true }),
   priorityPinMaxAge: duration(24 * hour),
   priorityPinMaxRetries: count(5, { zeroIsDefault: true }),
-  /** Bytes that what is pinned here may take; what does not fit is left to others (`remote`). 0: no limit (ours; a Go peer ignores it). */
+  /**
+   * The storage budget for pinned content, in bytes; 0 means no limit. Pins that do not fit are left to others
+   * (`remote`). A Go peer ignores this key.
+   */
   maxStorage: field(sizeKind, 0, {
     hide: 'when zero',
     check: (value) => value >= 0 ? undefined : 'must not be negative'

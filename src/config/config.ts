@@ -50,7 +50,10 @@ function defaultCluster (ipfs: 'ipfshttp' | 'helia'): ClusterConfig {
     : defaults
 }
 
-/** What `init` writes: one consensus, one connector and one datastore, and all components of the other groups. The platform supplies the name of the peer and a fresh secret. */
+/**
+ * What `init` writes: one consensus, one connector and one datastore, and all components of the other groups. The
+ * platform supplies the name of the peer and a fresh secret.
+ */
 export const defaultConfig = (
   settings: { readonly peername: string, readonly secret: string, readonly ipfs: 'ipfshttp' | 'helia' }
 ): Config => ({

@@ -49,7 +49,10 @@ export const leveldbSchema = schema({
     check: (value) =>
       isForeignFolder(value) ? 'is the name of another engine’s folder: LevelDB needs one of its own' : undefined
   }),
-  /** What this peer acknowledges is on the disk itself (fsync, one for each group of changes) and survives power loss. Off: it survives a kill of the process. */
+  /**
+   * Calls fsync for each group of changes, so that acknowledged changes survive a power loss. Without it they survive
+   * only a kill of the process.
+   */
   sync: flag(true, { hide: 'at default' }),
   leveldbOptions: field<Json>(
     { ...anyKind, isZero: (value) => !tuned(value) },

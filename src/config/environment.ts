@@ -31,7 +31,10 @@ function withImplied (document: JsonObject, environment: Environment): JsonObjec
   return complete
 }
 
-/** The document with `CLUSTER_*` variables put in place: in sections that are there, and of components that run without one. Throws InvalidConfigError naming the variable. */
+/**
+ * Applies the `CLUSTER_*` variables to the document. They count for sections that it has, and for components that run
+ * without a section. Throws InvalidConfigError, which names the variable.
+ */
 export function applyEnvironment (document: JsonObject, environment: Environment): JsonObject {
   const findings = new Findings()
   const applied = withVariables(document, environment, findings)

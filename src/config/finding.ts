@@ -1,4 +1,7 @@
-/** What reading a configuration finds. Reading goes on after a wrong value, so that the log of a start and `config check` tell everything at once. */
+/**
+ * What reading a configuration finds. Reading goes on after a wrong value, so that the log of a start and `config
+ * check` tell everything at once.
+ */
 import { errorText } from '../component.ts'
 import { InvalidConfigError } from '../errors.ts'
 import type { Json } from './json.ts'
@@ -23,7 +26,7 @@ const shown = (value: Json | undefined): string | undefined => {
   return text === undefined || text.length <= shownLength ? text : `${text.slice(0, shownLength)}…`
 }
 
-/** The finding as a sentence. An error about a value of the environment names the variable, which is what there is to change. */
+/** The finding as a sentence. If the wrong value came from the environment, the sentence names the variable. */
 export function findingText ({ level, key, text, variable }: Finding): string {
   if (variable === undefined) return `${key}${text}`
   return level === 'error' ? `${variable}${text}` : `${key}${text} (${variable})`

@@ -50,9 +50,9 @@ const withGoDurations = (document: JsonObject): JsonObject =>
   }), document)
 
 /**
- * The document as a Go peer can run it: Pebble in place of our LevelDB, which Go would open as its own, and without keys and listeners that only
- * we have. Throws InvalidConfigError where no Go peer can do the same: Go does not know `ipfs_connector.helia` and would drive the IPFS at port
- * 5001 instead.
+ * Changes the document so that a Go peer can run it. Pebble replaces our LevelDB, which Go would open as its own. Keys
+ * and listeners that only we have are removed. Throws InvalidConfigError if a Go peer cannot do the same job. For
+ * example, Go does not know `ipfs_connector.helia`, and would drive the IPFS at port 5001 instead.
  */
 export function configForGo (given: JsonObject): JsonObject {
   const document = withGoDurations(given)

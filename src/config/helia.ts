@@ -9,7 +9,10 @@ export const heliaSchema = schema({
   network: field(oneOf('private', 'public'), 'private'),
   /** Where blocks and pins are kept, relative to the configuration folder. */
   folder: text('helia', { zeroIsDefault: true }),
-  /** What `add` acknowledges and what a pin says to hold is on the disk itself (fsync) and survives power loss. Off: it survives a kill of the process. */
+  /**
+   * Calls fsync, so that added and pinned content survives a power loss. Without it the content survives only a kill of
+   * the process.
+   */
   sync: flag(true),
   /** Bytes that may be stored; what `freespace` counts down from. */
   storageMax: field(sizeKind, 10e9, { zeroIsDefault: true }),

@@ -71,8 +71,8 @@ const withStorage = (document: JsonObject, bytes: number): JsonObject =>
   )
 
 /**
- * The document with this membership in place of the former one. `pinset`: another folder for the state, where there was one; who writes the document
- * changes both at once, since a new secret beside the old pinset would bring the old pins into the new cluster.
+ * Replaces the membership in the document. `pinset` names a new folder for the state, if there was a state. Both change
+ * in one write, because a new secret beside the old pinset would bring the old pins into the new cluster.
  */
 export function joined (
   document: JsonObject,

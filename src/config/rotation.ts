@@ -40,8 +40,8 @@ export function isRotating (document: JsonObject): boolean {
 }
 
 /**
- * The document with `next` as its secret, by which it still lets in and reaches those that have the former one. Throws InvalidConfigError where
- * there is no former one, and where too many are being left already; without their text.
+ * Makes `next` the secret of the document. The peer still accepts and reaches members with the former secret. Throws
+ * InvalidConfigError if there is no former secret, or if there are too many already. The error never holds a secret.
  */
 export const withNewSecret = (document: JsonObject, next: string): JsonObject => {
   if (secretOf(document) === '') throw new InvalidConfigError('cluster.secret', 'there is none to change: it is empty')

@@ -20,9 +20,15 @@ export interface Kind<T> {
 export type EmptyVariable = 'refused' | 'kept' | 'taken'
 
 export interface FieldOptions<T> {
-  /** A zero value means that none is given: the default in the file, and what the file says for an empty variable. @default false */
+  /**
+   * A zero value counts as absent. In the file it gives the default. An empty variable gives the value of the file.
+   * @default false
+   */
   readonly zeroIsDefault?: boolean
-  /** Where Go treats an empty variable in another way than others of its type. @default by `required`, `zeroIsDefault` and the kind */
+  /**
+   * Where Go treats an empty variable in another way than others of its type.
+   * @default by `required`, `zeroIsDefault` and the kind
+   */
   readonly emptyVariable?: EmptyVariable
   /** What it comes to when an empty variable takes away what the file says. */
   readonly whenEmptied?: string

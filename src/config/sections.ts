@@ -1,4 +1,7 @@
-/** The list of all sections of `service.json`. A new component is one line in it; defaults, reading, writing and variables follow. */
+/**
+ * The list of all sections of `service.json`. A new component is one line in it; defaults, reading, writing and
+ * variables follow.
+ */
 import { clusterSchema } from './cluster.ts'
 import {
   balancedSchema,
@@ -32,7 +35,10 @@ export interface Section {
   readonly absent: 'off' | 'defaults' | 'refused' | JsonObject
 }
 
-/** Groups and sections; groups in the order in which they are written. The property of a group is the camel case of its key. */
+/**
+ * Groups and sections; groups in the order in which they are written. The property of a group is the camel case of its
+ * key.
+ */
 export const groups = {
   consensus: { crdt: { schema: crdtSchema, absent: 'refused' }, raft: { schema: raftSchema, absent: 'off' } },
   api: {

@@ -12,7 +12,10 @@ import { typeName } from './schema.ts'
 
 const maxBytes = 4 * 2 ** 20
 
-/** A file's bytes, or its text, to a JSON object. Throws InvalidConfigError that says where it breaks, never what it holds: that may be a secret. */
+/**
+ * Parses a file as a JSON object. Throws InvalidConfigError with the place of the fault. The error never quotes the
+ * file, which may hold a secret.
+ */
 export function parseDocument (given: Uint8Array | string, name: string): JsonObject {
   let document: Json
   try {

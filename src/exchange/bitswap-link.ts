@@ -1,4 +1,7 @@
-/** The node that speaks bitswap with the kubo of members: outside the private network, listening nowhere. Loaded when it is first needed. */
+/**
+ * The node that speaks bitswap with the kubo of members: outside the private network, listening nowhere. Loaded when it
+ * is first needed.
+ */
 import { identify } from '@libp2p/identify'
 import type { PeerId, PrivateKey } from '@libp2p/interface'
 import { noise } from '@libp2p/noise'

@@ -27,7 +27,10 @@ const burstMessages = 4
 const burstTime = 10
 /** In a burst, entries are collected for so many ms before they are sent. */
 const gatherTime = 3
-/** After so many collections that brought nothing, only one message in `vainPause` waits for others, until that helps again. */
+/**
+ * After so many waits that collected nothing, only one message in `vainPause` waits for others. That ends when a wait
+ * collects something again.
+ */
 const vainTries = 3
 const vainPause = 32
 

@@ -14,7 +14,10 @@ export interface LocalBlocks {
 export interface FetchOptions extends AbortOptions {
   /** Members to ask first. */
   from?: readonly PeerId[] | undefined
-  /** Reject with a BlockNotFoundError as soon as every connected member has said that it lacks the block. @default wait until one has it */
+  /**
+   * Reject with a BlockNotFoundError as soon as every connected member has said that it lacks the block.
+   * @default wait until one has it
+   */
   onlyNow?: boolean | undefined
   /** Called while bytes of answers come in: on a slow line a block takes long. @default nobody wants to know */
   onBytes?: (() => void) | undefined

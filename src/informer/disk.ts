@@ -14,7 +14,10 @@ export interface DiskInformerOptions {
 
 export interface DiskInformerComponents {
   readonly connector: Pick<IpfsConnector, 'repoStat'>
-  /** Bytes that the peer's own storage budget still has for what others allocate to it; undefined where it has none. @default it has none */
+  /**
+   * Bytes of the storage budget that are left for pins that others allocate here. Undefined without a budget.
+   * @default no budget
+   */
   readonly budgetLeft?: (() => number | undefined) | undefined
   /** @default nobody reads them */
   readonly measures?: Measures | undefined
@@ -23,7 +26,10 @@ export interface DiskInformerComponents {
 /** The wire has an int64 for weights; a kubo without StorageMax says that there is room for 2^64 - 1 bytes. */
 const maxWeight = 2n ** 63n - 1n
 
-/** Publishes `freespace` or `reposize` in bytes; where nothing more fits it is not valid, so that nothing is allocated to this peer. */
+/**
+ * Publishes `freespace` or `reposize` in bytes. The metric is invalid while the store is full, so that nothing is
+ * allocated to this peer.
+ */
 export function diskInformer (
   { connector, budgetLeft, measures = newMeasures() }: DiskInformerComponents,
   { metricTtl = 30_000, metricType = 'freespace' }: DiskInformerOptions = {}

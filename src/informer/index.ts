@@ -13,7 +13,10 @@ import { tagsInformer } from './tags.ts'
 export interface InformerParts {
   readonly connector: Pick<IpfsConnector, 'repoStat'>
   readonly pinQueueSize: () => number
-  /** Bytes that the peer's own storage budget still has for what others allocate to it; undefined where it has none. @default it has none */
+  /**
+   * Bytes of the storage budget that are left for pins that others allocate here. Undefined without a budget.
+   * @default no budget
+   */
   readonly budgetLeft?: (() => number | undefined) | undefined
   readonly measures?: Measures | undefined
 }

@@ -1,4 +1,7 @@
-/** Names of fields in JSON match in any case, as in Go, and of two spellings the last one counts. Names that users choose (metadata, headers, logins) do not. */
+/**
+ * Names of fields in JSON match in any case, as in Go, and of two spellings the last one counts. Names that users
+ * choose (metadata, headers, logins) do not.
+ */
 
 /** An object with fields: neither null nor a list. */
 export const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>

@@ -3,7 +3,10 @@ import { Tokenizer, TokenParser } from '@streamparser/json'
 
 const pieceBytes = 4096
 
-/** The first byte that a parser refuses, or the piece of `step` bytes that it is in; of a word that is in a wrong place the first one. `from`: what is before is known to be fine. */
+/**
+ * Finds the first byte that a parser refuses, to within `step` bytes. For a misplaced word it finds the first byte of
+ * the word. The bytes before `from` are known to be valid.
+ */
 function refusedIn (bytes: Uint8Array, from: number, step: number): number {
   const tokenizer = new Tokenizer()
   const parser = new TokenParser({ paths: [], keepStack: false })
@@ -31,7 +34,10 @@ export interface Place {
   readonly column: number
 }
 
-/** The place of the fault in text that is no JSON: `line 3 column 17`. `isEnd`: what is there is fine, and more should follow. `start`: where the text begins in its file. */
+/**
+ * The place of the fault in invalid JSON, such as `line 3 column 17`. `isEnd` means that the text is valid so far, but
+ * ends too soon. `start` is where the text begins in its file.
+ */
 export function faultIn (
   text: string,
   start: Place = { line: 1, column: 1 }

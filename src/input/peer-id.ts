@@ -1,4 +1,7 @@
-/** Peer IDs as people copy them: base58, the CID of a key, or an address that ends in one. Checked without libp2p, which takes long to load. */
+/**
+ * Peer IDs as people copy them: base58, the CID of a key, or an address that ends in one. Checked without libp2p, which
+ * takes long to load.
+ */
 import { base58btc } from 'multiformats/bases/base58'
 import { decode } from 'multiformats/hashes/digest'
 import { errorText } from '../component.ts'

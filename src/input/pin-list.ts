@@ -1,4 +1,7 @@
-/** Lists of pins as people have them: CIDs in a text, a table, the export of a pinning service. Finds the CIDs by themselves, and the names beside them. */
+/**
+ * Lists of pins as people have them: CIDs in a text, a table, the export of a pinning service. Finds the CIDs by
+ * themselves, and the names beside them.
+ */
 import { base58btc } from 'multiformats/bases/base58'
 import { CID } from 'multiformats/cid'
 import { errorText } from '../component.ts'
@@ -46,7 +49,10 @@ const looksLikeCid = /^(?:\/ip|ip[fn]s:|https?:|qm|baf|z[bd]|k[25]|f01)\S{20,}|^
 const usual = /^b[a-z2-7]{40,}$/
 const first = /^Qm[1-9A-HJ-NP-Za-km-z]{44}$/
 
-/** The text of a CID as the pinset has it. Each CID that is made keeps a table of its texts, which a list of a million cannot afford. */
+/**
+ * The text of a CID as the pinset has it. CID objects cache their texts, which takes too much memory for a list of a
+ * million.
+ */
 function plainText (text: string): string {
   if (usual.test(text)) {
     CID.decode(textBytes(text))

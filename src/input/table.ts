@@ -1,4 +1,7 @@
-/** Rows of a text as people save tables: any usual separator, quotes, line ends of any system; or JSON, as services export it. */
+/**
+ * Rows of a text as people save tables: any usual separator, quotes, line ends of any system; or JSON, as services
+ * export it.
+ */
 import papa from 'papaparse'
 import { isObject } from './field.ts'
 

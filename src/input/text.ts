@@ -95,13 +95,19 @@ export class TextPieces {
   }
 }
 
-/** The text of a file; `name` is the file's, for errors. UTF-8 with or without a byte-order mark, and UTF-16 with one; all else is an InvalidValueError. */
+/**
+ * The text of a file; `name` is the file's, for errors. UTF-8 with or without a byte-order mark, and UTF-16 with one;
+ * all else is an InvalidValueError.
+ */
 export function decodeText (bytes: Uint8Array, name?: string): string {
   const pieces = new TextPieces(name)
   return pieces.next(bytes) + pieces.end()
 }
 
-/** One JSON value. The InvalidValueError says where the text breaks, and never what it holds, which may be a secret. `start`: where the text begins in its file. */
+/**
+ * One JSON value. The InvalidValueError says where the text breaks, and never what it holds, which may be a secret.
+ * `start`: where the text begins in its file.
+ */
 export function parseJsonText (text: string, name = unnamed, start?: Place): unknown {
   // as editors of Windows begin a file
   const json = text.startsWith('\uFEFF') ? text.slice(1) : text

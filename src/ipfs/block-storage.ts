@@ -11,7 +11,10 @@ export interface BlockStorage {
   get: (cid: CID) => Promise<Uint8Array | undefined>
   /** True where there seem to be such bytes; only `get` checks them. */
   has: (cid: CID) => Promise<boolean>
-  /** Survives a kill of the process once it resolves. StorageFullError beyond the limit; a block that is there already costs nothing. */
+  /**
+   * Survives a kill of the process once it resolves. StorageFullError beyond the limit; a block that is there already
+   * costs nothing.
+   */
   put: (block: Block) => Promise<void>
   /**
    * Resolves when everything that was put before is on the disk itself, and survives power loss. Absent where every

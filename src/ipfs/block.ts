@@ -27,7 +27,10 @@ export const inlineBlock = (cid: CID): Uint8Array | undefined =>
 
 const dagJsonCode = 0x0129
 
-/** The CIDs a block links to, in order, each once. Codecs that carry no links have none; a codec that is not known is taken as opaque. */
+/**
+ * The CIDs a block links to, in order, each once. Codecs that carry no links have none; a codec that is not known is
+ * taken as opaque.
+ */
 export function linksOf (cid: CID, bytes: Uint8Array): readonly CID[] {
   try {
     switch (cid.code) {

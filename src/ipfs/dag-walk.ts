@@ -23,7 +23,10 @@ interface Step {
   readonly depth: number
 }
 
-/** Depth first, so that what waits stays small. The first failure ends the walk; a block that `get` does not have is passed over. */
+/**
+ * Walks depth first, so that the queue stays short. The first failure ends the walk. A block that `get` does not have
+ * is skipped.
+ */
 export async function walkDag (
   root: CID,
   get: (cid: CID, options: AbortOptions) => Promise<Uint8Array | undefined>,

@@ -1,4 +1,7 @@
-/** Reads a UnixFS file in order, a bounded number of blocks ahead of the reader. (ipfs-unixfs-exporter reads all of it ahead.) */
+/**
+ * Reads a UnixFS file in order, a bounded number of blocks ahead of the reader. (ipfs-unixfs-exporter reads all of it
+ * ahead.)
+ */
 import type { AbortOptions } from '../component.ts'
 import { DecodeError } from '../errors.ts'
 import { abortWith } from '../signals.ts'

@@ -226,8 +226,8 @@ export class HeliaConnector implements IpfsConnector {
   }
 
   /**
-   * Removes what no pin reaches. Pins that wait or are being made, and blocks that are being added, are left alone. The set of
-   * reached blocks is in memory, at about 100 bytes each.
+   * Removes what no pin reaches. Pins that wait or are being made, and blocks that are being added, are left alone. The
+   * set of reached blocks is in memory, at about 100 bytes each.
    */
   async *repoGc ({ keepRecent = false, ...options }: GcOptions = {}): AsyncGenerator<RepoGcKey> {
     const sweep = this.#guard.beginSweep()

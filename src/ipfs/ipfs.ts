@@ -37,7 +37,10 @@ export interface PinProgressOptions extends AbortOptions {
   onProgress?: ((blocks: number, bytes?: number) => void) | undefined
   /** Called while bytes of a block come in, where the IPFS knows. */
   onBytes?: (() => void) | undefined
-  /** Awaited before each block that has to be fetched; they then come one by one. What it throws ends the pin. @default as fast as they can be had */
+  /**
+   * Awaited before each fetch, so blocks come one by one. An error from it ends the pin.
+   * @default as fast as possible
+   */
   pace?: ((options: AbortOptions) => Promise<void>) | undefined
 }
 

@@ -65,7 +65,10 @@ export function decodeSystem (value: unknown): { readonly repo: string, readonly
   return { repo: typeof repo === 'string' && repo !== '' ? repo : '~/.ipfs', free: available < free ? available : free }
 }
 
-/** The folder of the blocks in an answer to `config?arg=Datastore.Spec`, relative to the repository; undefined where they are in none. */
+/**
+ * The folder of the blocks in an answer to `config?arg=Datastore.Spec`, relative to the repository; undefined where
+ * they are in none.
+ */
 export function decodeBlocksFolder (value: unknown): string | undefined {
   const mounts = list(field(value, 'Value'), 'mounts')
   const store = mounts.find((mount) => field(mount, 'mountpoint') === '/blocks')

@@ -48,7 +48,10 @@ export function multipartOf (
   }
 }
 
-/** Kubo writes each block of a `block/put` before it reads the next; those of a CAR it writes together, at half of the cost. */
+/**
+ * Kubo writes each block of a `block/put` before it reads the next; those of a CAR it writes together, at half of the
+ * cost.
+ */
 export const importPath = 'dag/import?pin-roots=false'
 const smallBlock = 16_384
 

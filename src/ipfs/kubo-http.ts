@@ -18,7 +18,10 @@ export interface KuboRequest {
 export interface KuboResponse {
   readonly status: number
   readonly body: AsyncIterable<Uint8Array>
-  /** Why an answer that had begun is not whole: kubo says so in a trailer, known once the body was read. @default nobody knows (`fetch` has no trailers) */
+  /**
+   * Why an answer was cut off. Kubo says it in a trailer, which is known once the body is read.
+   * @default unknown (`fetch` has no trailers)
+   */
   readonly streamError?: (() => string | undefined) | undefined
 }
 
@@ -31,7 +34,10 @@ export interface KuboShortAnswer {
   readonly body: Uint8Array
 }
 
-/** Posts several short questions that may be asked twice; the answers in their order, or the first failure. All are for one host. */
+/**
+ * Posts several short requests to one host. They must be safe to repeat. Gives the answers in their order, or the first
+ * failure.
+ */
 export type KuboAsk = (
   urls: readonly string[],
   request: Pick<KuboRequest, 'authorization' | 'signal'>

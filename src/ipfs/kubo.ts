@@ -74,7 +74,10 @@ const nowhere: FreeAt = async () => undefined
 
 const addressKey = 'ipfs_connector.ipfshttp.node_multiaddress'
 
-/** The HTTP origin of a `node_multiaddress`: `/ip4/…`, `/ip6/…` or `/dns*` with `/tcp`, and `/http` or `/https` behind it; or `/unix/…`. */
+/**
+ * The HTTP origin of a `node_multiaddress`: `/ip4/…`, `/ip6/…` or `/dns*` with `/tcp`, and `/http` or `/https` behind
+ * it; or `/unix/…`.
+ */
 export function originOf (address: Multiaddr): string {
   const parts = address.getComponents()
   const host = parts[0]?.value

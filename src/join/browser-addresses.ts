@@ -15,11 +15,17 @@ const isNowhere = (address: Multiaddr): boolean =>
   /^\/(ip4\/0\.0\.0\.0|ip6\/::|ip6\/fe80:[^/]*|ip6zone\/[^/]*\/ip6\/[^/]*|ip4\/169\.254\.[^/]*)\//.test(
     address.toString()
   ) || /\/(tcp|udp)\/0(\/|$)/.test(address.toString())
-/** TLS works from any page, plain WebSocket from pages on plain http and to this machine, webrtc-direct from any page but slower. */
+/**
+ * TLS works from any page. Plain WebSocket works from pages on plain HTTP, and to this machine. Webrtc-direct works
+ * from any page, but is slower.
+ */
 const kindOf = (address: Multiaddr): number => has(address, 'wss', 'tls') ? 0 : has(address, 'webrtc-direct') ? 2 : 1
 const withoutPeer = (address: Multiaddr): string => address.toString().replace(/\/p2p\/[^/]+$/, '')
 
-/** Those of `addresses` that a browser can dial, best first: announced ones, then this machine's in its networks, loopback last. */
+/**
+ * Those of `addresses` that a browser can dial, best first: announced ones, then this machine's in its networks,
+ * loopback last.
+ */
 export function browserAddresses (
   addresses: readonly Multiaddr[],
   announced: readonly Multiaddr[] = []

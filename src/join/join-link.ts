@@ -66,8 +66,9 @@ export function encodeJoinFragment (
 }
 
 /**
- * Reads the link in a text, or its fragment with or without `#`; undefined where there is none. Whatever chat, mail and their filters have put around
- * it, or between its lines, is passed over. `isMeant`: it is one, with or without `join=`. Throws InvalidJoinLinkError.
+ * Reads the link in a text, or its fragment with or without `#`. Undefined if there is none. It skips what chat and
+ * mail programs have put around the link or between its lines. With `isMeant`, the text is read as a link even without
+ * `join=`. Throws InvalidJoinLinkError.
  */
 export function decodeJoinLink (text: string, isMeant = false): JoinLink | undefined {
   // Nothing else is a letter of base64url; `=3D` and the like leave their letters.

@@ -1,4 +1,4 @@
-/** Traces: what the core needs of whoever records them, and how work becomes a span. Where nobody records, it costs a look at `undefined`. */
+/** The interface of a tracer, and helpers that run work in a span. Without a tracer they cost one comparison. */
 
 export type SpanAttributes = Readonly<Record<string, string | number | boolean>>
 
@@ -15,7 +15,11 @@ export interface SpanOptions {
   readonly attributes?: SpanAttributes | undefined
   /** Headers of the request: a W3C trace context in them is continued. @default none */
   readonly headers?: { readonly get: (name: string) => string | null } | undefined
-  /** What caused it, the first of them the parent, the others linked; none: it begins a trace of its own. @default the span that runs around it */
+  /**
+   * The spans that caused this one. The first is its parent, and the others are linked. An empty list begins a new
+   * trace.
+   * @default the current span
+   */
   readonly causes?: readonly TracePlace[] | undefined
 }
 

@@ -22,7 +22,10 @@ function notFarther (to: Uint8Array, a: Uint8Array, b: Uint8Array): boolean {
   return true
 }
 
-/** Whether `self` is the closest of itself and `others`, asked for many CIDs: the peers are hashed once. Ties count as closest. */
+/**
+ * Whether `self` is the closest of itself and `others`, asked for many CIDs: the peers are hashed once. Ties count as
+ * closest.
+ */
 export function closestAmong (self: PeerId, others: readonly PeerId[]): (cid: CID) => boolean {
   const own = hash(peerIdToBytes(self))
   const rivals = others.map((peer) => hash(peerIdToBytes(peer)))

@@ -1,4 +1,7 @@
-/** Durations as Go prints and reads them (`1h30m`, `500ms`), and days and weeks, which Go does not read: nothing is written in them. Values are ms; fractions are parts of a ms. */
+/**
+ * Durations as Go prints and reads them (`1h30m`, `500ms`). Days and weeks are read but never written, because Go does
+ * not know them. Values are in ms, and may have fractions.
+ */
 import { InvalidValueError } from '../errors.ts'
 
 const unitMs: Readonly<Record<string, number>> = {

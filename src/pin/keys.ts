@@ -32,7 +32,7 @@ export function textKey (cid: string): string {
   }
 }
 
-/** Bytes of the CID that this text names: what `CID.parse` would give, without the rest of it for the usual base. Throws DecodeError. */
+/** The bytes of the CID in this text. For the usual base this does less work than `CID.parse`. Throws DecodeError. */
 export function textBytes (cid: string): Uint8Array {
   if (!base32Text.test(cid)) {
     try {

@@ -1,4 +1,4 @@
-/** Names of pins compared as people read them: "Zürich" of a Mac is written with other characters than the same word of other systems. */
+/** Compares names of pins as people read them. A Mac writes "Zürich" with other code points than other systems do. */
 
 const plain = /^[\0-\x7f]*$/
 

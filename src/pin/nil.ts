@@ -1,4 +1,7 @@
-/** Go tells nil from empty: nil is left out on the wire and `null` in JSON, empty is written. These two are its nil; to every other reader they are empty. */
+/**
+ * Go distinguishes nil from empty. Nil is left out on the wire, and is `null` in JSON. These two values stand for nil
+ * in the encoders. All other code sees them as empty.
+ */
 
 /** A list that Go holds as nil. */
 export const nilList: readonly never[] = Object.freeze([])

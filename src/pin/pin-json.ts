@@ -132,7 +132,10 @@ export const timeOfPinJson = ({ timestamp }: PinJson): number | undefined =>
 
 type Fields = Readonly<Record<string, unknown>>
 
-/** The pin that parsed JSON describes. Throws InvalidValueError naming the field; unknown fields are ignored, `null` is absent. */
+/**
+ * The pin that parsed JSON describes. Throws InvalidValueError naming the field; unknown fields are ignored, `null` is
+ * absent.
+ */
 export function pinFromJson (value: unknown): Pin {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {
     throw new InvalidValueError('pin', 'not an object')

@@ -43,7 +43,10 @@ export function meets ({ name, namePrefix = '', metadata = {} }: PinConditions, 
 
 const decoder = new TextDecoder()
 
-/** The same for stored lines. Most of a million are told by their text, without a parse; one that is no JSON meets nothing. */
+/**
+ * The same for stored lines. Most lines are decided by their text, without parsing. A line that is not JSON matches
+ * nothing.
+ */
 export function lineTest (conditions: PinConditions): (line: Uint8Array) => boolean {
   const { name, namePrefix = '', metadata = {} } = conditions
   /** Of each, the line has one. */

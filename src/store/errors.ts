@@ -1,6 +1,9 @@
 /** What can go wrong with a store, whatever keeps it. */
 
-/** `locked`: another process has it open; `damaged`: its files do not fit together; `closed`: used before open or after close; `full`: no room to write. */
+/**
+ * `locked`: another process has it open; `damaged`: its files do not fit together; `closed`: used before open or after
+ * close; `full`: no room to write.
+ */
 export type StoreErrorReason = 'locked' | 'damaged' | 'closed' | 'full' | 'unavailable'
 
 export class StoreError extends Error {

@@ -31,15 +31,22 @@ export interface Store {
   /** All or nothing, and durable against a kill of the process when it resolves. */
   batch: (operations: readonly StoreOperation[], options?: BatchOptions) => Promise<void>
   /**
-   * Range reads come in chunks (up to about 1000 items), each as the store is when it is read: what is there all the time comes once,
-   * what comes or goes meanwhile may be among it or not. However slow the reader is, nothing is held for it longer than a moment.
+   * Range reads come in chunks of up to about 1000 items. They are no snapshot. An entry that exists all the time comes
+   * once. One that is added or removed meanwhile may be missed. A slow reader holds nothing open in the store.
    */
   entries: (range: StoreRange) => AsyncIterable<ReadonlyArray<readonly [key: string, value: Uint8Array]>>
   keys: (range: StoreRange) => AsyncIterable<readonly string[]>
   values: (range: StoreRange) => AsyncIterable<readonly Uint8Array[]>
-  /** Batches may be missing here and there, not only the last ones: after a power loss, or where the store dropped what was damaged. @default false */
+  /**
+   * Any batch may be missing, not only the last ones. That happens after a power loss, or when the store dropped
+   * damaged data.
+   * @default false
+   */
   readonly mayHaveGaps?: boolean | undefined
-  /** To be called after a batch failed, before reading what the next one builds on: afterwards the failed one is there or not, and stays so. */
+  /**
+   * Call this after a batch failed, before reading for the next one. Afterwards the failed batch is either written or
+   * not, and that no longer changes.
+   */
   readonly mend?: (() => Promise<void>) | undefined
   close: () => Promise<void>
 }

@@ -111,7 +111,10 @@ export class Operations {
     return keys.sort()
   }
 
-  /** A new operation in place of any other, or undefined when one of this type is under way: that one gets the new options. */
+  /**
+   * Starts an operation, which replaces any other. If one of this type is under way, that one gets the new options, and
+   * the result is undefined.
+   */
   enqueue (type: OperationType, pin: Pin, { now, priority: isPriority, after }: Enqueued): OperationState | undefined {
     const key = pin.cid.toString()
     const existing = this.get(pin.cid)

@@ -1,4 +1,4 @@
-/** Pins that failed, each with the time of its next attempt: longer after every failure, and no more of them than a limit. */
+/** A bounded set of failed pins, each with the time of its next attempt. The pause grows with every failure. */
 import type { CID } from 'multiformats/cid'
 import { backoffTime } from '../backoff.ts'
 import type { Clock } from '../component.ts'

@@ -1,4 +1,6 @@
-/** What happens when there is no room: what failed attempts left is removed, and everybody waits until there may be room again. */
+/**
+ * Handles a full store. It removes what failed attempts left behind, and lets pins wait until there may be room again.
+ */
 import { backoffTime } from '../backoff.ts'
 import type { Clock, Logger } from '../component.ts'
 import { errorText } from '../component.ts'

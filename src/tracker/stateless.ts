@@ -70,9 +70,16 @@ export interface StatelessTrackerOptions {
   readonly priorityPinMaxAge?: number | undefined
   /** Attempts after which it no longer is. @default 5 */
   readonly priorityPinMaxRetries?: number | undefined
-  /** Where everything pinned here has a budget of bytes (`shareWithin`): what does not fit is `remote`. Given, so that tabs do not carry its code; a light peer has no such budget. @default no limit */
+  /**
+   * Keeps pins within a storage budget (`shareWithin`). Pins that do not fit are `remote`. It is passed in, so that its
+   * code stays out of the bundle for tabs. A light peer has no such budget.
+   * @default no limit
+   */
   readonly share?: ((parts: KeeperParts) => Keeper) | undefined
-  /** This peer is light: what is pinned everywhere it keeps as it can, and says `remote` of what it does not. @default it is not */
+  /**
+   * Makes this a light peer. Of the pins for all peers it keeps those that it can, and reports the others as `remote`.
+   * @default not light
+   */
   readonly light?: LightOptions | undefined
 }
 

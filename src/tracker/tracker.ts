@@ -21,7 +21,10 @@ export interface RecoverOptions extends AbortOptions {
 }
 
 export interface PinTracker extends Startable {
-  /** The pinset holds this pin now: pin it here, or unpin it when it is allocated elsewhere. Idempotent; returns once queued. */
+  /**
+   * The pinset holds this pin now: pin it here, or unpin it when it is allocated elsewhere. Idempotent; returns once
+   * queued.
+   */
   track: (pin: Pin) => void
   /** The pinset no longer holds it. */
   untrack: (cid: CID) => void

@@ -67,7 +67,10 @@ export function isLoopback (address: Multiaddr): boolean {
     : bytes.subarray(0, 15).every((byte) => byte === 0) && bytes[15] === 1
 }
 
-/** Global unicast as Go's net package counts it: also private ranges, but neither unspecified, loopback, link-local, multicast nor broadcast. */
+/**
+ * Global unicast as Go's net package counts it: also private ranges, but neither unspecified, loopback, link-local,
+ * multicast nor broadcast.
+ */
 function isGlobalUnicast (ip: Uint8Array): boolean {
   const [first = 0, second = 0] = ip
   if (ip.every((byte) => byte === 0)) return false
@@ -103,7 +106,10 @@ export function isLocal (address: Multiaddr): boolean {
     || privateRanges.some(([range, bits]) => samePrefix(plain(ip), ipOf(multiaddr(range)) ?? ip, bits))
 }
 
-/** Tells which addresses `no_announce_multiaddress` hides: each entry an exact address, or a range such as `/ip4/10.0.0.0/ipcidr/8`. */
+/**
+ * Tells which addresses `no_announce_multiaddress` hides: each entry an exact address, or a range such as
+ * `/ip4/10.0.0.0/ipcidr/8`.
+ */
 export function hiddenBy (entries: readonly Multiaddr[]): (address: Multiaddr) => boolean {
   const exact = new Set<string>()
   const ranges: Array<readonly [Uint8Array, number]> = []

@@ -27,7 +27,10 @@ export const resolverOf = (dns?: MultiaddrResolveOptions['dns']): NameResolver =
 /** Stands for other addresses. */
 export const isName = (address: Multiaddr): boolean => address.getComponents()[0]?.name === 'dnsaddr'
 
-/** The same list with each `/dnsaddr` address replaced by those it stands for; what does not resolve is left out and reported. */
+/**
+ * The same list with each `/dnsaddr` address replaced by those it stands for; what does not resolve is left out and
+ * reported.
+ */
 export async function resolveNames (
   addresses: readonly Multiaddr[],
   resolve: NameResolver = resolverOf(),

@@ -1,11 +1,17 @@
-/** What a member's libp2p node is made of and how it is set. Named by the package's declarations, so it refers to no library that is bundled. */
+/**
+ * The parts and settings of a member's libp2p node. The package's declarations import this file, so it must not refer
+ * to a bundled library.
+ */
 import type { MultiaddrResolveOptions, PeerDiscovery, PrivateKey, Transport } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Datastore } from 'interface-datastore'
 import type { Uint8ArrayList } from 'uint8arraylist'
 import type { StreamLimits } from './stream-watch.ts'
 
-/** What packages of libp2p export: makes a part of the node out of others. A method's type, since each names those that it needs. */
+/**
+ * A factory as libp2p packages export it. It has the type of a method, so that each factory may name the components
+ * that it needs.
+ */
 type Factory<Part> = { create(components: object): Part }['create']
 
 type Bytes = Uint8Array | Uint8ArrayList
@@ -58,7 +64,10 @@ export interface Libp2pParts {
   readonly peerDiscovery?: Array<Factory<PeerDiscovery>> | undefined
   /** More services: the DHT, relaying, port mapping… */
   readonly services?: Record<string, Factory<unknown>> | undefined
-  /** Resolves names that stand for addresses. @default the library's own: the system's DNS, and public resolvers in browsers */
+  /**
+   * Resolves names that stand for addresses.
+   * @default the library's own: the system's DNS, and public resolvers in browsers
+   */
   readonly dns?: MultiaddrResolveOptions['dns'] | undefined
   /** @default the library's own */
   readonly noiseCrypto?: NoiseCrypto | undefined

@@ -7,7 +7,10 @@ import type { ByteCounter } from './bandwidth.ts'
 import { StreamResetError } from './errors.ts'
 import type { ByteStream } from './transport.ts'
 
-/** Bytes per write to the muxer, so that a large write waits between its parts: with the muxer's header they fill one message of noise. */
+/**
+ * Bytes per write to the muxer, so that a large write waits between its parts. With the muxer's header they fill one
+ * Noise message.
+ */
 const writeSize = 65_519 - 12
 /** Unread bytes at which the remote must wait, and at which it may go on. */
 const readHigh = 262_144

@@ -77,7 +77,10 @@ export class MemberProof {
     return this.#theirs !== undefined
   }
 
-  /** What to answer. Throws DifferentSecretError where the remote uses another secret, MemberProofError where it breaks the rules. */
+  /**
+   * What to answer. Throws DifferentSecretError where the remote uses another secret, MemberProofError where it breaks
+   * the rules.
+   */
   receive (frame: ProofFrame): readonly ProofFrame[] {
     const { role, nonce } = this.#parts
     if (++this.#frames > maxFrames) throw new MemberProofError('the remote does not end its membership proof')

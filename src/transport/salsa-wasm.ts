@@ -9,7 +9,9 @@ export interface Salsa {
 
 const pages = 2
 const pageSize = 65_536
-/** Bytes per call into the module: what stays in a processor's nearer caches, and leaves room for parts of blocks at both ends. */
+/**
+ * Bytes per call into the module. They fit into the processor's cache, and leave room for partial blocks at both ends.
+ */
 const windowSize = pageSize
 const blockSize = 64
 

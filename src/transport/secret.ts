@@ -2,7 +2,10 @@
 import { base16 } from 'multiformats/bases/base16'
 import { InvalidConfigError } from '../errors.ts'
 
-/** The 32 bytes of `cluster.secret`; undefined for the empty string, which means no private network. The text never gets into the error. */
+/**
+ * The 32 bytes of `cluster.secret`; undefined for the empty string, which means no private network. The text never gets
+ * into the error.
+ */
 export function parseSecret (hex: string): Uint8Array | undefined {
   if (hex === '') return undefined
   if (!/^[0-9a-fA-F]{64}$/.test(hex)) {

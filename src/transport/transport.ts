@@ -66,7 +66,10 @@ export interface Transport extends Startable {
   unhandle: (protocol: string) => Promise<void>
   /** Keep the connection to this peer and its addresses (trusted peers). */
   protect: (peer: PeerId) => void
-  /** The peer did what no honest one does; 100 points within a short time, and it is disconnected and refused for a while (misconduct.ts). */
+  /**
+   * Reports something that no honest peer does. With 100 points in a short time, the peer is disconnected and refused
+   * for a while (misconduct.ts).
+   */
   penalize: (peer: PeerId, offence: string, points: number) => void
   /** Peers that were members, or were named as such, and turned out to use another cluster secret. @default nobody */
   refusals?: () => Promise<readonly PeerId[]>

@@ -1,4 +1,7 @@
-/** WebRTC in both homes: tab to tab through a relay, and tab to a Node peer directly. Membership is proven in membership.ts. */
+/**
+ * WebRTC in Node and in browsers: tab to tab through a relay, and tab to a Node peer directly. Membership is proven in
+ * membership.ts.
+ */
 import { webRTC, webRTCDirect } from '@libp2p/webrtc'
 import type { Libp2pParts } from './libp2p-parts.ts'
 

@@ -1,4 +1,7 @@
-/** What members say of one pin, counted. Durable copies are those of servers that are there; a guest never makes a pin look bad. */
+/**
+ * Counts the statuses that members report for one pin. Only copies on reachable servers are durable. A guest never
+ * makes a pin look bad.
+ */
 import type { PinInfoShort } from '../../src/pin/pin-info.ts'
 import type { TrackerStatus } from '../../src/pin/status.ts'
 import type { Members } from './members.ts'

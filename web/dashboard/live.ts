@@ -10,7 +10,11 @@ export interface LiveSource {
   readonly events: (options: AbortOptions) => AsyncIterable<ApiEvent>
   /** Resolves when the peer answers at all. */
   readonly probe: (options: AbortOptions) => Promise<unknown>
-  /** Where `probe` waits for a member: for how long, in ms, before this counts as offline; asked again after one went away. @default not asked */
+  /**
+   * How long `probe` may wait for a member, in ms, before the page counts as offline. It is called again after a member
+   * has left.
+   * @default not asked
+   */
   readonly recheckAfter?: number | undefined
 }
 
@@ -134,7 +138,10 @@ export class LiveStream implements Live {
     }
   }
 
-  /** Rejects once what is asked does not answer: a broken network ends no stream, and a member that leaves may have been the last. */
+  /**
+   * Rejects once the peer stops answering. This is needed because a broken network ends no stream, and a member that
+   * leaves may have been the last.
+   */
   async #lost (signal: AbortSignal): Promise<never> {
     const { recheckAfter, probe } = this.#source
     const { promise, reject } = Promise.withResolvers<never>()

@@ -1,4 +1,7 @@
-/** Who is in the cluster, as the peer that is asked knows it: who is there, who is silent, and which of them are tabs. Known to every view, asked for once. */
+/**
+ * The members that the peer knows: which are reachable, which are silent, and which are tabs. They are loaded once for
+ * all views.
+ */
 import type { Member as ClusterMember } from '../../src/cluster/types.ts'
 import { answerCode } from './problem.ts'
 import type { Session } from './session.ts'

@@ -1,4 +1,7 @@
-/** What the page remembers on this device: which peer it showed last, the peer of this browser, a login where the user asked for it, and the token of the address that it was opened by. Never the secret. */
+/**
+ * What the page remembers on this device: which peer it showed last, the peer of this browser, a login where the user
+ * asked for it, and the token of the address that it was opened by. Never the secret.
+ */
 
 export interface Login {
   readonly user: string

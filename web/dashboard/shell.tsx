@@ -144,7 +144,8 @@ export function Shell ({ session }: { readonly session: Session }): JSX.Element 
   }, [session])
   useEffect(() => {
     document.title = `${titles.get(place) ?? 'Pin'} · ${session.title} · pinswarm`
-    // A new view is read from its start, unless it says where to go on; the first one leaves the focus where the browser put it.
+    // A new view gets the focus at its start, unless it names another place. The first view leaves the focus where the
+    // browser put it.
     if (!isFirst.current && main.current?.contains(document.activeElement) !== true) main.current?.focus()
     isFirst.current = false
   }, [address])

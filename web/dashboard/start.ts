@@ -28,7 +28,10 @@ export interface TakenLink {
   readonly problem?: string | undefined
 }
 
-/** What follows `#` where that is this name and a value; it leaves the address, and the history, at once. Mail and chat may have encoded the `=`. */
+/**
+ * The fragment of the URL, if it has this name and a value. It is removed from the address bar and the history at once.
+ * Mail and chat programs may have encoded the `=`.
+ */
 function takeFragment (name: string): string | undefined {
   const { hash } = location
   if (!new RegExp(`^#${name}(=|%3D)`, 'i').test(hash)) return undefined

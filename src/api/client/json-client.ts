@@ -1,4 +1,7 @@
-/** Every call of the REST API, with answers as the JSON that was sent. `ClusterClient` gives them types; programs that print JSON use this one. */
+/**
+ * Every call of the REST API, with answers as the JSON that was sent. `ClusterClient` gives them types; programs that
+ * print JSON use this one.
+ */
 import type { VerifyOptions } from '../../cluster/verify.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
@@ -35,7 +38,10 @@ export interface ScopeOptions extends AbortOptions {
 }
 
 export interface AddCallOptions extends AddRequest, AbortOptions {
-  /** Bytes of the body handed to the network so far. The upload is then a stream, which fetch in browsers sends over HTTP/2 only. */
+  /**
+   * Bytes of the body handed to the network so far. The upload is then a stream, which fetch in browsers sends over
+   * HTTP/2 only.
+   */
   readonly onUpload?: ((bytes: number) => void) | undefined
 }
 
@@ -323,7 +329,10 @@ export class JsonClient {
     return asText((await this.#value('POST', '/token', options))['token'], 'token')
   }
 
-  /** Uploads entries, depth first, and yields what was added as it is; the last one is the root. Content is read as the network takes it. */
+  /**
+   * Uploads entries depth first, and yields each once it is added. The last one is the root. Content is read only as
+   * fast as it is sent.
+   */
   async *add (
     entries: readonly UploadEntry[] | AsyncIterable<UploadEntry>,
     { signal, onUpload, ...add }: AddCallOptions = {}

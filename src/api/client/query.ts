@@ -133,7 +133,10 @@ export interface EventsRequest {
   readonly types?: ReadonlyArray<ApiEvent['type']> | undefined
   /** Only what is about one of these. Events of peers, alerts and `sync:progressed` are about no CID. */
   readonly cids?: readonly Identifier[] | undefined
-  /** Only what is about one of these. `pin:added` and `pin:removed` are about no peer; statuses and progress are about the peer that is asked. */
+  /**
+   * Only events about one of these peers. `pin:added` and `pin:removed` are about no peer. Statuses and progress are
+   * about the peer that is asked.
+   */
   readonly peers?: readonly Identifier[] | undefined
 }
 

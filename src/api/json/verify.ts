@@ -1,4 +1,7 @@
-/** What a verification finds, as lines: `{"cid","name","status","missing","mended","error"}` for each pin, and `{"progress":{…}}` between them. */
+/**
+ * What a verification finds, as lines: `{"cid","name","status","missing","mended","error"}` for each pin, and
+ * `{"progress":{…}}` between them.
+ */
 import type { VerifyProgress, VerifyStep } from '../../cluster/verify.ts'
 import { cidOf } from './ids.ts'
 import type { Json, JsonObject } from './json.ts'

@@ -80,7 +80,10 @@ export async function* multipartChunks (
   yield take()
 }
 
-/** The body as one Blob that refers to its files: browsers upload it without reading it into memory. Undefined when some content is a stream. */
+/**
+ * The body as one Blob that refers to its files: browsers upload it without reading it into memory. Undefined when some
+ * content is a stream.
+ */
 export function multipartBlob (entries: readonly UploadEntry[], boundary: string): Blob | undefined {
   const parts: BlobPart[] = []
   for (const [index, entry] of entries.entries()) {

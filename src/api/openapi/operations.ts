@@ -1,4 +1,7 @@
-/** What is said of each endpoint, by the name that its route carries. Routes take these names as types alone: who serves no description loads none. */
+/**
+ * The description of each endpoint, by the name of its route. Routes import these names only as types, so the texts are
+ * loaded only where they are served.
+ */
 import type { Operation } from './operation.ts'
 import { contentOperations } from './operations/content.ts'
 import { healthOperations } from './operations/health.ts'

@@ -97,7 +97,10 @@ async function named (context: ProxyContext, args: readonly string[], { mode }: 
 const notPinned = (arg: string, cause?: unknown): KuboApiError =>
   new KuboApiError(500, `Error: path '${arg}' is not pinned`, { cause })
 
-/** The whole of a listing that may have millions; a failure before its first piece is an error answer, one after it cuts the connection. */
+/**
+ * Streams a listing of any length. A failure before the first piece gives an error answer. A later one cuts the
+ * connection.
+ */
 async function whole (texts: AsyncGenerator<string>): Promise<ApiResponse> {
   const encoder = new TextEncoder()
   const first = await texts.next()

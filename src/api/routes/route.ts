@@ -30,7 +30,11 @@ export interface RequestParts {
   readonly param: (name: string) => string
 }
 
-/** A method and a path pattern with its handler; of two that match, the first counts. A scoped token needs all of the scopes. @default ['admin'] */
+/**
+ * A method and a path pattern with its handler; of two that match, the first counts. A scoped token needs all of the
+ * scopes.
+ * @default ['admin']
+ */
 export type Route<C> = readonly [
   method: 'GET' | 'POST' | 'DELETE' | 'PUT',
   path: string,

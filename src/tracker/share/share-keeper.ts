@@ -267,7 +267,10 @@ class ShareKeeper implements Keeper {
     return missed
   }
 
-  /** The pin as the pinset has it, and its size as its root says; undefined where it is not wanted or its root is out of reach. */
+  /**
+   * The pin from the pinset, and the size that its root block states. Undefined if the pin is not wanted, or the root
+   * cannot be fetched.
+   */
   async #sized (cid: CID, signal: AbortSignal): Promise<{ readonly pin: Pin, readonly size: number } | undefined> {
     const key = cid.toString()
     const pin = await this.#parts.pinset.get(cid, { signal })

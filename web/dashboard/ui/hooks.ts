@@ -35,9 +35,9 @@ export type Loaded<T> =
   | { readonly kind: 'loaded', readonly value: T }
 
 /**
- * What a call answers; asked again after an interruption, after these events, and by the function that comes back.
- * Old values stay while new ones are on their way. `key` says which call it is. Events come in crowds: a call under way is not cut off
- * by them, but followed by one more.
+ * Loads the answer of a call, which `key` identifies. It loads again after an interruption, after these events, and
+ * when the returned function is called. The old value stays until the new one is there. Events do not abort a running
+ * call. One more call follows it.
  */
 export function useLoaded<T> (
   session: Session,

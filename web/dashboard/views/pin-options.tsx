@@ -75,8 +75,8 @@ function metadataOf (text: string): Part<Readonly<Record<string, string>>> {
 }
 
 /**
- * The request that the form makes, or what is wrong with it. Of the pin that is changed (`before`) stays as it is what the form shows less
- * exactly than it is, and nobody touched: seconds, and metadata with line breaks or equals signs in keys.
+ * The request that the form makes, or what is wrong with it. The form shows some values inexactly: seconds, and
+ * metadata with line breaks or equals signs in keys. If the user has not touched them, they stay as in `before`.
  */
 export function requestFrom (
   draft: OptionsDraft,

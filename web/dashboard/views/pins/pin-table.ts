@@ -22,7 +22,10 @@ const knowledges: readonly Knowledge[] = ['none', 'listed', 'stale', 'asked']
 
 const goZeroTime = '0001-'
 
-/** Reads one line of a listing; undefined where it is not a pin. Values are not decoded further: a hundred thousand of them come at once. */
+/**
+ * Reads one line of a listing; undefined where it is not a pin. Values are not decoded further: a hundred thousand of
+ * them come at once.
+ */
 export function rowOf (line: Readonly<Record<string, unknown>>, self: string): PinRow | undefined {
   const { cid, name, timestamp, type, allocations, replication_factor_min: min, replication_factor_max: max } = line
   if (typeof cid !== 'string' || cid === '') return undefined

@@ -1,4 +1,6 @@
-/** Virtual rows: a few elements that move, and change only what differs. Made by hand, for every frame counts while scrolling. */
+/**
+ * Virtual rows: a few elements are moved and reused. They use the DOM directly, because scrolling must not drop frames.
+ */
 import type { PinList } from './pin-list.ts'
 import { RowSlot } from './row-slot.ts'
 import { rowText } from './row-text.ts'

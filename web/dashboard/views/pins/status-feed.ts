@@ -1,4 +1,4 @@
-/** Statuses of pins: of those that somebody works on or failed as a listing, of those in sight by asking, and as they change. */
+/** Keeps the statuses of pins current. It lists busy and failed pins, asks for the visible ones, and follows events. */
 import type { PinInfoShort } from '../../../../src/pin/pin-info.ts'
 import { parseStatusFilter } from '../../../../src/pin/status.ts'
 import type { PinProgress } from '../../../../src/tracker/tracker.ts'
