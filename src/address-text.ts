@@ -9,9 +9,17 @@ const maxLength = 4096
 const maxIdLength = 128
 const maxHashLength = 256
 
-/** libp2p also takes a URL for a peer ID. Neither libp2p nor Go can read the text of such an ID again. */
+/** Longer public keys are hashed. */
+const maxInlineKey = 42
+
+/** libp2p also makes peer IDs of URLs, of padded keys and of hashes of a wrong length. Their text cannot be read again. */
+export function namesKey (peer: PeerId): boolean {
+  const { size } = peer.toMultihash()
+  return peer.type === 'RSA' ? size === 32 : peer.type !== 'url' && size <= maxInlineKey
+}
+
 export function withKey (peer: PeerId): PeerId {
-  if (peer.type === 'url') throw new Error('it holds no public key')
+  if (!namesKey(peer)) throw new Error('it names no public key')
   return peer
 }
 

@@ -2,7 +2,7 @@ import { peerIdFromMultihash } from '@libp2p/peer-id'
 import { multiaddr } from '@multiformats/multiaddr'
 import { varint } from 'multiformats'
 import { base58btc } from 'multiformats/bases/base58'
-import { identity } from 'multiformats/hashes/identity'
+import * as Digest from 'multiformats/hashes/digest'
 import { describe, expect, it } from 'vitest'
 import { addressOfText, peerIdOfText } from '../src/address-text.ts'
 import { decodePingValue } from '../src/monitor/ping-value.ts'
@@ -74,18 +74,23 @@ it('lists a pin without an origin that has no text', () => {
   expect(found.map(({ origins }) => origins.join())).toEqual(['/dns4/a.b', '/dns4/a.b'])
 })
 
-describe('a URL in the place of a public key', () => {
-  const url = identity.digest(new TextEncoder().encode('http://a/'))
-
+describe.each([
+  ['a URL', Digest.create(0, new TextEncoder().encode('http://a/'))],
+  ['a SHA-256 of 36 bytes', Digest.create(0x12, new Uint8Array(36))],
+  [
+    'a key with an unknown field',
+    Digest.create(0, Uint8Array.of(...testPeer(1).toMultihash().digest, 0x1a, 90, ...new Uint8Array(90)))
+  ]
+])('%s', (_, multihash) => {
   it('is no peer ID', () => {
-    const text = base58btc.baseEncode(url.bytes)
-    expect(() => peerIdOfText(text)).toThrow('it holds no public key')
-    expect(() => peerIdFromBytes(url.bytes)).toThrow('it holds no public key')
+    const text = base58btc.baseEncode(multihash.bytes)
+    expect(() => peerIdOfText(text)).toThrow()
+    expect(() => peerIdFromBytes(multihash.bytes)).toThrow('it names no public key')
     expect(decodePingValue(JSON.stringify({ ipfs_id: text })).ipfsId).toBeUndefined()
   })
 
   it('is left out of the allocations of a pin', () => {
-    const found = listed({ ...testPin(1), allocations: [peerIdFromMultihash(url), testPeer(1)] })
+    const found = listed({ ...testPin(1), allocations: [peerIdFromMultihash(multihash), testPeer(1)] })
     expect(found.map(({ allocations }) => allocations.join())).toEqual([peer, peer])
   })
 })

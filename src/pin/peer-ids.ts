@@ -4,7 +4,7 @@ import { peerIdFromMultihash } from '@libp2p/peer-id'
 import { CODE_P2P, type Multiaddr, multiaddr, registry, V } from '@multiformats/multiaddr'
 import { varint } from 'multiformats'
 import * as Digest from 'multiformats/hashes/digest'
-import { encodableAddress, peerIdOfText, withKey } from '../address-text.ts'
+import { encodableAddress, namesKey, peerIdOfText, withKey } from '../address-text.ts'
 import { errorText } from '../component.ts'
 import { DecodeError } from '../errors.ts'
 import { LruMap } from '../lru-map.ts'
@@ -48,11 +48,10 @@ const peerIdReader = (check: (peer: PeerId) => PeerId): (bytes: Uint8Array) => P
 
 /** The peer ID with this binary multihash. Throws DecodeError. */
 export const peerIdFromBytes = peerIdReader(withKey)
-const peerIdOrUrl = peerIdReader((peer) => peer)
+const anyPeerId = peerIdReader((peer) => peer)
 
-/** Leaves out URLs instead of refusing them, so that a stored pin with one can still be read and removed. */
-export const allocationsFromBytes = (list: readonly Uint8Array[]): PeerId[] =>
-  list.map(peerIdOrUrl).filter(({ type }) => type !== 'url')
+/** Leaves out IDs that name no key, so that a stored pin with one can still be read and removed. */
+export const allocationsFromBytes = (list: readonly Uint8Array[]): PeerId[] => list.map(anyPeerId).filter(namesKey)
 
 function sharedByText<T> (parse: (text: string) => T): (text: string) => T {
   const known = new LruMap<string, T>(maxShared)
