@@ -7,7 +7,7 @@ import { isEverywhere } from '../../pin/pin.ts'
 /** Addresses of the IPFS of those that are to hold the pin, as their pings announce them. */
 export function delegatesOf (cluster: Pick<Cluster, 'metrics'>, pin: Pin): readonly string[] {
   const holders = isEverywhere(pin) ? undefined : new Set(pin.allocations.map(String))
-  return cluster.metrics('ping').flatMap(({ peer, value }) =>
-    holders === undefined || holders.has(peer.toString()) ? ipfsAddressesIn(value).map(String) : []
+  return cluster.metrics('ping').flatMap((ping) =>
+    holders === undefined || holders.has(ping.peer.toString()) ? ipfsAddressesIn(ping).map(String) : []
   )
 }
