@@ -1,4 +1,5 @@
 /** What the store remembers of a server, so that a restart forgets nobody. */
+import { maxTime } from '../pin/go-time.ts'
 
 export interface MemberRecord {
   readonly name: string
@@ -12,8 +13,6 @@ export interface MemberRecord {
 
 /** UTF-16 units. */
 export const maxName = 256
-/** The end of the year 9999. Later times cannot be printed. */
-const lastTime = 253_402_300_799_999
 
 export const encodeMember = ({ name, lastSeen, isHolder, isRemoved }: MemberRecord): Uint8Array =>
   new TextEncoder().encode(
@@ -38,7 +37,7 @@ export function decodeMember (bytes: Uint8Array): MemberRecord | undefined {
   if (typeof name !== 'string') return undefined
   return {
     name: name.slice(0, maxName),
-    lastSeen: typeof seen === 'number' && seen > 0 && seen <= lastTime ? seen : undefined,
+    lastSeen: typeof seen === 'number' && seen > 0 && seen <= maxTime ? seen : undefined,
     isHolder: holder === true,
     isRemoved: removed === true
   }

@@ -82,5 +82,5 @@ export class MemoryBlockStorage implements BlockStorage {
 }
 
 /** A block that is stored, or that its CID holds. */
-export const localBlock = async (storage: BlockStorage, cid: CID): Promise<Uint8Array | undefined> =>
+export const localBlock = async (storage: Pick<BlockStorage, 'get'>, cid: CID): Promise<Uint8Array | undefined> =>
   inlineBlock(cid) ?? await storage.get(cid)

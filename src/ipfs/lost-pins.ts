@@ -10,7 +10,7 @@ import type { Clock, ComponentLogger, Logger, Startable } from '../component.ts'
 import { errorText, systemClock, timeSince } from '../component.ts'
 import { abortWith } from '../signals.ts'
 import type { Store } from '../store/store.ts'
-import type { BlockStorage } from './block-storage.ts'
+import { type BlockStorage, localBlock } from './block-storage.ts'
 import { inlineBlock } from './block.ts'
 import { walkDag } from './dag-walk.ts'
 import type { PinRecord } from './pin-records.ts'
@@ -158,7 +158,7 @@ class Search implements LostPinSearch {
     const part = abortWith(walk, signal)
     try {
       await walkDag(root, async (cid) => {
-        const block = inlineBlock(cid) ?? await this.#parts.storage.get(cid)
+        const block = await localBlock(this.#parts.storage, cid)
         if (block === undefined) {
           missing ??= cid
           walk.abort(new Error('a block is missing'))

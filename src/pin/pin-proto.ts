@@ -4,6 +4,7 @@ import type { CID } from 'multiformats/cid'
 import { cidOfBytes } from '../cid-bytes.ts'
 import { errorText } from '../component.ts'
 import { DecodeError } from '../errors.ts'
+import { maxTime } from './go-time.ts'
 import { nilList, nilMap } from './nil.ts'
 import { allocationsFromBytes, multiaddrFromBytes, peerIdToBytes } from './peer-ids.ts'
 import { modeOf, type Pin, pinTypes } from './pin.ts'
@@ -19,7 +20,7 @@ import {
 const maxPinBytes = 2 * 1024 * 1024
 const maxEntries = 65_536
 /** Last second of year 9999: later times have no RFC 3339 form. */
-const maxSeconds = 253_402_300_799
+const maxSeconds = Math.floor(maxTime / 1000)
 
 const noBytes = new Uint8Array(0)
 const textEncoder = new TextEncoder()
