@@ -20,6 +20,7 @@ const runtimeOnly = [
   'test/node/**',
   'test/web/**',
   'test/interop/**',
+  'test/network/**',
   'test/e2e/**',
   'test/bench/**',
   'test/chaos/processes/**',
@@ -86,6 +87,18 @@ export default defineConfig({
           include: ['test/e2e/**/*.test.ts', 'test/chaos/processes/**/*.test.ts'],
           testTimeout: 300_000,
           hookTimeout: 120_000
+        }
+      },
+      {
+        // These tests mostly wait for default timers, so all of them run at once, after the other projects.
+        test: {
+          name: 'network',
+          include: ['test/network/**/*.test.ts'],
+          sequence: { groupOrder: 1 },
+          maxWorkers: 32,
+          maxConcurrency: 32,
+          testTimeout: (15 + Number(process.env['NETWORK_SOAK_MINUTES'] ?? 0)) * 60_000,
+          hookTimeout: 300_000
         }
       },
       {

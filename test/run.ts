@@ -1,5 +1,7 @@
 /**
- * npm test [-- vitest arguments]: every project in Node and in Chromium, then real tabs by Playwright (without arguments only).
+ * npm test [-- arguments]: the vitest projects in Node and in Chromium, real tabs with Playwright, then the network suite.
+ * Arguments select tests: names that end in `.spec.ts` go to Playwright, all others to vitest.
+ * With TEST_REQUIRES set, a skipped test fails the run, unless it lacks a prerequisite that the list does not name.
  * The last line sums what the runners counted: `N passed, N failed, N skipped`. Exit code 0 only when nothing failed and something passed.
  */
 import { spawn } from 'node:child_process'
@@ -9,6 +11,7 @@ import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
 import { needBrowser } from './browser.ts'
 import { escapedErrorsFile } from './escaped-errors.ts'
+import { has, missingIn, remedy, required } from './prerequisites.ts'
 
 interface Outcome {
   readonly passed: number
@@ -70,10 +73,16 @@ async function report (
   env: NodeJS.ProcessEnv,
   file: string
 ): Promise<{ readonly code: number | null, readonly json: unknown }> {
+  // An earlier step may have written this file.
+  await rm(file, { force: true })
   const child = spawn(process.execPath, args, { cwd: root, env, stdio: 'inherit' })
   const [code] = await once(child, 'exit') as [number | null]
   return { code, json: JSON.parse(await readFile(file, 'utf8')) as unknown }
 }
+
+/** Names a skipped test by the suite that lacks a prerequisite, if there is one: its tests then share one line. */
+const skippedTitle = (titles: readonly string[]): string =>
+  titles.find((title) => missingIn(title).length > 0) ?? titles.join(': ')
 
 async function runVitest (folder: string, env: NodeJS.ProcessEnv, args: readonly string[]): Promise<Outcome> {
   const file = join(folder, 'vitest.json')
@@ -92,10 +101,10 @@ async function runVitest (folder: string, env: NodeJS.ProcessEnv, args: readonly
     file
   )
   const { numPassedTests, numFailedTests, numPendingTests, numTodoTests, success, testResults } = json as VitestReport
-  const skipped = testResults.flatMap(({ assertionResults }) =>
+  const skipped = testResults.flatMap(({ name, assertionResults }) =>
     assertionResults.filter(({ status }) => status !== 'passed' && status !== 'failed').map((
       { ancestorTitles, title }
-    ) => ancestorTitles[0] ?? title)
+    ) => `${relative(root, name)}: ${skippedTitle([...ancestorTitles, title])}`)
   )
   const failed = testResults.flatMap(({ name, assertionResults }) =>
     assertionResults.filter(({ status }) => status === 'failed').map((
@@ -123,10 +132,10 @@ const namesBelow = (suite: PlaywrightSuite, ends: readonly Status[]): readonly s
   ...(suite.suites ?? []).flatMap((below) => namesBelow(below, ends))
 ]
 
-async function runPlaywright (folder: string, env: NodeJS.ProcessEnv, project: string): Promise<Outcome> {
-  const file = join(folder, `${project}.json`)
+async function runPlaywright (folder: string, env: NodeJS.ProcessEnv, args: readonly string[]): Promise<Outcome> {
+  const file = join(folder, 'playwright.json')
   const { code, json } = await report(
-    [join(root, 'node_modules/@playwright/test/cli.js'), 'test', `--project=${project}`, '--reporter=list,json'],
+    [join(root, 'node_modules/@playwright/test/cli.js'), 'test', '--reporter=list,json', ...args],
     { ...env, PLAYWRIGHT_JSON_OUTPUT_NAME: file },
     file
   )
@@ -142,15 +151,45 @@ async function runPlaywright (folder: string, env: NodeJS.ProcessEnv, project: s
   }
 }
 
+/** Runs every step, or the tests that the arguments select. */
+async function runSteps (folder: string, env: NodeJS.ProcessEnv, args: readonly string[]): Promise<Outcome[]> {
+  if (args.length === 0) {
+    return [
+      await runVitest(folder, env, ['--project=!network']),
+      await runPlaywright(folder, env, ['--project=pages']),
+      await runPlaywright(folder, env, ['--project=crowds']),
+      await runVitest(folder, env, ['--project=network', '--passWithNoTests'])
+    ]
+  }
+  const specs = args.filter((arg) => arg.endsWith('.spec.ts'))
+  const others = args.filter((arg) => !specs.includes(arg))
+  return [
+    ...others.length > 0 ? [await runVitest(folder, env, others)] : [],
+    ...specs.length > 0 ? [await runPlaywright(folder, env, specs)] : []
+  ]
+}
+
+/** Prints the skipped tests and what to install for them. Returns false if TEST_REQUIRES forbids one of the skips. */
+function reportSkips (skippedNames: readonly string[]): boolean {
+  const names = [...new Set(skippedNames)]
+  const forbidden = required().length === 0 ? [] : names.filter((name) => missingIn(name).length === 0)
+  const lines = [
+    ...names.map((name) => `skipped: ${name}`),
+    ...[...new Set(names.flatMap(missingIn))].map((name) => `to run the tests that need ${remedy(name)}`),
+    ...forbidden.map((name) => `failed: ${name}\n  TEST_REQUIRES forbids this skip. Provide what the test needs.`)
+  ]
+  for (const line of lines) process.stdout.write(`${line}\n`)
+  return forbidden.length === 0
+}
+
 async function main (): Promise<number> {
+  // Throws before the first test if a required prerequisite is missing.
+  has(...required())
   const env = { ...process.env, CHROMIUM_PATH: needBrowser({ prefersShell: true }) }
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-test-'))
   const args = process.argv.slice(2)
   try {
-    const outcomes = [await runVitest(folder, env, args)]
-    if (args.length === 0) {
-      for (const project of ['pages', 'crowds']) outcomes.push(await runPlaywright(folder, env, project))
-    }
+    const outcomes = await runSteps(folder, env, args)
     const sum = (of: (outcome: Outcome) => number): number =>
       outcomes.reduce((total, outcome) => total + of(outcome), 0)
     const [passed, failed, skipped] = [
@@ -158,9 +197,9 @@ async function main (): Promise<number> {
       sum((outcome) => outcome.failed),
       sum((outcome) => outcome.skipped)
     ]
-    for (const name of new Set(outcomes.flatMap(({ skippedNames }) => skippedNames))) {
-      process.stdout.write(`skipped: ${name}\n`)
-    }
+    // vitest reports the tests that a name pattern leaves out as skipped.
+    const isFiltered = args.some((arg) => /^(?:-t|--testNamePattern)(?:=|$)/.test(arg))
+    const skipsAllowed = reportSkips(isFiltered ? [] : outcomes.flatMap(({ skippedNames }) => skippedNames))
     for (const name of outcomes.flatMap(({ failedNames }) => failedNames)) process.stdout.write(`failed: ${name}\n`)
     for (const error of outcomes.flatMap(({ escaped }) => escaped)) {
       process.stdout.write(`outside of a test: ${error}\n`)
@@ -170,7 +209,7 @@ async function main (): Promise<number> {
     if (failed === 0 && !content) {
       process.stderr.write('No test failed, but a runner did: see "outside of a test" above.\n')
     }
-    return content && failed === 0 && passed > 0 ? 0 : 1
+    return content && skipsAllowed && failed === 0 && passed > 0 ? 0 : 1
   } finally {
     await rm(folder, { recursive: true, force: true })
   }

@@ -1,6 +1,6 @@
 /** The command line of the bench of servers. */
 import { existsSync } from 'node:fs'
-import { goPresent } from '../interop/programs.ts'
+import { has } from '../prerequisites.ts'
 import { builtProgram, given, go, ours } from './kinds.ts'
 import type { RowSettings } from './rows/row.ts'
 import type { Kind } from './server.ts'
@@ -67,7 +67,7 @@ function kindsOf (options: RawOptions): readonly Kind[] {
   if (options.built && !existsSync(builtProgram)) throw new Error('--built needs `npm run build` first')
   return [
     ours(options.built ? builtProgram : undefined),
-    ...goPresent && (!options.million || options.go) ? [go] : [],
+    ...has('go') && (!options.million || options.go) ? [go] : [],
     ...others
   ]
 }

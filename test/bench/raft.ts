@@ -1,7 +1,7 @@
 /** Three peers with Raft on this machine: ours, Go's, and for elections both together. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Side } from '../interop/members.ts'
-import { goPresent } from '../interop/programs.ts'
+import { has } from '../prerequisites.ts'
 import { eventually, type RaftProcess, RaftProcesses, startReady } from '../raft/processes.ts'
 import { call, freshCid, median, pinRun } from './load.ts'
 
@@ -101,7 +101,7 @@ async function underLoad (members: readonly RaftProcess[], pins: number, clients
 export async function raftLines (pins: number, clients: number): Promise<readonly string[]> {
   const columns: Figures[] = []
   const failoverOf = 'new leader after a kill, median s'
-  for (const side of goPresent ? ['ours', 'go'] as const : ['ours'] as const) {
+  for (const side of has('go') ? ['ours', 'go'] as const : ['ours'] as const) {
     const figures = await withCluster([side, side, side], async (members) => await underLoad(members, pins, clients))
     columns.push(figures.set(failoverOf, await withCluster([side, side, side], failover)))
   }

@@ -18,7 +18,7 @@ import { isInTree } from '../../src/rewards/slices/tree.ts'
 import type { Store } from '../../src/store/store.ts'
 import { testCid } from '../contract/values.ts'
 import type { MemberSettings } from '../interop/members.ts'
-import { goPresent, kuboProgram } from '../interop/programs.ts'
+import { has } from '../prerequisites.ts'
 import { MemoryCommunity } from '../rewards/in-memory.ts'
 import { rewardsAt, startCommunity } from '../rewards/processes.ts'
 import { blockOf, contentOf, signedEpoch } from '../rewards/values.ts'
@@ -148,7 +148,7 @@ export async function* rewardsLines (): AsyncGenerator<string> {
     yield* settling()
     yield* drawing(store)
     yield* asking({ name: 'pinswarm', side: 'ours', ipfs: 'helia' })
-    if (goPresent && kuboProgram !== undefined) yield* asking({ name: 'Go', side: 'go', ipfs: 'kubo' })
+    if (has('go', 'kubo')) yield* asking({ name: 'Go', side: 'go', ipfs: 'kubo' })
     yield* proving(store, join(folder, 'blocks'), 10)
   } finally {
     clearInterval(alive)

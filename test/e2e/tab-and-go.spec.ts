@@ -3,11 +3,12 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { createHash, randomBytes } from 'node:crypto'
 import { encodeJoinFragment } from '../../src/join/join-link.ts'
 import type { GoPeer, Kubo } from '../interop/programs.ts'
-import { createGoPeer, createKubo, goPresent, kuboProgram, needs, newSecret } from '../interop/programs.ts'
+import { createGoPeer, createKubo, newSecret } from '../interop/programs.ts'
+import { needs } from '../prerequisites.ts'
 import { freePort } from '../processes.ts'
 import { expect, joinTab, test } from './support/fixtures.ts'
 
-const missing = needs([goPresent, 'Go cluster programs (GO_CLUSTER_BIN)'], [kuboProgram !== undefined, 'ipfs'])
+const missing = needs('go', 'kubo')
 
 test.describe(`a tab among two Go peers${missing}`, () => {
   test.skip(missing !== '', 'needs the Go programs and kubo')

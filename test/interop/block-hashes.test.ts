@@ -10,10 +10,11 @@ import { hashFunctions } from '../../src/ipfs/hashes.ts'
 import type { Block } from '../../src/ipfs/ipfs.ts'
 import { blockPutPath, multipartOf } from '../../src/ipfs/kubo-blocks.ts'
 import { collect } from '../contract/ipfs-connector.ts'
+import { has, needs } from '../prerequisites.ts'
 import type { PeerProcess } from '../processes.ts'
 import { createPeerProcess } from '../processes.ts'
 import type { Kubo } from './programs.ts'
-import { createKubo, kuboProgram, needs, newSecret } from './programs.ts'
+import { createKubo, newSecret } from './programs.ts'
 
 const leafOf = (text: string): Uint8Array => new TextEncoder().encode(text)
 
@@ -49,8 +50,8 @@ async function carOf (root: CID, blocks: readonly Block[]): Promise<Blob> {
   return new Blob(await written as BlobPart[])
 }
 
-describe.runIf(kuboProgram !== undefined).each(['kubo', 'helia'] as const)(
-  `a CAR into %s${needs([kuboProgram !== undefined, 'ipfs'])}`,
+describe.runIf(has('kubo')).each(['kubo', 'helia'] as const)(
+  `a CAR into %s${needs('kubo')}`,
   (store) => {
     let kubo: Kubo | undefined
     let peer: PeerProcess
@@ -83,8 +84,8 @@ describe.runIf(kuboProgram !== undefined).each(['kubo', 'helia'] as const)(
   }
 )
 
-describe.runIf(kuboProgram !== undefined)(
-  `block/put of a real kubo${needs([kuboProgram !== undefined, 'ipfs'])}`,
+describe.runIf(has('kubo'))(
+  `block/put of a real kubo${needs('kubo')}`,
   () => {
     let kubo: Kubo
     beforeAll(async () => {

@@ -13,8 +13,9 @@ import { tokenGate } from '../../src/api/token-gate.ts'
 import { newToken } from '../../src/api/tokens.ts'
 import { silentLogger } from '../../src/component.ts'
 import { MemoryCluster } from '../api/memory-cluster.ts'
+import { goProgram, has, needs } from '../prerequisites.ts'
 import { createPeerProcess, run } from '../processes.ts'
-import { createGoPeer, createKubo, goCtl, goPresent, goProgram, kuboProgram, needs, newSecret } from './programs.ts'
+import { createGoPeer, createKubo, goCtl, newSecret } from './programs.ts'
 
 const cid = 'QmT78zSuBmuS4z925WZfrqQ1qHaJ56DQaTfyMUF7F8ff5o'
 const none = 'QmZ5YaNnRnYEmU7pxHJ4Z8FJ7fZkr5VN3uZXbnVqJwBkqV'
@@ -96,10 +97,10 @@ const masked = (shown: string): string =>
 /** Without the log lines of Go. */
 const talk = (stderr: string): string => stderr.split('\n').filter((line) => !/^\d{4}-\d\d-\d\dT/.test(line)).join('\n')
 
-const present = goPresent && kuboProgram !== undefined
+const present = has('go', 'kubo')
 
 describe.skipIf(!present)(
-  `Go's ctl and ours${needs([goPresent, "Go's programs"], [kuboProgram !== undefined, 'kubo'])}`,
+  `Go's ctl and ours${needs('go', 'kubo')}`,
   () => {
     const servers: Record<'ours' | 'go', string> = { ours: '', go: '' }
     const undo: Array<() => Promise<void>> = []
@@ -177,8 +178,8 @@ describe.skipIf(!present)(
   }
 )
 
-test.runIf(goPresent)(
-  `Go's ctl uses a scoped token, as the user or as the password of anybody${needs([goPresent, "Go's programs"])}`,
+test.runIf(has('go'))(
+  `Go's ctl uses a scoped token, as the user or as the password of anybody${needs('go')}`,
   async () => {
     const { token, record } = await newToken({ owner: 'ana', scopes: ['read', 'pin'] }, Date.now())
     const login = loginWith({ root: 'password' })

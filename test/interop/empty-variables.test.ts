@@ -7,8 +7,8 @@ import { expect, onTestFinished, test } from 'vitest'
 import { createIdentity, saveIdentity } from '../../node/identity.ts'
 import type { Json, JsonObject } from '../../src/config/json.ts'
 import { emptied, kept, refused, unusual } from '../config/empty-variables.ts'
+import { goProgram, needs } from '../prerequisites.ts'
 import { end } from '../processes.ts'
-import { goProgram, needs } from './programs.ts'
 
 const program = goProgram('ipfs-cluster-service')
 
@@ -48,7 +48,7 @@ const leaves = (value: Json, path: readonly string[] = []): ReadonlyArray<readon
     ? Object.entries(value).flatMap(([key, inner]) => leaves(inner as Json, [...path, key]))
     : [[path.join('.'), value]]
 
-test.skipIf(program === undefined)(`empty variables in Go${needs([program !== undefined, "Go's programs"])}`, {
+test.skipIf(program === undefined)(`empty variables in Go${needs('go')}`, {
   timeout: 120_000
 }, async () => {
   const folder = await folderWith(unusual)

@@ -7,9 +7,10 @@ import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { goProgram, has, needs } from '../prerequisites.ts'
 import { end, freePort, programPath } from '../processes.ts'
 import type { Kubo } from './programs.ts'
-import { createKubo, goPresent, goProgram, kuboProgram, needs, newSecret } from './programs.ts'
+import { createKubo, newSecret } from './programs.ts'
 
 vi.setConfig({ testTimeout: 600_000, hookTimeout: 600_000 })
 /** What a Go member pins before it is in the mesh it may say again only after 156 s. */
@@ -171,10 +172,8 @@ test('the page has the commands that are run here', () => {
   ) expect(block?.at(-1)).toBe(last)
 })
 
-describe.skipIf(!goPresent || kuboProgram === undefined)(
-  `a cluster changes its programs and keeps all else${
-    needs([goPresent, 'Go cluster programs (GO_CLUSTER_BIN)'], [kuboProgram !== undefined, 'kubo (ipfs)'])
-  }`,
+describe.runIf(has('go', 'kubo'))(
+  `a cluster changes its programs and keeps all else${needs('go', 'kubo')}`,
   () => {
     let one: Operated, other: Operated
     let ids: readonly string[] = []

@@ -2,13 +2,14 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { has, needs } from '../prerequisites.ts'
 import type { PeerProcess } from '../processes.ts'
 import { createPeerProcess } from '../processes.ts'
 import type { GoPeer, Kubo } from './programs.ts'
-import { createGoPeer, createKubo, goPresent, kuboProgram, needs, newSecret } from './programs.ts'
+import { createGoPeer, createKubo, newSecret } from './programs.ts'
 
 const wait = { timeout: 60_000, interval: 250 }
-const present = goPresent && kuboProgram !== undefined
+const present = has('go', 'kubo')
 
 interface Status {
   readonly cid: string
@@ -26,9 +27,7 @@ describe.runIf(present).each(
     { transport: 'tcp', ipfs: 'helia' }
   ] as const
 )(
-  `Go cluster peer and ours over $transport, ours on $ipfs${
-    needs([goPresent, 'Go cluster programs (GO_CLUSTER_BIN)'], [kuboProgram !== undefined, 'ipfs'])
-  }`,
+  `Go cluster peer and ours over $transport, ours on $ipfs${needs('go', 'kubo')}`,
   ({ transport, ipfs }) => {
     const kubos: Kubo[] = []
     let go: GoPeer

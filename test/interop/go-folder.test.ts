@@ -4,9 +4,9 @@ import { copyFile, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promi
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { goProgram, needs } from '../prerequisites.ts'
 import type { Output } from '../processes.ts'
 import { run } from '../processes.ts'
-import { goProgram, needs } from './programs.ts'
 
 const program = goProgram('ipfs-cluster-service')
 let home = ''
@@ -54,7 +54,7 @@ const namesIn = (text: string): readonly string[] =>
   text.trim().split('\n').map((line) => (JSON.parse(line) as { name: string }).name).toSorted()
 
 describe.skipIf(program === undefined)(
-  `folders of Go and ours${needs([program !== undefined, "Go's ipfs-cluster-service"])}`,
+  `folders of Go and ours${needs('go')}`,
   () => {
     test.each(['pebble', 'badger3', 'badger', 'leveldb'])(
       'a peer of Go on %s is taken over by state export and import, and refused before',

@@ -1,17 +1,15 @@
 /** Content that only a member with the embedded store has, pinned by CID on a Go member: its kubo fetches it from there. */
 import { randomBytes } from 'node:crypto'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { has, needs } from '../prerequisites.ts'
 import type { Member, MixedCluster } from './members.ts'
 import { startMixed, statusOf, wait } from './members.ts'
 import type { Kubo } from './programs.ts'
-import { goPresent, kuboProgram, needs } from './programs.ts'
 
 const both = { ours: 'pinned', go: 'pinned' }
 
-describe.runIf(goPresent && kuboProgram !== undefined)(
-  `an embedded store and the kubo of a Go member${
-    needs([goPresent, 'Go cluster programs (GO_CLUSTER_BIN)'], [kuboProgram !== undefined, 'ipfs'])
-  }`,
+describe.runIf(has('go', 'kubo'))(
+  `an embedded store and the kubo of a Go member${needs('go', 'kubo')}`,
   () => {
     let cluster: MixedCluster
     let ours: Member

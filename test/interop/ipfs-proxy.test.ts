@@ -9,10 +9,11 @@ import { createServer } from 'node:tls'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { ask } from '../node/ask.ts'
 import { certificate } from '../node/certificate.ts'
+import { has, needs } from '../prerequisites.ts'
 import type { PeerProcess } from '../processes.ts'
 import { createPeerProcess, freePort } from '../processes.ts'
 import type { IpfsOutput, Kubo } from './programs.ts'
-import { createKubo, kuboProgram, needs, newSecret, runIpfs } from './programs.ts'
+import { createKubo, newSecret, runIpfs } from './programs.ts'
 
 /** TLS before a port of this machine, and a file with the certificate. */
 async function behindTls (
@@ -43,8 +44,8 @@ async function behindTls (
   }
 }
 
-describe.runIf(kuboProgram !== undefined).each(['helia', 'kubo', 'kubo behind TLS'] as const)(
-  `ipfs --api at the proxy of a peer with %s${needs([kuboProgram !== undefined, 'ipfs'])}`,
+describe.runIf(has('kubo')).each(['helia', 'kubo', 'kubo behind TLS'] as const)(
+  `ipfs --api at the proxy of a peer with %s${needs('kubo')}`,
   (store) => {
     let behind: Kubo | undefined
     let secured: Awaited<ReturnType<typeof behindTls>> | undefined

@@ -7,11 +7,12 @@ import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, beforeAll, describe, expect, test, vi } from 'vitest'
 import { startStandIn } from '../bench/stand-in-process.ts'
+import { has, needs } from '../prerequisites.ts'
 import type { PeerProcess } from '../processes.ts'
 import { createPeerProcess } from '../processes.ts'
 import { wait } from './members.ts'
 import type { Kubo } from './programs.ts'
-import { createKubo, kuboProgram, needs, newSecret } from './programs.ts'
+import { createKubo, newSecret } from './programs.ts'
 
 vi.setConfig({ testTimeout: 300_000, hookTimeout: 240_000 })
 
@@ -33,8 +34,8 @@ async function addFiles ({ apiPort, call }: Kubo, files: readonly Buffer[], quer
   return cids
 }
 
-describe.runIf(kuboProgram !== undefined)(
-  `what is pinned in a kubo${needs([kuboProgram !== undefined, 'ipfs'])}`,
+describe.runIf(has('kubo'))(
+  `what is pinned in a kubo${needs('kubo')}`,
   () => {
     let kubo: Kubo
     let peer: PeerProcess

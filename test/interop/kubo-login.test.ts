@@ -5,12 +5,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { errorText } from '../../src/component.ts'
+import { has, needs } from '../prerequisites.ts'
 import type { PeerProcess } from '../processes.ts'
 import { createPeerProcess, freePort } from '../processes.ts'
 import type { Kubo, KuboSettings } from './programs.ts'
-import { createKubo, kuboProgram, needs, newSecret, runIpfs } from './programs.ts'
+import { createKubo, newSecret, runIpfs } from './programs.ts'
 
-const usable = kuboProgram !== undefined
+const usable = has('kubo')
 
 async function started (settings: KuboSettings): Promise<Kubo> {
   const kubo = await createKubo(settings)
@@ -59,7 +60,7 @@ const socketAnswers = async (socketPath: string): Promise<boolean> =>
     }).end()
   })
 
-describe.runIf(usable)(`a kubo${needs([usable, 'ipfs'])}`, () => {
+describe.runIf(usable)(`a kubo${needs('kubo')}`, () => {
   test('on a Unix socket', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'socket '))
     onTestFinished(async () => {

@@ -2,15 +2,16 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { has, needs } from '../prerequisites.ts'
 import type { PeerProcess } from '../processes.ts'
 import { createPeerProcess } from '../processes.ts'
 import type { Kubo } from './programs.ts'
-import { createKubo, kuboProgram, needs, newSecret } from './programs.ts'
+import { createKubo, newSecret } from './programs.ts'
 
 const wait = { timeout: 60_000, interval: 250 }
 
-describe.runIf(kuboProgram !== undefined)(
-  `a peer before a real kubo${needs([kuboProgram !== undefined, 'ipfs'])}`,
+describe.runIf(has('kubo'))(
+  `a peer before a real kubo${needs('kubo')}`,
   () => {
     let kubo: Kubo
     let peer: PeerProcess

@@ -4,10 +4,11 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 
 import { parseHosts, urlOf } from '../../node/commands/ctl/endpoints.ts'
 import { nodeTransport } from '../../node/http/client-transport.ts'
 import { createIdentity, identityText } from '../../node/identity.ts'
+import { has, needs } from '../prerequisites.ts'
 import type { PeerProcess } from '../processes.ts'
 import { createPeerProcess, freePort, run } from '../processes.ts'
 import type { GoPeer, Kubo } from './programs.ts'
-import { createGoPeer, createKubo, goCtl, goPresent, kuboProgram, needs, newSecret } from './programs.ts'
+import { createGoPeer, createKubo, goCtl, newSecret } from './programs.ts'
 
 /** Settings of a host for the API, and where to ask it. */
 async function apiHost (
@@ -34,10 +35,8 @@ async function ourCtl (host: string, ...args: string[]): Promise<string> {
   return stdout.toString()
 }
 
-describe.runIf(goPresent && kuboProgram !== undefined)(
-  `the API over libp2p${
-    needs([goPresent, 'Go cluster programs (GO_CLUSTER_BIN)'], [kuboProgram !== undefined, 'ipfs'])
-  }`,
+describe.runIf(has('go', 'kubo'))(
+  `the API over libp2p${needs('go', 'kubo')}`,
   () => {
     const secret = newSecret()
     let kubo: Kubo

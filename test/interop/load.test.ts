@@ -2,17 +2,18 @@
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { call, pinRun } from '../bench/load.ts'
 import { startStandIn } from '../bench/stand-in-process.ts'
+import { has, needs } from '../prerequisites.ts'
 import type { PeerProcess } from '../processes.ts'
 import { createPeerProcess } from '../processes.ts'
 import type { GoPeer } from './programs.ts'
-import { createGoPeer, goPresent, needs, newSecret } from './programs.ts'
+import { createGoPeer, newSecret } from './programs.ts'
 
 const wait = { timeout: 60_000, interval: 250 }
 const pins = 1500
 const pinsOf = async (base: string): Promise<number> => (await call(base, 'GET', '/allocations?filter=all')).lines
 
-describe.runIf(goPresent)(
-  `Go cluster peer and ours under load${needs([goPresent, 'Go cluster programs (GO_CLUSTER_BIN)'])}`,
+describe.runIf(has('go'))(
+  `Go cluster peer and ours under load${needs('go')}`,
   () => {
     const standIns: Array<{ readonly port: number, readonly stop: () => Promise<void> }> = []
     let go: GoPeer

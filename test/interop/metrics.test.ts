@@ -2,16 +2,17 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { Family } from '../node/metrics-text.ts'
 import { clusterValues, scrape } from '../node/metrics-text.ts'
+import { has, needs } from '../prerequisites.ts'
 import { createPeerProcess, freePort } from '../processes.ts'
-import { createGoPeer, createKubo, goCtl, goPresent, kuboProgram, needs, newSecret } from './programs.ts'
+import { createGoPeer, createKubo, goCtl, newSecret } from './programs.ts'
 
 interface Served {
   readonly host: string
   readonly families: () => Promise<ReadonlyMap<string, Family>>
 }
 
-describe.runIf(goPresent && kuboProgram !== undefined)(
-  `figures${needs([goPresent, 'Go cluster programs (GO_CLUSTER_BIN)'], [kuboProgram !== undefined, 'ipfs'])}`,
+describe.runIf(has('go', 'kubo'))(
+  `figures${needs('go', 'kubo')}`,
   () => {
     test('names, types and texts are those of a Go peer, and so are the values after the same work', async () => {
       const opened: Array<{ readonly stop: () => Promise<void>, readonly remove: () => Promise<void> }> = []

@@ -1,14 +1,14 @@
 /** Batching on one Go peer and one of ours, none on the two others: what is accepted becomes the pinset of all at once, and a clean stop leaves nothing behind. */
 import { beforeAll, describe, expect, test, vi } from 'vitest'
 import { call, freshCid } from '../bench/load.ts'
+import { has, needs } from '../prerequisites.ts'
 import type { Member, MixedCluster } from './members.ts'
 import { pinnedAt, startMixed, wait } from './members.ts'
-import { goPresent, needs } from './programs.ts'
 
 vi.setConfig({ testTimeout: 240_000, hookTimeout: 240_000 })
 
-describe.runIf(goPresent)(
-  `batching on either side${needs([goPresent, 'Go cluster programs (GO_CLUSTER_BIN)'])}`,
+describe.runIf(has('go'))(
+  `batching on either side${needs('go')}`,
   () => {
     let cluster: MixedCluster
     const size = 40

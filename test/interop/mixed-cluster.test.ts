@@ -4,12 +4,12 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, test, vi } from 'vitest'
+import { has, needs } from '../prerequisites.ts'
 import type { Member, MixedCluster } from './members.ts'
 import { closestOf, sides, startMixed, statusOf, wait } from './members.ts'
-import { goPresent, kuboProgram, needs } from './programs.ts'
 
 vi.setConfig({ testTimeout: 240_000 })
-const present = goPresent && kuboProgram !== undefined
+const present = has('go', 'kubo')
 
 interface Status {
   readonly cid: string
@@ -29,9 +29,7 @@ describe.runIf(present).each(
     { transport: 'tcp', last: 'helia' }
   ] as const
 )(
-  `two Go peers and two of ours over $transport, the last of ours on $last${
-    needs([goPresent, 'Go cluster programs (GO_CLUSTER_BIN)'], [kuboProgram !== undefined, 'ipfs'])
-  }`,
+  `two Go peers and two of ours over $transport, the last of ours on $last${needs('go', 'kubo')}`,
   ({ transport, last }) => {
     let cluster: MixedCluster
     let folder = ''

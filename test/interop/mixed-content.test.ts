@@ -3,15 +3,16 @@ import { randomBytes } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { has, needs } from '../prerequisites.ts'
 import type { PeerProcess } from '../processes.ts'
 import { createPeerProcess } from '../processes.ts'
 import type { Kubo } from './programs.ts'
-import { createKubo, kuboProgram, needs, newSecret } from './programs.ts'
+import { createKubo, newSecret } from './programs.ts'
 
 const wait = { timeout: 60_000, interval: 250 }
 
-describe.runIf(kuboProgram !== undefined)(
-  `a member on kubo and a member on the embedded store${needs([kuboProgram !== undefined, 'ipfs'])}`,
+describe.runIf(has('kubo'))(
+  `a member on kubo and a member on the embedded store${needs('kubo')}`,
   () => {
     let kubo: Kubo
     let onKubo: PeerProcess

@@ -2,11 +2,12 @@
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
+import { has, needs } from '../prerequisites.ts'
 import { run } from '../processes.ts'
 import { eventually, raftOf, type RaftProcess, type RaftProcesses, startReady } from '../raft/processes.ts'
 import { expectEverywhere, openProcesses, pinAt, pinUnderFaults, shortLog } from '../raft/under-test.ts'
 import { pinnedAt, type Side, statusOf } from './members.ts'
-import { goCtl, goPresent, needs } from './programs.ts'
+import { goCtl } from './programs.ts'
 
 /** The founder leads, and the others join it one after the other, each through the one before. */
 async function grow (
@@ -22,7 +23,7 @@ async function grow (
   return cluster.members as never
 }
 
-describe.skipIf(!goPresent)(`Raft with Go's peers${needs([goPresent, 'Go cluster programs (GO_CLUSTER_BIN)'])}`, {
+describe.runIf(has('go'))(`Raft with Go's peers${needs('go')}`, {
   timeout: 600_000
 }, () => {
   it.each<Side[]>([

@@ -4,16 +4,14 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, test, vi } from 'vitest'
+import { has, needs } from '../prerequisites.ts'
 import type { Member, MixedCluster } from './members.ts'
 import { closestOf, sides, startMixed, statusOf, wait } from './members.ts'
-import { goPresent, kuboProgram, needs } from './programs.ts'
 
 vi.setConfig({ testTimeout: 300_000, hookTimeout: 240_000 })
 
-describe.runIf(goPresent && kuboProgram !== undefined)(
-  `a member of two Go peers and two of ours dies${
-    needs([goPresent, 'Go cluster programs (GO_CLUSTER_BIN)'], [kuboProgram !== undefined, 'ipfs'])
-  }`,
+describe.runIf(has('go', 'kubo'))(
+  `a member of two Go peers and two of ours dies${needs('go', 'kubo')}`,
   () => {
     let cluster: MixedCluster
     const contents = new Map<string, Buffer>()

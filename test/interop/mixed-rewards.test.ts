@@ -1,10 +1,10 @@
 /** Go's peers are audited and paid as they are, beside ours. */
 import { expect, it, onTestFinished } from 'vitest'
 import type { Report } from '../../src/rewards/settle/report.ts'
+import { has, needs } from '../prerequisites.ts'
 import { isWithin } from '../rewards/lab/law.ts'
 import { deleteBlocks, nextEpoch, rewardsAt, startCommunity } from '../rewards/processes.ts'
 import { type MemberSettings, pinnedAt, wait } from './members.ts'
-import { goPresent, kuboProgram, needs } from './programs.ts'
 
 const owners: readonly MemberSettings[] = [
   { name: 'loser', side: 'ours', ipfs: 'helia' },
@@ -14,9 +14,9 @@ const owners: readonly MemberSettings[] = [
   { name: 'go1', side: 'go', ipfs: 'kubo' },
   { name: 'go2', side: 'go', ipfs: 'kubo' }
 ]
-const absent = needs([goPresent, 'Go cluster programs (GO_CLUSTER_BIN)'], [kuboProgram !== undefined, 'kubo'])
+const absent = needs('go', 'kubo')
 
-it.skipIf(!goPresent || kuboProgram === undefined)(`who deletes blocks loses pay, and the others get all${absent}`, {
+it.runIf(has('go', 'kubo'))(`who deletes blocks loses pay, and the others get all${absent}`, {
   timeout: 600_000
 }, async () => {
   const { member, members, size, close } = await startCommunity(owners, { slots: 32, slotSeconds: 3, deadlineMs: 5000 })

@@ -1,10 +1,10 @@
 /** Listings of some pins in a cluster with Go peers, which know no selections: asked through either side, everybody's part is in them. */
 import { beforeAll, describe, expect, test, vi } from 'vitest'
 import { call, freshCid } from '../bench/load.ts'
+import { has, needs } from '../prerequisites.ts'
 import { run } from '../processes.ts'
 import type { MixedCluster } from './members.ts'
 import { pinnedAt, startMixed, wait } from './members.ts'
-import { goPresent, needs } from './programs.ts'
 
 vi.setConfig({ testTimeout: 240_000, hookTimeout: 240_000 })
 
@@ -18,8 +18,8 @@ const linesOf = (text: string): readonly Line[] =>
 const said = ({ cid, name, peer_map: peers }: Line): string =>
   `${cid} ${name} ${Object.entries(peers).map(([peer, { status }]) => `${peer} ${status}`).toSorted().join()}`
 
-describe.runIf(goPresent)(
-  `selections among Go's peers${needs([goPresent, 'Go cluster programs (GO_CLUSTER_BIN)'])}`,
+describe.runIf(has('go'))(
+  `selections among Go's peers${needs('go')}`,
   () => {
     const count = 120
     let cluster: MixedCluster

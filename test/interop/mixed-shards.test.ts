@@ -1,10 +1,10 @@
 /** Sharded adds in a mixed cluster: the same shards whoever adds, kept by Go's peers and ours, removed with their root by either. */
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { has, needs } from '../prerequisites.ts'
 import type { Member, MixedCluster } from './members.ts'
 import { pinnedAt, startMixed, statusOf, wait } from './members.ts'
-import { goPresent, kuboProgram, needs } from './programs.ts'
 
-const present = goPresent && kuboProgram !== undefined
+const present = has('go', 'kubo')
 
 interface Added {
   readonly name: string
@@ -49,9 +49,7 @@ const pinsOf = async (member: Member): Promise<readonly StoredPin[]> =>
   (await member.get('/allocations?filter=all')).trim().split('\n').map((line) => JSON.parse(line) as StoredPin)
 
 describe.runIf(present)(
-  `sharded adds in a mixed cluster${
-    needs([goPresent, 'Go cluster programs (GO_CLUSTER_BIN)'], [kuboProgram !== undefined, 'ipfs'])
-  }`,
+  `sharded adds in a mixed cluster${needs('go', 'kubo')}`,
   () => {
     let cluster: MixedCluster
     beforeAll(async () => {

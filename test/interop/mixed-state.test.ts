@@ -4,14 +4,14 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, test, vi } from 'vitest'
 import { call, freshCid } from '../bench/load.ts'
+import { has, needs } from '../prerequisites.ts'
 import type { Member, MixedCluster } from './members.ts'
 import { pinnedAt, startMixed, wait } from './members.ts'
-import { goPresent, needs } from './programs.ts'
 
 vi.setConfig({ testTimeout: 240_000, hookTimeout: 240_000 })
 
-describe.runIf(goPresent)(
-  `export and import between Go's state and ours${needs([goPresent, 'Go cluster programs (GO_CLUSTER_BIN)'])}`,
+describe.runIf(has('go'))(
+  `export and import between Go's state and ours${needs('go')}`,
   () => {
     let cluster: MixedCluster
     beforeAll(async () => {

@@ -2,15 +2,16 @@
 import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { call, freshCid } from '../bench/load.ts'
 import { startStandIn } from '../bench/stand-in-process.ts'
+import { has, needs } from '../prerequisites.ts'
 import { createPeerProcess, editConfig } from '../processes.ts'
 import type { MixedCluster } from './members.ts'
 import { pinnedAt, startMixed, statusOf, wait } from './members.ts'
-import { createGoPeer, goPresent, needs, newSecret } from './programs.ts'
+import { createGoPeer, newSecret } from './programs.ts'
 
 vi.setConfig({ testTimeout: 240_000, hookTimeout: 240_000 })
-const needed = needs([goPresent, 'Go cluster programs (GO_CLUSTER_BIN)'])
+const needed = needs('go')
 
-describe.runIf(goPresent)(`followers, Go's of ours and ours of Go's${needed}`, () => {
+describe.runIf(has('go'))(`followers, Go's of ours and ours of Go's${needed}`, () => {
   let cluster: MixedCluster
   beforeAll(async () => {
     const env = (follows: boolean) => (ids: Readonly<Record<string, string>>): NodeJS.ProcessEnv => ({
@@ -61,7 +62,7 @@ describe.runIf(goPresent)(`followers, Go's of ours and ours of Go's${needed}`, (
   })
 })
 
-describe.runIf(goPresent)(`writers that not everybody trusts${needed}`, () => {
+describe.runIf(has('go'))(`writers that not everybody trusts${needed}`, () => {
   let cluster: MixedCluster
   /** Each trusts itself and these. */
   const trusts: Readonly<Record<string, readonly string[]>> = {
@@ -135,7 +136,7 @@ describe.runIf(goPresent)(`writers that not everybody trusts${needed}`, () => {
   })
 })
 
-test.runIf(goPresent)(
+test.runIf(has('go'))(
   `what a Go peer pinned before it was trusted arrives as soon as it is, though it says it once in ten minutes only${needed}`,
   async () => {
     const { port, stop } = await startStandIn()

@@ -3,16 +3,17 @@ import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { sha256 } from 'multiformats/hashes/sha2'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { has, needs } from '../prerequisites.ts'
 import type { PeerProcess } from '../processes.ts'
 import { createPeerProcess, freePort } from '../processes.ts'
 import type { IpfsOutput, Kubo } from './programs.ts'
-import { createKubo, kuboProgram, needs, newSecret, runIpfs } from './programs.ts'
+import { createKubo, newSecret, runIpfs } from './programs.ts'
 
 const wait = { timeout: 60_000, interval: 250 }
 const everything = '--status=queued,pinning,pinned,failed'
 
-describe.runIf(kuboProgram !== undefined).each(['helia', 'kubo'] as const)(
-  `ipfs pin remote, to a peer with %s${needs([kuboProgram !== undefined, 'ipfs'])}`,
+describe.runIf(has('kubo')).each(['helia', 'kubo'] as const)(
+  `ipfs pin remote, to a peer with %s${needs('kubo')}`,
   (store) => {
     let client: Kubo
     let behind: Kubo | undefined

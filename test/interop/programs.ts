@@ -3,29 +3,15 @@ import type { ChildProcess } from 'node:child_process'
 import { spawn, spawnSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { existsSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { delimiter, join } from 'node:path'
+import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
+import { goProgram, onPath } from '../prerequisites.ts'
 import { end, freePort } from '../processes.ts'
-
-const onPath = (name: string): string | undefined =>
-  (process.env['PATH'] ?? '').split(delimiter).map((folder) => join(folder, name)).find((path) => existsSync(path))
 
 /** Path of kubo's `ipfs`; undefined where it is absent. */
 export const kuboProgram = onPath('ipfs')
-const goFolder = process.env['GO_CLUSTER_BIN']
-/** Path of a Go program; undefined where it is absent. */
-export const goProgram = (name: 'ipfs-cluster-service' | 'ipfs-cluster-ctl'): string | undefined =>
-  goFolder !== undefined && existsSync(join(goFolder, name)) ? join(goFolder, name) : undefined
-export const goPresent = goProgram('ipfs-cluster-service') !== undefined && goProgram('ipfs-cluster-ctl') !== undefined
-
-/** What to say of a suite that cannot run here. */
-export const needs = (...missing: Array<[present: boolean, what: string]>): string => {
-  const absent = missing.filter(([present]) => !present).map(([, what]) => what)
-  return absent.length === 0 ? '' : ` [skipped where absent: ${absent.join(', ')}]`
-}
 
 const pause = async (): Promise<void> => {
   await new Promise((resolve) => setTimeout(resolve, 50))

@@ -3,11 +3,12 @@ import { beforeAll, describe, expect, test, vi } from 'vitest'
 import { call, freshCid } from '../bench/load.ts'
 import { startStandIn } from '../bench/stand-in-process.ts'
 import { Link } from '../chaos/processes/link.ts'
+import { has, needs } from '../prerequisites.ts'
 import type { PeerProcess } from '../processes.ts'
 import { createPeerProcess } from '../processes.ts'
 import { pinnedAt, wait } from './members.ts'
 import type { GoPeer } from './programs.ts'
-import { createGoPeer, goPresent, needs, newSecret } from './programs.ts'
+import { createGoPeer, newSecret } from './programs.ts'
 
 vi.setConfig({ testTimeout: 240_000, hookTimeout: 240_000 })
 
@@ -21,8 +22,8 @@ const pinsAt = async ({ base }: { readonly base: string }): Promise<string[]> =>
 const pingsAt = async ({ base }: { readonly base: string }): Promise<unknown> =>
   JSON.parse((await call(base, 'GET', '/monitor/metrics/ping')).body)
 
-describe.runIf(goPresent)(
-  `a Go member that says nothing${needs([goPresent, 'Go cluster programs (GO_CLUSTER_BIN)'])}`,
+describe.runIf(has('go'))(
+  `a Go member that says nothing${needs('go')}`,
   () => {
     let go: GoPeer
     let ours: PeerProcess

@@ -1,6 +1,6 @@
 /** A peer behind real proxies, configured as docs/reverse-proxy.md says. */
 import type { ChildProcess } from 'node:child_process'
-import { spawn, spawnSync } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { connect } from 'node:net'
@@ -8,12 +8,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { certificate } from '../node/certificate.ts'
+import { has, needs } from '../prerequisites.ts'
 import type { PeerProcess } from '../processes.ts'
 import { createPeerProcess, end, freePort, run } from '../processes.ts'
-import { needs } from './programs.ts'
 
-const isThere = (program: string, version: string): boolean => spawnSync(program, [version]).status === 0
-const [hasNginx, hasCaddy] = [isThere('nginx', '-v'), isThere('caddy', 'version')]
+const [hasNginx, hasCaddy] = [has('nginx'), has('caddy')]
 const login = 'ana:a long password'
 
 /** A quarter of it would fit into no buffer on the way. */
@@ -110,7 +109,7 @@ async function works (port: number, tls: readonly string[] = []): Promise<void> 
   expect([stranger.code, stranger.stdout.toString()]).toEqual([2, expect.stringContaining('unauthorized') as string])
 }
 
-describe.skipIf(!hasNginx)(`behind nginx${needs([hasNginx, 'nginx'])}`, () => {
+describe.skipIf(!hasNginx)(`behind nginx${needs('nginx')}`, () => {
   test('as the page says', async () => {
     const port = await freePort()
     await nginx(
@@ -134,7 +133,7 @@ describe.skipIf(!hasNginx)(`behind nginx${needs([hasNginx, 'nginx'])}`, () => {
   }, 120_000)
 })
 
-test.skipIf(!hasCaddy)(`behind Caddy, as the page says${needs([hasCaddy, 'caddy'])}`, async () => {
+test.skipIf(!hasCaddy)(`behind Caddy, as the page says${needs('caddy')}`, async () => {
   const port = await freePort()
   const file = join(home, 'Caddyfile')
   await writeFile(

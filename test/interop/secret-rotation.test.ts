@@ -2,8 +2,9 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { freshCid } from '../bench/load.ts'
 import { startStandIn } from '../bench/stand-in-process.ts'
+import { has, needs } from '../prerequisites.ts'
 import { createPeerProcess } from '../processes.ts'
-import { createGoPeer, goPresent, needs, newSecret } from './programs.ts'
+import { createGoPeer, newSecret } from './programs.ts'
 
 vi.setConfig({ testTimeout: 240_000 })
 const wait = { timeout: 90_000, interval: 500 }
@@ -15,8 +16,8 @@ const textOf = async (base: string, path: string, method = 'GET'): Promise<strin
   return answer
 }
 
-describe.skipIf(!goPresent)(
-  `a change of the secret with Go's members${needs([goPresent, 'Go cluster programs (GO_CLUSTER_BIN)'])}`,
+describe.runIf(has('go'))(
+  `a change of the secret with Go's members${needs('go')}`,
   () => {
     test('ours brings pins from either half to the other; the halves cannot ask each other', async () => {
       const [old, next] = [newSecret(), newSecret()]

@@ -8,9 +8,9 @@ import { appendFile, mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { freshCid } from '../bench/load.ts'
+import { has } from '../prerequisites.ts'
 import type { Member, MixedCluster } from './members.ts'
 import { pinnedAt, startMixed } from './members.ts'
-import { goPresent } from './programs.ts'
 import { SoakLedger } from './soak/ledger.ts'
 import type { Candidates } from './soak/load.ts'
 import { SoakWriter } from './soak/load.ts'
@@ -237,7 +237,7 @@ async function keepLogs (members: readonly Member[]): Promise<void> {
 }
 
 async function main (): Promise<number> {
-  if (!goPresent) {
+  if (!has('go')) {
     process.stdout.write('skipped: the soak needs the Go cluster programs (GO_CLUSTER_BIN names their folder)\n')
     return 0
   }

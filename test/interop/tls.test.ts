@@ -6,8 +6,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { certificate } from '../node/certificate.ts'
+import { goProgram, has, needs } from '../prerequisites.ts'
 import { end, freePort, programPath } from '../processes.ts'
-import { goPresent, goProgram, needs, newSecret } from './programs.ts'
+import { newSecret } from './programs.ts'
 
 const programs = {
   ours: {
@@ -18,7 +19,7 @@ const programs = {
 } as const
 type Side = keyof typeof programs
 
-describe.runIf(goPresent)(`TLS${needs([goPresent, 'Go cluster programs (GO_CLUSTER_BIN)'])}`, () => {
+describe.runIf(has('go'))(`TLS${needs('go')}`, () => {
   const daemons: ChildProcess[] = []
   const hosts: Record<Side, string> = { ours: '', go: '' }
   let folder = ''

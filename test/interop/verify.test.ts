@@ -14,10 +14,11 @@ import { pinWith } from '../../src/pin/pin.ts'
 import { statelessTracker } from '../../src/tracker/stateless.ts'
 import { TestPinset } from '../contract/tracker.ts'
 import { testPeer } from '../contract/values.ts'
+import { has, needs } from '../prerequisites.ts'
 import type { Kubo } from './programs.ts'
-import { createKubo, kuboProgram, needs, runIpfs } from './programs.ts'
+import { createKubo, runIpfs } from './programs.ts'
 
-const usable = kuboProgram !== undefined
+const usable = has('kubo')
 
 async function startKubo (): Promise<
   Kubo & { readonly ipfs: (args: readonly string[], input?: string) => Promise<string> }
@@ -47,7 +48,7 @@ async function loseBlock (kubo: Kubo, cid: CID): Promise<void> {
   await rm(join(RepoPath, 'blocks', found))
 }
 
-describe.runIf(usable)(`ipfs verify${needs([usable, 'ipfs'])}`, () => {
+describe.runIf(usable)(`ipfs verify${needs('kubo')}`, () => {
   test('finds what a kubo lost, mends what another one has, and leaves every other pin alone', async () => {
     const [ours, other] = await Promise.all([startKubo(), startKubo()])
     const names = ['whole', 'unpinned', 'collected', 'hollow', 'lost']

@@ -10,8 +10,9 @@ import { openHelia } from '../../node/ipfs/helia-node.ts'
 import { silentLogger } from '../../src/component.ts'
 import { diskInformer } from '../../src/informer/disk.ts'
 import { KuboConnector } from '../../src/ipfs/kubo.ts'
+import { has, needs } from '../prerequisites.ts'
 import { mountSmall } from '../small-file-system.ts'
-import { hasKubo, startKubo } from './kubo-daemon.ts'
+import { startKubo } from './kubo-daemon.ts'
 
 /** A folder on a disk of its own. */
 async function smallDisk (context: TestContext, mebibytes: number): Promise<string> {
@@ -36,7 +37,7 @@ it('an embedded store tells what its disk has left, and is no place for pins whe
   expect(await diskInformer({ connector }).metrics()).toMatchObject([{ valid: false, weight: 0n }])
 })
 
-it.runIf(hasKubo)('so does a kubo, whose blocks may be on another disk', async (context) => {
+it.runIf(has('kubo'))(`so does a kubo, whose blocks may be on another disk${needs('kubo')}`, async (context) => {
   const [small, large] = [await smallDisk(context, 64), await smallDisk(context, 256)]
   const first = await startKubo()
   await first.stop()

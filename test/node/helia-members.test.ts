@@ -18,7 +18,8 @@ import { defaultPinOptions, pinWith } from '../../src/pin/pin.ts'
 import type { NodeWithMeta } from '../../src/rpc/methods.ts'
 import type { Libp2pTransport } from '../../src/transport/libp2p.ts'
 import { collect, each } from '../contract/ipfs-connector.ts'
-import { hasKubo, startKubo } from './kubo-daemon.ts'
+import { has, needs } from '../prerequisites.ts'
+import { startKubo } from './kubo-daemon.ts'
 import { newMember } from './network.ts'
 
 interface Member {
@@ -128,7 +129,7 @@ it('waits for a member that comes later', async () => {
   await expectContent(other, root, someBytes(1024 * 1024))
 })
 
-describe.runIf(hasKubo)('with a real kubo', () => {
+describe.runIf(has('kubo'))(`with a real kubo${needs('kubo')}`, () => {
   it('pins in kubo what only an embedded IPFS has', async () => {
     const [helia, kubo] = [await heliaMember(), await kuboMember()]
     await connected(helia, kubo)

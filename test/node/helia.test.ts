@@ -17,8 +17,9 @@ import type { HeliaConnector } from '../../src/ipfs/helia.ts'
 import { KuboConnector } from '../../src/ipfs/kubo.ts'
 import { defaultPinOptions, pinWith } from '../../src/pin/pin.ts'
 import { collect, ipfsConnectorContract, nodeBlock, putAll, rawBlock, sampleDag } from '../contract/ipfs-connector.ts'
+import { has, needs } from '../prerequisites.ts'
 import type { KuboDaemon } from './kubo-daemon.ts'
-import { hasKubo, startKubo } from './kubo-daemon.ts'
+import { startKubo } from './kubo-daemon.ts'
 
 const log = silentLogger.forComponent('test')
 
@@ -145,7 +146,7 @@ it('counts every block of a wide DAG while it pins', async () => {
   expect(blocks).toBe(1001)
 })
 
-describe.runIf(hasKubo)('beside a real kubo', () => {
+describe.runIf(has('kubo'))(`beside a real kubo${needs('kubo')}`, () => {
   let daemon: KuboDaemon
   let kubo: KuboConnector
   const { post, close } = nodeKuboPost()

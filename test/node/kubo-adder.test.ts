@@ -11,8 +11,9 @@ import { createAdder } from '../../src/adder/unixfs.ts'
 import { silentLogger } from '../../src/component.ts'
 import { defaultPinOptions } from '../../src/pin/pin.ts'
 import { collect, each } from '../contract/ipfs-connector.ts'
+import { has, needs } from '../prerequisites.ts'
 import type { KuboDaemon } from './kubo-daemon.ts'
-import { hasKubo, startKubo } from './kubo-daemon.ts'
+import { startKubo } from './kubo-daemon.ts'
 
 const self = peerIdFromString('12D3KooWFykm5gndKjXgNgAF2shsNfKvoDhEunPQF2XeWSkQrX4H')
 const run = promisify(execFile)
@@ -74,7 +75,7 @@ async function tree (
   return base
 }
 
-describe.runIf(hasKubo)('CIDs of a real kubo', () => {
+describe.runIf(has('kubo'))(`CIDs of a real kubo${needs('kubo')}`, () => {
   let daemon: KuboDaemon
   beforeAll(async () => {
     daemon = await startKubo()

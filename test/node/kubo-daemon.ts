@@ -1,4 +1,4 @@
-/** A kubo of the machine, on loopback only, for tests; `hasKubo` says whether there is one. */
+/** A kubo of the machine, on loopback only, for tests. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
 import { spawn, spawnSync } from 'node:child_process'
@@ -6,8 +6,6 @@ import { mkdtemp, readFile, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-
-export const hasKubo = spawnSync('ipfs', ['version'], { stdio: 'ignore' }).status === 0
 
 export interface KuboDaemon {
   readonly folder: string

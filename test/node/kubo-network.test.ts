@@ -16,7 +16,8 @@ import { MemoryStore } from '../../src/store/memory.ts'
 import { createLibp2pTransport } from '../../src/transport/libp2p.ts'
 import { isBrowserDialable, kuboNetwork } from '../../web/ipfs/kubo-network.ts'
 import { putAll, sampleDag } from '../contract/ipfs-connector.ts'
-import { hasKubo, startKubo } from './kubo-daemon.ts'
+import { has, needs } from '../prerequisites.ts'
+import { startKubo } from './kubo-daemon.ts'
 
 const peer = '12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA'
 
@@ -95,7 +96,7 @@ it('dials what a browser can', () => {
   expect(dialable(`/dns4/relay.example/tcp/443/wss/p2p/${peer}/p2p-circuit`)).toBe(false)
 })
 
-it.runIf(hasKubo)('pins from a real kubo over WebSocket', async () => {
+it.runIf(has('kubo'))(`pins from a real kubo over WebSocket${needs('kubo')}`, async () => {
   const daemon = await startKubo()
   const { post, close } = nodeKuboPost()
   const kubo = new KuboConnector(daemon.api, { logger: silentLogger }, { post })

@@ -10,10 +10,11 @@ import { newMeasures } from '../../src/observations/measures.ts'
 import { pinWith } from '../../src/pin/pin.ts'
 import { collect, each, ipfsConnectorContract, putAll, rawBlock, sampleDag } from '../contract/ipfs-connector.ts'
 import { measuredConnectorContract } from '../contract/measured-connector.ts'
+import { has, needs } from '../prerequisites.ts'
 import type { KuboDaemon } from './kubo-daemon.ts'
-import { hasKubo, startKubo } from './kubo-daemon.ts'
+import { startKubo } from './kubo-daemon.ts'
 
-describe.runIf(hasKubo)('a real kubo', () => {
+describe.runIf(has('kubo'))(`a real kubo${needs('kubo')}`, () => {
   ipfsConnectorContract('kubo over node:http', async () => {
     const daemon = await startKubo()
     const { post, close } = nodeKuboPost()

@@ -2,7 +2,8 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { testCid } from '../../contract/values.ts'
-import { goPresent, newSecret } from '../../interop/programs.ts'
+import { newSecret } from '../../interop/programs.ts'
+import { has } from '../../prerequisites.ts'
 import { Ledger } from '../ledger.ts'
 import type { Outcome } from '../outcome.ts'
 import { Dice } from '../simulation/scenario.ts'
@@ -44,7 +45,7 @@ class ProcessRun {
     this.#seed = seed
     this.#dice = new Dice(seed)
     this.#count = this.#dice.between(2, 3)
-    this.#goes = this.#dice.chance(0.4) && goPresent ? 1 : 0
+    this.#goes = this.#dice.chance(0.4) && has('go') ? 1 : 0
     this.#steps = this.#dice.between(30, 60)
     this.#cids = this.#dice.of([3, 10, 50])
   }

@@ -1,0 +1,77 @@
+/**
+ * Programs and privileges that some tests need. A test whose prerequisite is missing is skipped, unless the environment
+ * variable TEST_REQUIRES (a comma-separated list) names that prerequisite: then it is an error.
+ *
+ * @example
+ * describe.runIf(has('kubo'))(`a peer with kubo${needs('kubo')}`, () => {})
+ */
+import { spawnSync } from 'node:child_process'
+import { existsSync } from 'node:fs'
+import { delimiter, join } from 'node:path'
+
+/** Returns the path of a program on PATH, or undefined. */
+export const onPath = (name: string): string | undefined =>
+  (process.env['PATH'] ?? '').split(delimiter).map((folder) => join(folder, name)).find((path) => existsSync(path))
+
+/** Returns the path of a Go IPFS Cluster program in GO_CLUSTER_BIN, or undefined. */
+export function goProgram (name: 'ipfs-cluster-service' | 'ipfs-cluster-ctl'): string | undefined {
+  const folder = process.env['GO_CLUSTER_BIN']
+  return folder !== undefined && existsSync(join(folder, name)) ? join(folder, name) : undefined
+}
+
+const installed = (...programs: readonly string[]): boolean => programs.every((name) => onPath(name) !== undefined)
+
+const prerequisites = {
+  kubo: {
+    isMet: () => installed('ipfs'),
+    remedy: 'install kubo (conda-forge packages it) and put its `ipfs` program on PATH'
+  },
+  go: {
+    isMet: () => goProgram('ipfs-cluster-service') !== undefined && goProgram('ipfs-cluster-ctl') !== undefined,
+    remedy: 'set GO_CLUSTER_BIN to the folder with ipfs-cluster-service and ipfs-cluster-ctl of Go IPFS Cluster 1.1.6'
+  },
+  network: {
+    isMet: () =>
+      process.platform === 'linux' && process.getuid?.() === 0 && installed('ip', 'tc', 'nft')
+      && spawnSync('unshare', ['--net', '--mount', 'true']).status === 0,
+    remedy: 'install iproute2 and nftables, and run as root on Linux with permission to create network namespaces'
+  },
+  nginx: { isMet: () => installed('nginx'), remedy: 'install nginx and put it on PATH' },
+  caddy: { isMet: () => installed('caddy'), remedy: 'install Caddy and put it on PATH' }
+} as const
+
+export type Prerequisite = keyof typeof prerequisites
+
+const isPrerequisite = (name: string): name is Prerequisite => Object.hasOwn(prerequisites, name)
+
+/** Returns the prerequisites that TEST_REQUIRES lists. Throws on an unknown name. */
+export const required = (): readonly Prerequisite[] =>
+  (process.env['TEST_REQUIRES'] ?? '').split(',').filter((name) => name !== '').map((name) => {
+    if (isPrerequisite(name)) return name
+    throw new Error(`TEST_REQUIRES lists the unknown name "${name}". Use: ${Object.keys(prerequisites).join(', ')}.`)
+  })
+
+/** Describes how to provide a prerequisite. */
+export const remedy = (name: Prerequisite): string => `${name}: ${prerequisites[name].remedy}`
+
+function missing (names: readonly Prerequisite[]): readonly Prerequisite[] {
+  const absent = names.filter((name) => !prerequisites[name].isMet())
+  const fatal = required().filter((name) => absent.includes(name))
+  if (fatal.length > 0) {
+    throw new Error(['Prerequisites that TEST_REQUIRES lists are missing.', ...fatal.map(remedy)].join('\n  '))
+  }
+  return absent
+}
+
+/** Checks that all of these prerequisites are met. Throws if a required one is missing. */
+export const has = (...names: readonly Prerequisite[]): boolean => missing(names).length === 0
+
+/** Returns the suffix for the title of a test: the missing prerequisites, or '' if all are met. */
+export function needs (...names: readonly Prerequisite[]): string {
+  const absent = missing(names)
+  return absent.length === 0 ? '' : ` [missing: ${absent.join(', ')}]`
+}
+
+/** Returns the prerequisites that `needs` added to a title. */
+export const missingIn = (title: string): readonly Prerequisite[] =>
+  (/ \[missing: ([^\]]+)\]/.exec(title)?.[1] ?? '').split(', ').filter(isPrerequisite)
