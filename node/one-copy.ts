@@ -69,8 +69,6 @@ const leftOut = '\0left-out:'
 const idbExtras = { file: '/idb/build/index.js', begin: 'const readMethods = ', end: 'export {' }
 /** Its place in tabs. */
 const dagJson = { name: '@ipld/dag-json', instead: join(import.meta.dirname, '../web/ipfs/dag-json.ts') }
-/** Only ranges of IPv4 are compared with it. */
-const netmask = { file: '/netmask/dist/netmask.js', unused: './netmask6' }
 
 /** They only define things, which their manifests do not say: what nobody uses of them is left out. */
 const pure: ReadonlySet<string> = new Set(['@dnsquery/dns-packet', '@leichtgewicht/ip-codec', 'utf8-codec'])
@@ -91,6 +89,9 @@ const optional = (code: string): string =>
 /** How messages of libp2p are read field by field, which nobody does: 4 kB, gzipped. */
 const fieldReaders = /^( +)\}, function\* \(reader, length, prefix, opts = \{\}\) \{\n[\s\S]*?\n\1\}\);/gm
 
+/** Trace-level log statements of libp2p, which no option of pinswarm enables. */
+const traceLogs = /^ +(?:\w+\.)*log\??\.trace\(.*\);$/gm
+
 export function oneCopy (): Plugin {
   const versions = new Map<string, Promise<string>>()
   /** By name and version: the folder that stands for all. */
@@ -107,7 +108,6 @@ export function oneCopy (): Plugin {
     name: 'one-copy',
     enforce: 'pre',
     async resolveId (source, importer, options) {
-      if (importer?.endsWith(netmask.file) === true && source === netmask.unused) return `${leftOut}Netmask6Impl`
       if (importer?.endsWith(fileImporter.file) === true && source === fileImporter.unused) {
         return `${leftOut}defaultTreeBuilder`
       }
@@ -136,7 +136,9 @@ export function oneCopy (): Plugin {
       }
       const end = ends.find(({ file }) => id.endsWith(file))
       if (end === undefined) {
-        const lean = id.includes('/node_modules/@libp2p/') ? code.replaceAll(fieldReaders, '$1});') : code
+        const lean = /\/node_modules\/@?libp2p\//.test(id)
+          ? code.replaceAll(fieldReaders, '$1});').replaceAll(traceLogs, ';')
+          : code
         const changed = id.includes('/node_modules/') ? optional(lean) : lean
         return changed === code ? null : { code: changed, map: null }
       }

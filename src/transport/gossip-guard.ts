@@ -42,14 +42,10 @@ const arrivals = { perSecond: 1 / 10, atOnce: 8 }
 const bytesTogether = 1_000_000
 /** What a message has beside its data, in bytes: topic, author, key, signature. */
 const envelope = 512
-/** Longest time that a neighbour may keep us out of its mesh, in seconds. */
-const longestBackoff = 3600
 
 interface Rpc {
   readonly messages: readonly { readonly topic: string, readonly data?: Uint8Array | undefined }[]
-  readonly control?:
-    | { readonly prune?: ReadonlyArray<{ topicID?: string, peers?: unknown[], backoff?: number }> }
-    | undefined
+  readonly control?: { readonly prune?: ReadonlyArray<{ readonly peers?: readonly unknown[] }> } | undefined
 }
 
 interface Internals {
@@ -184,10 +180,11 @@ export class GossipGuard {
         if (at + slice < messages.length) await this.#parts.clock.sleep(0, { signal: this.#abort.signal })
       }
       if (control !== undefined) {
-        this.#control(
-          lane,
-          () => handle(from, { messages: [], control: { ...control, prune: this.#pruned(lane, control.prune ?? []) } })
-        )
+        const prune = (control.prune ?? []).map((entry) => ({
+          ...entry,
+          peers: lane.busy ? [] : entry.peers?.filter(() => lane.introductions.take(1)) ?? []
+        }))
+        this.#control(lane, () => handle(from, { messages: [], control: { ...control, prune } }))
       }
     }
   }
@@ -201,19 +198,6 @@ export class GossipGuard {
     void work().catch(() => {}).finally(() => {
       lane.busy = false
     })
-  }
-
-  #pruned (
-    lane: Lane,
-    prune: NonNullable<NonNullable<Rpc['control']>['prune']>
-  ): NonNullable<NonNullable<Rpc['control']>['prune']> {
-    return [...new Map(prune.map((entry) => [entry.topicID, entry])).values()].map((
-      { peers = [], backoff, ...entry }
-    ) => ({
-      ...entry,
-      ...backoff === undefined ? {} : { backoff: Math.min(Number(backoff), longestBackoff) },
-      peers: lane.busy ? [] : peers.filter(() => lane.introductions.take(1))
-    }))
   }
 
   async #wait (bucket: TokenBucket, amount: number): Promise<void> {

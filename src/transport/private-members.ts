@@ -3,10 +3,10 @@
 /** The versions that have them; the same as in package.json (a test compares them). */
 export const testedVersions = {
   '@libp2p/circuit-relay-v2': '4.2.13',
-  '@libp2p/gossipsub': '17.1.1',
+  '@libp2p/gossipsub': '17.2.2',
   '@libp2p/webrtc': '6.0.33',
   '@libp2p/yamux': '8.0.3',
-  libp2p: '3.3.11'
+  libp2p: '3.5.2'
 } as const
 
 /** `mcache.msgs` is a member of a member. One may have no value yet; the components of a node only give theirs. */

@@ -185,6 +185,13 @@ test('a request that is given up leaves the look-up of its name to the others', 
   stream.on('error', () => {}).destroy(new Error('enough'))
 })
 
+test('sends no request to a peer other than the RSA peer ID in the address', async () => {
+  const { address, peer, log } = await serve()
+  const client = await clientOf(address.replace(peer, 'QmX9skq5gAxy9CNxAtR66rw4paPNtTjkb5EmjkSqYPSZke'))
+  await expect(client.id()).rejects.toThrow(`but connected to ${peer}`)
+  expect(log).toEqual([])
+})
+
 test('ipfs-cluster-ctl: --host …/p2p/<ID>, a wrong ID, and a secret that is none', async () => {
   const { address, peer } = await serve()
   const id = await run('ipfs-cluster-ctl', ['--host', address, 'version'])
