@@ -50,9 +50,9 @@ async function carOf (root: CID, blocks: readonly Block[]): Promise<Blob> {
   return new Blob(await written as BlobPart[])
 }
 
-describe.runIf(has('kubo')).each(['kubo', 'helia'] as const)(
-  `a CAR into %s${needs('kubo')}`,
-  (store) => {
+for (const store of ['kubo', 'helia'] as const) {
+  const missing = store === 'kubo' ? needs('kubo') : ''
+  describe.runIf(missing === '')(`a CAR into ${store}${missing}`, () => {
     let kubo: Kubo | undefined
     let peer: PeerProcess
     beforeAll(async () => {
@@ -81,8 +81,8 @@ describe.runIf(has('kubo')).each(['kubo', 'helia'] as const)(
         if (kubo !== undefined) expect(await kubo.call(`pin/ls?arg=${root.cid.toString()}`)).toContain('recursive')
       }
     )
-  }
-)
+  })
+}
 
 describe.runIf(has('kubo'))(
   `block/put of a real kubo${needs('kubo')}`,

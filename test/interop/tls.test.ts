@@ -19,7 +19,9 @@ const programs = {
 } as const
 type Side = keyof typeof programs
 
-describe.runIf(has('go'))(`TLS${needs('go')}`, () => {
+const sides: readonly Side[] = has('go') ? ['ours', 'go'] : ['ours']
+
+describe('TLS', () => {
   const daemons: ChildProcess[] = []
   const hosts: Record<Side, string> = { ours: '', go: '' }
   let folder = ''
@@ -42,7 +44,7 @@ describe.runIf(has('go'))(`TLS${needs('go')}`, () => {
     const { cert, key } = certificate()
     await writeFile(join(folder, 'cert.pem'), cert)
     await writeFile(join(folder, 'key.pem'), key)
-    for (const side of ['ours', 'go'] as const) {
+    for (const side of sides) {
       hosts[side] = `/dns4/localhost/tcp/${await freePort()}`
       const env = {
         ...process.env,
@@ -54,6 +56,8 @@ describe.runIf(has('go'))(`TLS${needs('go')}`, () => {
         CLUSTER_RESTAPI_SSLCERTFILE: join(folder, 'cert.pem'),
         CLUSTER_RESTAPI_SSLKEYFILE: join(folder, 'key.pem'),
         CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'ana:secret',
+        // Go's default is the address of the developer's own kubo.
+        CLUSTER_IPFSHTTP_NODEMULTIADDRESS: `/ip4/127.0.0.1/tcp/${await freePort()}`,
         CLUSTER_IPFSPROXY_LISTENMULTIADDRESS: '/ip4/127.0.0.1/tcp/0',
         CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS: '/ip4/127.0.0.1/tcp/0'
       }
@@ -63,9 +67,9 @@ describe.runIf(has('go'))(`TLS${needs('go')}`, () => {
       ).toMatchObject({ status: 0 })
       daemons.push(spawn(program, [...first, 'daemon'], { env, stdio: 'ignore' }))
     }
-    for (const side of ['ours', 'go'] as const) {
+    for (const side of sides) {
       await vi.waitFor(() => {
-        expect(ctl('go', side, '--no-check-certificate', '--https', '--basic-auth', 'ana:secret', 'version'))
+        expect(ctl(side, side, '--no-check-certificate', '--https', '--basic-auth', 'ana:secret', 'version'))
           .toMatchObject({ code: 0 })
       }, { timeout: 60_000, interval: 250 })
     }
@@ -77,22 +81,28 @@ describe.runIf(has('go'))(`TLS${needs('go')}`, () => {
     await rm(folder, { recursive: true, force: true })
   }, 60_000)
 
-  test.each([['ours', 'ours'], ['ours', 'go'], ['go', 'ours'], ['go', 'go']] as const)(
-    'the ctl of %s at the daemon of %s',
-    (side, at) => {
-      const login = ['--basic-auth', 'ana:secret']
-      for (const flags of [['--https', ...login], ['-s', ...login], login]) {
-        expect(ctl(side, at, '--no-check-certificate', ...flags, 'version').code, flags.join(' ')).toBe(0)
-      }
-      expect(ctl(side, at, '--no-check-certificate', '--https', 'version')).toMatchObject({
-        code: 2,
-        text: expect.stringContaining('Code: 401') as string
-      })
-      expect(ctl(side, at, '--https', ...login, 'version')).toMatchObject({
-        code: 1,
-        text: expect.stringMatching(/certificate/) as string
-      })
-      expect(ctl(side, at, '--force-http', ...login, 'version').code).not.toBe(0)
+  function checkTls (side: Side, at: Side): void {
+    const login = ['--basic-auth', 'ana:secret']
+    for (const flags of [['--https', ...login], ['-s', ...login], login]) {
+      expect(ctl(side, at, '--no-check-certificate', ...flags, 'version').code, flags.join(' ')).toBe(0)
     }
+    expect(ctl(side, at, '--no-check-certificate', '--https', 'version')).toMatchObject({
+      code: 2,
+      text: expect.stringContaining('Code: 401') as string
+    })
+    expect(ctl(side, at, '--https', ...login, 'version')).toMatchObject({
+      code: 1,
+      text: expect.stringMatching(/certificate/) as string
+    })
+    expect(ctl(side, at, '--force-http', ...login, 'version').code).not.toBe(0)
+  }
+
+  test('the ctl of ours at the daemon of ours', () => {
+    checkTls('ours', 'ours')
+  })
+
+  test.runIf(has('go')).each([['ours', 'go'], ['go', 'ours'], ['go', 'go']] as const)(
+    `the ctl of %s at the daemon of %s${needs('go')}`,
+    checkTls
   )
 })
