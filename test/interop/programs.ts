@@ -7,11 +7,10 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { goProgram, onPath } from '../prerequisites.ts'
+import type { KuboConfig } from '../kubo/repository.ts'
+import { initKubo, kuboEnv } from '../kubo/repository.ts'
+import { goProgram } from '../prerequisites.ts'
 import { end, freePort } from '../processes.ts'
-
-/** Path of kubo's `ipfs`; undefined where it is absent. */
-export const kuboProgram = onPath('ipfs')
 
 const pause = async (): Promise<void> => {
   await new Promise((resolve) => setTimeout(resolve, 50))
@@ -83,39 +82,23 @@ export interface Kubo extends Counterpart {
 
 export interface KuboSettings {
   readonly storageMax?: string
-  /** More of its configuration: dotted keys and values. */
-  readonly config?: ReadonlyArray<readonly [key: string, value: unknown]>
+  readonly config?: KuboConfig
   /** Whether it answers. @default whether a call works */
   readonly isReady?: (call: Kubo['call']) => Promise<boolean>
 }
 
 /** A kubo of its own on loopback, without any public network. */
 export async function createKubo (options: KuboSettings = {}): Promise<Kubo> {
-  if (kuboProgram === undefined) throw new Error('no kubo on PATH')
   const folder = await mkdtemp(join(tmpdir(), 'kubo-'))
-  const env = { IPFS_PATH: folder, IPFS_TELEMETRY: 'off' }
   const [apiPort, swarm] = [await freePort(), await freePort()]
-  must(kuboProgram, ['init', '--profile=test'], env)
-  const settings: ReadonlyArray<readonly [string, unknown]> = [
+  await initKubo(folder, [
     ['Addresses.API', `/ip4/127.0.0.1/tcp/${apiPort}`],
-    ['Addresses.Gateway', []],
     ['Addresses.Swarm', [`/ip4/127.0.0.1/tcp/${swarm}`]],
     // Pings announce names, never loopback addresses.
     ['Addresses.AppendAnnounce', [`/dns4/localhost/tcp/${swarm}`]],
     ['Datastore.StorageMax', options.storageMax ?? '10GB'],
-    ['Routing.Type', 'none'],
-    ['HTTPRetrieval.Enabled', false],
-    ['Swarm.RelayClient.Enabled', false],
-    ['Swarm.DisableNatPortMap', true],
-    ['Bootstrap', []],
-    ['AutoConf.Enabled', false],
-    ['AutoTLS.Enabled', false],
-    ['DNS.Resolvers', {}],
-    ['Ipns.DelegatedPublishers', []],
-    ['Routing.DelegatedRouters', []],
     ...options.config ?? []
-  ]
-  for (const [key, value] of settings) must(kuboProgram, ['config', '--json', key, JSON.stringify(value)], env)
+  ])
   const call = async (path: string): Promise<string> => {
     const response = await fetch(`http://127.0.0.1:${apiPort}/api/v0/${path}`, { method: 'POST' })
     const answer = await response.text()
@@ -132,9 +115,9 @@ export async function createKubo (options: KuboSettings = {}): Promise<Kubo> {
     call,
     cat,
     ...daemon(
-      kuboProgram,
+      'ipfs',
       ['daemon'],
-      env,
+      kuboEnv(folder),
       folder,
       async () => await (options.isReady?.(call) ?? call('id').then((id) => id !== ''))
     )
@@ -150,7 +133,7 @@ export interface IpfsOutput {
 
 /** Runs the `ipfs` program with `--api` at this address; `folder` is its repository, where it needs none of its own. */
 export async function runIpfs (api: string, args: readonly string[], input = '', folder?: string): Promise<IpfsOutput> {
-  const child = spawn(kuboProgram ?? '', ['--api', api, ...args], {
+  const child = spawn('ipfs', ['--api', api, ...args], {
     env: { ...process.env, IPFS_TELEMETRY: 'off', ...folder === undefined ? {} : { IPFS_PATH: folder } }
   })
   // It may end before it has read what it does not need.

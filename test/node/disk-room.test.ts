@@ -40,9 +40,10 @@ it('an embedded store tells what its disk has left, and is no place for pins whe
 it.runIf(has('kubo'))(`so does a kubo, whose blocks may be on another disk${needs('kubo')}`, async (context) => {
   const [small, large] = [await smallDisk(context, 64), await smallDisk(context, 256)]
   const first = await startKubo()
-  await first.stop()
+  await first.stop({ keep: true })
   const repository = join(small, 'repository')
   spawnSync('cp', ['-r', first.folder, repository])
+  await rm(first.folder, { recursive: true })
   const here = await startKubo({ ...first, folder: repository })
   const connector = (freeAt = diskFree): KuboConnector =>
     new KuboConnector(here.api, { logger: silentLogger }, { freeAt })
@@ -52,7 +53,7 @@ it.runIf(has('kubo'))(`so does a kubo, whose blocks may be on another disk${need
     expect(await room(kubo)).toBeGreaterThan(2 ** 20)
     expect(await room(kubo)).toBeLessThan(64 * 2 ** 20)
   }
-  await here.stop()
+  await here.stop({ keep: true })
   await mkdir(join(large, 'ipfs'))
   spawnSync('cp', ['-r', join(repository, 'blocks'), join(large, 'ipfs')])
   await rename(join(repository, 'blocks'), join(repository, 'former'))

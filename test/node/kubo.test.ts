@@ -132,13 +132,13 @@ describe.runIf(has('kubo'))(`a real kubo${needs('kubo')}`, () => {
 
     it('does not stumble over connections that were kept while kubo was restarted', async () => {
       await Promise.all([1, 2, 3].map(() => kubo.id()))
-      await daemon.stop()
+      await daemon.stop({ keep: true })
       daemon = await startKubo(daemon)
       expect((await kubo.id()).error).toBe('')
     })
 
     it('says who is not there after kubo has gone, and works again when it is back', async () => {
-      await daemon.stop()
+      await daemon.stop({ keep: true })
       await expect(kubo.id()).rejects.toThrow(
         /^Post "http:\/\/127\.0\.0\.1:\d+\/api\/v0\/id": dial tcp 127\.0\.0\.1:\d+: connect: connection refused$/
       )
