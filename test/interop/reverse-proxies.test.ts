@@ -3,6 +3,8 @@ import type { ChildProcess } from 'node:child_process'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import type { ServerResponse } from 'node:http'
+import { createServer } from 'node:http'
 import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -133,13 +135,12 @@ describe.skipIf(!hasNginx)(`behind nginx${needs('nginx')}`, () => {
   }, 120_000)
 })
 
-test.skipIf(!hasCaddy)(`behind Caddy, as the page says${needs('caddy')}`, async () => {
+/** Starts Caddy with the page's configuration, and returns its port. */
+async function caddy (changes: ReadonlyArray<readonly [from: string, to: string]> = []): Promise<number> {
   const port = await freePort()
   const file = join(home, 'Caddyfile')
-  await writeFile(
-    file,
-    `{\n  admin off\n}\n${await documented('caddyfile', [['pins.example.org', `http://127.0.0.1:${port}`]])}`
-  )
+  const site = await documented('caddyfile', [['pins.example.org', `http://127.0.0.1:${port}`], ...changes])
+  await writeFile(file, `{\n  admin off\n  default_bind 127.0.0.1\n}\n${site}`)
   await running(
     spawn('caddy', ['run', '--adapter', 'caddyfile', '--config', file], {
       stdio: 'ignore',
@@ -147,5 +148,26 @@ test.skipIf(!hasCaddy)(`behind Caddy, as the page says${needs('caddy')}`, async 
     }),
     port
   )
-  await works(port, ['--force-http'])
-}, 120_000)
+  return port
+}
+
+describe.skipIf(!hasCaddy)(`behind Caddy${needs('caddy')}`, () => {
+  test('as the page says', async () => {
+    await works(await caddy(), ['--force-http'])
+  }, 120_000)
+
+  test('a stream arrives line by line, and its request ends when the client leaves', async () => {
+    const upstreamPort = await freePort()
+    const responses: ServerResponse[] = []
+    const upstream = createServer((_, response) => {
+      responses.push(response)
+      response.setHeader('Content-Type', 'application/json').write('{}\n')
+    }).listen(upstreamPort, '127.0.0.1')
+    onTestFinished(() => upstream.close().closeAllConnections())
+    const port = await caddy([[new URL(peer.base).host, `127.0.0.1:${upstreamPort}`]])
+    const reader = (await fetch(`http://127.0.0.1:${port}/`)).body?.getReader()
+    expect((await reader?.read())?.value).toHaveLength(3)
+    await reader?.cancel()
+    await vi.waitFor(() => expect(responses.map(({ closed }) => closed)).toEqual([true]), { timeout: 20_000 })
+  }, 120_000)
+})
