@@ -12,6 +12,7 @@ import { Findings } from './finding.ts'
 import { heliaSchema } from './helia.ts'
 import { ipfsHttpSchema } from './ipfs-http.ts'
 import type { Json, JsonObject } from './json.ts'
+import { warnOfOpenApis } from './open-apis.ts'
 import { noRaftFollowers } from './raft.ts'
 import { readSection } from './read-section.ts'
 import { everybodyPins, noRewardsInRaft, rewardsSchema } from './rewards.ts'
@@ -81,6 +82,7 @@ function read (document: Json, peername: string, findings: Findings): Config {
   if (Object.values(config.informer).every((informer) => informer === undefined)) {
     findings.refuse('informer', 'no informers are passed')
   }
+  warnOfOpenApis(config.api, findings)
   warnOfTheRest(document, findings)
   return withRewards(config, lookUp(document, 'rewards'), findings)
 }

@@ -191,3 +191,39 @@ test('an address that is in use, unless it may be the peer itself that uses it',
     stderr: expect.stringContaining('A peer runs in this folder') as string
   })
 })
+
+test('warns of each API that listens beyond loopback without credentials', async () => {
+  // While the folder is locked, the check does not open the listeners.
+  const lock = await lockFolder(folder)
+  onTestFinished(lock.release)
+  const warned = async (address: string, env: Readonly<Record<string, string>> = {}): Promise<readonly string[]> =>
+    linesOf(
+      await check({
+        CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: `${anyPort},${address}`,
+        CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS: address,
+        CLUSTER_IPFSPROXY_LISTENMULTIADDRESS: address,
+        ...env
+      })
+    ).flatMap((line) => /^warning: (\S+) opens the API to other machines without credentials/.exec(line)?.[1] ?? [])
+  const proxy = 'api.ipfsproxy.listen_multiaddress'
+  const all = ['api.restapi.http_listen_multiaddress', 'api.pinsvcapi.http_listen_multiaddress', proxy]
+  for (const host of ['/ip4/0.0.0.0', '/ip6/::', '/ip4/192.168.1.2', '/dns4/pins.example']) {
+    expect(await warned(`${host}/tcp/1`), host).toEqual(all)
+  }
+  for (const address of ['/ip4/127.0.0.2/tcp/1', '/ip6/::1/tcp/1', '/dns4/localhost/tcp/1', '/unix/tmp/api.sock']) {
+    expect(await warned(address), address).toEqual([])
+  }
+  const credentials = { CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'a:b', CLUSTER_PINSVCAPI_BASICAUTHCREDENTIALS: 'a:b' }
+  expect(await warned('/ip4/0.0.0.0/tcp/1', credentials)).toEqual([proxy])
+  const { id, private_key: key } = JSON.parse(await readFile(join(folder, 'identity.json'), 'utf8')) as {
+    id: string,
+    private_key: string
+  }
+  expect(
+    await warned(anyPort, {
+      CLUSTER_RESTAPI_LIBP2PLISTENMULTIADDRESS: '/ip4/0.0.0.0/tcp/1',
+      CLUSTER_RESTAPI_ID: id,
+      CLUSTER_RESTAPI_PRIVATEKEY: key
+    })
+  ).toEqual(['api.restapi.libp2p_listen_multiaddress'])
+})
