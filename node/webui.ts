@@ -5,11 +5,12 @@
 import { createHash } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import type { Pages } from '../src/api/api.ts'
 import { contentTypeOf } from '../src/api/media-types.ts'
 import type { HeaderList } from '../src/api/response.ts'
 import { ApiResponse } from '../src/api/response.ts'
+import { packageFolder } from './package-folder.ts'
 import { pagePolicy } from './page-policy.ts'
 
 const common: HeaderList = [
@@ -23,11 +24,7 @@ const notBuilt =
 const isHashed = (path: string): boolean => /^assets\/.+-[\w-]{8}\.\w+$/.test(path)
 
 /** Where the built dashboard is: in `dist` of this package, in a clone and where it is installed. */
-export function webUiFolder (from = import.meta.dirname): string {
-  let folder = from
-  while (!existsSync(join(folder, 'package.json')) && dirname(folder) !== folder) folder = dirname(folder)
-  return join(folder, 'dist', 'webui')
-}
+export const webUiFolder = (from?: string): string => join(packageFolder(from), 'dist', 'webui')
 
 const plain = (status: number, text: string, headers: HeaderList = []): ApiResponse =>
   new ApiResponse({
@@ -35,6 +32,8 @@ const plain = (status: number, text: string, headers: HeaderList = []): ApiRespo
     headers: [['Content-Type', 'text/plain; charset=utf-8'], ...common, ...headers],
     body: text
   })
+
+const toDashboard = (): ApiResponse => new ApiResponse({ status: 307, headers: [['Location', '/webui/'], ...common] })
 
 /**
  * The path below the folder; undefined where it is none: no file of the dashboard begins with a dot or needs an escape.
@@ -58,9 +57,11 @@ async function contentOf (folder: string, file: string): Promise<Uint8Array | un
 
 /** Serves the files of a folder below `/webui/`. They are read as they are asked for: a new build shows at once. */
 export const webUi = (folder: string): Pages => async ({ method, headers }, path) => {
+  // Other clients still get the API's 404 for `/`, as from the Go implementation.
+  if (path === '/' && method === 'GET' && headers.get('accept')?.includes('text/html') === true) return toDashboard()
   if (path !== '/webui' && !path.startsWith('/webui/')) return undefined
   if (method !== 'GET' && method !== 'HEAD') return plain(405, 'the dashboard is only read\n', [['Allow', 'GET, HEAD']])
-  if (path === '/webui') return new ApiResponse({ status: 307, headers: [['Location', '/webui/'], ...common] })
+  if (path === '/webui') return toDashboard()
   const file = fileOf(path.slice('/webui/'.length))
   const content = file === undefined ? undefined : await contentOf(folder, file)
   if (file === undefined || content === undefined) {

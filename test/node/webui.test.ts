@@ -75,6 +75,13 @@ test('pages need no login, calls do', async () => {
   expect((await fetch(`${base}/`, { headers: { authorization: `Basic ${btoa('ana:secret')}` } })).status).toBe(404)
 })
 
+test('a browser that opens / is redirected to the dashboard, without credentials', async () => {
+  const { base } = await serve()
+  const page = await fetch(`${base}/`, { headers: { accept: 'text/html,application/xhtml+xml,*/*;q=0.8' } })
+  expect([page.status, page.url]).toEqual([200, `${base}/webui/`])
+  expect((await fetch(`${base}/`)).status).toBe(401)
+})
+
 test('the page is asked for anew each time, what has a hash in its name never again', async () => {
   const { base, folder } = await serve()
   const page = await fetch(`${base}/webui/index.html`)
