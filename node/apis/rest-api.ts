@@ -9,6 +9,7 @@ import { inviteToken, withInviteToken } from '../invite-token.ts'
 import { webUi, webUiFolder } from '../webui.ts'
 import type { ApiHost } from './http-api.ts'
 import { openHttpApi } from './http-api.ts'
+import { withApiFile } from './local-api.ts'
 
 /** Not listening yet; `invitation` is what join links say. */
 export async function openRestApi (
@@ -19,7 +20,7 @@ export async function openRestApi (
   routes: readonly RestRoute[] = []
 ): Promise<HttpServer> {
   const token = await inviteToken(host.folder)
-  return await openHttpApi(
+  const server = await openHttpApi(
     'restapi',
     config,
     host,
@@ -33,4 +34,5 @@ export async function openRestApi (
         describe: openApiOf
       })
   )
+  return withApiFile(server, host.folder, config.sslCertFile !== '', host.logger.forComponent('restapi'))
 }

@@ -1,17 +1,28 @@
 #!/usr/bin/env node
 /**
- * `npx pinswarm` runs a peer, as `npm start` does in a clone. `pinswarm ctl`, `pinswarm service` and `pinswarm follow`
+ * `pinswarm` runs a peer, and has the commands for daily use. `pinswarm ctl`, `pinswarm service` and `pinswarm follow`
  * are the programs of IPFS Cluster.
  */
 import { extname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { keepCode } from './kept-code.ts'
+import { leanHeap } from './lean-heap.ts'
 import { checkNode } from './node-version.ts'
 
 checkNode()
-const [node = process.execPath, , name = '', ...args] = process.argv
+const [node = process.execPath, , ...args] = process.argv
+const [name = '', ...rest] = args
 if (['ctl', 'service', 'follow'].includes(name)) {
   const program = join(import.meta.dirname, `ipfs-cluster-${name}${extname(import.meta.filename)}`)
-  // It may begin its process again, with what is here.
-  process.argv = [node, program, ...args]
+  // The program may restart its process with these arguments.
+  process.argv = [node, program, ...rest]
   await import(pathToFileURL(program).href)
-} else await import('./start.ts')
+} else {
+  const { isClientCommand, runClient } = await import('../commands/client.ts')
+  const isClient = isClientCommand(args)
+  if (!isClient) leanHeap()
+  keepCode()
+  const run = isClient ? runClient : (await import('../commands/service/start.ts')).runStart
+  const { finish, processStreams } = await import('./streams.ts')
+  finish(await run(args, processStreams))
+}

@@ -47,6 +47,7 @@ export const processStreams = {
     isServing = true
   },
   hasTerminal: [0, 1, 2].some((stream) => isatty(stream)),
+  outIsTerminal: isatty(1),
   outIsPrivate: isatty(1) && !isContainer(),
   /** Ends now, whatever still runs. */
   exitNow: (code: number): void => {

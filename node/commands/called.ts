@@ -1,6 +1,28 @@
-/** What a user types to run the programs: npm's scripts in a clone, one name where the package is installed. */
-const isClone = import.meta.url.endsWith('.ts')
+/** How a user runs the programs, for the commands that messages suggest. */
+import { existsSync } from 'node:fs'
+import { delimiter, join } from 'node:path'
+import { packageFolder } from '../package-folder.ts'
 
-export const called = isClone
-  ? { start: 'npm start --', ctl: 'npm run -s ctl --', service: 'npm run -s service --' }
-  : { start: 'npx pinswarm', ctl: 'npx pinswarm ctl', service: 'npx pinswarm service' }
+/** Quotes a word for a POSIX shell, if necessary. */
+export const quoted = (text: string): string =>
+  /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
+
+/**
+ * Returns `pinswarm` if the user's shell finds it, or else the path of this installation's program. npm adds
+ * `node_modules/.bin` to the PATH of its own child processes only. `npx pinswarm` is never suggested: outside the
+ * project that installed it, npx would download a package of that name from the registry.
+ */
+export const installedName = (path: string, folder: string): string =>
+  path.split(delimiter).some((entry) => !/node_modules[\\/]\.bin$/.test(entry) && existsSync(join(entry, 'pinswarm')))
+    ? 'pinswarm'
+    : `node ${quoted(join(folder, 'dist/bin/pinswarm.js'))}`
+
+function installed (): Record<'pinswarm' | 'start' | 'ctl' | 'service', string> {
+  const name = installedName(process.env['PATH'] ?? '', packageFolder())
+  return { pinswarm: name, start: name, ctl: `${name} ctl`, service: `${name} service` }
+}
+
+/** A clone runs its sources through npm's scripts. */
+export const called = import.meta.url.endsWith('.ts')
+  ? { pinswarm: 'npm start -s --', start: 'npm start --', ctl: 'npm run -s ctl --', service: 'npm run -s service --' }
+  : installed()

@@ -1,6 +1,6 @@
 /** Addresses that a browser can dial, for join links. */
 import type { Multiaddr } from '@multiformats/multiaddr'
-import { isLoopback, isRelayed } from '../transport/addresses.ts'
+import { isLocal, isLoopback, isRelayed } from '../transport/addresses.ts'
 
 /** A QR code has to hold them all. */
 const maxAddresses = 8
@@ -23,15 +23,22 @@ const kindOf = (address: Multiaddr): number => has(address, 'wss', 'tls') ? 0 : 
 const withoutPeer = (address: Multiaddr): string => address.toString().replace(/\/p2p\/[^/]+$/, '')
 
 /**
- * Those of `addresses` that a browser can dial, best first: announced ones, then this machine's in its networks,
- * loopback last.
+ * Ranks an address for invitations, lowest first: public IPv4, others, loopback. Public IPv6 is not preferred, because
+ * home networks have many such addresses, usually behind a firewall.
+ */
+export const reachRank = (address: Multiaddr): number =>
+  isLoopback(address) ? 2 : isLocal(address) || has(address, 'ip6') ? 1 : 0
+
+/**
+ * Those of `addresses` that a browser can dial, best first: announced ones, public IPv4 ones, other networks,
+ * loopback.
  */
 export function browserAddresses (
   addresses: readonly Multiaddr[],
   announced: readonly Multiaddr[] = []
 ): readonly Multiaddr[] {
   const known = new Set(announced.map(withoutPeer))
-  const placeOf = (address: Multiaddr): number => known.has(withoutPeer(address)) ? 0 : isLoopback(address) ? 2 : 1
+  const placeOf = (address: Multiaddr): number => known.has(withoutPeer(address)) ? 0 : 1 + reachRank(address)
   const unique = new Map(addresses.map((address) => [address.toString(), address]))
   const sorted = [...unique.values()].filter((address) => isDialable(address) && !isNowhere(address)).toSorted((a, b) =>
     placeOf(a) - placeOf(b) || kindOf(a) - kindOf(b)

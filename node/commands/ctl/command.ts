@@ -81,6 +81,8 @@ export interface CommandContext<F extends Flags> {
   readonly signal: AbortSignal
   /** Writes to stderr. */
   readonly tell: (text: string) => void
+  /** The name of the program, for commands that messages suggest. */
+  readonly program: string
 }
 
 export interface Command<F extends Flags = Flags> {

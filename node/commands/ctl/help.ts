@@ -74,21 +74,21 @@ Exit codes: 0 done, 1 wrong use, no connection, or some of many failed, 2 the AP
 4 damage is left (ipfs verify), 62 --wait-timeout is over, 125 cancelled.
 `
 
-export const groupHelp = (group: string): string => `${groups[group]}.
+export const groupHelp = (program: string, group: string): string => `${groups[group]}.
 
-Usage: ipfs-cluster-ctl ${group} <command> [options] [arguments]
+Usage: ${program} ${group} <command> [options] [arguments]
 
 Commands:
 ${summaries(group)}
-ipfs-cluster-ctl ${group} <command> --help explains a command.
+${program} ${group} <command> --help explains a command.
 `
 
-export function commandHelp (name: string, { usage, description, examples, flags }: Command): string {
+export function commandHelp (program: string, name: string, { usage, description, examples, flags }: Command): string {
   const rows = flagRows(flags)
   return `${description.split('\n').flatMap((line) => wrapped(line, lineWidth)).join('\n')}
 
-Usage: ipfs-cluster-ctl ${[name, ...rows.length > 0 ? ['[options]'] : [], ...usage === '' ? [] : [usage]].join(' ')}
+Usage: ${program} ${[name, ...rows.length > 0 ? ['[options]'] : [], ...usage === '' ? [] : [usage]].join(' ')}
 ${rows.length === 0 ? '' : `\nOptions:\n${columns(rows)}`}
 Examples:
-${columns(examples.map(([line, purpose]) => [`ipfs-cluster-ctl ${line}`, purpose]))}`
+${columns(examples.map(([line, purpose]) => [`${program} ${line}`, purpose]))}`
 }

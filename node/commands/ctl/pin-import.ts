@@ -56,7 +56,7 @@ the same command goes on where it was stopped.`,
       context
     )
     if (flags.noWait) {
-      tell('the peers fetch the content now: `ipfs-cluster-ctl status --filter error` lists what nobody has\n')
+      tell(`the peers fetch the content now: \`${context.program} status --filter error\` lists what nobody has\n`)
     } else await untilFetched(new Map(pins.map(({ cid, name }) => [cid, name])), context)
   }
 })
@@ -93,7 +93,7 @@ const interval = 3000
 /** Waits until no peer fetches any of them any more; throws PartlyFailedError where nobody had one. */
 async function untilFetched (
   names: ReadonlyMap<string, string>,
-  { client, out, tell, signal }: Pick<CommandContext<Flags>, 'client' | 'out' | 'tell' | 'signal'>
+  { client, out, tell, signal, program }: Omit<CommandContext<Flags>, 'args' | 'flags'>
 ): Promise<void> {
   const line = isWatched() ? lineOf(tell) : undefined
   for (;;) {
@@ -118,7 +118,7 @@ async function untilFetched (
       }
       if (missing.size > 0) {
         throw new PartlyFailedError(
-          `nobody had ${plural(missing.size, 'CID')} to give. \`ipfs-cluster-ctl recover\` tries again`
+          `nobody had ${plural(missing.size, 'CID')} to give. \`${program} recover\` tries again`
         )
       }
       return

@@ -4,7 +4,8 @@ import type { ApiError } from '../../../src/api/errors.ts'
 import { errorText } from '../../../src/component.ts'
 import type { Candidates } from '../../../src/errors.ts'
 import { version } from '../../../src/version.ts'
-import type { Values } from './command.ts'
+import type { LocalApi } from '../../apis/local-api.ts'
+import type { Flags, Values } from './command.ts'
 import { mostArguments, UsageError } from './command.ts'
 import { commandNames, findCommand } from './commands.ts'
 import { globalFlags } from './globals.ts'
@@ -23,6 +24,16 @@ export interface ProgramStreams {
   readonly exitNow: (code: number) => void
 }
 
+/** The program that offers these commands. */
+export interface Caller {
+  /** Its name in help and errors. */
+  readonly name: string
+  /** Its own options, which may stand among the global ones. @default none */
+  readonly flags?: Flags | undefined
+  /** Finds the API when `--host` is absent. @default the usual address */
+  readonly findApi?: (() => Promise<LocalApi | undefined>) | undefined
+}
+
 /** Exit codes, as the reference's. */
 const exitCodes = { ok: 0, local: 1, api: 2, unknownCommand: 3, damage: 4, waitTimeout: 62, cancelled: 125 } as const
 
@@ -33,6 +44,7 @@ const named = (error: unknown, name: string): boolean => error instanceof Error 
 async function clientOf (
   flags: Globals,
   streams: ProgramStreams,
+  local: LocalApi | undefined,
   onClose: (close: () => Promise<void>) => void
 ): Promise<JsonClient> {
   const [{ JsonClient }, { isScopedToken }, { nodeTransport }, { parseHosts, urlOf }] = await Promise.all([
@@ -47,10 +59,12 @@ async function clientOf (
   if (flags.timeout < 0) throw new UsageError('error : --timeout must not be negative')
   const given = flags.basicAuth === '' ? streams.environment['CLUSTER_CREDENTIALS'] ?? '' : flags.basicAuth
   const https = flags.https || (given !== '' && !flags.forceHttp)
-  const endpoints = await parseHosts(flags.host, https, { secret: flags.secret, onClose }, streams.environment)
+  const endpoints = local === undefined
+    ? await parseHosts(flags.host, https, { secret: flags.secret, onClose }, streams.environment)
+    : await parseHosts(local.host, flags.https || local.https)
   const colon = given.indexOf(':')
   const credentials = given === ''
-    ? undefined
+    ? local?.credentials
     : isScopedToken(given)
     ? { token: given }
     : colon < 0
@@ -59,7 +73,7 @@ async function clientOf (
   const transport = nodeTransport({
     endpoints,
     timeout: flags.timeout * 1000,
-    checkCertificate: !flags.noCheckCertificate
+    checkCertificate: local === undefined && !flags.noCheckCertificate
   })
   return new JsonClient({
     url: urlOf(endpoints[0]),
@@ -110,7 +124,12 @@ async function told (error: unknown, encoding: Encoding, streams: ProgramStreams
   return exitCodes.local
 }
 
-async function runCommand (flags: Globals, words: readonly string[], streams: ProgramStreams): Promise<number> {
+async function runCommand (
+  flags: Globals,
+  words: readonly string[],
+  streams: ProgramStreams,
+  caller: Caller
+): Promise<number> {
   const encoding = encodingOf(flags)
   const found = findCommand(words.join() === 'rewards' ? ['rewards', 'status'] : words)
   if (found === undefined) {
@@ -123,7 +142,7 @@ async function runCommand (flags: Globals, words: readonly string[], streams: Pr
     return exitCodes.unknownCommand
   }
   if (found.kind === 'group') {
-    streams.out(groupHelp(found.name))
+    streams.out(groupHelp(caller.name, found.name))
     return exitCodes.ok
   }
   const command = await found.load()
@@ -133,11 +152,11 @@ async function runCommand (flags: Globals, words: readonly string[], streams: Pr
     const unexpected = parsed.help ? undefined : parsed.args[mostArguments(command)]
     if (unexpected !== undefined) throw new UsageError(`unexpected argument ${JSON.stringify(unexpected)}`)
   } catch (error) {
-    streams.tell(`Incorrect Usage: ${errorText(error)}\nSee: ipfs-cluster-ctl ${found.name} --help\n`)
+    streams.tell(`Incorrect Usage: ${errorText(error)}\nSee: ${caller.name} ${found.name} --help\n`)
     return exitCodes.local
   }
   if (parsed.help) {
-    streams.out(commandHelp(found.name, command))
+    streams.out(commandHelp(caller.name, found.name, command))
     return exitCodes.ok
   }
   const controller = new AbortController()
@@ -148,14 +167,15 @@ async function runCommand (flags: Globals, words: readonly string[], streams: Pr
   const closing: Array<() => Promise<void>> = []
   try {
     await command.run({
-      client: await clientOf(flags, streams, (close) => {
+      client: await clientOf(flags, streams, await caller.findApi?.(), (close) => {
         closing.push(close)
       }),
       args: parsed.args,
       flags: parsed.values,
       out: new Output(encoding, streams.write),
       signal: controller.signal,
-      tell: streams.tell
+      tell: streams.tell,
+      program: caller.name
     })
     return exitCodes.ok
   } catch (error) {
@@ -169,12 +189,16 @@ async function runCommand (flags: Globals, words: readonly string[], streams: Pr
 }
 
 /** Runs the program with these arguments; the exit code. */
-export async function runCtl (args: readonly string[], streams: ProgramStreams): Promise<number> {
+export async function runCtl (
+  args: readonly string[],
+  streams: ProgramStreams,
+  caller: Caller = { name: 'ipfs-cluster-ctl' }
+): Promise<number> {
   let parsed
   try {
-    parsed = parseFlags(args, globalFlags, { leading: true })
+    parsed = parseFlags(args, { ...globalFlags, ...caller.flags }, { leading: true })
   } catch (error) {
-    streams.tell(`Incorrect Usage: ${errorText(error)}\nSee: ipfs-cluster-ctl --help\n`)
+    streams.tell(`Incorrect Usage: ${errorText(error)}\nSee: ${caller.name} --help\n`)
     return exitCodes.local
   }
   const flags = parsed.values as Globals
@@ -192,14 +216,14 @@ export async function runCtl (args: readonly string[], streams: ProgramStreams):
       streams.out(programHelp())
       return exitCodes.ok
     }
-    return await runCommand(flags, [...others, '--help'], streams)
+    return await runCommand(flags, [...others, '--help'], streams, caller)
   }
   if (first === 'commands') {
     streams.out([...commandNames, 'commands', 'help'].map((name) => `ipfs-cluster-ctl ${name}\n`).join(''))
     return exitCodes.ok
   }
   try {
-    return await runCommand(flags, parsed.args, streams)
+    return await runCommand(flags, parsed.args, streams, caller)
   } catch (error) {
     return await told(error, 'text', streams)
   }

@@ -24,6 +24,8 @@ export interface ServiceContext extends Streams {
   readonly serving?: (() => void) | undefined
   /** SIGHUP means that the terminal is gone, and not that the configuration is to be read again. @default false */
   readonly hasTerminal?: boolean | undefined
+  /** What `out` prints goes to a terminal, not to a pipe or file. @default false */
+  readonly outIsTerminal?: boolean | undefined
   /** Only the user at this terminal sees what `out` prints; no journal and no container log keeps it. @default false */
   readonly outIsPrivate?: boolean | undefined
   /** Ends the process at once. */

@@ -1,5 +1,5 @@
 /**
- * `ipfs-cluster-service invite`: tells how another peer or a browser joins this cluster. It is the only command that
+ * `invite`: tells how another peer or a browser joins this cluster. It is the only command that
  * prints the secret.
  */
 import type { PeerId } from '@libp2p/interface'
@@ -7,10 +7,12 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { networkInterfaces } from 'node:os'
 import type { Config } from '../../../src/config/config.ts'
 import { noRaftFollowers } from '../../../src/config/raft.ts'
+import { reachRank } from '../../../src/join/browser-addresses.ts'
 import { noTabsInRaft } from '../../../src/join/join-link.ts'
+import { isLocal as isPrivate } from '../../../src/transport/addresses.ts'
 import { loadFolder } from '../../folder.ts'
 import { invitationOf } from '../../invitation.ts'
-import { called } from '../called.ts'
+import { called, quoted } from '../called.ts'
 import type { ServiceContext } from './context.ts'
 import { CommandError, doing } from './context.ts'
 import { invitationText } from './invitation-text.ts'
@@ -24,14 +26,16 @@ export interface InviteFlags {
 }
 
 /**
- * Where a newcomer may dial this peer, best first: what it announces, else where it listens. Plain TCP before
- * WebSocket.
+ * Where a newcomer may dial this peer, best first: what it announces, else where it listens, public
+ * addresses first. Plain TCP before WebSocket.
  */
 function joinAddresses (config: Config, peerId: string, interfaces: Interfaces): readonly string[] {
   const { announceMultiaddress, listenMultiaddress } = config.cluster
   const usable = (announceMultiaddress.length > 0
     ? announceMultiaddress
-    : listenMultiaddress.flatMap((address) => expand(address, interfaces)))
+    : listenMultiaddress.flatMap((address) => expand(address, interfaces)).toSorted((a, b) =>
+      reachRank(a) - reachRank(b)
+    ))
     .map(String).filter((address) => !address.includes('/udp/') && !/\/tcp\/0(\/|$)/.test(address))
   return usable.toSorted((a, b) => Number(a.includes('/ws')) - Number(b.includes('/ws'))).map((address) =>
     `${address.replace(/\/p2p\/[^/]+$/, '')}/p2p/${peerId}`
@@ -46,40 +50,54 @@ const maxInvited = 4
  */
 const maxCopied = 16_384
 const file = 'invitation.txt'
+const toBePaid = 'To be paid for storage, add: --max-storage 500GB --pay-to <scheme:address>'
 
 /** Bytes that the largest QR code holds. */
 const maxCode = 2953
 
-const quoted = (text: string): string => /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
+interface PeerInvitation {
+  /** Best first. */
+  readonly addresses: readonly [string, ...string[]]
+  /** The argument of `join`. */
+  readonly whole: string
+}
 
-/** How another peer joins; `SECRET` stands where the secret is not to be printed. */
-function forPeers (
+/** Throws CommandError if the peer has no address to put into it. */
+export function peerInvitation (
   config: Config,
   self: PeerId,
   interfaces: Interfaces,
   { role, withSecret }: LinkOptions
-): readonly string[] {
-  const addresses = joinAddresses(config, self.toString(), interfaces)
-  const [address, ...others] = addresses
+): PeerInvitation {
+  const [address, ...others] = joinAddresses(config, self.toString(), interfaces)
   if (address === undefined) {
     throw new CommandError(
       'making the invitation',
       'this peer has no fixed TCP address: set cluster.listen_multiaddress or cluster.announce_multiaddress'
     )
   }
+  const { secret, ...link } = invitationOf(config, self, [])
+  const whole = invitationText({
+    ...link,
+    addresses: [address, ...others].slice(0, maxInvited).map((each) => multiaddr(each)),
+    role,
+    secret: withSecret ? secret : undefined
+  })
+  return { addresses: [address, ...others], whole }
+}
+
+/** How another peer joins; `SECRET` stands where the secret is not to be printed. */
+function forPeers (
+  config: Config,
+  { addresses: [address, ...others], whole }: PeerInvitation,
+  { role, withSecret }: LinkOptions
+): readonly string[] {
   const { clusterName, trustedPeers } = config.consensus.crdt
   const environment = [
     `CLUSTER_SECRET=${withSecret ? config.cluster.secret : 'SECRET'}`,
     ...clusterName === 'ipfs-cluster' ? [] : [`CLUSTER_CRDT_CLUSTERNAME=${quoted(clusterName)}`],
     ...role === 'reader' ? ['CLUSTER_FOLLOWERMODE=true'] : []
   ].join(' ')
-  const { secret, ...link } = invitationOf(config, self, [])
-  const whole = invitationText({
-    ...link,
-    addresses: addresses.slice(0, maxInvited).map((each) => multiaddr(each)),
-    role,
-    secret: withSecret ? secret : undefined
-  })
   const isLong = whole.length > maxCopied
   const text = isLong ? `- < ${file}` : whole
   const byInvitation = [
@@ -100,10 +118,10 @@ function forPeers (
     `  npm start -- join ${text}`,
     'On this machine, as a second peer with a folder of its own:',
     `  IPFS_CLUSTER_PATH=~/.ipfs-cluster-2 ${called.start} join ${text}`,
-    ...link.payer === undefined ? [] : ['To be paid for storage, add: --max-storage 500GB --pay-to <scheme:address>'],
+    ...config.rewards === undefined ? [] : [toBePaid],
     ''
   ]
-  if (link.isRaft === true) {
+  if (config.consensus.raft !== undefined) {
     return [
       ...byInvitation,
       'By the environment instead, also with the programs of Go:',
@@ -175,6 +193,61 @@ function forBrowsers (
   ]
 }
 
+/** The terminal's version of `forPeers`: one command. */
+function commandSummary (
+  config: Config,
+  { addresses, whole }: PeerInvitation,
+  { withSecret }: LinkOptions
+): readonly string[] {
+  if (whole.length > maxCopied) {
+    return [
+      'The invitation names too many trusted peers to be copied from a terminal.',
+      `Run this command again with \`> ${file}\`, and on the other machine:`,
+      '',
+      `  pinswarm join - < ${file}`
+    ]
+  }
+  return [
+    withSecret
+      ? 'This invitation contains the cluster secret. Share it like a password.'
+      : 'This invitation has no cluster secret. Send the secret separately.',
+    '',
+    'On another machine:',
+    '',
+    `  pinswarm join ${whole}`,
+    ...[
+      config.rewards !== undefined && toBePaid,
+      addresses.every((address) => isPrivate(multiaddr(address)))
+      && 'This peer has only private addresses. For machines outside its network, set\ncluster.announce_multiaddress to its public address, and invite again.',
+      config.consensus.raft !== undefined
+        ? 'The new peer votes: more than half of all members must keep running.'
+        : config.consensus.crdt.trustedPeers !== '*'
+          && 'To let the new peer pin, add its ID to consensus.crdt.trusted_peers.'
+    ].flatMap((note) => note === false ? [] : ['', note])
+  ]
+}
+
+/** The terminal's version of `forBrowsers`: one link, with a QR code only if a phone can open it. */
+function linkSummary (
+  { short, isLocal }: JoinLinks,
+  isRunning: boolean,
+  qrCode: (text: string) => string | undefined
+): readonly string[] {
+  if (short === undefined || short.length > maxCopied) return []
+  const port = /^http:\/\/127\.0\.0\.1:(\d+)\//.exec(short)?.[1]
+  const code = isLocal ? undefined : qrCode(short)
+  return [
+    '',
+    `In a browser${isLocal ? ' on this machine' : ''}${isRunning ? '' : ' (start this peer first)'}:`,
+    '',
+    `  ${short}`,
+    ...code === undefined ? [] : ['', code.trimEnd()],
+    ...isLocal ? [''] : [],
+    ...port === undefined ? [] : [`From your own computer, first run: ssh -L ${port}:127.0.0.1:${port} USER@THIS-HOST`],
+    ...isLocal ? ['For a phone, see invite --help.'] : []
+  ]
+}
+
 export async function invite (context: ServiceContext, flags: InviteFlags): Promise<void> {
   const { role } = flags
   if (role !== 'member' && role !== 'reader') {
@@ -194,9 +267,14 @@ export async function invite (context: ServiceContext, flags: InviteFlags): Prom
   if (isRaft && role === 'reader') throw new CommandError('making the invitation', noRaftFollowers)
   const options: LinkOptions = { role, withSecret: flags.secret, url: flags.url }
   const interfaces = networkInterfaces()
-  const peers = forPeers(config, identity.peerId, interfaces, options)
+  const isBrief = context.outIsTerminal === true
+  const peers = (isBrief ? commandSummary : forPeers)(
+    config,
+    peerInvitation(config, identity.peerId, interfaces, options),
+    options
+  )
   if (isRaft) return context.out([...peers, ''].join('\n'))
-  const running = await runningAddresses(config, identity.peerId)
+  const running = await runningAddresses(context.folder, config, identity.peerId)
   const links = joinLinks(
     config,
     identity.peerId,
@@ -205,11 +283,10 @@ export async function invite (context: ServiceContext, flags: InviteFlags): Prom
     options
   )
   const { default: encodeQR } = await import('qr')
-  const browsers = forBrowsers(
-    links,
-    options,
-    running !== undefined,
-    (text) => text.length > maxCode ? undefined : encodeQR(text, 'ascii', { ecc: 'low', border: 2 })
-  )
+  const qrCode = (text: string): string | undefined =>
+    text.length > maxCode ? undefined : encodeQR(text, 'ascii', { ecc: 'low', border: 2 })
+  const browsers = isBrief && links.short !== undefined
+    ? linkSummary(links, running !== undefined, qrCode)
+    : forBrowsers(links, options, running !== undefined, qrCode)
   context.out([...peers, ...browsers, ''].join('\n'))
 }

@@ -8,6 +8,8 @@ import type { JoinRole } from '../../../src/join/join-link.ts'
 import { encodeJoinFragment } from '../../../src/join/join-link.ts'
 import { isLoopback } from '../../../src/transport/addresses.ts'
 import type { NameResolver } from '../../../src/transport/dns-addresses.ts'
+import { localApi } from '../../apis/local-api.ts'
+import type { Folder } from '../../folder.ts'
 import { invitationByNames, invitationOf } from '../../invitation.ts'
 import { urlOf } from './urls.ts'
 
@@ -41,22 +43,22 @@ const askTimeout = 2000
  * Addresses at which browsers reach the running peer, as it reports them; undefined where no peer of this folder runs.
  * Only a running peer knows its webrtc-direct certificate.
  */
-export async function runningAddresses (config: Config, self: PeerId): Promise<readonly Multiaddr[] | undefined> {
-  const { restapi } = config.api
-  if (restapi === undefined) return undefined
+export async function runningAddresses (
+  folder: Folder,
+  config: Config,
+  self: PeerId
+): Promise<readonly Multiaddr[] | undefined> {
+  const api = await localApi(folder, config.api)
+  if (api === undefined) return undefined
   const [{ ClusterClient }, { nodeTransport }, { parseHosts }] = await Promise.all([
     import('../../../src/api/client.ts'),
     import('../../http/client-transport.ts'),
     import('../ctl/endpoints.ts')
   ])
   try {
-    const endpoints = await parseHosts(restapi.httpListenMultiaddress.join(','), restapi.sslCertFile !== '')
-    const [user] = Object.entries(restapi.basicAuthCredentials ?? {}).map(([name, password]) => ({
-      user: name,
-      password
-    }))
+    const endpoints = await parseHosts(api.host, api.https)
     const client = new ClusterClient({
-      credentials: user,
+      credentials: api.credentials,
       transport: nodeTransport({ endpoints, timeout: askTimeout, checkCertificate: false })
     })
     const { addresses } = await client.invite({ secret: false })

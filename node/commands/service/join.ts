@@ -112,7 +112,7 @@ async function invitationIn (stdin: ServiceContext['stdin']): Promise<string> {
 async function askInvitation (context: ServiceContext, text: string | undefined): Promise<Invited> {
   if (text === undefined) context.out('Invitation (what `invite` prints at a member, or the address of one): ')
   const given = text === undefined || text === '-' ? await invitationIn(context.stdin) : text
-  if (given.trim() === '') fail('there is no invitation. A member prints one: ipfs-cluster-service invite')
+  if (given.trim() === '') fail('there is no invitation. A member prints one: pinswarm invite')
   return await doing(joining, () => readInvitation(given))
 }
 
@@ -215,7 +215,7 @@ async function save ({ folder, tell, logger }: ServiceContext, document: JsonObj
       0o644
     )
   })
-  tell(`Joined ${crdt.clusterName}. ${folder.config} remembers it.\n`)
+  tell(`Joined ${crdt.clusterName}. ${folder.config} remembers it, and the peer connects when it starts.\n`)
   if (rewards?.payTo === '') tell('This cluster pays for storage. To be paid, join again with --pay-to.\n')
   else if (rewards !== undefined) tell('Once the peer runs, `ipfs-cluster-ctl rewards` shows what it earns.\n')
 }

@@ -1,24 +1,27 @@
-/** `npm start [-- flags]`: a peer with the embedded store, set up at its first start. */
+/** `pinswarm`, or `npm start` in a clone: runs a peer with the embedded store, and sets it up at its first start. */
 import { Command, CommanderError } from 'commander'
 import { existsSync } from 'node:fs'
 import { join as joinPath } from 'node:path'
+import { errorText, systemClock } from '../../../src/component.ts'
 import type { Config } from '../../../src/config/config.ts'
 import { version } from '../../../src/version.ts'
-import { defaultFolder, folderAt } from '../../folder.ts'
+import { defaultFolder, folderAt, inspectFolder } from '../../folder.ts'
 import { inviteToken } from '../../invite-token.ts'
 import { loggerFromEnvironment, valueOf } from '../../logger.ts'
 import type { NodePeer } from '../../peer.ts'
 import { exists, parsePeers, setUpFolder } from '../../setup.ts'
 import { webUiFolder } from '../../webui.ts'
-import { called } from '../called.ts'
+import { called, quoted } from '../called.ts'
+import { commands, groups } from '../ctl/commands.ts'
 import type { ServiceContext } from './context.ts'
 import { CommandError, doing } from './context.ts'
 import { takeFreePorts } from './free-ports.ts'
+import { inviteOptions } from './invite-options.ts'
+import type { InviteFlags } from './invite.ts'
 import { joinOptions } from './join-options.ts'
+import { reportJoin } from './join-report.ts'
 import type { JoinFlags } from './join.ts'
-import { join } from './join.ts'
 import type { ProcessContext } from './program.ts'
-import { runPeer } from './run-peer.ts'
 import { dashboardUrl, urlOf } from './urls.ts'
 
 interface StartFlags {
@@ -46,9 +49,7 @@ export const shownToken = async (
 function readyBlock (peer: NodePeer, folder: string, isDefaultFolder: boolean, token: string | undefined): string {
   const { ipfsConnector: ipfs, consensus, api: { restapi } } = peer.config
   const isTls = restapi !== undefined && restapi.sslCertFile !== ''
-  const [rest] = peer.restAddresses()
-  const environment = isDefaultFolder ? '' : `IPFS_CLUSTER_PATH=${folder} `
-  const ctl = `${called.ctl}${rest === undefined || rest === '/ip4/127.0.0.1/tcp/9094' ? '' : ` --host ${rest}`}`
+  const pinswarm = `${called.pinswarm}${isDefaultFolder ? '' : ` -c ${quoted(folder)}`}`
   const content = ipfs.kind === 'ipfshttp'
     ? [`kubo at ${ipfs.ipfshttp.nodeMultiaddress.toString()}, on the networks that kubo is on`]
     : ipfs.helia.network === 'private'
@@ -72,8 +73,8 @@ function readyBlock (peer: NodePeer, folder: string, isDefaultFolder: boolean, t
     ['Dashboard', [dashboardRow(peer.restAddresses(), isTls, token)]],
     ['Content', content],
     ['Folder', [folder]],
-    ['Add a file', [`${ctl} add FILE`]],
-    ['A second peer', [`${environment}${called.service} invite   (prints the command it joins with)`]]
+    ['Add a file', [`${pinswarm} add FILE`]],
+    ['A second peer', [`${pinswarm} invite`]]
   ]
   return [
     '',
@@ -87,8 +88,8 @@ function readyBlock (peer: NodePeer, folder: string, isDefaultFolder: boolean, t
   ].join('\n')
 }
 
-async function start (context: ServiceContext, flags: StartFlags): Promise<void> {
-  const { folder, environment, logger } = context
+async function start (context: ServiceContext, flags: StartFlags, onReady?: (peer: NodePeer) => void): Promise<void> {
+  const { folder, environment } = context
   const bootstrap = await doing('parsing --bootstrap', () => parsePeers(flags.bootstrap ?? '', '--bootstrap'))
   const isNew = !await exists(folder.config)
   if (isNew) {
@@ -98,23 +99,25 @@ async function start (context: ServiceContext, flags: StartFlags): Promise<void>
         await setUpFolder(folder, {
           ipfs: 'helia',
           environment,
-          randomPorts: flags.randomports,
-          warn: (message) => {
-            logger.forComponent('config').warn(message)
-          }
+          randomPorts: flags.randomports
         })
     )
     context.tell(`configuration written to ${folder.config}.\n`)
   }
   // A new peer beside another one listens elsewhere by itself.
   if (isNew || flags.randomports === true) await takeFreePorts(context)
-  const isDefaultFolder = folder.path === folderAt(defaultFolder({ HOME: environment['HOME'] })).path
+  // The printed commands must work in this shell, and in one without IPFS_CLUSTER_PATH.
+  const isDefaultFolder = [environment, { HOME: environment['HOME'] }].every((each) =>
+    folder.path === folderAt(defaultFolder(each)).path
+  )
+  const { runPeer } = await import('./run-peer.ts')
   await runPeer(context, {
     command: called.start,
     bootstrap,
     trust: flags.trust !== false,
     onReady: async (peer) => {
       context.out(readyBlock(peer, folder.path, isDefaultFolder, await shownToken(context, peer.config)))
+      onReady?.(peer)
     }
   })
 }
@@ -124,19 +127,65 @@ async function joinAndStart (
   invitation: string | undefined,
   flags: StartFlags & JoinFlags
 ): Promise<void> {
-  const winners = await join(context, invitation, flags)
+  const winners = await (await import('./join.ts')).join(context, invitation, flags)
   if (winners.length > 0) {
     throw new CommandError(
       'starting cluster',
       `the peer is not started: with ${winners.join(', ')} set it would not be in that cluster`
     )
   }
-  await start(context, flags)
+  const { config } = await doing(
+    'loading configurations',
+    async () => await inspectFolder(context.folder, context.environment)
+  )
+  let peer: NodePeer | undefined
+  const stopped = new AbortController()
+  const report = reportJoin(
+    { addresses: config.cluster.peerAddresses, cluster: () => peer?.cluster, clock: systemClock, tell: context.tell },
+    { signal: stopped.signal }
+  ).catch((error: unknown) => {
+    context.logger.forComponent('service').debug('stopped counting the members:', errorText(error))
+  })
+  try {
+    await start(context, flags, (ready) => {
+      peer = ready
+    })
+  } finally {
+    stopped.abort()
+    await report
+  }
 }
+
+/** The commands of `ipfs-cluster-ctl` that the help lists. */
+const daily = ['add', 'cat', 'get', 'pin', 'status', 'peers', 'id']
+
+/** Lists the commands of ../client.ts in the help. They get here only after an option that is not theirs. */
+function listClientCommands (program: Command): void {
+  for (const name of daily) {
+    const inner = commands.flatMap((each) => each.name.startsWith(`${name} `) ? each.name.slice(name.length + 1) : [])
+    const summary = commands.find((each) => each.name === name)?.summary ?? `${groups[name]}: ${inner.join(', ')}`
+    program.command(name).description(summary.replace(/^./, (first) => first.toLowerCase()))
+      .allowUnknownOption().allowExcessArguments()
+      .action(() => program.error(`error: an option before '${name}' applies only to starting a peer`))
+  }
+}
+
+const help = `
+Commands use the peer that runs in the folder. Before the command, --host
+<multiaddr> selects another peer, and --enc json prints JSON.
+More commands: recover, health, ipfs, rewards. The IPFS Cluster programs are
+available as pinswarm service, pinswarm ctl and pinswarm follow.
+
+Examples:
+  pinswarm                  start a peer; use a second terminal for the commands
+  pinswarm add -r photos    add a folder
+  pinswarm invite           print the command with which another machine joins
+  pinswarm add --help       explain a command
+`
 
 /** Runs it; its exit code. */
 export async function runStart (args: readonly string[], streams: ProcessContext): Promise<number> {
-  const program = new Command(called.start)
+  const program = new Command('pinswarm')
   const context = async (): Promise<ServiceContext> => {
     const flags = program.opts<StartFlags>()
     const { environment } = streams
@@ -152,20 +201,30 @@ export async function runStart (args: readonly string[], streams: ProcessContext
     return { ...streams, logger, folder: folderAt(flags.config ?? defaultFolder(environment)) }
   }
   program
-    .description('Runs a full peer with the embedded store, and sets it up at its first start.')
+    .description('Without a command, runs an IPFS Cluster peer, and sets it up at its first start.')
     .option('-c, --config <folder>', 'configuration and data folder [$IPFS_CLUSTER_PATH] (default: ~/.ipfs-cluster)')
     .option('-j, --bootstrap <multiaddresses>', 'members to join through, separated by commas, for this run')
     .option('--no-trust', 'do not trust the members given by --bootstrap')
     .option('--randomports', 'listen on free ports in place of those that another program has, and keep them')
     .option('-l, --loglevel <levels>', 'level, or facility:level, separated by commas [$IPFS_CLUSTER_LOG_LEVEL]')
     .option('-d, --debug', 'log everything')
+    .version(`pinswarm version ${version}`, '-v, --version', 'print the version')
+    .helpCommand(true).addHelpText('after', help).showHelpAfterError('See: pinswarm --help')
     .exitOverride().configureOutput({ writeOut: streams.out, writeErr: streams.tell })
     .action(async () => {
+      const [word] = program.args
+      if (word !== undefined) program.error(`error: unknown command '${word}'`)
       await start(await context(), program.opts<StartFlags>())
     })
+  listClientCommands(program)
+  inviteOptions(program.command('invite')).action(async (flags: InviteFlags) => {
+    await (await import('./invite.ts')).invite(await context(), flags)
+  })
   joinOptions(program.command('join')).action(async (invitation: string | undefined, flags: JoinFlags) => {
     await joinAndStart(await context(), invitation, { ...program.opts<StartFlags>(), ...flags })
   })
+  // Set last, because commands inherit it.
+  program.allowExcessArguments()
   try {
     await program.parseAsync(args, { from: 'user' })
     return 0

@@ -1,4 +1,5 @@
 /** URLs of the REST API, from where it listens. */
+import { dialable } from '../../apis/local-api.ts'
 
 /** `http://127.0.0.1:9094` of `/ip4/127.0.0.1/tcp/9094`. */
 export function urlOf (address: string, isTls = false): string {
@@ -15,7 +16,5 @@ export function dashboardUrl (rest: readonly string[], isTls: boolean, token?: s
   const address = rest.find((each) => each.includes('/tcp/'))
   return address === undefined
     ? undefined
-    : `${
-      urlOf(address.replace(/^\/ip4\/0\.0\.0\.0\//, '/ip4/127.0.0.1/').replace(/^\/ip6\/::\//, '/ip6/::1/'), isTls)
-    }/webui/${token === undefined ? '' : `#token=${token}`}`
+    : `${urlOf(dialable(address), isTls)}/webui/${token === undefined ? '' : `#token=${token}`}`
 }

@@ -1,0 +1,63 @@
+/**
+ * The `api` file of a peer's folder: the addresses of the running peer's REST API, one multiaddress per line. Commands
+ * on the same machine find the API through it, even if its port came from the environment or from the system. A first
+ * line `tls` means that the API has a certificate.
+ */
+import { rmSync, writeFileSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
+import type { Logger } from '../../src/component.ts'
+import { errorText } from '../../src/component.ts'
+import type { Config } from '../../src/config/config.ts'
+import { readIfThere } from '../files.ts'
+import type { Folder } from '../folder.ts'
+import type { HttpServer } from '../http/server.ts'
+
+const pathIn = (folder: Folder): string => folder.at('api')
+
+/** Replaces `0.0.0.0` and `::` with loopback. Not every system can connect to them. */
+export const dialable = (address: string): string =>
+  address.replace(/^\/ip4\/0\.0\.0\.0\//, '/ip4/127.0.0.1/').replace(/^\/ip6\/::\//, '/ip6/::1/')
+
+/** Returns the server, extended to keep the `api` file in the folder while it runs. */
+export const withApiFile = (server: HttpServer, folder: Folder, isTls: boolean, log: Logger): HttpServer => ({
+  ...server,
+  start: async () => {
+    await server.start()
+    const lines = server.addresses().filter((address) => !address.includes('/p2p/')).map(dialable)
+    try {
+      // A file that a crash left may belong to another user.
+      rmSync(pathIn(folder), { force: true })
+      // Synchronous, so that the file exists before the first response.
+      writeFileSync(pathIn(folder), [...isTls ? ['tls'] : [], ...lines, ''].join('\n'))
+    } catch (error) {
+      // The peer must also start on a full disk.
+      log.warn(`${pathIn(folder)} cannot be written, so pinswarm commands need --host:`, errorText(error))
+    }
+  },
+  stop: async () => {
+    await Promise.all([server.stop(), rm(pathIn(folder), { force: true }).catch(() => {})])
+  }
+})
+
+/** How a command on the same machine connects to the REST API. */
+export interface LocalApi {
+  /** Multiaddresses, separated by commas. */
+  readonly host: string
+  /**
+   * Clients do not verify the certificate. It names the public host, if any, and a connection to this machine's own
+   * address never leaves the machine.
+   */
+  readonly https: boolean
+  readonly credentials: { readonly user: string, readonly password: string } | undefined
+}
+
+/** Returns undefined if no peer with a REST API runs in the folder. */
+export async function localApi (folder: Folder, { restapi }: Config['api']): Promise<LocalApi | undefined> {
+  const lines = (await readIfThere(pathIn(folder)))?.split('\n') ?? []
+  const host = lines.filter((line) => line.startsWith('/')).join(',')
+  const [credentials] = Object.entries(restapi?.basicAuthCredentials ?? {}).map(([user, password]) => ({
+    user,
+    password
+  }))
+  return host === '' ? undefined : { host, https: lines[0] === 'tls', credentials }
+}

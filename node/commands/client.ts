@@ -1,0 +1,64 @@
+/** `pinswarm add`, `pinswarm status` and the other commands of `ipfs-cluster-ctl`, sent to the peer of a folder. */
+import type { Environment } from '../../src/config/config.ts'
+import type { LocalApi } from '../apis/local-api.ts'
+import type { Flag } from './ctl/command.ts'
+import { text, UsageError } from './ctl/command.ts'
+import { commandNames } from './ctl/commands.ts'
+import { globalFlags } from './ctl/globals.ts'
+import { parseFlags } from './ctl/parse.ts'
+import type { ProgramStreams } from './ctl/program.ts'
+
+const config = text('folder', 'configuration and data folder', 'c')
+/** Without its default, to tell whether it was given. */
+const host: Flag<string | undefined> = { ...globalFlags.host, initial: undefined }
+const parse = (args: readonly string[]): ReturnType<typeof parseFlags> =>
+  parseFlags(args, { ...globalFlags, config, host }, { leading: true })
+
+/** Returns whether the arguments of `pinswarm` name a command for `runClient`. */
+export function isClientCommand (args: readonly string[]): boolean {
+  try {
+    const { args: [first = '', second = ''], help, values } = parse(args)
+    const name = first === 'help' ? second : first
+    return !help && values['version'] !== true && name !== 'completion' && commandNames.includes(name)
+  } catch {
+    // The options of a peer, or a mistake that its parser reports.
+    return false
+  }
+}
+
+/**
+ * Returns undefined, which selects the default address, if the user names no folder and has none. The peer may then be
+ * a system service or a container.
+ */
+async function findApi (path: string, environment: Environment): Promise<LocalApi | undefined> {
+  const [{ readConfig }, { localApi }, { exists }, { defaultFolder, folderAt, readDocument }, { called }] =
+    await Promise
+      .all([
+        import('../../src/config/decode.ts'),
+        import('../apis/local-api.ts'),
+        import('../setup.ts'),
+        import('../folder.ts'),
+        import('./called.ts')
+      ])
+  const folder = folderAt(path || defaultFolder(environment))
+  const isNamed = path !== '' || (environment['IPFS_CLUSTER_PATH'] ?? '') !== ''
+  if (!isNamed && !await exists(folder.config)) return undefined
+  const api = await localApi(folder, readConfig(await readDocument(folder), environment, { peername: '' }).config.api)
+  if (api !== undefined) return api
+  throw new UsageError(
+    `error : no peer with a REST API is running in ${folder.path}. Start it with \`${called.start}\`, or select another peer with --config or --host`
+  )
+}
+
+/** Runs the command, and returns the exit code. */
+export async function runClient (args: readonly string[], streams: ProgramStreams): Promise<number> {
+  const { values } = parse(args)
+  const { runCtl } = await import('./ctl/program.ts')
+  return await runCtl(args, streams, {
+    name: 'pinswarm',
+    flags: { config },
+    findApi: values['host'] === undefined
+      ? async () => await findApi(String(values['config']), streams.environment)
+      : undefined
+  })
+}
