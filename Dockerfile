@@ -23,6 +23,7 @@ COPY --from=build /build/dist ./dist
 COPY --chmod=755 docker/entrypoint.sh docker/healthcheck.mjs /usr/local/bin/
 # The user ID is that of the image of IPFS Cluster in Go: its volumes are taken over as they are.
 RUN for program in service ctl follow; do ln -s "/app/dist/bin/ipfs-cluster-$program.js" "/usr/local/bin/ipfs-cluster-$program"; done \
+  && ln -s /app/dist/bin/pinswarm.js /usr/local/bin/pinswarm \
   && install -d -o node -g node -m 700 /data/ipfs-cluster /data/shared
 ENV NODE_ENV=production IPFS_CLUSTER_PATH=/data/ipfs-cluster IPFS_CLUSTER_CONSENSUS=crdt IPFS_CLUSTER_IPFS=kubo
 USER node

@@ -1,10 +1,12 @@
 # Three members that are one cluster, each with a store of its own. In the folder of the clone:
+#   echo "PINSWARM_PASSWORD=$(openssl rand -hex 16)" > docker/.env
 #   docker compose -f docker/compose.yaml up --build --detach --wait
 name: pinswarm
 
 x-member: &member
   image: pinswarm
-  build: ..
+  # Service `one` builds the image for all members. It is not in a registry.
+  pull_policy: never
   restart: unless-stopped
   # Running work ends, and what was acknowledged is closed in order.
   stop_grace_period: 30s
@@ -16,10 +18,13 @@ x-member: &member
 services:
   one:
     <<: *member
+    build: ..
+    pull_policy: build
     hostname: one
     environment:
       <<: *environment
       CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: /ip4/0.0.0.0/tcp/9094
+      CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: admin:${PINSWARM_PASSWORD:?set the password of the API in docker/.env}
     ports:
       # The REST API and the dashboard, for this machine alone.
       - 127.0.0.1:9094:9094

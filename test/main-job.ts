@@ -9,10 +9,11 @@ import { join } from 'node:path'
 const content = 'kept by the cluster\n'
 
 /** `start` is what the user types in `cwd`; everything listens on loopback, on free ports. */
-export async function mainJob (start: string, cwd: string): Promise<void> {
+export async function mainJob (start: string, cwd: string, environment: NodeJS.ProcessEnv = {}): Promise<void> {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-main-job-'))
   const env = {
     ...process.env,
+    ...environment,
     IPFS_CLUSTER_PATH: join(folder, 'peer'),
     CLUSTER_LISTENMULTIADDRESS: '/ip4/127.0.0.1/tcp/0',
     CLUSTER_MDNSINTERVAL: '0s'
@@ -50,6 +51,7 @@ export async function mainJob (start: string, cwd: string): Promise<void> {
     })
     await ready
     const add = row('Add a file') ?? ''
+    if (add.includes('npx')) throw new Error(`npx may query the registry: ${add}`)
     const path = join(folder, 'note.txt')
     await writeFile(path, content)
     const [, cid = ''] = /^added (\w+) note\.txt$/m.exec(run(add.replace(/FILE$/, path))) ?? []

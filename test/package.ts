@@ -1,17 +1,17 @@
 /**
  * npm run check:package: the package as it would be published. publint and arethetypeswrong have nothing to say, declarations need no package that is
  * not installed with it, code none in another version than the tested one, programs start, every door is imported, and a project that uses them
- * type-checks, for Node and for bundlers. This clone, the tarball and an installation from git each do a user's main job.
+ * type-checks, for Node and for bundlers. This clone, the README's global installation and an installation from git each do a user's main job.
  */
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { isBuiltin } from 'node:module'
 import { tmpdir } from 'node:os'
-import { dirname, join, normalize } from 'node:path'
+import { delimiter, dirname, join, normalize } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { publint } from 'publint'
 import { formatMessage } from 'publint/utils'
 import { mainJob } from './main-job.ts'
-import { command, install, pack, programs, tryOut } from './packed.ts'
+import { command, install, installAsDocumented, pack, programs, refuseGlobalFromGit, tryOut } from './packed.ts'
 
 const root = join(import.meta.dirname, '..')
 const folder = await mkdtemp(join(tmpdir(), 'pinswarm-package-'))
@@ -147,10 +147,13 @@ try {
   tryOut(consumer)
   for (const module of ['nodenext', 'preserve'] as const) await typeCheck(consumer, module)
   await mainJob('npm start --', root)
-  await mainJob('npx pinswarm', consumer)
-  await mainJob('npx pinswarm', await fromGit)
+  const prefix = join(folder, 'global')
+  refuseGlobalFromGit(prefix)
+  await installAsDocumented(prefix, tarball)
+  await mainJob('pinswarm', folder, { PATH: `${join(prefix, 'bin')}${delimiter}${process.env['PATH']}` })
+  await mainJob('npx --no -- pinswarm', await fromGit)
   process.stdout.write(
-    `${files.length} files; publint, arethetypeswrong, programs, doors and types are fine; this clone, the tarball and an installation from git do their job\n`
+    `${files.length} files; publint, arethetypeswrong, programs, doors and types are fine; this clone, the README's installation and an installation from git do their job\n`
   )
 } finally {
   await fromGit.catch(() => {})

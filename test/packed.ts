@@ -1,8 +1,9 @@
 /** The package as who installs it has it: packed, and installed into a folder of its own. */
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdir, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { basename, join } from 'node:path'
+import { pathToFileURL } from 'node:url'
 
 const root = join(import.meta.dirname, '..')
 
@@ -59,6 +60,29 @@ export async function install (
   const [code] = await once(npm, 'close') as [number | null]
   if (code !== 0) throw new Error(`npm install ${from} ended with ${String(code)}`)
   return consumer
+}
+
+const globally = (line: string, prefix: string): { readonly status: number | null, readonly stderr: string } =>
+  spawnSync(line, { shell: true, cwd: root, encoding: 'utf8', env: { ...process.env, npm_config_prefix: prefix } })
+
+/** Runs the README's install command with this prefix. It makes another `tarball` in the clone, which is removed. */
+export async function installAsDocumented (prefix: string, tarball: string): Promise<void> {
+  const [, line] = /^## Install\n[^]*?```sh\n([^]*?)```/m.exec(await readFile(join(root, 'README.md'), 'utf8')) ?? []
+  if (line === undefined) throw new Error('the README has no install command')
+  const { status, stderr } = globally(line, prefix)
+  await rm(join(root, basename(tarball)), { force: true })
+  if (status !== 0) throw new Error(`${line} ended with ${String(status)}: ${stderr}`)
+}
+
+/** npm cannot build a git URL for a global installation. It must fail, and name the command that works. */
+export function refuseGlobalFromGit (prefix: string): void {
+  const { status, stderr } = globally(
+    `npm install --global --allow-git=root --loglevel=error "git+${pathToFileURL(root).href}"`,
+    prefix
+  )
+  if (status === 0 || !stderr.includes('npm pack')) {
+    throw new Error(`a global installation from git ended with ${String(status)}: ${stderr}`)
+  }
 }
 
 /** Every program starts, every door is imported. */

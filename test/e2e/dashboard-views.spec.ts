@@ -42,7 +42,7 @@ test('invite a tab by the link, see it among the peers, and see it leave', async
   const dialog = page.getByRole('dialog', { name: 'Invite to this cluster' })
   const shown = dialog.getByTestId('join-link')
   // The page alone has the address of a program here, as whoever comes through a proxy.
-  await expect(dialog.getByText('ipfs-cluster-service invite')).toBeVisible()
+  await expect(dialog.getByText('pinswarm invite')).toBeVisible()
   await expect(dialog.getByText('pass it on as you would a password')).toBeHidden()
   await expect(dialog.getByLabel('Put the secret into the link')).toBeHidden()
   await expectAccessible(page)

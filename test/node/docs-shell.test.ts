@@ -32,6 +32,12 @@ esac
 "$NODE" "$PROGRAMS/ipfs-cluster-service$KIND" "$@" | tee ~/"$1.txt"`,
   'ipfs-cluster-ctl': `[ -e ~/peers ] || ipfs-cluster-service daemon
 "$NODE" "$PROGRAMS/ipfs-cluster-ctl$KIND" "$@" | tee ~/"$1.txt"`,
+  pinswarm: `case $1 in
+'' | -c | join) exec run-peer pinswarm "$@" ;;
+--help) ;;
+*) [ -e ~/peers ] || pinswarm ;;
+esac
+"$NODE" "$PROGRAMS/pinswarm$KIND" "$@" | tee ~/"$1.txt"`,
   // The clone is installed already, and the tests of the dashboard build that.
   npm: `case "$1 $2 $3" in
 'ci  ') ;;
@@ -54,7 +60,7 @@ rm ~/peers`
 /** What readers put in themselves. */
 const filledIn: ReadonlyArray<readonly [RegExp, string]> = [
   [/\bCID\b/g, '$(cut -d " " -f 2 ~/add.txt)'],
-  [/^(?:ipfs-cluster-service|npm start --) join eyJ2Ijox…/gm, 'IPFS_CLUSTER_PATH=$(mktemp -d -p ~) $&'],
+  [/^(?:ipfs-cluster-service|pinswarm) join eyJ2Ijox…/gm, 'IPFS_CLUSTER_PATH=$(mktemp -d -p ~) $&'],
   [/eyJ2Ijox…/g, '$(grep -om 1 "eyJ[^ ]*" ~/invite.txt)'],
   // Readers answer its question.
   [/\bstate (?:import|cleanup)\b(?! -)/g, '$& --force'],

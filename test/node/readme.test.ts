@@ -53,7 +53,7 @@ test('its scripts exist', () => {
   const scripts = commands.flatMap((command) => /^npm (?:run (?:-s )?)?([a-z:]+)/.exec(command)?.[1] ?? []).filter((
     script
   ) => !['ci', 'install'].includes(script))
-  expect(scripts).toEqual(expect.arrayContaining(['start', 'ctl', 'service', 'test', 'check', 'bench', 'size']))
+  expect(scripts).toEqual(expect.arrayContaining(['test', 'check', 'bench', 'size']))
   for (const script of scripts) expect(Object.keys(manifest.scripts)).toContain(script)
 })
 

@@ -19,8 +19,9 @@ export function MissingFeatures ({ missing }: { readonly missing: readonly strin
       <ul class="bullets">{missing.map((name) => <li key={name}>{name}</li>)}</ul>
       {!isSecureContext && (
         <p>
-          Open it by https: the peer that serves it can have a certificate (<code>ssl_cert_file</code>,{' '}
-          <code>ssl_key_file</code>), or stand behind a reverse proxy. On the machine of the peer itself,{' '}
+          Open it by https: give the API of the peer that serves it credentials (<code>basic_auth_credentials</code>),
+          and then a certificate (<code>ssl_cert_file</code>,{' '}
+          <code>ssl_key_file</code>) or a reverse proxy. On the machine of the peer itself,{' '}
           <code>http://127.0.0.1</code> works.
         </p>
       )}

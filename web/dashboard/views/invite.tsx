@@ -95,8 +95,8 @@ function OfferView (
           <LinkButton href={url} icon="open" external>Open in a new tab</LinkButton>
         </div>
         <p class="muted">
-          Opened in a browser, it makes the page a member. On a machine with pinswarm,{' '}
-          <code>ipfs-cluster-service join</code> takes it, too.
+          Opened in a browser, it makes the page a member. On a machine with pinswarm, <code>pinswarm join</code>{' '}
+          takes it, too.
         </p>
         {hasSecret && (
           <Notice tone="warning">The link holds the cluster secret: pass it on as you would a password.</Notice>
@@ -112,7 +112,7 @@ function OfferView (
         {isPlain && (
           <Notice tone="warning">
             Browsers let a page become a member only on https or on localhost. Elsewhere the link needs an https
-            address: see api.restapi.ssl_cert_file.
+            address: see <code>pinswarm invite --help</code>.
           </Notice>
         )}
       </div>
@@ -145,8 +145,7 @@ export function InviteDialog (
       {isRefused && (
         <Notice>
           The link does not hold the secret: whoever opens it is asked for it. A link with the secret is printed where
-          the peer runs, by <code>ipfs-cluster-service invite</code> (in a clone:{' '}
-          <code>npm run -s service -- invite</code>).
+          the peer runs, by <code>pinswarm invite</code>.
         </Notice>
       )}
       {!isTab && !isRefused && (
