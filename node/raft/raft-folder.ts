@@ -54,7 +54,7 @@ export class RaftFolder implements RaftStorage {
     if (!await this.isGos()) return
     throw new StoreError(
       'unavailable',
-      `${this.path} holds the Raft data of a Go peer, which this program cannot read. While the other members run, \`daemon --bootstrap <address of a member>\` sets it aside and joins anew. To move a stopped cluster, use \`state export\` of the Go program and \`state import\` of this one`
+      `${this.path} holds the Raft data of a Go peer, which this program cannot read. Save its pins first with \`state export\` of the Go program. While the other members run, \`daemon --bootstrap <address of a member>\` sets it aside and joins anew. To move a stopped cluster, use \`state export\` of the Go program and \`state import\` of this one`
     )
   }
 

@@ -4,9 +4,9 @@ import { foundingState } from '../../src/consensus/raft/core/messages.ts'
 import { LogStore } from '../../src/consensus/raft/log-store.ts'
 import { withRaftPinset } from '../../src/consensus/raft/offline.ts'
 import { MemoryStore } from '../../src/store/memory.ts'
-import { consensusContract, namesOf, testPin } from '../contract/consensus.ts'
+import { consensusContract, testPin } from '../contract/consensus.ts'
 import { collect, testCid, testPeer, testPeers } from '../contract/values.ts'
-import { MemoryCluster, type MemoryMember, MemoryStorage } from './in-memory.ts'
+import { confirmedNames, MemoryCluster, MemoryStorage, put, votersOf } from './in-memory.ts'
 
 consensusContract('Raft', async (count) =>
   (await new MemoryCluster().found(count)).map((member) => ({
@@ -20,16 +20,8 @@ consensusContract('Raft', async (count) =>
     }
   })), { hasVoters: true })
 
-const put = async ({ consensus }: MemoryMember, ...numbers: number[]): Promise<unknown> =>
-  await Promise.all(numbers.map(async (number) => await consensus.log.put(testPin(number, { name: `${number}` }))))
 const range = (count: number): number[] => Array.from({ length: count }, (_, number) => number)
-const votersOf = async ({ consensus }: MemoryMember): Promise<number> => (await consensus.peerset.peers()).length
 const shortLog = { snapshotInterval: 1000, snapshotThreshold: 2, trailingLogs: 1 }
-
-async function confirmedNames ({ consensus }: MemoryMember): Promise<readonly string[]> {
-  await consensus.log.confirm?.()
-  return (await namesOf(consensus)).sort()
-}
 
 describe('changes', () => {
   it('share a few syncs on each member, and show at once where they were made', async () => {

@@ -20,6 +20,7 @@ import type { Store } from '../../src/store/store.ts'
 import { createMemoryNetwork } from '../../src/transport/memory.ts'
 import { seededRandom } from '../../src/transport/random.ts'
 import type { Transport } from '../../src/transport/transport.ts'
+import { namesOf, testPin } from '../contract/consensus.ts'
 import { collect, ManualClock, testPeer, testPeers } from '../contract/values.ts'
 import { pieces } from '../fuzz/decoder.ts'
 
@@ -174,4 +175,16 @@ export class MemoryCluster {
       if (this.clock.now() > end) throw new Error(`it does not come true: ${holds.toString()}`)
     }
   }
+}
+
+/** Pins the test CIDs with these numbers, each named after its number. */
+export const put = async ({ consensus }: MemoryMember, ...numbers: number[]): Promise<unknown> =>
+  await Promise.all(numbers.map(async (number) => await consensus.log.put(testPin(number, { name: `${number}` }))))
+
+export const votersOf = async ({ consensus }: MemoryMember): Promise<number> => (await consensus.peerset.peers()).length
+
+/** Returns the sorted names of all acknowledged pins. */
+export async function confirmedNames ({ consensus }: MemoryMember): Promise<readonly string[]> {
+  await consensus.log.confirm?.()
+  return (await namesOf(consensus)).sort()
 }

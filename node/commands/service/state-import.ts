@@ -161,7 +161,9 @@ export async function stateImport (
       }))
       // what a program before the pipe leaves when it fails
       if (count === 0 && former > 0) {
-        throw new Error(`there is no pin in it, and the ${former} of this peer stay: \`state cleanup\` removes them`)
+        throw new Error(
+          `there is no pin in it, and the ${former} of this peer stay: to remove them, run \`state export\` first and then \`state cleanup\``
+        )
       }
       if (short > 0) {
         log.warn(

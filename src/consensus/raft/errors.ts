@@ -4,7 +4,7 @@ export class NoLeaderError extends Error {
   override name = 'NoLeaderError'
   constructor (reason = 'context deadline exceeded') {
     super(
-      `timed out waiting for leader: ${reason}. Nothing was changed. More than half of the members must run and reach each other`
+      `timed out waiting for leader: ${reason}. Nothing was changed. More than half of the members must run and reach each other: \`health raft\` shows which do not. If they are lost permanently, ${recoveryGuide}`
     )
   }
 }
@@ -47,4 +47,25 @@ export class RemovedError extends Error {
   }
 }
 
+/** A voter lost its data and founded an empty cluster before the other voters reached it. */
+export class LostLogError extends MembershipError {
+  constructor (member: string) {
+    super(
+      `this peer has lost its Raft data: it founded an empty cluster, but it is a voter in the cluster of ${member}. Start it again to rejoin that cluster`
+    )
+  }
+}
+
 export const joinAnew = 'start it with `daemon --bootstrap <address of a member>`'
+
+export const pinsText = (count: number): string => `${count} ${count === 1 ? 'pin' : 'pins'}`
+
+/** Precedes every recommendation that makes a peer give up its log. */
+export const exportFirst = (pinCount: number): string =>
+  `This peer has ${pinsText(pinCount)}: stop it and run \`state export -f pins.json\` first`
+
+/** Explains how a peer that has its own log becomes a member of another cluster. */
+export const moveAdvice = (pinCount: number): string =>
+  `${exportFirst(pinCount)}. Then run \`state cleanup\`, and ${joinAnew}`
+
+export const recoveryGuide = 'see "Recover from a lost majority" in docs/raft.md'

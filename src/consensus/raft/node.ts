@@ -8,9 +8,10 @@ import type { RaftClient } from './client.ts'
 import { decodeSnapshot, encodeSnapshot } from './commands.ts'
 import type { Conditions } from './conditions.ts'
 import type { Call, DurableState, Request, Response, SnapshotRequest } from './core/messages.ts'
+import { isImport } from './core/messages.ts'
 import { type Output, Raft } from './core/raft.ts'
 import { tickInterval } from './core/settings.ts'
-import { joinAnew, MembershipError } from './errors.ts'
+import { MembershipError, moveAdvice } from './errors.ts'
 import type { RaftOptions } from './options.ts'
 import type { StateMachine } from './state-machine.ts'
 import type { SnapshotFiles } from './storage.ts'
@@ -106,7 +107,9 @@ export class RaftNode {
     const response = await caller.promise
     if (response !== undefined) return response
     this.#parts.told.warn(
-      `${from} wants to lead this peer, but is no voter here. If this peer belongs there, ${joinAnew}`
+      `${from} wants to lead this peer, but is no voter here. To move this peer to that cluster, it must give up its log. ${
+        moveAdvice(this.machine.count())
+      }`
     )
     throw new MembershipError('this peer belongs to another Raft cluster')
   }
@@ -120,7 +123,10 @@ export class RaftNode {
     if (from !== this.raft.leader || term !== this.raft.term) {
       throw new MembershipError('a snapshot, but not from the leader')
     }
-    if (snapshot.index <= this.raft.log.commit) { for await (const _ of chunks); }
+    if (isImport(snapshot) && isImport(this.raft.log.last)) {
+      await this.until(() => this.machine.applied >= snapshot.index)
+      if (!await this.machine.hasSameKeys(chunks)) this.#endInConflict(from, snapshot.index)
+    } else if (snapshot.index <= this.raft.log.commit) { for await (const _ of chunks); }
     else await this.#parts.snapshots.write(snapshot, encodeSnapshot(decodeSnapshot(chunks)))
   }
 
@@ -147,10 +153,19 @@ export class RaftNode {
         this.#parts.log.warn(output.message)
         break
       case 'conflict':
-        this.#ended.abort(new MembershipError(
-          `entry ${output.index} of the Raft log here is not that of the leader ${output.leader}. They were founded apart, or with different init_peerset. To make this peer a member there, run \`state cleanup\` and ${joinAnew}`
-        ))
+        this.#endInConflict(output.leader, output.index)
     }
+  }
+
+  #endInConflict (leader: string, index: number): void {
+    const cause = isImport(this.raft.log.base)
+      ? '`state import` was run only at this peer, or with another file than at the other voters'
+      : 'They were founded apart, with different init_peerset, or `state import` was not run at all voters'
+    this.#ended.abort(new MembershipError(
+      `entry ${index} of the Raft log here is not that of the leader ${leader}. ${cause}. To rejoin, this peer must give up its log. ${
+        moveAdvice(this.machine.count())
+      }`
+    ))
   }
 
   async #call (call: Call): Promise<void> {

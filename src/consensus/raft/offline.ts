@@ -5,7 +5,7 @@ import type { PinsetReader } from '../../pinset/pinset.ts'
 import { StoredPinset } from '../../pinset/stored-pinset.ts'
 import { type Command, makeCommand } from './commands.ts'
 import { RaftLog } from './core/log.ts'
-import { foundingState } from './core/messages.ts'
+import { foundingState, importPosition } from './core/messages.ts'
 import type { RaftStorage } from './storage.ts'
 import { openStoredRaft } from './stored-raft.ts'
 
@@ -42,8 +42,7 @@ export async function importRaftState (
   voters: readonly string[],
   pins: AsyncIterable<Pin>
 ): Promise<number> {
-  // The position that Go gives to an import, so that peers of both kinds can begin with one file.
-  const snapshot = { index: 2, term: 1, configuration: { index: 1, voters } }
+  const snapshot = { ...importPosition, configuration: { index: 1, voters } }
   const [{ machine, logStore, close }] = await openStoredRaft(storage, logger)
   try {
     const batch: Command[] = []

@@ -3,14 +3,16 @@ import { peerIdOfText } from '../../address-text.ts'
 import type { AbortOptions } from '../../component.ts'
 import { majorityOf } from './core/messages.ts'
 import type { EntranceParts } from './entrance.ts'
-import { joinAnew, MembershipError, RemovedError } from './errors.ts'
-import { survey } from './survey.ts'
+import { exportFirst, joinAnew, LostLogError, MembershipError, recoveryGuide, RemovedError } from './errors.ts'
+import { pollVoters, survey } from './survey.ts'
 
 /** Resolves with the reason once this peer is no member any more. */
 export async function watchPeers (parts: EntranceParts, abort: AbortOptions): Promise<Error> {
   const { self, voter, transport, clock, options, told } = parts
   for (let leaderless = 0;;) {
     await clock.sleep(options.peerWatchInterval, abort)
+    const home = await formerCluster(parts, abort)
+    if (home !== undefined) return new LostLogError(home)
     const raft = voter.running?.node.raft
     const others = voter.voters.filter((each) => each !== self).map(peerIdOfText)
     // Followers do not speak to each other until they need a vote, and then the way may be hard to find.
@@ -20,22 +22,33 @@ export async function watchPeers (parts: EntranceParts, abort: AbortOptions): Pr
     if (raft === undefined || raft.isJoining || (isListed && leaderless < options.waitForLeaderTimeout)) continue
     if (!isListed && leaderless > 0 && raft.log.configuration.index <= raft.log.commit) return new RemovedError()
     // A Go leader does not tell a removed peer that the removal is committed, and nobody tells one that was down.
-    const answers = (await survey(parts, others, abort)).filter(({ voters }) => voters.length > 0)
-    if (answers.filter(({ voters }) => !voters.includes(self)).length >= majorityOf(others.map(String))) {
-      return isListed
-        ? new MembershipError(
-          `the other voters do not count this peer: it was removed while it was away, or they began without it. To have it join, ${joinAnew}`
-        )
-        : new RemovedError()
+    const { isRemoved, missing } = await pollVoters(parts, raft.log, abort)
+    if (isRemoved && !isListed) return new RemovedError()
+    const advice = exportFirst(voter.machine.count())
+    if (isRemoved) {
+      return new MembershipError(
+        `the other voters do not count this peer: it was removed while it was away, or they began without it. ${advice}. To rejoin, ${joinAnew}`
+      )
     }
     if (!isListed) continue
-    const missing = others.filter((peer) => !answers.some((answer) => answer.peer.equals(peer)))
     told.error(
       `there is no leader. It takes ${
         majorityOf(voter.voters)
       } of the ${voter.voters.length} voters, and these do not take part: ${
         missing.join(', ') || 'none'
-      }. Check that they run, can be reached, and have the same secret`
+      }. Check that they run, can be reached, and have the same secret. If they or their data are lost permanently, ${recoveryGuide}. ${advice}`
     )
   }
+}
+
+/** If this peer has founded an empty cluster but is a voter in another one, halts it and returns a member of that one. */
+async function formerCluster (parts: EntranceParts, abort: AbortOptions): Promise<string | undefined> {
+  const { self, voter, transport } = parts
+  const isUnused = (): boolean => voter.running?.node.raft.log.isUnused === true && voter.voters.includes(self)
+  if (!isUnused()) return undefined
+  const others = await survey(parts, transport.connectedPeers(), abort)
+  const member = others.find(({ term, voters }) => term > 1 && voters.includes(self))
+  if (member === undefined || !isUnused()) return undefined
+  await voter.halt()
+  return member.peer.toString()
 }

@@ -15,7 +15,7 @@ import { RaftClient } from './client.ts'
 import { makeCommand } from './commands.ts'
 import { Conditions } from './conditions.ts'
 import { Entrance, type EntranceParts } from './entrance.ts'
-import { RemovedError } from './errors.ts'
+import { LostLogError, RemovedError } from './errors.ts'
 import { raftHandlers } from './handlers.ts'
 import type { RaftOptions } from './options.ts'
 import { watchPeers } from './peer-watch.ts'
@@ -120,6 +120,7 @@ export class RaftConsensus implements Consensus {
     this.#spawn(this.#followVoters())
     this.#spawn(this.#followLeaders())
     this.#spawn(this.#beMember(entrance))
+    this.#spawn(this.#becomeReady())
   }
 
   async stop (): Promise<void> {
@@ -187,9 +188,10 @@ export class RaftConsensus implements Consensus {
 
   async #beMember (entrance: Entrance): Promise<void> {
     await entrance.enter(this.#stopped)
-    this.#spawn(this.#becomeReady())
     const reason = await watchPeers(this.#parts, this.#stopped)
-    this.#isRemoved = reason instanceof RemovedError
+    // Without a log, a former voter looks for its cluster instead of founding one.
+    if (reason instanceof LostLogError) await this.#parts.storage.setStanding('voter')
+    this.#isRemoved = reason instanceof RemovedError || reason instanceof LostLogError
     this.#end.resolve(reason)
   }
 

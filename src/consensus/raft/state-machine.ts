@@ -120,6 +120,16 @@ export class StateMachine implements Records {
     return records.map((record) => record && readRecord(record)?.winner.value)
   }
 
+  /** Checks that a snapshot has exactly the CIDs of this pinset. Pin options may depend on the importing peer. */
+  async hasSameKeys (chunks: AsyncIterable<Uint8Array>): Promise<boolean> {
+    let count = 0
+    for await (const items of decodeSnapshot(chunks)) {
+      if ((await this.values(items.map(({ key }) => key))).includes(undefined)) return false
+      count += items.length
+    }
+    return count === this.count()
+  }
+
   /** A range of the store is no snapshot, so nothing may be applied meanwhile. */
   async saveSnapshot (position: Position, options: AbortOptions = {}): Promise<void> {
     await this.#parts.snapshots.write(position, encodeSnapshot(this.#items(options)))

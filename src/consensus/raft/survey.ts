@@ -1,13 +1,16 @@
 /** Asks other peers which Raft cluster they are in. */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
+import { peerIdOfText } from '../../address-text.ts'
 import type { AbortOptions, Clock } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import type { RpcClient } from '../../rpc/rpc.ts'
 import { within } from '../../signals.ts'
 import type { Transport } from '../../transport/transport.ts'
 import { isUnspoken, type RaftClient } from './client.ts'
-import { MembershipError } from './errors.ts'
+import type { RaftLog } from './core/log.ts'
+import { majorityOf } from './core/messages.ts'
+import { joinAnew, MembershipError } from './errors.ts'
 import type { RaftOptions } from './options.ts'
 
 export interface SurveyParts {
@@ -21,6 +24,7 @@ export interface SurveyParts {
 export interface Acquaintance {
   readonly peer: PeerId
   readonly term: number
+  readonly lastIndex: number
   /** None where it is in no cluster. */
   readonly voters: readonly string[]
   readonly addresses: readonly Multiaddr[]
@@ -34,9 +38,9 @@ export async function ask (
   try {
     return await within(clock, options.networkTimeout, abort, async (limited) => {
       const peer = await transport.connect(target, limited)
-      const { term } = await client.probe(peer.toString())
+      const { term, lastIndex } = await client.probe(peer.toString())
       const { clusterPeers, clusterPeersAddresses } = await rpc.call(peer, 'Cluster.ID', {}, limited)
-      return { peer, term, voters: clusterPeers.map(String), addresses: clusterPeersAddresses }
+      return { peer, term, lastIndex, voters: clusterPeers.map(String), addresses: clusterPeersAddresses }
     })
   } catch (cause) {
     abort.signal?.throwIfAborted()
@@ -59,11 +63,35 @@ export async function survey (
   return answers.flat()
 }
 
+export interface VoterPoll {
+  /** A majority of the voters in this peer's own log no longer lists it. */
+  readonly isRemoved: boolean
+  /** The other voters that do not respond, have no log, or are in a cluster without this peer. */
+  readonly missing: readonly string[]
+}
+
+/** Asks the voters in `log` whether this peer is still one of them. */
+export async function pollVoters (parts: SurveyParts, log: RaftLog, abort: AbortOptions): Promise<VoterPoll> {
+  const self = parts.transport.peerId.toString()
+  const { voters } = log.configuration
+  const answers = await survey(parts, voters.map(peerIdOfText), abort)
+  const present = answers.filter((answer) => answer.voters.includes(self)).map(({ peer }) => peer.toString())
+  // A voter that lost its data and started over does not list this peer either, but its log is behind.
+  const confirming = answers.filter((answer) =>
+    answer.voters.length > 0 && !answer.voters.includes(self) && answer.term >= log.last.term
+    && answer.lastIndex >= log.commit
+  )
+  return {
+    isRemoved: confirming.length >= majorityOf(voters),
+    missing: voters.filter((voter) => voter !== self && !present.includes(voter))
+  }
+}
+
 /** Two clusters that were founded apart have different entries at the same positions, and Go's peers do not notice. */
 export async function checkNewcomer (parts: SurveyParts, peer: PeerId, abort: AbortOptions): Promise<void> {
   const { voters } = await ask(parts, peer, abort)
   if (voters.length === 0 || voters.includes(parts.transport.peerId.toString())) return
   throw new MembershipError(
-    `${peer.toString()} belongs to another Raft cluster. Start it with \`daemon --bootstrap <address of a member>\`, which sets its data aside`
+    `${peer.toString()} belongs to another Raft cluster. Stop it, count its pins with \`state raft info\`, and save them with \`state export -f pins.json\`. Then run \`state cleanup\` there, and ${joinAnew}`
   )
 }

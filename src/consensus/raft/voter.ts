@@ -4,7 +4,7 @@ import { errorText } from '../../component.ts'
 import { pauseFor } from '../../signals.ts'
 import { StoreError } from '../../store/errors.ts'
 import type { DurableState } from './core/messages.ts'
-import { joinAnew, MembershipError } from './errors.ts'
+import { exportFirst, joinAnew, MembershipError, recoveryGuide } from './errors.ts'
 import type { LoadedLog } from './log-store.ts'
 import { type NodeParts, RaftNode } from './node.ts'
 import { Proposer } from './proposer.ts'
@@ -22,11 +22,6 @@ export interface Running {
   readonly node: RaftNode
   readonly proposer: Proposer
 }
-
-export const damagedLog = (damage: string): MembershipError =>
-  new MembershipError(
-    `the Raft log of this peer is damaged: ${damage}. Others may count on what is lost, so it must not vote. To have it join anew, ${joinAnew}. If no other member is left, use \`state export\` and \`state import\``
-  )
 
 export class Voter {
   readonly #parts: VoterParts
@@ -57,6 +52,14 @@ export class Voter {
   get voters (): readonly string[] {
     const raft = this.#last?.node.raft
     return raft === undefined || raft.isJoining ? [] : raft.log.configuration.voters
+  }
+
+  damagedLog (damage: string): MembershipError {
+    return new MembershipError(
+      `the Raft log of this peer is damaged: ${damage}. Other voters may rely on the lost entries, so it must not vote. ${
+        exportFirst(this.machine.count())
+      }. Then ${joinAnew}. If no other member is left, ${recoveryGuide}`
+    )
   }
 
   async open (): Promise<LoadedLog> {
@@ -110,7 +113,7 @@ export class Voter {
       conditions.check()
       const failure = this.#failure
       if (failure instanceof MembershipError) return onEnd(failure)
-      if (failure instanceof StoreError && failure.reason === 'damaged') return onEnd(damagedLog(failure.message))
+      if (failure instanceof StoreError && failure.reason === 'damaged') return onEnd(this.damagedLog(failure.message))
       if (!signal.aborted) told.error('this peer takes no part in Raft until it can write again:', errorText(failure))
       await pauseFor(clock, backoffTime(failures, heartbeatTimeout, 4 * heartbeatTimeout), signal)
     }
@@ -119,7 +122,7 @@ export class Voter {
   async #reload (): Promise<DurableState> {
     await this.#open.machine.load()
     const { state, damage } = await this.#open.logStore.load()
-    if (state === undefined || damage !== undefined) throw damagedLog(damage ?? 'it is gone')
+    if (state === undefined || damage !== undefined) throw this.damagedLog(damage ?? 'it is gone')
     return state
   }
 }

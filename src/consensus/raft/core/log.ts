@@ -66,6 +66,12 @@ export class RaftLog {
     return this.#configurations.at(-1) ?? this.#snapshot.configuration
   }
 
+  /** True if this is the log of a one-peer cluster that has never had a pin or another voter. */
+  get isUnused (): boolean {
+    return this.#base.index === 0 && this.configuration.voters.length === 1
+      && this.#entries.every(({ index, kind }) => index === 1 || kind === 'noop')
+  }
+
   configurationAt (index: number): Configuration {
     return this.#configurations.findLast((each) => each.index <= index) ?? this.#snapshot.configuration
   }
@@ -105,6 +111,7 @@ export class RaftLog {
   /** Takes the entries of a leader. Returns the index at which they contradict what cannot change, if they do. */
   merge (entries: readonly Entry[]): number | undefined {
     for (const entry of entries) {
+      if (entry.index === this.#base.index && entry.term !== this.#base.term) return entry.index
       if (entry.index <= this.#base.index) continue
       const own = this.entryAt(entry.index)
       if (own?.term === entry.term) {

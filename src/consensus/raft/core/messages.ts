@@ -88,6 +88,12 @@ export type DurableState = HardState & LogState
 
 export const origin: Position = { index: 0, term: 0 }
 
+/** The position of a snapshot from `state import`, as in Go. Term 1 has no leader, so no other entry is there. */
+export const importPosition: Position = { index: 2, term: 1 }
+
+export const isImport = ({ index, term }: Position): boolean =>
+  index === importPosition.index && term === importPosition.term
+
 /** The state of a member that waits to be added to a cluster. */
 export const joiningState: DurableState = {
   term: 0,

@@ -16,7 +16,7 @@ import type {
   SnapshotRequest,
   VoteRequest
 } from './messages.ts'
-import { isHeartbeat, majorityOf } from './messages.ts'
+import { isHeartbeat, isImport, majorityOf } from './messages.ts'
 import { heartbeatInterval, type RaftSettings } from './settings.ts'
 
 /** A leader steps down when one write takes so many heartbeat timeouts, since it can apply nothing meanwhile. */
@@ -65,6 +65,7 @@ export class Raft<Token> {
   #election: Election | undefined
   #leaderCommit = 0
   #isFoundingCompared = false
+  #isImportCompared = false
   /** Ms since the start. It never goes back, and never jumps. */
   #now = 0
   #clock: number | undefined
@@ -213,6 +214,7 @@ export class Raft<Token> {
     if (request.term < this.term) return this.#response(false)
     this.#follow(request.term, from)
     if (request.kind === 'append') return this.#response(isHeartbeat(request) || this.#append(from, request))
+    this.#isImportCompared = true
     this.log.install(request.snapshot)
     return this.#response(true)
   }
@@ -223,6 +225,8 @@ export class Raft<Token> {
     if (previous.index >= log.base.index && !log.has(previous)) return false
     // Founders with different voters have different first entries at one position. A rejection brings the leader's.
     if (previous.index === 1 && log.last.index === 1 && log.commit === 0 && !this.#isFoundingCompared) return false
+    // All imports have the same position. A rejection brings the leader's snapshot, which the host compares.
+    if (isImport(previous) && isImport(log.last) && !this.#isImportCompared) return false
     this.#isFoundingCompared = true
     const index = log.merge(entries)
     if (index !== undefined) {
