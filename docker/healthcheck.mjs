@@ -14,7 +14,9 @@ try {
       'nothing can be added or pinned: the IPFS does not answer (CLUSTER_IPFSHTTP_NODEMULTIADDRESS says where it is; IPFS_CLUSTER_IPFS=helia at the first start needs none)'
     )
   }
-  if (missing.includes('consensus')) throw new Error('the pinset is not open yet')
+  if (missing.includes('consensus')) {
+    throw new Error('the pinset is not open yet, or there is no Raft leader (see `ipfs-cluster-ctl health raft`)')
+  }
 } catch (error) {
   process.stderr.write(`${String(error.cause ?? error)}\n`)
   process.exit(1)

@@ -94,7 +94,10 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     const { connector } = components
     const former = await openFormerPins({ store, connector, clock: systemClock, log: logger.forComponent('service') })
     const peer = await run(
-      createPeer({ ...withRaft?.(components) ?? components, connector: former?.connector ?? connector }, peerOptions)
+      createPeer(
+        { ...withRaft?.(components, transport) ?? components, connector: former?.connector ?? connector },
+        peerOptions
+      )
     )
     await run(keepPeerstore({
       path: peerstoreFile,

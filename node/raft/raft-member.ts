@@ -8,6 +8,7 @@ import { noRaftFollowers, type RaftConfig } from '../../src/config/raft.ts'
 import { RaftConsensus } from '../../src/consensus/raft/raft-consensus.ts'
 import { InvalidConfigError } from '../../src/errors.ts'
 import { peerOf } from '../../src/transport/addresses.ts'
+import type { AddressBook } from '../../src/transport/transport.ts'
 import type { Folder } from '../folder.ts'
 import type { Identity } from '../identity.ts'
 import { RaftFolder } from './raft-folder.ts'
@@ -25,7 +26,7 @@ export interface RaftMemberParts {
 export async function prepareRaft (
   { config: { cluster }, folder, identity, logger, joinThrough, knownAddresses }: RaftMemberParts,
   raft: RaftConfig
-): Promise<(components: PeerComponents) => PeerComponents> {
+): Promise<(components: PeerComponents, addressBook: AddressBook) => PeerComponents> {
   if (cluster.followerMode) throw new InvalidConfigError('cluster.follower_mode', noRaftFollowers)
   // All members are often given the same addresses.
   const isOthers = (address: Multiaddr): boolean => peerOf(address)?.equals(identity.peerId) !== true
@@ -42,9 +43,9 @@ export async function prepareRaft (
     await storage.backUp()
   }
   await storage.refuseGos()
-  return (components) => {
+  return (components, addressBook) => {
     const { transport, tracing } = components
-    const parts = { transport, storage, logger, clock: systemClock, tracer: tracing?.tracer }
+    const parts = { transport, addressBook, storage, logger, clock: systemClock, tracer: tracing?.tracer }
     return { ...components, consensus: ({ hooks }) => new RaftConsensus({ ...parts, hooks }, options) }
   }
 }

@@ -6,6 +6,7 @@
  * for await (const added of client.add([{ kind: 'file', path: 'hello.txt', content: new Blob(['hello']) }])) console.log(added.cid)
  */
 import type { Added } from '../adder/adder.ts'
+import type { RemoveOptions } from '../cluster/cluster.ts'
 import type { ConnectGraph, Lacking, Member, PeerInfo, RepoGc, StorageState, SyncState } from '../cluster/types.ts'
 import type { VerifyOptions, VerifyStep } from '../cluster/verify.ts'
 import type { AbortOptions } from '../component.ts'
@@ -105,7 +106,7 @@ export class ClusterClient {
   async peerAdd (peer: Identifier, options?: AbortOptions): Promise<PeerInfo> {
     return peerInfoFromJson(await this.json.peerAdd(peer, options))
   }
-  async peerRemove (peer: Identifier, options?: AbortOptions): Promise<void> {
+  async peerRemove (peer: Identifier, options?: RemoveOptions): Promise<void> {
     await this.json.peerRemove(peer, options)
   }
 

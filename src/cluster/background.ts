@@ -201,9 +201,9 @@ export class Background implements Startable {
   async #becomeReady (signal: AbortSignal): Promise<void> {
     const { context, metrics } = this.#parts
     const { consensus, tracker, log } = context
-    await consensus.ready({ signal })
-    this.#isAgreeing = true
-    await waitForIpfs(context, metrics, signal)
+    // Both at once, so that a peer that waits for the consensus knows whether its IPFS responds.
+    const agreeing = consensus.ready({ signal }).then(() => this.#isAgreeing = true)
+    await Promise.all([agreeing, waitForIpfs(context, metrics, signal)])
     await tracker.start()
     this.#isReady = true
     this.#startLoops()

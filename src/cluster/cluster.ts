@@ -59,6 +59,11 @@ export interface LocalOptions extends AbortOptions {
   readonly local?: boolean | undefined
 }
 
+export interface RemoveOptions extends AbortOptions {
+  /** With Raft: remove the peer even if the remaining reachable voters lack a majority. @default false */
+  readonly force?: boolean | undefined
+}
+
 export interface Cluster {
   readonly peerId: PeerId
   /** This peer, with its live IPFS identity. */
@@ -70,7 +75,7 @@ export interface Cluster {
   /** Everybody who is a member, silent ones included. @default it only knows `peers` */
   members?: (() => readonly Member[]) | undefined
   peerAdd: (peer: PeerId, options?: AbortOptions) => Promise<PeerInfo>
-  peerRemove: (peer: PeerId, options?: AbortOptions) => Promise<void>
+  peerRemove: (peer: PeerId, options?: RemoveOptions) => Promise<void>
   /** Become a member through a peer that is one. */
   join: (address: Multiaddr, options?: AbortOptions) => Promise<void>
 

@@ -20,7 +20,7 @@ import type { Bandwidth } from '../transport/transport.ts'
 import { version } from '../version.ts'
 import { assemblePeer, type PeerParts } from './assembly.ts'
 import type { AnnounceOptions } from './background.ts'
-import type { Cluster, ClusterEvents, ContentNode, LocalOptions } from './cluster.ts'
+import type { Cluster, ClusterEvents, ContentNode, LocalOptions, RemoveOptions } from './cluster.ts'
 import type { PeerComponents, PeerContext, PeerOptions } from './components.ts'
 import { connectGraph } from './graph.ts'
 import { removePeer } from './remove-peer.ts'
@@ -109,7 +109,7 @@ class ClusterPeer implements Peer {
     return await this.#parts.peers.add(peer, options)
   }
 
-  async peerRemove (peer: PeerId, options?: AbortOptions): Promise<void> {
+  async peerRemove (peer: PeerId, options?: RemoveOptions): Promise<void> {
     await removePeer(this.#parts, peer, options)
   }
 
@@ -123,9 +123,11 @@ class ClusterPeer implements Peer {
   }
 
   async pin (cid: CID, options?: Partial<PinOptions>, abort?: AbortOptions): Promise<Pin> {
+    await this.#writable(abort)
     return await this.#traced('cluster/Pin', cid, async () => await this.#parts.pipeline.pin(cid, options, abort))
   }
   async pinPath (path: string, options?: Partial<PinOptions>, abort?: AbortOptions): Promise<Pin> {
+    await this.#writable(abort)
     return await this.#traced(
       'cluster/PinPath',
       path,
@@ -141,6 +143,11 @@ class ClusterPeer implements Peer {
       path,
       async () => await this.#parts.pipeline.unpinPath(path, options)
     )
+  }
+
+  /** Without a leader, members publish no metrics, so an allocation would fail first and name the wrong cause. */
+  async #writable (options?: AbortOptions): Promise<void> {
+    await this.#context.consensus.log.writable?.(options)
   }
 
   async #traced (name: string, what: CID | string, work: () => Promise<Pin>): Promise<Pin> {
@@ -195,6 +202,7 @@ class ClusterPeer implements Peer {
 
   async *add (entries: AsyncIterable<AddEntry>, options: AddOptions): AsyncGenerator<Added> {
     if (this.#context.options.followerMode) throw new FollowerModeError()
+    if (options.noPin !== true || !this.isReady) await this.#writable(options)
     yield* tracedEach(this.#components.tracing?.tracer, 'adder/Add', {}, () => this.#parts.adder.add(entries, options))
     // Space has changed: the next allocation should know.
     if (this.#context.options.informerTriggerInterval > 0) {
@@ -220,10 +228,13 @@ class ClusterPeer implements Peer {
   }
 
   lacking (): readonly Lacking[] {
-    const { dirty, synced, known } = this.#context.consensus.progress()
+    const { consensus } = this.#context
+    const { background, metrics } = this.#parts
+    const { dirty, synced, known } = consensus.progress()
     const lacks: Readonly<Record<Lacking, boolean>> = {
-      consensus: !this.#parts.background.isAgreeing,
-      ipfs: !this.#parts.background.isReady || !this.#parts.metrics.ipfsAnswers,
+      // With Raft, `dirty` means that there is no leader.
+      consensus: !background.isAgreeing || (consensus.name === 'raft' && dirty),
+      ipfs: !metrics.ipfsAnswers || (background.isAgreeing && !background.isReady),
       sync: dirty || synced < known
     }
     return (['consensus', 'ipfs', 'sync'] as const).filter((part) => lacks[part])

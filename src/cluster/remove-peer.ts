@@ -1,6 +1,6 @@
 /** Takes a member out of the cluster for good. */
 import type { PeerId } from '@libp2p/interface'
-import type { AbortOptions } from '../component.ts'
+import type { RemoveOptions } from './cluster.ts'
 import type { PeerContext } from './components.ts'
 import type { Members } from './members.ts'
 import type { Repinner } from './repin.ts'
@@ -14,9 +14,13 @@ export interface RemovalParts {
 export async function removePeer (
   { context: { consensus, options: { followerMode } }, members, repinner }: RemovalParts,
   peer: PeerId,
-  options?: AbortOptions
+  { force = false, ...options }: RemoveOptions = {}
 ): Promise<void> {
+  const check = force ? undefined : consensus.peerset.checkRemoval
+  await check?.(peer, options)
   if (!followerMode) await repinner.vacate(peer, options)
+  // Moving the pins can take long, and another voter may have failed meanwhile.
+  await check?.(peer, options)
   // With the CRDT, who is silent is removed by being forgotten.
   if (consensus.name === 'raft' || !await members.forget(peer, options)) await consensus.peerset.remove(peer, options)
 }

@@ -42,6 +42,8 @@ export interface PinLog {
    * leader cannot confirm that. Only Raft has it.
    */
   confirm?: (options?: AbortOptions) => Promise<boolean>
+  /** Resolves when there is a leader, and rejects if none is elected in time. Only Raft has it. */
+  writable?: (options?: AbortOptions) => Promise<void>
   readonly pinset: PinsetReader
 }
 
@@ -52,6 +54,8 @@ export interface Peerset {
   has?: (peer: PeerId) => boolean
   add: (peer: PeerId, options?: AbortOptions) => Promise<void>
   remove: (peer: PeerId, options?: AbortOptions) => Promise<void>
+  /** Rejects if the cluster could not accept changes after this removal. @default every removal is safe */
+  checkRemoval?: (peer: PeerId, options?: AbortOptions) => Promise<void>
 }
 
 /** `*`: everybody. */
@@ -79,7 +83,12 @@ export interface ConsensusPeer {
 export interface RaftVoter {
   readonly id: string
   /** Its term, and where its log ends. Absent where it does not answer. */
-  readonly position?: { readonly term: number, readonly lastIndex: number } | undefined
+  readonly position?: {
+    readonly term: number,
+    readonly lastIndex: number,
+    /** The term of the last entry. Absent where the voter does not report it. */
+    readonly lastTerm?: number | undefined
+  } | undefined
 }
 
 /** A Raft cluster as this peer sees it. */

@@ -19,10 +19,16 @@ import { MemoryStore } from '../../src/store/memory.ts'
 import type { Store } from '../../src/store/store.ts'
 import { createMemoryNetwork } from '../../src/transport/memory.ts'
 import { seededRandom } from '../../src/transport/random.ts'
-import type { Transport } from '../../src/transport/transport.ts'
+import type { AddressBook, Transport } from '../../src/transport/transport.ts'
 import { namesOf, testPin } from '../contract/consensus.ts'
 import { collect, ManualClock, testPeer, testPeers } from '../contract/values.ts'
 import { pieces } from '../fuzz/decoder.ts'
+
+const chunkBytes = 64 << 10
+
+async function* fileChunks (bytes: Uint8Array): AsyncGenerator<Uint8Array> {
+  for (let at = 0; at < bytes.length; at += chunkBytes) yield bytes.subarray(at, at + chunkBytes)
+}
 
 export class MemoryStorage implements RaftStorage {
   log = new MemoryStore()
@@ -38,7 +44,7 @@ export class MemoryStorage implements RaftStorage {
     read: async ({ index }, use) => {
       const bytes = this.files.get(index)
       if (bytes === undefined) throw new StoreError('damaged', 'the snapshot is missing')
-      return await use({ size: bytes.length, chunks: pieces(bytes) })
+      return await use({ size: bytes.length, chunks: bytes.length > chunkBytes ? fileChunks(bytes) : pieces(bytes) })
     },
     removeBefore: async (before) => {
       for (const index of this.files.keys()) if (index < before) this.files.delete(index)
@@ -73,6 +79,11 @@ export class MemoryStorage implements RaftStorage {
   }
 }
 
+export interface WrappedTransport {
+  readonly transport: Transport
+  readonly addressBook?: Pick<AddressBook, 'remember'>
+}
+
 export class MemoryMember {
   readonly peerId: PeerId
   readonly transport: Transport
@@ -98,7 +109,8 @@ export class MemoryMember {
 
   async start (more: Partial<RaftOptions> = {}): Promise<this> {
     const { clock, random, options, peerOptions } = this.#cluster
-    const { transport, storage } = this
+    const { storage } = this
+    const { transport, addressBook } = this.#cluster.wrap(this.transport)
     const write = (...words: unknown[]): void => void this.lines.push(words.join(' '))
     const logger = { forComponent: () => ({ debug: () => {}, info: write, warn: write, error: write }) }
     this.peer = createPeer(
@@ -110,7 +122,7 @@ export class MemoryMember {
         informers: [informers.disk(), informers.tags()],
         adder: createAdder,
         consensus: ({ hooks }) =>
-          new RaftConsensus({ transport, storage, clock, random, logger, hooks }, { ...options, ...more })
+          new RaftConsensus({ transport, addressBook, storage, clock, random, logger, hooks }, { ...options, ...more })
       },
       { peername: this.peerId.toString(), ...peerOptions }
     )
@@ -129,6 +141,8 @@ export class MemoryCluster {
   readonly clock = new ManualClock()
   readonly random = seededRandom(1)
   readonly network = createMemoryNetwork({ clock: this.clock })
+  /** Replaces the transport of each member that starts from now on. */
+  wrap = (transport: Transport): WrappedTransport => ({ transport })
   readonly members: MemoryMember[] = []
   readonly options: RaftOptions
   readonly peerOptions: Partial<PeerOptions>

@@ -1,8 +1,12 @@
 /** Procedures around the Raft algorithm: restarts with `--bootstrap`, imports, removals and recovery. */
 import { describe, expect, it } from 'vitest'
+import { raftSummary, raftToJson } from '../../src/api/json/raft.ts'
 import { silentLogger } from '../../src/component.ts'
-import { importRaftState } from '../../src/consensus/raft/offline.ts'
+import { importRaftState, readRaftInfo } from '../../src/consensus/raft/offline.ts'
+import { defaultPinOptions } from '../../src/pin/pin.ts'
 import { testPin } from '../contract/consensus.ts'
+import { collect, testCid } from '../contract/values.ts'
+import { pieces } from '../fuzz/decoder.ts'
 import { confirmedNames, MemoryCluster, type MemoryMember, MemoryStorage, put, votersOf } from './in-memory.ts'
 
 const logOf = ({ lines }: MemoryMember): string => lines.join('\n')
@@ -140,4 +144,84 @@ describe('state import', () => {
       expect(await outcomeOf(late)).toEqual(isAccepted ? undefined : expect.stringContaining('`state import`'))
     }
   )
+})
+
+describe('peers rm', () => {
+  it('refuses to remove a live voter while another one is down, unless forced', async () => {
+    const cluster = new MemoryCluster({}, { disableRepinning: false })
+    const [leader, live, down] = await cluster.found(3)
+    await cluster.until(() => leader.peer.metrics('freespace').length === 3)
+    const onlyAtLive = { replicationFactorMin: 1, replicationFactorMax: 1, userAllocations: [live.peerId] }
+    await leader.peer.pin(testCid(1), onlyAtLive)
+    await down.stop()
+    for (const { peer } of [leader, live]) {
+      await expect(peer.peerRemove(live.peerId)).rejects.toThrow(new RegExp(`1 of the 2 .*${down.peerId}.*--force`))
+    }
+    expect((await leader.peer.pinGet(testCid(1))).allocations.map(String)).toEqual([`${live.peerId}`])
+    await put(live, 2)
+    await expect(leader.peer.peerRemove(live.peerId, { force: true })).rejects.toThrow('the outcome is unknown')
+    await down.start()
+    await live.consensus.ended
+  })
+
+  it('removes the voter that is down, and then a live one', async () => {
+    const [leader, live, down] = await new MemoryCluster().found(3)
+    await down.stop()
+    for (const { peerId } of [down, live]) await leader.peer.peerRemove(peerId)
+    expect(await votersOf(leader)).toBe(1)
+  })
+
+  it('is skipped at a shutdown with --leave if it would cost the majority', async () => {
+    const [leader, leaving, down] = await new MemoryCluster().found(3)
+    await leaving.stop()
+    await (await leaving.start({ leaveOnShutdown: true })).peer.ready()
+    await down.stop()
+    await leaving.stop()
+    await (await leaving.start()).peer.ready()
+    expect([await votersOf(leader), leaving.storage.backups]).toEqual([3, 0])
+  })
+})
+
+describe('without a leader', () => {
+  it('the status names the survivor with the newest log, not a deposed leader with a longer one', async () => {
+    const cluster = new MemoryCluster()
+    const [deposed, ...others] = await cluster.found(5)
+    cluster.network.partition([deposed.peerId])
+    await expect(put(deposed, 11, 12, 13, 14, 15, 16)).rejects.toThrow('the outcome is unknown')
+    await put(others[0], 1, 2, 3)
+    const [survivor, ...lost] = others.sort((one, other) =>
+      Number(one.consensus.isInCharge()) - Number(other.consensus.isInCharge())
+    )
+    await confirmedNames(survivor)
+    cluster.network.partition([deposed.peerId, survivor.peerId])
+    for (const member of lost) await member.stop()
+    await cluster.clock.sleep(3000)
+    const status = raftToJson(await deposed.consensus.raftStatus(), new Map())
+    const ends = [deposed, survivor].map(({ peerId }) => status.voters.find(({ id }) => id === `${peerId}`))
+    expect(ends).toMatchObject([{ last_term: 2, last_index: 8 }, { last_term: 3, last_index: 6, lag: 0 }])
+    expect(raftSummary(status)).toContain(`the newest log is at ${survivor.peerId}`)
+    await survivor.stop()
+    expect(await readRaftInfo(survivor.storage, silentLogger.forComponent('')))
+      .toMatchObject({ last: { term: 3, index: 6 }, pinCount: 3 })
+  })
+
+  it.each([false, true])('a peer blames the consensus and not IPFS (restarted: %s)', async (isRestarted) => {
+    const cluster = new MemoryCluster({}, { replicationFactorMin: 2, replicationFactorMax: 2 })
+    const [alone, ...lost] = await cluster.found(3)
+    await put(alone, 1)
+    for (const member of lost) await member.stop()
+    if (isRestarted) {
+      await alone.stop()
+      await alone.start()
+    }
+    await cluster.until(() => /there is no leader\. .*Recover from a lost majority.* 1 pin\b/.test(logOf(alone)))
+    await cluster.clock.sleep(60_000)
+    expect(alone.peer.lacking()).toEqual(['consensus', 'sync'])
+    const file = async function* () {
+      yield { kind: 'file', path: 'a', content: pieces(Uint8Array.of(1)) } as const
+    }
+    const cause = /^timed out waiting for leader.*Recover from a lost majority/
+    await expect(collect(alone.peer.add(file(), { pin: defaultPinOptions }))).rejects.toThrow(cause)
+    await expect(alone.peer.pin(testCid(2))).rejects.toThrow(cause)
+  })
 })

@@ -6,10 +6,12 @@ function formatRaft (raft: RaftJson): string {
   const width = Math.max(0, ...raft.voters.map(({ peername }) => peername.length))
   return [
     `Term ${raft.term}. This peer: ${raft.role}, committed ${raft.commit_index}, applied ${raft.applied_index}, snapshot ${raft.snapshot_index}`,
-    ...raft.voters.map(({ id, peername, last_index: last, lag }) => {
+    ...raft.voters.map(({ id, peername, last_index: last, last_term: term, lag }) => {
       const state = last === null
         ? 'no answer'
-        : `${id === raft.leader ? 'leader  ' : 'follower'} | log ${last} | lag ${lag}`
+        : `${id === raft.leader ? 'leader  ' : 'follower'} | last entry: term ${
+          term ?? 'unknown'
+        }, index ${last} | lag ${lag}`
       return `${id} | ${peername.padEnd(width)} | ${state}`
     }),
     raftSummary(raft),

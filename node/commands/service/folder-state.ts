@@ -7,6 +7,8 @@ export type Fill = (importPins: (pins: AsyncIterable<Pin>) => Promise<number>, f
 
 export interface FolderState {
   readonly read: (use: (pinset: PinsetReader) => Promise<void>) => Promise<void>
+  /** Counts the pins that `clear` would remove, without creating a store. @default they are not counted */
+  readonly count?: () => Promise<number>
   readonly clear: () => Promise<void>
   /** If `fill` fails or is cut off, the old pinset, or that of a Go peer, stays as it was. */
   readonly replace: (fill: Fill) => Promise<void>

@@ -141,6 +141,11 @@ export function serviceProgram (streams: ProcessContext): Command {
     .action(async (flags: { readonly force?: boolean }) => {
       await (await import('./state-cleanup.ts')).stateCleanup(await context(), flags.force === true)
     })
+  state.command('raft').description('the Raft log behind the pinset')
+    .command('info').description('print the term and index of the last entry, the number of pins, and the voters')
+    .action(async () => {
+      await (await import('./state-raft.ts')).raftInfo(await context())
+    })
   const crdt = state.command('crdt').description('the CRDT state behind the pinset: what it is, and mending it')
   crdt.command('info').description('print heads, height and whether blocks are missing').addHelpText('after', infoHelp)
     .action(async () => {

@@ -15,15 +15,19 @@ export function raftState (
 ): FolderState {
   const log = logger.forComponent('raft')
   const storage = new RaftFolder(folder, raft, log)
+  const count = async (): Promise<number> =>
+    await storage.hasData() && !await storage.isGos()
+      ? await withRaftPinset(storage, log, async (pinset) => pinset.count())
+      : 0
   return {
     read: async (use) => await withRaftPinset(storage, log, use),
+    count,
     clear: async () => {
       await storage.backUp()
       await storage.setStanding('new')
     },
     replace: async (fill) => {
-      const isOurs = await storage.hasData() && !await storage.isGos()
-      const former = isOurs ? await withRaftPinset(storage, log, async (pinset) => pinset.count()) : 0
+      const former = await count()
       const peerstore = folder.at(config.cluster.peerstoreFile || 'peerstore')
       const known = (await readPeerstore(peerstore, log)).flatMap((address) => peerIdOf(address) ?? [])
       const voters = [...new Set([...known, identity.peerId].map(String))]
@@ -35,7 +39,7 @@ export function raftState (
           ? 'this peer is the only voter: the others join it with `daemon --bootstrap`'
           : `the voters are this peer and those in ${peerstore}: ${
             voters.join(', ')
-          }. Import the same file at each of them before any starts. To begin alone, empty that file and import again`
+          }. Import the same file at each of them before any starts: a voter with another pinset than the leader stops. To begin alone, empty that file and import again`
       )
     }
   }

@@ -2,6 +2,7 @@
  * Every call of the REST API, with answers as the JSON that was sent. `ClusterClient` gives them types; programs that
  * print JSON use this one.
  */
+import type { RemoveOptions } from '../../cluster/cluster.ts'
 import type { VerifyOptions } from '../../cluster/verify.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
@@ -188,7 +189,8 @@ export class JsonClient {
       body: JSON.stringify({ peer_id: peer.toString() })
     })
   }
-  async peerRemove (peer: Identifier, options: AbortOptions = {}): Promise<void> {
+  async peerRemove (peer: Identifier, { force, ...abort }: RemoveOptions = {}): Promise<void> {
+    const options = { ...abort, query: new URLSearchParams(force === true ? { force: 'true' } : {}) }
     await valueOf(await this.#send('DELETE', `/peers/${encodeURIComponent(peer.toString())}`, options))
   }
 

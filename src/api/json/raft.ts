@@ -4,10 +4,12 @@ import type { RaftStatus } from '../../consensus/consensus.ts'
 export type RaftVoterJson = {
   readonly id: string,
   readonly peername: string,
-  /** These three are null where it does not answer. */
+  /** These are null where it does not answer. */
   readonly term: number | null,
   readonly last_index: number | null,
-  /** Entries by which it is behind the leader, or behind the longest log where no leader answers. */
+  /** The term of the last entry. Null for Go and pinswarm 0.2.0 voters, too. Absent from a 0.2.0 API. */
+  readonly last_term?: number | null,
+  /** Entries by which it is behind the leader, or behind the newest log where no leader answers. */
   readonly lag: number | null
 }
 
@@ -24,8 +26,15 @@ export type RaftJson = {
 
 export function raftToJson (status: RaftStatus, names: ReadonlyMap<string, string>): RaftJson {
   const { role, leader = '', term, voters } = status
-  const end = voters.find(({ id }) => id === leader)?.position?.lastIndex
-    ?? Math.max(...voters.map(({ position }) => position?.lastIndex ?? 0))
+  const ends = voters.map(({ id, position }) => ({
+    id,
+    peername: names.get(id) ?? '',
+    term: position?.term ?? null,
+    last_index: position?.lastIndex ?? null,
+    last_term: position?.lastTerm ?? null
+  }))
+  const end = ends.find(({ id }) => id === leader)?.last_index ?? newestLog(ends)?.last_index
+    ?? Math.max(...ends.map(({ last_index: last }) => last ?? 0))
   return {
     role,
     leader,
@@ -33,14 +42,20 @@ export function raftToJson (status: RaftStatus, names: ReadonlyMap<string, strin
     commit_index: status.commitIndex,
     applied_index: status.appliedIndex,
     snapshot_index: status.snapshotIndex,
-    voters: voters.map(({ id, position }) => ({
-      id,
-      peername: names.get(id) ?? '',
-      term: position?.term ?? null,
-      last_index: position?.lastIndex ?? null,
-      lag: position === undefined ? null : Math.max(0, end - position.lastIndex)
-    }))
+    voters: ends.map((each) => ({ ...each, lag: each.last_index === null ? null : Math.max(0, end - each.last_index) }))
   }
+}
+
+/**
+ * Selects the responding voter whose log Raft would prefer: the highest term of the last entry, then the highest index.
+ * Returns undefined if one of them does not report that term.
+ */
+function newestLog<T extends Omit<RaftVoterJson, 'lag'>> (voters: readonly T[]): T | undefined {
+  const logs = voters.filter(({ last_index: last }) => (last ?? 0) > 0)
+  if (logs.some(({ last_term: term }) => typeof term !== 'number')) return undefined
+  return logs.toSorted((one, other) =>
+    Number(other.last_term) - Number(one.last_term) || Number(other.last_index) - Number(one.last_index)
+  )[0]
 }
 
 /** What the state means for users, in a sentence. */
@@ -49,6 +64,10 @@ export function raftSummary ({ role, leader, voters }: RaftJson): string {
   const answering = voters.filter(({ term }) => term !== null).length
   const needed = Math.floor(voters.length / 2) + 1
   const count = `${answering} of ${voters.length} voters answer, and a change needs ${needed}.`
-  if (leader === '') return `There is no leader, so nothing can be pinned or unpinned. ${count}`
+  if (leader === '') {
+    const newest = newestLog(voters)
+    const hint = newest === undefined ? '' : ` Among them, the newest log is at ${newest.id}.`
+    return `There is no leader, so nothing can be pinned or unpinned. ${count}${hint} If the others are lost permanently, see "Recover from a lost majority" in docs/raft.md.`
+  }
   return answering > needed || voters.length === 1 ? count : `${count} One more failure stops pinning.`
 }

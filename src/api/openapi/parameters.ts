@@ -10,7 +10,7 @@ import { ref } from './values.ts'
 const orEmpty = (schema: Parameter['schema']): Parameter['schema'] => ({
   anyOf: [schema, { type: 'string', maxLength: 0 }]
 })
-const goBoolean = choice(['1', 't', 'T', 'TRUE', 'true', 'True', '0', 'f', 'F', 'FALSE', 'false', 'False', ''])
+export const goBoolean = choice(['1', 't', 'T', 'TRUE', 'true', 'True', '0', 'f', 'F', 'FALSE', 'false', 'False', ''])
 const factor = (which: string): Parameter['schema'] =>
   orEmpty(
     integer(`${which}; 0 = the cluster's default, -1 = everywhere`, { minimum: -(2 ** 31) + 1, maximum: 2 ** 31 - 1 })

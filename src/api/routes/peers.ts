@@ -5,7 +5,7 @@ import type { Json } from '../json/json.ts'
 import { asObject, parseJson } from '../json/json.ts'
 import { memberToJson } from '../json/member.ts'
 import { peerInfoToJson } from '../json/peer.ts'
-import { peerParameter } from '../query.ts'
+import { flag, peerParameter } from '../query.ts'
 import type { ApiRequest } from '../response.ts'
 import { json, noContent } from '../response.ts'
 import { linesOf, listing } from '../stream.ts'
@@ -41,8 +41,8 @@ const add: Handler = async ({ cluster, request }) => {
   return json(peerInfoToJson(await cluster.peerAdd(peer, request)))
 }
 
-const remove: Handler = async ({ cluster, request, param }) => {
-  await cluster.peerRemove(peerParameter(param('peer')), request)
+const remove: Handler = async ({ cluster, request, param, query }) => {
+  await cluster.peerRemove(peerParameter(param('peer')), { signal: request.signal, force: flag(query, 'force') })
   return noContent()
 }
 

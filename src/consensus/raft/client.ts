@@ -11,9 +11,6 @@ import { decodeResponse, encodeRequest, type Frame, raftProtocol } from './frame
 import { Lane } from './lane.ts'
 import type { SnapshotData } from './storage.ts'
 
-/** A snapshot has one network timeout for so many bytes, as in Go. */
-const timeoutScale = 256 << 10
-
 export class RaftClient {
   readonly #transport: Transport
   readonly #self: string
@@ -28,10 +25,10 @@ export class RaftClient {
     this.#timeout = networkTimeout
   }
 
-  /** Each kind of request has a stream of its own, so that no heartbeat waits for a disk. */
-  async call (to: string, request: Exclude<Request, SnapshotRequest>): Promise<Response> {
+  /** Each kind of request has a stream of its own, so that no heartbeat waits for a disk or a snapshot. */
+  async call (to: string, request: Exclude<Request, SnapshotRequest>, onProgress?: () => void): Promise<Response> {
     const lane = this.#lane(to, isHeartbeat(request) ? 'heartbeat' : request.kind, raftProtocol)
-    return decodeResponse(await lane.call([encodeRequest(this.#self, request)], this.#timeout))
+    return decodeResponse(await lane.call([encodeRequest(this.#self, request)], onProgress))
   }
 
   /**
@@ -41,7 +38,7 @@ export class RaftClient {
   async probe (to: string): Promise<Response> {
     const ask = async (frame: Frame): Promise<Response> =>
       decodeResponse(
-        await this.#lane(to, 'probe', raftProtocol).call([encodeRequest(this.#self, frame)], this.#timeout)
+        await this.#lane(to, 'probe', raftProtocol).call([encodeRequest(this.#self, frame)])
       )
     const first = await ask({ kind: 'pre-vote', term: 0, last: origin, isTransfer: false })
     return first.term === 0 ? first : await ask({ kind: 'append', term: 0, previous: origin, entries: [], commit: 0 })
@@ -51,7 +48,8 @@ export class RaftClient {
     to: string,
     request: SnapshotRequest,
     { size, chunks }: SnapshotData,
-    options: AbortOptions
+    options: AbortOptions,
+    onProgress: () => void
   ): Promise<Response> {
     const frame = encodeRequest(this.#self, { ...request, size })
     const parts = async function* (): AsyncGenerator<Uint8Array> {
@@ -61,7 +59,7 @@ export class RaftClient {
     const lane = this.#open(to, raftProtocol)
     const leave = onAbort(options.signal, (reason) => lane.end(reason))
     try {
-      return decodeResponse(await lane.call(parts(), this.#timeout * Math.max(1, size / timeoutScale)))
+      return decodeResponse(await lane.call(parts(), onProgress))
     } finally {
       leave()
       lane.close()
@@ -70,7 +68,7 @@ export class RaftClient {
 
   async forward (to: string, changes: readonly Change[]): Promise<Position | undefined> {
     const lane = this.#lane(to, 'forward', forwardProtocol)
-    return decode(outcomeSchema, await lane.call([encode(changesSchema, changes)], this.#timeout))
+    return decode(outcomeSchema, await lane.call([encode(changesSchema, changes)]))
   }
 
   /** Ends all calls. */

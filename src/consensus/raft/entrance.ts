@@ -3,6 +3,7 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import type { AbortOptions } from '../../component.ts'
 import { errorText, timeSince } from '../../component.ts'
 import { within } from '../../signals.ts'
+import type { AddressBook } from '../../transport/transport.ts'
 import { RaftLog } from './core/log.ts'
 import { foundingState, joiningState, majorityOf, sameVoters } from './core/messages.ts'
 import { FoundersMissingError, joinAnew, MembershipError, moveAdvice, pinsText } from './errors.ts'
@@ -12,6 +13,7 @@ import type { Voter, VoterParts } from './voter.ts'
 
 export interface EntranceParts extends SurveyParts, VoterParts {
   readonly voter: Voter
+  readonly addressBook?: Pick<AddressBook, 'remember'> | undefined
 }
 
 export class Entrance {

@@ -196,13 +196,14 @@ const answers = {
   snapshot: goStruct('answer', { ...header, Success: bool, Term: uint }),
   'timeout-now': timeoutNow
 }
-const anyAnswer = goStruct('answer', { LastLog: uint, Granted: bool, Success: bool, Term: uint })
+const probeAnswer = goStruct('answer', { ...appendAnswer, LastLogTerm: uint })
+const anyAnswer = goStruct('answer', { LastLog: uint, LastLogTerm: uint, Granted: bool, Success: bool, Term: uint })
 
 /** The body of an answer. */
 export function encodeResponse (
   self: string,
   kind: Request['kind'],
-  { term, success, lastIndex }: Response
+  { term, success, lastIndex, lastTerm }: Response
 ): Uint8Array {
   const name = kind === 'snapshot' || kind === 'timeout-now' ? undefined : self
   const fields = {
@@ -213,13 +214,16 @@ export function encodeResponse (
     Success: success,
     Granted: success,
     LastLog: lastIndex,
+    LastLogTerm: lastTerm,
     NoRetryBackoff: !success,
     Peers: undefined
   }
-  return encode<typeof fields>(answers[kind] as never, fields)
+  const schema = kind === 'append' && lastTerm !== undefined ? probeAnswer : answers[kind]
+  return encode<typeof fields>(schema as never, fields)
 }
 
 export function decodeResponse (body: Uint8Array): Response {
-  const { Term, Success, Granted, LastLog } = decode(anyAnswer, body)
-  return { term: Term, success: Success || Granted, lastIndex: LastLog }
+  const { Term, Success, Granted, LastLog, LastLogTerm } = decode(anyAnswer, body)
+  const response = { term: Term, success: Success || Granted, lastIndex: LastLog }
+  return LastLogTerm === 0 ? response : { ...response, lastTerm: LastLogTerm }
 }

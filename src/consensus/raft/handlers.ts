@@ -15,12 +15,18 @@ export function raftHandlers (voter: Voter, onHeard: () => void): RaftHandlers {
       // A probe, which anybody may send.
       if (request.kind !== 'timeout-now' && request.term === 0) {
         const raft = voter.failure === undefined ? voter.running?.node.raft : node().raft
-        return { term: raft?.term ?? 0, success: false, lastIndex: raft?.log.last.index ?? 0 }
+        return {
+          term: raft?.term ?? 0,
+          success: false,
+          lastIndex: raft?.log.last.index ?? 0,
+          lastTerm: raft?.log.last.term
+        }
       }
       onHeard()
       return await node().receive(from, request)
     },
     snapshot: async (from, request, chunks) => await node().storeSnapshot(from, request, chunks),
+    progress: (from) => voter.running?.node.raft.receiving(from),
     forwarded: async (changes) => {
       const proposer = voter.running?.proposer
       try {

@@ -15,16 +15,34 @@ const maxAnswerBytes = 64 << 10
 const maxUnanswered = 64
 const [noError, noBody] = [encode(str, ''), Uint8Array.of(0xc0)]
 
-/** One failure ends the lane, and all calls that wait. */
+/** Requests are written in slices of this size, so that their progress is visible. */
+const sliceBytes = 32 << 10
+/** Bytes that a link must carry within one timeout, as in Go. */
+const timeoutScale = 256 << 10
+/** The most written bytes that are assumed to wait in buffers while a write is blocked. */
+const maxBuffered = 2 << 20
+
+interface PendingCall extends PromiseWithResolvers<Uint8Array> {
+  written: number
+  isComplete: boolean
+}
+
+/**
+ * One failure ends the lane, and all calls that wait. Only the oldest call can time out, and only while it makes no
+ * progress: a slow link may take any time.
+ */
 export class Lane {
   readonly #clock: Clock
+  readonly #timeout: number
   readonly #ended = new AbortController()
   readonly #stream: Promise<ByteStream>
   readonly #writes = new Mutex()
-  readonly #waiting: Array<PromiseWithResolvers<Uint8Array>> = []
+  readonly #waiting: PendingCall[] = []
+  #stopTimer: (() => void) | undefined
 
   constructor (clock: Clock, timeout: number, open: (options: AbortOptions) => Promise<ByteStream>) {
     this.#clock = clock
+    this.#timeout = timeout
     this.#stream = withTimeout(clock, timeout, this.#ended, open)
     this.#read().catch((error: unknown) => this.end(error))
   }
@@ -33,8 +51,11 @@ export class Lane {
     return this.#ended.signal.aborted
   }
 
-  /** The body of the answer. NotTakenError: nothing was sent. RpcError: the other side has answered with an error. */
-  async call (parts: Iterable<Uint8Array> | AsyncIterable<Uint8Array>, timeout: number): Promise<Uint8Array> {
+  /**
+   * The body of the answer. NotTakenError: nothing was sent. RpcError: the other side has answered with an error.
+   * `onProgress` is called for each slice of a long request, and ends the lane if it throws.
+   */
+  async call (parts: Iterable<Uint8Array> | AsyncIterable<Uint8Array>, onProgress?: () => void): Promise<Uint8Array> {
     let stream: ByteStream
     try {
       stream = await this.#stream
@@ -42,13 +63,25 @@ export class Lane {
     } catch (cause) {
       throw new NotTakenError(errorText(cause), { cause })
     }
-    const answer = Promise.withResolvers<Uint8Array>()
-    this.#waiting.push(answer)
-    const stopAlarm = alarm(this.#clock, timeout, () => this.end(new TimeoutError()))
+    const call = { ...Promise.withResolvers<Uint8Array>(), written: 0, isComplete: false }
+    if (this.#waiting.push(call) === 1) this.#restartTimer()
+    const progressed = (): void => {
+      if (call.written <= sliceBytes) return
+      onProgress?.()
+      if (this.#waiting[0] === call) this.#restartTimer()
+    }
     this.#writes.run(async () => {
-      for await (const part of parts) await stream.write(part)
+      for await (const part of parts) {
+        for (let at = 0; at < part.length; at += sliceBytes) {
+          await stream.write(part.subarray(at, at + sliceBytes))
+          call.written += Math.min(sliceBytes, part.length - at)
+          progressed()
+        }
+      }
+      call.isComplete = true
+      progressed()
     }).catch((error: unknown) => this.end(error))
-    return await answer.promise.finally(stopAlarm)
+    return await call.promise
   }
 
   /** Once all is answered. Go logs an error for a stream that is reset instead. */
@@ -59,6 +92,17 @@ export class Lane {
   end (reason: unknown): void {
     this.#ended.abort(reason)
     for (const { reject } of this.#waiting.splice(0)) reject(reason)
+    this.#stopTimer?.()
+  }
+
+  /** Written bytes may still be on their way, and Go restores a snapshot before it responds. Both extend the time. */
+  #restartTimer (): void {
+    this.#stopTimer?.()
+    const [oldest] = this.#waiting
+    if (oldest === undefined) return
+    const bytes = oldest.isComplete ? oldest.written : Math.min(oldest.written, maxBuffered)
+    const ms = this.#timeout * Math.max(1, bytes / timeoutScale)
+    this.#stopTimer = alarm(this.#clock, ms, () => this.end(new TimeoutError()))
   }
 
   async #read (): Promise<never> {
@@ -71,6 +115,7 @@ export class Lane {
       const text = decode(str, error)
       const waiting = this.#waiting.shift()
       if (waiting === undefined) throw new Error('the member answers what nobody has asked')
+      this.#restartTimer()
       if (text === '') waiting.resolve(body)
       else waiting.reject(new RpcError(text, 'application'))
     }

@@ -171,14 +171,23 @@ export class RaftNode {
   async #call (call: Call): Promise<void> {
     const { client, snapshots, told } = this.#parts
     const { to, request } = call
+    const leader = this.raft.leading
+    const onProgress = (): void => {
+      if (this.raft.leading === leader) leader?.sending(to)
+      // The follower would reject it, and the rest would compete with the next leader's snapshot for the link.
+      else if (request.kind === 'snapshot') throw new Error('leadership lost while sending a snapshot')
+    }
     let response: Response | undefined
     try {
       response = request.kind === 'snapshot'
-        ? await snapshots.read(request.snapshot, async (data) => await client.install(to, request, data, this.#ended))
-        : await client.call(to, request)
+        ? await snapshots.read(
+          request.snapshot,
+          async (data) => await client.install(to, request, data, this.#ended, onProgress)
+        )
+        : await client.call(to, request, onProgress)
     } catch (error) {
       if (error instanceof StoreError && error.reason === 'damaged') this.#isSnapshotDamaged = true
-      if (!this.hasEnded) told.warn(`${to} does not take part:`, errorText(error))
+      if (!this.hasEnded && this.raft.leading === leader) told.warn(`${to} does not take part:`, errorText(error))
     }
     this.raft.answered(call, response)
     this.wake()

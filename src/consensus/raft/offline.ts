@@ -5,7 +5,8 @@ import type { PinsetReader } from '../../pinset/pinset.ts'
 import { StoredPinset } from '../../pinset/stored-pinset.ts'
 import { type Command, makeCommand } from './commands.ts'
 import { RaftLog } from './core/log.ts'
-import { foundingState, importPosition } from './core/messages.ts'
+import { foundingState, importPosition, joiningState, type Position } from './core/messages.ts'
+import type { LoadedLog } from './log-store.ts'
 import type { RaftStorage } from './storage.ts'
 import { openStoredRaft } from './stored-raft.ts'
 
@@ -18,7 +19,7 @@ const pinsInBatch = 1000
 export async function withRaftPinset<T> (
   storage: RaftStorage,
   logger: Logger,
-  use: (pinset: PinsetReader) => Promise<T>
+  use: (pinset: PinsetReader, loaded: LoadedLog) => Promise<T>
 ): Promise<T> {
   const [{ machine, close }, { state, damage }] = await openStoredRaft(storage, logger)
   try {
@@ -29,11 +30,26 @@ export async function withRaftPinset<T> (
       await machine.markForRedo()
       while (machine.applied < state.lastIndex) await machine.advance(log, state.lastIndex)
     }
-    return await use(new StoredPinset(machine))
+    return await use(new StoredPinset(machine), { state, damage })
   } finally {
     await close()
   }
 }
+
+export interface RaftInfo {
+  /** The last readable entry of the log. */
+  readonly last: Position
+  readonly voters: readonly string[]
+  /** The number of pins in an export. */
+  readonly pinCount: number
+  readonly damage: string | undefined
+}
+
+export const readRaftInfo = async (storage: RaftStorage, logger: Logger): Promise<RaftInfo> =>
+  await withRaftPinset(storage, logger, async (pinset, { state = joiningState, damage }) => {
+    const { last: { term, index }, configuration: { voters } } = new RaftLog(state, 0)
+    return { last: { term, index }, voters, pinCount: pinset.count(), damage }
+  })
 
 /** Makes an empty storage that of a new cluster with these pins. Resolves with their number. */
 export async function importRaftState (

@@ -1,22 +1,45 @@
 /** Keeps the way to the other voters open, and notices when this peer has been removed. */
 import { peerIdOfText } from '../../address-text.ts'
 import type { AbortOptions } from '../../component.ts'
+import { within } from '../../signals.ts'
+import { peerOf } from '../../transport/addresses.ts'
 import { majorityOf } from './core/messages.ts'
 import type { EntranceParts } from './entrance.ts'
 import { exportFirst, joinAnew, LostLogError, MembershipError, recoveryGuide, RemovedError } from './errors.ts'
 import { pollVoters, survey } from './survey.ts'
 
+/**
+ * Connects to all voters, with addresses from the leader where needed. Followers exchange no messages until they need a
+ * vote, and by then the only peer that knew their addresses may be gone. Never rejects.
+ */
+export async function connectToVoters (parts: EntranceParts, abort: AbortOptions): Promise<void> {
+  const { self, voter, transport, addressBook, rpc, clock, options } = parts
+  const connected = transport.connectedPeers().map(String)
+  const missing = voter.voters.filter((each) => each !== self && !connected.includes(each))
+  if (missing.length === 0) return
+  const leader = voter.running?.node.raft.leader
+  const sources = voter.voters.filter((each) => connected.includes(each) && (leader ?? each) === each)
+  await within(clock, options.networkTimeout, abort, async (limited) => {
+    await Promise.allSettled(sources.map(async (source) => {
+      const { clusterPeersAddresses } = await rpc.call(peerIdOfText(source), 'Cluster.ID', {}, limited)
+      await addressBook?.remember(clusterPeersAddresses.filter((each) => missing.includes(String(peerOf(each)))))
+    }))
+  }).catch(() => {})
+  // A voter that is down must not delay readiness for long, so a slow dial goes on in the background.
+  const dials = Promise.allSettled(missing.map(async (each) => await transport.connect(peerIdOfText(each), abort)))
+  await within(clock, options.heartbeatTimeout, abort, async () => await dials).catch(() => {})
+}
+
 /** Resolves with the reason once this peer is no member any more. */
 export async function watchPeers (parts: EntranceParts, abort: AbortOptions): Promise<Error> {
-  const { self, voter, transport, clock, options, told } = parts
+  const { self, voter, clock, options, told } = parts
+  let connecting: Promise<void> | undefined
   for (let leaderless = 0;;) {
     await clock.sleep(options.peerWatchInterval, abort)
+    connecting ??= connectToVoters(parts, abort).finally(() => connecting = undefined)
     const home = await formerCluster(parts, abort)
     if (home !== undefined) return new LostLogError(home)
     const raft = voter.running?.node.raft
-    const others = voter.voters.filter((each) => each !== self).map(peerIdOfText)
-    // Followers do not speak to each other until they need a vote, and then the way may be hard to find.
-    for (const peer of others) transport.connect(peer, abort).catch(() => {})
     leaderless = raft === undefined || raft.leader !== undefined ? 0 : leaderless + options.peerWatchInterval
     const isListed = voter.voters.includes(self)
     if (raft === undefined || raft.isJoining || (isListed && leaderless < options.waitForLeaderTimeout)) continue

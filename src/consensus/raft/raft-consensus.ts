@@ -9,7 +9,7 @@ import { StoredPinset } from '../../pinset/stored-pinset.ts'
 import type { LogProgress } from '../../records/progress.ts'
 import { createRpcClient } from '../../rpc/client.ts'
 import { raceSignal, within } from '../../signals.ts'
-import type { Transport } from '../../transport/transport.ts'
+import type { AddressBook, Transport } from '../../transport/transport.ts'
 import type { ChangeOptions, Consensus, Peerset, PinLog, PinsetHooks, RaftStatus, Trust } from '../consensus.ts'
 import { RaftClient } from './client.ts'
 import { makeCommand } from './commands.ts'
@@ -18,11 +18,11 @@ import { Entrance, type EntranceParts } from './entrance.ts'
 import { LostLogError, RemovedError } from './errors.ts'
 import { raftHandlers } from './handlers.ts'
 import type { RaftOptions } from './options.ts'
-import { watchPeers } from './peer-watch.ts'
+import { connectToVoters, watchPeers } from './peer-watch.ts'
 import { Redirect } from './redirect.ts'
 import { raftServer } from './server.ts'
 import { raftLayout } from './state-machine.ts'
-import { progressOf, statusOf } from './status.ts'
+import { progressOf, requireMajorityWithout, statusOf } from './status.ts'
 import type { RaftStorage } from './storage.ts'
 import { checkNewcomer } from './survey.ts'
 import { withoutRepeats } from './unrepeated-log.ts'
@@ -30,6 +30,8 @@ import { Voter } from './voter.ts'
 
 export interface RaftConsensusComponents {
   readonly transport: Transport
+  /** Stores the addresses of voters that cannot be dialed at the moment. @default they are not stored */
+  readonly addressBook?: Pick<AddressBook, 'remember'> | undefined
   readonly storage: RaftStorage
   readonly hooks: PinsetHooks
   readonly clock: Clock
@@ -92,6 +94,7 @@ export class RaftConsensus implements Consensus {
       delete: async (cid, change) => await this.#change('unpin', pinWith(cid), change),
       settled: async () => await this.#settled(),
       confirm: async (abort) => await this.#confirm(abort),
+      writable: async (abort) => await this.#redirect.waitForLeader(abort),
       // The stores are opened at the start, and anew by a join.
       pinset: new StoredPinset({
         layout: raftLayout,
@@ -109,7 +112,12 @@ export class RaftConsensus implements Consensus {
         if (!voter.voters.includes(peer.toString())) await checkNewcomer(this.#parts, peer, abort)
         await this.#redirect.setVoter(peer, true, abort)
       },
-      remove: async (peer, abort) => await this.#redirect.setVoter(peer, false, abort)
+      remove: async (peer, abort) => await this.#redirect.setVoter(peer, false, abort),
+      checkRemoval: async (peer, abort = {}) => {
+        // Brings the list of voters up to date. Without a leader, that is the cause to report.
+        await this.#confirm(abort)
+        await requireMajorityWithout(this.#parts, peer.toString(), abort)
+      }
     }
   }
 
@@ -200,8 +208,10 @@ export class RaftConsensus implements Consensus {
     const { self, voter, conditions, clock, options } = this.#parts
     for (;; await clock.sleep(options.commitRetryDelay, this.#stopped)) {
       await conditions.until(() => voter.voters.includes(self), this.#stopped)
-      if (await this.#confirm(this.#stopped).then(() => true, () => false)) return this.#ready.resolve()
+      if (await this.#confirm(this.#stopped).then(() => true, () => false)) break
     }
+    await connectToVoters(this.#parts, this.#stopped)
+    this.#ready.resolve()
   }
 
   async #followProgress (): Promise<void> {
@@ -247,7 +257,9 @@ export class RaftConsensus implements Consensus {
 
   async #stop (): Promise<void> {
     const { voter, client, storage, conditions, clock, log } = this.#parts
-    await this.#takeLeave().catch((error: unknown) => log.warn('could not hand over to the others:', errorText(error)))
+    await this.#takeLeave().catch((error: unknown) =>
+      log.warn('this peer stays a voter, since it could not leave:', errorText(error))
+    )
     await within(clock, lastSnapshotTime, {}, async (limited) => await voter.running?.node.shortenLog(limited))
       .catch(() => {})
     this.#stopped.abort(new Error('the peer stops'))
@@ -276,6 +288,7 @@ export class RaftConsensus implements Consensus {
       }).catch(() => {})
     }
     if (!options.leaveOnShutdown) return
+    await requireMajorityWithout(this.#parts, self, {})
     await this.peerset.remove(transport.peerId)
     this.#isRemoved = true
     log.info('this peer has left the cluster')

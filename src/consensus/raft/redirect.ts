@@ -76,6 +76,10 @@ export class Redirect {
     })
   }
 
+  async waitForLeader (options: AbortOptions = {}): Promise<void> {
+    await this.#withLeader(options, async () => {})
+  }
+
   async setVoter (peer: PeerId, isVoter: boolean, options: AbortOptions = {}): Promise<void> {
     const { self, rpc } = this.#parts
     await this.#withLeader(options, async ({ leader, proposer }) => {

@@ -13,6 +13,8 @@ export interface RaftHandlers {
   readonly request: (from: string, request: Request) => Promise<Response>
   /** Reads all chunks, or rejects. The request itself follows. */
   readonly snapshot: (from: string, request: SnapshotRequest, chunks: AsyncIterable<Uint8Array>) => Promise<void>
+  /** Called when another part of a long append or a snapshot has arrived. */
+  readonly progress: (from: string) => void
   readonly forwarded: (changes: readonly Change[]) => Promise<Position | undefined>
 }
 
@@ -31,8 +33,14 @@ export function raftServer (transport: Transport, handlers: RaftHandlers): Start
   const requestsOf = (from: string): CallReader => async (reader) => {
     const type = await reader.next(1)
     if (type === undefined) return undefined
-    const frame = decodeRequest(kindOf(type[0]), await reader.next(maxFrameBytes) ?? new Uint8Array(0))
-    if (frame.kind === 'snapshot') await handlers.snapshot(from, frame, rawBytes(reader, frame.size))
+    const kind = kindOf(type[0])
+    const progress = (): void => handlers.progress(from)
+    let chunks = 0
+    const body = await reader.next(maxFrameBytes, () => {
+      if (kind === 'append' && ++chunks > 1) progress()
+    })
+    const frame = decodeRequest(kind, body ?? new Uint8Array(0))
+    if (frame.kind === 'snapshot') await handlers.snapshot(from, frame, rawBytes(reader, frame.size, progress))
     return { answer: handlers.request(from, frame).then((response) => encodeResponse(self, frame.kind, response)) }
   }
   const forwarded: CallReader = async (reader) => {
@@ -51,10 +59,11 @@ export function raftServer (transport: Transport, handlers: RaftHandlers): Start
   }
 }
 
-async function* rawBytes (reader: ValueReader, size: number): AsyncGenerator<Uint8Array> {
+async function* rawBytes (reader: ValueReader, size: number, onChunk: () => void): AsyncGenerator<Uint8Array> {
   for (let left = size; left > 0;) {
     const chunk = await reader.raw(left)
     left -= chunk.length
+    onChunk()
     yield chunk
   }
 }

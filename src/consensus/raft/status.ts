@@ -3,7 +3,9 @@ import type { AbortOptions } from '../../component.ts'
 import type { LogProgress } from '../../records/progress.ts'
 import { within } from '../../signals.ts'
 import type { RaftStatus, RaftVoter } from '../consensus.ts'
+import { majorityOf } from './core/messages.ts'
 import type { EntranceParts } from './entrance.ts'
+import { MembershipError } from './errors.ts'
 import type { Voter } from './voter.ts'
 
 export function progressOf (voter: Voter): LogProgress {
@@ -31,7 +33,7 @@ export async function statusOf (
   const raft = voter.running?.node.raft
   const positionOf = async (id: string): Promise<RaftVoter['position']> =>
     id === self
-      ? raft && { term: raft.term, lastIndex: raft.log.last.index }
+      ? raft && { term: raft.term, lastIndex: raft.log.last.index, lastTerm: raft.log.last.term }
       : await within(clock, options.heartbeatTimeout, abort, async () => await client.probe(id)).catch(() => undefined)
   return {
     role: voter.voters.length === 0 ? 'joining' : raft?.role ?? 'follower',
@@ -42,4 +44,26 @@ export async function statusOf (
     snapshotIndex: raft?.log.snapshot.index ?? 0,
     voters: await Promise.all(voter.voters.toSorted().map(async (id) => ({ id, position: await positionOf(id) })))
   }
+}
+
+/** Throws if the voters that remain after this removal and respond now would not be a majority. */
+export async function requireMajorityWithout (
+  parts: EntranceParts,
+  removed: string,
+  abort: AbortOptions
+): Promise<void> {
+  const { voters } = parts.voter
+  // The leader ignores a peer that is no voter, and refuses to remove the last one.
+  if (!voters.includes(removed) || voters.length === 1) return
+  const remaining = (await statusOf(parts, abort)).voters.filter(({ id }) => id !== removed)
+  abort.signal?.throwIfAborted()
+  // A peer in term 0 has no log.
+  const silent = remaining.filter(({ position }) => (position?.term ?? 0) === 0).map(({ id }) => id)
+  const [responding, needed] = [remaining.length - silent.length, majorityOf(remaining.map(({ id }) => id))]
+  if (responding >= needed) return
+  throw new MembershipError(
+    `removing ${removed} would stop the cluster: ${responding} of the ${remaining.length} remaining voters would respond, and a change needs ${needed}. Start or remove these first: ${
+      silent.join(', ')
+    }. To remove it anyway, use \`peers rm --force\``
+  )
 }

@@ -1,6 +1,7 @@
 /** What is said of identity and members. */
 import type { Operation } from '../operation.ts'
 import { answer, inQuery, jsonOf, listing, nothing, value } from '../operation.ts'
+import { goBoolean } from '../parameters.ts'
 import { choice, listOf, object } from '../schema.ts'
 import { ref } from '../values.ts'
 
@@ -30,8 +31,14 @@ export const peerOperations = {
   peerRemove: {
     summary: 'Remove a member',
     path: { peer: { description: 'its peer ID', schema: ref('PeerId') } },
+    parameters: [
+      inQuery('force', 'with Raft: remove it even if the remaining reachable voters lack a majority', goBoolean)
+    ],
     answers: nothing('it is no member any more'),
-    failures: { 400: 'the peer ID cannot be read', 500: 'the consensus cannot remove peers, as that of CRDTs' }
+    failures: {
+      400: 'the peer ID cannot be read',
+      500: 'the consensus cannot remove peers, as that of CRDTs, or the removal would cost Raft its majority'
+    }
   },
   token: {
     summary: 'A token that stands for the credentials of the request',

@@ -24,6 +24,7 @@ export const raftOperations = {
             peername: text(),
             term: orNull(integer()),
             last_index: orNull(integer()),
+            last_term: orNull(integer('term of the last entry; null for a voter that does not report it')),
             lag: orNull(integer('entries behind the leader'))
           }))
         })

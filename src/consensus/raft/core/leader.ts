@@ -89,6 +89,12 @@ export class Leader {
     this.commit()
   }
 
+  /** A follower accepts more of a long request. That renews the lease, which no read relies on. */
+  sending (voter: string): void {
+    const follower = this.#followers.get(voter)
+    if (follower !== undefined) follower.heardAt = this.#context.now()
+  }
+
   commit (): void {
     const { log } = this.#context
     if (log.commit === log.last.index) return

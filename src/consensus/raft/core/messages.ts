@@ -53,6 +53,8 @@ export interface Response {
   readonly success: boolean
   /** Where the log of the one who answers ends. Only answers to an append carry it. */
   readonly lastIndex: number
+  /** The term of that entry. Only responses to a probe carry it, and not those of Go or of pinswarm 0.2.0. */
+  readonly lastTerm?: number | undefined
 }
 
 /** A request on its way out. Its outcome is reported with this very object. */

@@ -142,6 +142,11 @@ export class Raft<Token> {
     else this.#whenDurable(reply)
   }
 
+  /** Part of a long request has arrived. From the leader it counts as a heartbeat, since those may be queued behind it. */
+  receiving (from: string): void {
+    if (from === this.#leader) this.#follow(this.term, from)
+  }
+
   /** No response: the call has failed. */
   answered (call: Call, response: Response | undefined): void {
     const { to, request } = call

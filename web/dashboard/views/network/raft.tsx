@@ -39,6 +39,13 @@ const columns = (leader: string): ReadonlyArray<Column<RaftVoterJson>> => [
     }
   },
   { key: 'term', title: 'Term', numeric: true, wideOnly: true, cell: ({ term }) => figure(term) },
+  {
+    key: 'last-term',
+    title: 'Log term',
+    numeric: true,
+    wideOnly: true,
+    cell: ({ last_term: term }) => figure(term ?? null)
+  },
   { key: 'log', title: 'Log', numeric: true, cell: ({ last_index: last }) => figure(last) },
   { key: 'lag', title: 'Lag', numeric: true, cell: ({ lag }) => figure(lag) }
 ]
