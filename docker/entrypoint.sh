@@ -8,6 +8,19 @@ ipfs-cluster-service --version
 shared=${IPFS_CLUSTER_SHARED:-}
 host=${HOSTNAME:-$(hostname)}
 
+# Succeeds if the arguments start the daemon without --bootstrap.
+is_plain_daemon() {
+  case " $* " in
+    *" --bootstrap"* | *" -bootstrap"* | *" -j"*) return 1 ;;
+    *" daemon "*) return 0 ;;
+    *) return 1 ;;
+  esac
+}
+
+has_init_peerset() {
+  [ -n "${CLUSTER_RAFT_INITPEERSET:-}" ] || tr -d ' \t\r\n' < "$IPFS_CLUSTER_PATH/service.json" | grep -q '"init_peerset":\["'
+}
+
 if [ -e "$IPFS_CLUSTER_PATH/service.json" ]; then
   echo "Found IPFS cluster configuration at $IPFS_CLUSTER_PATH"
 else
@@ -29,6 +42,23 @@ if [ -n "$shared" ]; then
   # Written before the others are read: of any two, one knows the other.
   others=$(cat "$shared"/*.address | grep -v "/p2p/$id\$" | paste -sd, -) || true
   if [ -n "$others" ] && [ -z "${CLUSTER_PEERADDRESSES:-}" ]; then export CLUSTER_PEERADDRESSES="$others"; fi
+
+  # With Raft, addresses alone make no cluster: the first member founds it, and the others join with --bootstrap.
+  if grep -q '"raft": *{' "$IPFS_CLUSTER_PATH/service.json" && is_plain_daemon "$@" && ! has_init_peerset; then
+    echo "$id" > "$shared/$host.new"
+    ln "$shared/$host.new" "$shared/founder" 2> /dev/null || true
+    rm "$shared/$host.new"
+    if [ "$(cat "$shared/founder")" != "$id" ]; then
+      # Read again, since the founder may have written its address only now.
+      others=$(cat "$shared"/*.address | grep -v "/p2p/$id\$" | paste -sd, -) || true
+      if [ -z "$others" ]; then
+        echo "error: the Raft cluster in $shared was founded by another peer, and no other member has an address there." \
+          "Start a member first, or delete $shared/founder to found a new cluster" >&2
+        exit 1
+      fi
+      set -- "$@" --bootstrap "$others"
+    fi
+  fi
 fi
 
 exec ipfs-cluster-service "$@"

@@ -112,7 +112,7 @@ printf '#!/bin/sh\\nexec "%s" "%s/ipfs-cluster-service%s" "$@"\\n' "$NODE" "$PRO
 chmod +x bin/ipfs-cluster-service
 printf '127.0.0.1 localhost one\\n127.0.0.2 two\\n127.0.0.3 three\\n' > hosts
 mount --bind hosts /etc/hosts
-export PATH="$HOME/bin:$PATH" IPFS_CLUSTER_SHARED="$HOME/shared" IPFS_CLUSTER_CONSENSUS=crdt CLUSTER_MDNSINTERVAL=0s
+export PATH="$HOME/bin:$PATH" IPFS_CLUSTER_SHARED="$HOME/shared" CLUSTER_MDNSINTERVAL=0s
 at=0
 for name in one two three; do
   at=$((at + 1))
@@ -132,9 +132,9 @@ kill $members
 wait
 `
 
-test.skipIf(!canBeAlone)(
-  'the members of the compose file are one cluster after one start [skipped where absent: unshare, ip]',
-  async () => {
+test.skipIf(!canBeAlone).each(['crdt', 'raft'])(
+  'the members of the compose file are one %s cluster after one start [skipped where absent: unshare, ip]',
+  async (consensus) => {
     const compose = await readFile(join(root, 'docker/compose.yaml'), 'utf8')
     const valuesOf = (key: string): readonly string[] =>
       [...compose.matchAll(new RegExp(`^ +${key}: (.+)$`, 'gm'))].map(([, value = '']) => value)
@@ -147,6 +147,7 @@ test.skipIf(!canBeAlone)(
     const { stdout, stderr } = await runs(program, args, {
       HOME: home,
       NODE: process.execPath,
+      IPFS_CLUSTER_CONSENSUS: consensus,
       ROOT: root,
       PROGRAMS: programs.folder,
       KIND: programs.extension,

@@ -14,7 +14,7 @@ import { openStoredRaft } from '../../src/consensus/raft/stored-raft.ts'
 import { freshCid } from '../bench/load.ts'
 import { mountSmallDisk } from '../chaos/processes/small-disk.ts'
 import { pieces } from '../fuzz/decoder.ts'
-import { createPeerProcess, run } from '../processes.ts'
+import { createPeerProcess, freePort, run } from '../processes.ts'
 import { checkHistory } from '../raft/history.ts'
 import { raftOf, startReady } from '../raft/processes.ts'
 import { expectEverywhere, openProcesses, pinAt, pinOnce, shortLog } from '../raft/under-test.ts'
@@ -52,8 +52,10 @@ describe('processes', { timeout: 300_000 }, () => {
     await startReady(second)
     cids.push(await pinAt(second))
     expect((await second.ctl('health', 'raft')).stdout.toString()).toContain('of 2 voters answer, and a change needs 2')
+    expect((await second.ctl('health', 'raft')).stdout.toString().match(/last entry: term \d+, index/g)).toHaveLength(2)
     await second.stop('SIGKILL')
     await first.stop('SIGKILL')
+    expect(await first.service('state', 'raft', 'info')).toMatch(/^Last entry: term \d+, index \d+\nPins: 2\n/)
 
     const file = join(first.folder, 'pins.json')
     const exported = await first.service('state', 'export')
@@ -71,6 +73,7 @@ describe('processes', { timeout: 300_000 }, () => {
     await expectEverywhere([first], [...cids, await pinAt(first)])
 
     await service('init', '--force', '--ipfs', 'helia', '--consensus', 'raft')
+    await service('state', 'cleanup', '--force')
     await startReady(second, ['--bootstrap', first.address, '--leave'])
     expect((await second.ctl('pin', 'ls')).stdout.toString().trim().split('\n')).toHaveLength(3)
     await second.stop()
@@ -79,6 +82,30 @@ describe('processes', { timeout: 300_000 }, () => {
       'raft.old.1'
     ])
     expect((await raftOf(first)).voters).toHaveLength(1)
+    const backup = await run('ipfs-cluster-service', ['state', 'export'], {
+      env: { ...second.env, CLUSTER_RAFT_DATAFOLDER: 'raft.old.1' }
+    })
+    expect(backup.stdout.toString()).toBe(exported)
+  })
+
+  it('report a damaged log with the pin count, and without advice about ports', async () => {
+    const peer = await createPeerProcess({
+      name: 'damaged',
+      secret: 'ab'.repeat(32),
+      ipfs: 'helia',
+      consensus: 'raft',
+      env: { CLUSTER_LISTENMULTIADDRESS: `/ip4/127.0.0.1/udp/${await freePort()}/webrtc-direct` }
+    })
+    onTestFinished(peer.remove)
+    onTestFinished(async () => await peer.stop('SIGKILL'))
+    await startReady(peer)
+    await pinAt(peer)
+    await peer.stop()
+    await writeFile(join(peer.folder, 'raft/LOST-WRITES'), '')
+    const { code, stderr } = await run('ipfs-cluster-service', ['daemon'], { env: peer.env })
+    expect([code, stderr]).toEqual([1, expect.stringMatching(/is damaged.* 1 pin: .*`state export.*docs\/raft\.md\n$/)])
+    const cleanup = await run('ipfs-cluster-service', ['state', 'cleanup'], { env: peer.env })
+    expect(cleanup.stderr).toContain('This peer has 1 pin. To keep a copy, run `state export')
   })
 
   it('refuse pins on a full disk, and go on when there is room', async ({ skip }) => {

@@ -1,5 +1,6 @@
 /** What watches a daemon: readiness over HTTP and for systemd, and a log that tells no secrets. */
 import { multiaddr } from '@multiformats/multiaddr'
+import { spawn, spawnSync } from 'node:child_process'
 import { chmod, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
@@ -7,8 +8,9 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { folderAt } from '../../node/folder.ts'
 import { createNodePeer } from '../../node/peer.ts'
 import { setUpFolder } from '../../node/setup.ts'
-import { notifyReady, startedService } from '../../node/systemd.ts'
+import { notifyReady, startedService, startWatchdog } from '../../node/systemd.ts'
 import { silentLogger } from '../../src/component.ts'
+import { testPeers } from '../contract/values.ts'
 import { createPeerProcess, freePort } from '../processes.ts'
 
 const patience = { timeout: 30_000, interval: 100 }
@@ -66,7 +68,7 @@ test('an IPFS that does not answer holds up no start: systemd hears what the pee
       return now
     },
     ipfs: '/ip4/127.0.0.1/tcp/5001',
-    ipfsPatience: 20
+    patience: 20
   })
   await vi.waitFor(async () => {
     expect(await calls()).toMatch(
@@ -79,6 +81,81 @@ test('an IPFS that does not answer holds up no start: systemd hears what the pee
   await startedService(Promise.resolve(), environment, log, { lacking: () => [], ipfs: '' })
   expect((await calls()).split('\n').slice(2)).toEqual(['/run/x --ready', ''])
 })
+
+test('systemd is notified while a Raft leader is missing, and the status follows the cause', async () => {
+  const { path, calls } = await fakeNotify()
+  const ready = Promise.withResolvers<void>()
+  let lacks = ['consensus', 'sync']
+  const started = startedService(
+    ready.promise,
+    { PATH: path, NOTIFY_SOCKET: '/run/x' },
+    silentLogger.forComponent(''),
+    {
+      lacking: () => lacks,
+      ipfs: 'its folder',
+      isRaft: true,
+      patience: 20
+    }
+  )
+  await expect.poll(calls, patience).toMatch(/^\/run\/x --ready --status=waits for a Raft leader[^\n]+\n$/)
+  lacks = ['ipfs']
+  await expect.poll(calls, patience).toContain('--status=waits for the IPFS')
+  ready.resolve()
+  await started
+  expect((await calls()).split('\n').slice(2)).toEqual(['/run/x --ready --status=ready', ''])
+})
+
+test('the watchdog is fed only if systemd expects it from this process', async () => {
+  const { path, calls } = await fakeNotify()
+  const feed = async (more: Record<string, string>): Promise<string> => {
+    await startWatchdog({ PATH: path, NOTIFY_SOCKET: '/run/x', ...more }, silentLogger.forComponent(''))()
+    return await calls()
+  }
+  expect(await feed({})).toBe('')
+  expect(await feed({ WATCHDOG_USEC: '0' })).toBe('')
+  expect(await feed({ WATCHDOG_USEC: '120000000', WATCHDOG_PID: `${process.pid + 1}` })).toBe('')
+  expect(await feed({ WATCHDOG_USEC: '120000000', WATCHDOG_PID: `${process.pid}` })).toBe('/run/x WATCHDOG=1\n')
+})
+
+/** Prints the datagrams of a Unix socket, which Node.js cannot open. */
+const notifyListener = `
+import socket, sys
+listener = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+listener.bind(sys.argv[1])
+print('bound', flush=True)
+while True: print(listener.recv(4096).decode(), flush=True)
+`
+const canNotify = ['systemd-notify', 'python3'].every((program) => spawnSync(program, ['--version']).status === 0)
+
+test.skipIf(!canNotify)(
+  'a daemon without a leader feeds the watchdog through systemd-notify [skipped where absent: systemd-notify, python3]',
+  async () => {
+    const socket = join(await temporary(), 'notify')
+    const listener = spawn('python3', ['-c', notifyListener, socket], { stdio: ['ignore', 'pipe', 'inherit'] })
+    onTestFinished(() => void listener.kill())
+    let received = ''
+    listener.stdout.on('data', (data: Buffer) => received += data.toString())
+    await expect.poll(() => received, patience).toContain('bound')
+    const peer = await createPeerProcess({
+      name: 'watched',
+      secret: 'ab'.repeat(32),
+      ipfs: 'helia',
+      consensus: 'raft',
+      env: { NOTIFY_SOCKET: socket, WATCHDOG_USEC: '800000', CLUSTER_RAFT_INITPEERSET: testPeers(2).join() }
+    })
+    onTestFinished(async () => {
+      await peer.stop('SIGKILL')
+      await peer.remove()
+    })
+    await peer.start()
+    received = ''
+    await expect.poll(() => received.match(/^WATCHDOG=1$/gm)?.length ?? 0, patience).toBeGreaterThan(3)
+    await expect.poll(async () => await (await fetch(`${peer.base}/health/ready`)).json() as unknown, patience)
+      .toEqual({ ready: false, missing: ['consensus', 'sync'] })
+    await peer.stop()
+    expect([peer.exitCode(), peer.log()]).toEqual([0, expect.not.stringContaining('systemd-notify')])
+  }
+)
 
 test('a peer whose IPFS does not answer is alive and not ready', async () => {
   const folder = await temporary()

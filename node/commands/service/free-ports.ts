@@ -36,14 +36,22 @@ export async function takeFreePorts ({ folder, tell }: Pick<ServiceContext, 'fol
   }
 }
 
-/** Why a start failed. Ports that another program has are named, with the way out: some libraries name none. */
-export async function startError (config: Config, error: unknown, command: string | undefined): Promise<CommandError> {
+/**
+ * Returns the function that explains a failed start. It names the ports of other programs, which some libraries do not.
+ * Call this before the start: afterwards this process may still hold a port itself.
+ */
+export async function startErrors (
+  config: Config,
+  command: string | undefined
+): Promise<(error: unknown) => CommandError> {
   const taken = await takenAddresses(config).catch(() => [])
-  if (taken.length === 0) return new CommandError('starting cluster', error)
-  return new CommandError(
-    'starting cluster',
-    `${errorText(error)}. Another program has the port of ${
-      taken.map(([key, address]) => `${address} (${key})`).join(', ')
-    }${command === undefined ? '' : `. If that is another peer, give this one free ports: ${command} --randomports`}`
-  )
+  const ports = taken.map(([key, address]) => `${address} (${key})`).join(', ')
+  const remedy = command === undefined
+    ? ''
+    : `. If that is another peer, give this one free ports: ${command} --randomports`
+  return (error) =>
+    new CommandError(
+      'starting cluster',
+      taken.length === 0 ? error : `${errorText(error)}. Another program has the port of ${ports}${remedy}`
+    )
 }

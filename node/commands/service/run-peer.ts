@@ -12,10 +12,10 @@ import { loadFolder } from '../../folder.ts'
 import { FolderLockedError } from '../../lock.ts'
 import type { NodePeer } from '../../peer.ts'
 import { createNodePeer } from '../../peer.ts'
-import { startedService } from '../../systemd.ts'
+import { startedService, startWatchdog } from '../../systemd.ts'
 import type { ServiceContext } from './context.ts'
 import { CommandError, doing } from './context.ts'
-import { startError } from './free-ports.ts'
+import { startErrors } from './free-ports.ts'
 import { Reloader } from './reloader.ts'
 
 export interface RunOptions {
@@ -46,6 +46,15 @@ const echoTime = 250
 
 /** Resolves when the peer has stopped in order. */
 export async function runPeer (context: ServiceContext, options: RunOptions): Promise<void> {
+  const stopWatchdog = startWatchdog(context.environment, context.logger.forComponent('service'))
+  try {
+    await runUntilStopped(context, options)
+  } finally {
+    await stopWatchdog()
+  }
+}
+
+async function runUntilStopped (context: ServiceContext, options: RunOptions): Promise<void> {
   const { folder, logger, environment } = context
   context.serving?.()
   const log = logger.forComponent('service')
@@ -123,6 +132,7 @@ async function startPeer (
   signal: AbortSignal
 ): Promise<NodePeer | undefined> {
   const { folder, logger } = context
+  const startError = await startErrors(config, options.command)
   try {
     const peer = await createNodePeer({
       folder: folder.path,
@@ -139,7 +149,7 @@ async function startPeer (
   } catch (error) {
     if (signal.aborted) return undefined
     if (error instanceof FolderLockedError) throw new CommandError('obtaining execution lock', error)
-    throw await startError(config, error, options.command)
+    throw startError(error)
   }
 }
 
@@ -180,6 +190,7 @@ async function serve (
     })()
     await startedService(ready, environment, log, {
       lacking: () => peer.cluster.lacking(),
+      isRaft: peer.config.consensus.raft !== undefined,
       ipfs: peer.config.ipfsConnector.kind === 'helia'
         ? 'its folder'
         : peer.config.ipfsConnector.ipfshttp.nodeMultiaddress.toString()
