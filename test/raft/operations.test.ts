@@ -1,5 +1,7 @@
 /** Procedures around the Raft algorithm: restarts with `--bootstrap`, imports, removals and recovery. */
 import { describe, expect, it } from 'vitest'
+import { createApi } from '../../src/api/api.ts'
+import { ClusterClient, localTransport } from '../../src/api/client.ts'
 import { raftSummary, raftToJson } from '../../src/api/json/raft.ts'
 import { silentLogger } from '../../src/component.ts'
 import { importRaftState, readRaftInfo } from '../../src/consensus/raft/offline.ts'
@@ -159,7 +161,9 @@ describe('peers rm', () => {
     }
     expect((await leader.peer.pinGet(testCid(1))).allocations.map(String)).toEqual([`${live.peerId}`])
     await put(live, 2)
-    await expect(leader.peer.peerRemove(live.peerId, { force: true })).rejects.toThrow('the outcome is unknown')
+    const client = new ClusterClient({ transport: localTransport(createApi(leader.peer)) })
+    await expect(client.peerRemove(live.peerId)).rejects.toThrow('--force')
+    await expect(client.peerRemove(live.peerId, { force: true })).rejects.toThrow('the outcome is unknown')
     await down.start()
     await live.consensus.ended
   })
