@@ -251,9 +251,21 @@ describe('the report of join', () => {
     expect(told.slice(1)).toEqual(['Connected to 2 peers.\n'])
   })
 
+  test('comes from a Raft peer that reaches no member and gives up', async () => {
+    const address = `/ip4/127.0.0.1/tcp/${await freePort()}`
+    await init({ CLUSTER_LISTENMULTIADDRESS: address }, '--consensus', 'raft')
+    const second = join(home, 'second')
+    const env = { ...quiet, IPFS_CLUSTER_PATH: second, CLUSTER_RAFT_WAITFORLEADERTIMEOUT: '100ms' }
+    const { code, stderr } = await runInside(runStart, ['join', '-'], {
+      stdin: (await pinswarm(['invite'])).stdout,
+      env
+    })
+    expect([code, stderr]).toEqual([1, expect.stringContaining(`Addresses tried:\n  ${address}\nCheck that:`)])
+  })
+
   test('also comes from a peer that never gets ready, and points out private addresses', async () => {
     const { told, clock } = report('10.1.2.3', undefined)
     await clock.advance(20_000)
-    expect(told).toEqual([expect.stringMatching(/not ready yet[^]*10\.1\.2\.3[^]*announce_multiaddress/)])
+    expect(told).toEqual([expect.stringMatching(/not ready[^]*10\.1\.2\.3[^]*announce_multiaddress/)])
   })
 })

@@ -34,10 +34,11 @@ async function responses (cluster: ReturnType<JoinReportOptions['cluster']>, abo
   return { count, errors }
 }
 
-const unreachedText = ({ addresses, cluster }: JoinReportOptions, errors: readonly string[]): string =>
+/** Lists the addresses that were tried, and what to check. */
+export const unreachedText = ({ addresses, cluster }: JoinReportOptions, errors: readonly string[] = []): string =>
   [
     cluster() === undefined
-      ? 'This peer is not ready yet. Unless the log above gives another cause, no peer was reached. Addresses tried:'
+      ? 'This peer is not ready. Unless the log gives another cause, no peer was reached. Addresses tried:'
       : 'No peer was reached. Addresses tried:',
     ...addresses.map((address) => `  ${withoutPeer(address)}`),
     ...errors.length === 0 ? [] : ['Errors:', ...errors.map((error) => `  ${error}`)],
@@ -50,7 +51,6 @@ const unreachedText = ({ addresses, cluster }: JoinReportOptions, errors: readon
       ]
       : [],
     '  - the cluster secret is correct, and has not changed since the invitation was made',
-    'This peer keeps trying. Ctrl-C stops it.',
     ''
   ].join('\n')
 
@@ -66,7 +66,7 @@ export async function reportJoin (options: JoinReportOptions, abort: AbortOption
     previous = count
     if (count === 0 && clock.now() >= warnAt) {
       warnAt = Infinity
-      tell(unreachedText(options, errors))
+      tell(`${unreachedText(options, errors)}This peer keeps trying. Ctrl-C stops it.\n`)
     }
   }
 }

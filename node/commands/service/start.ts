@@ -19,7 +19,7 @@ import { takeFreePorts } from './free-ports.ts'
 import { inviteOptions } from './invite-options.ts'
 import type { InviteFlags } from './invite.ts'
 import { joinOptions } from './join-options.ts'
-import { reportJoin } from './join-report.ts'
+import { reportJoin, unreachedText } from './join-report.ts'
 import type { JoinFlags } from './join.ts'
 import type { ProcessContext } from './program.ts'
 import { dashboardUrl, urlOf } from './urls.ts'
@@ -140,16 +140,23 @@ async function joinAndStart (
   )
   let peer: NodePeer | undefined
   const stopped = new AbortController()
-  const report = reportJoin(
-    { addresses: config.cluster.peerAddresses, cluster: () => peer?.cluster, clock: systemClock, tell: context.tell },
-    { signal: stopped.signal }
-  ).catch((error: unknown) => {
+  const options = {
+    addresses: config.cluster.peerAddresses,
+    cluster: () => peer?.cluster,
+    clock: systemClock,
+    tell: context.tell
+  }
+  const report = reportJoin(options, { signal: stopped.signal }).catch((error: unknown) => {
     context.logger.forComponent('service').debug('stopped counting the members:', errorText(error))
   })
   try {
     await start(context, flags, (ready) => {
       peer = ready
     })
+  } catch (error) {
+    // A Raft peer that no member admits stops by itself.
+    if (errorText(error).includes('could not join')) context.tell(unreachedText(options))
+    throw error
   } finally {
     stopped.abort()
     await report
