@@ -6,6 +6,8 @@
 import { yamux } from '@libp2p/yamux'
 import { StreamState } from '@libp2p/yamux/stream'
 import { needMembers } from './private-members.ts'
+import type { ScheduledMuxer, ScheduledStream } from './stream-scheduler.ts'
+import { StreamScheduler } from './stream-scheduler.ts'
 import { defaultStreamLimits } from './stream-watch.ts'
 
 /**
@@ -21,9 +23,9 @@ interface Windowed {
   maxStreamWindowSize: number
   sendWindowUpdate: () => void
 }
-interface Internals {
+interface Internals extends ScheduledMuxer {
   readonly streams: readonly Windowed[]
-  _newStream: (...args: readonly unknown[]) => Windowed
+  _newStream: (...args: readonly unknown[]) => Windowed & ScheduledStream
 }
 
 /** Of its streams, which keep them to themselves. */
@@ -43,7 +45,13 @@ export const muxer = (options: Parameters<typeof yamux>[0]): ReturnType<typeof y
     needMembers('@libp2p/yamux', created, ['streams', '_newStream'])
     const inner = created as unknown as Internals
     const newStream = inner._newStream.bind(inner)
-    inner._newStream = (...args) => sparing(newStream(...args), inner.streams)
+    const scheduler = new StreamScheduler(inner, connection)
+    inner._newStream = (...args) => {
+      const stream = newStream(...args)
+      sparing(stream, inner.streams)
+      scheduler.add(stream)
+      return stream
+    }
     return created
   }
   return factory

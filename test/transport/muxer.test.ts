@@ -33,8 +33,9 @@ it.each([[100, 300], [1, 3_000_000]])('%s messages of %s bytes', async (count, s
     const [read] = await Promise.all([reader.read({ bytes: size }), sender.write(message)])
     expect(read.subarray()).toEqual(message)
   }
-  // The stream is accepted by one; each further one makes room of half a window, 131,072 bytes at first.
-  expect(answers()).toBeLessThanOrEqual(3 + count * size / 131_072)
+  // One frame accepts the stream and two are the first ping and its response. Each half window, 131,072 bytes at first,
+  // then takes one window update. The send window adds at most one ping response for every 21,846 bytes.
+  expect(answers()).toBeLessThanOrEqual(3 + count * size * (1 / 131_072 + 1 / 21_846))
 })
 
 /** Bytes that the remote may still send. */

@@ -1,0 +1,77 @@
+/**
+ * Limits the bytes in flight on one connection, so that bulk transfers do not delay heartbeats.
+ *
+ * TCP accepts megabytes into the socket buffer and the router's queue, which is many seconds on a slow link, and
+ * nothing can overtake them. The remote answers a yamux ping only after it has received everything before it, so pings
+ * serve as acknowledgments. As in FAST TCP, the window is sized by their round-trip time.
+ */
+
+/** The queueing delay to aim for, in ms. It is well below Raft's leader lease of 500 ms. */
+const targetDelay = 100
+const initialSize = 65_536
+const minSize = 16_384
+/** Added in each adjustment, so that connections on the same link converge to equal shares. */
+const fairShare = 2048
+/** Pings per window. Go's yamux drops the responses to more than four outstanding pings, including the keep-alive. */
+const pingsPerWindow = 3
+
+interface Ping {
+  readonly id: number
+  readonly sentAt: number
+  /** Total bytes sent before it. */
+  readonly offset: number
+  readonly inFlight: number
+}
+
+export class SendWindow {
+  readonly #sendPing: () => number
+  #size = initialSize
+  #sent = 0
+  #acknowledged = 0
+  #minRtt = Infinity
+  #pings: Ping[] = []
+
+  /** `sendPing` returns the ID of the ping. */
+  constructor (sendPing: () => number) {
+    this.#sendPing = sendPing
+  }
+
+  get isFull (): boolean {
+    return this.#sent - this.#acknowledged >= this.#size
+  }
+
+  /** The number of bytes between two pings, and the most that one stream may send in its turn. */
+  get quantum (): number {
+    return Math.ceil(this.#size / pingsPerWindow)
+  }
+
+  onSent (bytes: number): void {
+    this.#sent += bytes
+    const unpinged = this.#sent - (this.#pings.at(-1)?.offset ?? this.#acknowledged)
+    if (unpinged < this.quantum || this.#pings.length === pingsPerWindow) return
+    const ping = { sentAt: performance.now(), offset: this.#sent, inFlight: this.#sent - this.#acknowledged }
+    this.#pings.push({ ...ping, id: this.#sendPing() })
+  }
+
+  /** Records a round-trip time that was measured elsewhere, in ms. */
+  onRtt (rtt: number): void {
+    this.#minRtt = Math.min(this.#minRtt, rtt)
+  }
+
+  /** Handles the response to a ping. Returns false if the ping is not one of this window's. */
+  onPong (id: number): boolean {
+    const ping = this.#pings.find((each) => each.id === id)
+    if (ping === undefined) return false
+    this.#pings = this.#pings.slice(this.#pings.indexOf(ping) + 1)
+    this.#acknowledged = ping.offset
+    const rtt = performance.now() - ping.sentAt
+    this.onRtt(rtt)
+    // Long paths get more slack, because their round-trip time varies more.
+    const allowed = this.#minRtt + Math.max(targetDelay, this.#minRtt / 2)
+    const ideal = ping.inFlight * Math.min(2, allowed / rtt) + fairShare
+    // A fast response to few bytes is no reason to shrink.
+    this.#size = Math.max(minSize, rtt > allowed ? ideal : Math.max(this.#size, ideal))
+    this.onSent(0)
+    return true
+  }
+}

@@ -1,0 +1,112 @@
+/**
+ * Shares the send window of a connection between its yamux streams. Small messages go first, and bulk streams take
+ * turns. Without it, the library serves the oldest stream for as long as that one has data.
+ */
+import type { MessageStream } from '@libp2p/interface'
+import type { SendResult } from '@libp2p/utils'
+import type { Uint8ArrayList } from 'uint8arraylist'
+import { needMembers } from './private-members.ts'
+import { SendWindow } from './send-window.ts'
+
+/** A stream with no more than this many bytes to send goes before the others. */
+const smallMessage = 2048
+/** Ping IDs from here on belong to the send window. The library counts its own from 0. */
+const firstPingId = 2 ** 31
+
+export interface ScheduledMuxer {
+  send: (frame: Uint8Array | Uint8ArrayList) => boolean
+  handlePingResponse: (id: number) => void
+  readonly sendPing: (id: number) => void
+  /** -1 until it is measured. */
+  readonly getRTT: () => number
+}
+
+export interface ScheduledStream {
+  readonly writeBufferLength: number
+  sendData: (data: Uint8ArrayList) => SendResult
+  readonly onMuxerDrain: () => void
+  readonly processSendQueue: () => boolean
+}
+
+/** The private members of the library's muxer that must exist. */
+const scheduledMembers = ['handlePingResponse', 'sendPing'] as const
+
+export class StreamScheduler {
+  readonly #connection: MessageStream
+  readonly #window: SendWindow
+  /** In the order of their turns. */
+  readonly #waiting = new Set<ScheduledStream>()
+  #turn: { readonly stream: ScheduledStream, remaining: number } | undefined
+
+  constructor (muxer: ScheduledMuxer, connection: MessageStream) {
+    needMembers('@libp2p/yamux', muxer, scheduledMembers)
+    let pings = 0
+    this.#connection = connection
+    this.#window = new SendWindow(() => {
+      const id = firstPingId + pings++ % firstPingId
+      muxer.sendPing(id)
+      return id
+    })
+    // The library's version blocks all streams when the connection is full. Here they wait for their turn instead.
+    muxer.send = (frame) => {
+      connection.send(frame)
+      return true
+    }
+    const handlePingResponse = muxer.handlePingResponse.bind(muxer)
+    muxer.handlePingResponse = (id) => {
+      if (muxer.getRTT() >= 0) this.#window.onRtt(muxer.getRTT())
+      if (this.#window.onPong(id)) this.#serve()
+      else handlePingResponse(id)
+    }
+    connection.addEventListener('drain', () => {
+      this.#serve()
+    })
+  }
+
+  /** Puts a new stream under the control of this scheduler. */
+  add (stream: ScheduledStream): void {
+    const sendData = stream.sendData.bind(stream)
+    stream.sendData = (data) => {
+      const turn = this.#turn?.stream === stream ? this.#turn : undefined
+      const allowed = turn?.remaining ?? (this.#isBlocked || this.#waiting.size > 0 ? 0 : this.#window.quantum)
+      if (allowed === 0) {
+        this.#waiting.add(stream)
+        return { sentBytes: 0, canSendMore: false }
+      }
+      // The library calls again with the rest.
+      const result = sendData(allowed < data.byteLength ? data.sublist(0, allowed) : data)
+      if (turn !== undefined) turn.remaining -= result.sentBytes
+      this.#window.onSent(result.sentBytes)
+      return result
+    }
+  }
+
+  get #isBlocked (): boolean {
+    return this.#window.isFull || this.#connection.writableNeedsDrain
+  }
+
+  #serve (): void {
+    // Small messages do not wait for a full window to drain, which can take long after the link has slowed down.
+    if (!this.#connection.writableNeedsDrain) {
+      for (const stream of [...this.#waiting]) if (stream.writeBufferLength <= smallMessage) this.#giveTurn(stream)
+    }
+    // A stream that has more to send after its turn is added again, and so comes up again in this loop.
+    for (const stream of this.#waiting) {
+      if (this.#isBlocked) return
+      this.#giveTurn(stream)
+    }
+  }
+
+  #giveTurn (stream: ScheduledStream): void {
+    this.#waiting.delete(stream)
+    this.#turn = { stream, remaining: this.#window.quantum }
+    try {
+      stream.onMuxerDrain()
+      stream.processSendQueue()
+    } catch {
+      // The library has aborted the stream with this error.
+    } finally {
+      this.#turn = undefined
+    }
+  }
+}
