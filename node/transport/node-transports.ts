@@ -56,7 +56,9 @@ export function nodeTransports (
       : {},
     services: {
       ...fullServices({ ...full, dht: full.dht ?? secret !== '' }),
-      ...portMapping && beyond ? { portMapping: uPnPNAT({ portMappingDescription: 'pinswarm' }) } : {}
+      ...portMapping && beyond
+        ? { portMapping: uPnPNAT({ portMappingDescription: 'pinswarm', autoConfirmAddress: true }) }
+        : {}
     }
   }
 }

@@ -28,7 +28,7 @@ export function keepPeerstore ({ path, known, isReady, log }: PeerstoreKeeperPar
     if (!isReady()) return
     const peers = await known()
     const now = JSON.stringify(peers.map(({ addresses }) => addresses.map(String)))
-    if (peers.length === 0 || now === written) return
+    if (now === written) return
     await writePeerstore(path, peers)
     written = now
   }

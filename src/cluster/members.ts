@@ -121,6 +121,7 @@ export class Members {
     const member = this.#known.get(key)
     if (member === undefined || member.state === 'present') return false
     this.#removed.add(key)
+    this.#parts.transport.forget?.(peer)
     this.#drop(key, member)
     this.#unsaved.set(key, { type: 'put', key: prefix + key, value: encodeMember({ ...member, isRemoved: true }) })
     await this.#save(options)
@@ -158,7 +159,10 @@ export class Members {
 
   async #miss (key: string, member: Known, options: AbortOptions): Promise<void> {
     const { self, clock, consensus: { peerset: { has } }, options: { monitorPingInterval } } = this.#parts
-    if (has?.(self) === true && !has(member.id)) return this.#drop(key, member)
+    if (has?.(self) === true && !has(member.id)) {
+      this.#parts.transport.forget?.(member.id)
+      return this.#drop(key, member)
+    }
     if (member.state === 'present') return this.#missed(key, { ...member, since: clock.now() })
     if (member.state === 'awaited') {
       if (timeSince(clock, member.since) >= patience * monitorPingInterval) {
@@ -251,8 +255,10 @@ export class Members {
         const key = path.slice(prefix.length)
         const [id, record] = [parsePeerId(key), decodeMember(value)]
         if (id === undefined || record === undefined || this.#known.has(key)) continue
-        if (record.isRemoved === true) this.#removed.add(key)
-        else {
+        if (record.isRemoved === true) {
+          this.#removed.add(key)
+          this.#parts.transport.forget?.(id)
+        } else {
           this.#put(key, {
             id,
             name: record.name,

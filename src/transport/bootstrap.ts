@@ -200,7 +200,8 @@ export class Bootstrap implements Startable {
       { signal },
       async (limited) => await resolveNames(addresses, this.#resolve, { ...limited, onFailure })
     )
-    await this.#transport.remember(resolved)
+    // The names are kept too, so that the peerstore file and later dials use them.
+    await this.#transport.remember([...addresses.filter(isName), ...resolved])
     return resolved
   }
 

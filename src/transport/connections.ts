@@ -6,7 +6,7 @@ import type { Libp2p } from 'libp2p'
 import type { Clock } from '../component.ts'
 import { timeSince } from '../component.ts'
 import { withTimeout } from '../signals.ts'
-import { ipOf } from './addresses.ts'
+import { ipOf, isWebRtc } from './addresses.ts'
 
 export interface WaterMarks {
   readonly high: number
@@ -14,6 +14,9 @@ export interface WaterMarks {
   /** In ms. */
   readonly grace: number
 }
+
+/** Checks that a connection is neither relayed nor WebRTC through a relay's signaling, which is slower than TCP. */
+export const isDirect = ({ limits, remoteAddr }: Connection): boolean => limits === undefined && !isWebRtc(remoteAddr)
 
 type Listener = (peer: PeerId) => void
 
@@ -51,7 +54,7 @@ export class Connections {
    */
   to (peer: PeerId): Connection | undefined {
     const open = [...this.#byPeer.get(peer.toString()) ?? []].filter(({ status }) => status === 'open')
-    return open.findLast(({ limits }) => limits === undefined) ?? open.at(-1)
+    return open.findLast(isDirect) ?? open.findLast(({ limits }) => limits === undefined) ?? open.at(-1)
   }
 
   /** No better connection than this relayed one was found. It counts from now on. */

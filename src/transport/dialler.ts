@@ -5,14 +5,17 @@
 import type { Connection, PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Libp2p } from 'libp2p'
+import { backoffTime } from '../backoff.ts'
 import type { AbortOptions, Clock, Logger } from '../component.ts'
 import { errorText } from '../component.ts'
 import { raceSignal, withTimeout } from '../signals.ts'
 import { isRelayed, isWebRtc, peerOf, withPeer } from './addresses.ts'
 import type { Connections } from './connections.ts'
+import { isDirect } from './connections.ts'
 import { dialTime, longestDial } from './dial-time.ts'
+import { isName } from './dns-addresses.ts'
 import { DialError, DifferentSecretError, NotStartedError } from './errors.ts'
-import { relayHop } from './relay-places.ts'
+import { relayHop } from './relay-reservations.ts'
 import type { SecretWatch } from './secret-watch.ts'
 
 /**
@@ -20,11 +23,12 @@ import type { SecretWatch } from './secret-watch.ts'
  */
 const webRtcAttempts = [4_000, 5_000, 8_000] as const
 /**
- * Ms until we look for a better connection than a relayed one, and until we do so again. The remote looks by itself
- * first.
+ * Delays before attempts to replace a relayed or WebRTC connection with a direct one, in ms: the first (the remote tries
+ * earlier), the second, and the limit of the backoff.
  */
-const firstLook = 5_000
-const laterLook = 120_000
+const firstUpgrade = 5_000
+const secondUpgrade = 120_000
+const lastUpgrade = 1_800_000
 /** Relays that are tried for a peer without known addresses. */
 const maxRelays = 4
 
@@ -52,7 +56,7 @@ export class Dialler {
     this.#parts = parts
     this.#timeout = timeout
     parts.node.addEventListener('connection:open', ({ detail }) => {
-      if (detail.limits !== undefined) this.#keepImproving(detail)
+      if (!isDirect(detail)) this.#keepImproving(detail)
     })
     // What is left may be a relayed one, for which nobody looks any more.
     parts.node.addEventListener('connection:close', ({ detail }) => {
@@ -76,7 +80,7 @@ export class Dialler {
     if (existing !== undefined) return existing
     if (!isPeer && watch.isPaused(target)) throw new DifferentSecretError()
     try {
-      if (isPeer) return await raceSignal(this.#reachOnce(target), signal)
+      if (isPeer) return await this.#firstConnection(target, signal)
       // A relayed connection must not pass for the one that is asked for.
       const force = known !== undefined && node.getConnections(known).length > 0
       const dial = async (options: { readonly signal: AbortSignal }): Promise<Connection> =>
@@ -101,6 +105,18 @@ export class Dialler {
     return this.#parts.node.getConnections(peer).find(({ limits, status }) => limits !== undefined && status === 'open')
   }
 
+  /** Dials a peer. Resolves as soon as any connection to it is usable, while a better one may still be attempted. */
+  async #firstConnection (peer: PeerId, signal: AbortSignal | undefined): Promise<Connection> {
+    const { connections } = this.#parts
+    const { promise, resolve, reject } = Promise.withResolvers<Connection>()
+    const stopListening = connections.listen('connect', (connected) => {
+      const connection = connected.equals(peer) ? connections.to(peer) : undefined
+      if (connection !== undefined) resolve(connection)
+    })
+    this.#reachOnce(peer).then(resolve, reject)
+    return await raceSignal(promise, signal).finally(stopListening)
+  }
+
   async #reachOnce (peer: PeerId): Promise<Connection> {
     const name = peer.toString()
     const reaching = this.#reaching.get(name) ?? this.#reach(peer).finally(() => {
@@ -121,7 +137,7 @@ export class Dialler {
           clock,
           time,
           this.#stop,
-          async ({ signal }) => await node.dial([...addresses], { force: relayed() !== undefined, signal })
+          async ({ signal }) => await node.dial([...addresses], { force: node.getConnections(peer).length > 0, signal })
         )
       } catch (error) {
         failures.push(error)
@@ -130,16 +146,24 @@ export class Dialler {
     }
     const addresses = await this.#ways(peer)
     const near = addresses.filter((address) => !isRelayed(address))
-    const direct = await attempt(near, this.#timeout)
+    const unlimited = (): Connection | undefined => {
+      const connection = connections.to(peer)
+      return connection?.limits === undefined ? connection : undefined
+    }
+    // libp2p fails a whole dial if one /dnsaddr name does not resolve, so those get their own attempt.
+    const direct = await attempt(near.filter((address) => !isName(address)), this.#timeout)
+      ?? await attempt(near.filter(isName), this.#timeout) ?? unlimited()
     if (direct !== undefined) return direct
     const webRtc = addresses.filter(isWebRtc)
     for (const time of webRtcAttempts) {
       const connection = await attempt(webRtc, time)
       if (connection?.limits === undefined && connection !== undefined) return connection
-      const found = connections.to(peer)
-      if (found !== undefined && found.limits === undefined) return found
-      // No relay knows the peer: trying again helps nobody.
-      if (relayed() === undefined || this.#stop.signal.aborted) break
+      const [found, fallback] = [unlimited(), relayed()]
+      if (found !== undefined) return found
+      // Without a relay that knows the peer, further attempts would fail too.
+      if (fallback === undefined || this.#stop.signal.aborted) break
+      // Between two NATs every attempt fails, so requests use the relay meanwhile.
+      connections.settleFor(fallback)
     }
     const last = relayed()
       ?? await attempt(
@@ -208,19 +232,18 @@ export class Dialler {
     )
   }
 
-  /** Looks for a direct way for as long as there is only the relayed one. */
+  /** Tries to open a direct connection for as long as there is only this relayed or WebRTC one. */
   async #improve (connection: Connection): Promise<void> {
     const { clock, connections, log } = this.#parts
     const { remotePeer } = connection
-    let wait = firstLook
-    while (true) {
-      await clock.sleep(wait, { signal: this.#stop.signal })
+    for (let attempts = 0;; attempts++) {
+      const delay = attempts === 0 ? firstUpgrade : backoffTime(attempts, secondUpgrade, lastUpgrade)
+      await clock.sleep(delay, { signal: this.#stop.signal })
       const best = connections.to(remotePeer)
-      if (connection.status !== 'open' || (best !== undefined && best.limits === undefined)) return
+      if (connection.status !== 'open' || (best !== undefined && isDirect(best))) return
       await this.#reachOnce(remotePeer).catch((error: unknown) => {
-        log.debug('no direct way to %s: %s', remotePeer, errorText(error))
+        log.debug('no direct connection to %s: %s', remotePeer, errorText(error))
       })
-      wait = laterLook
     }
   }
 }

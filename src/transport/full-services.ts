@@ -1,8 +1,8 @@
 /**
- * Services of a peer with a fixed address: finding others, relaying, and learning whether it can be reached. A tab has
- * none of them.
+ * The libp2p services of a Node peer that a tab does not have: the DHTs, the relay server and NAT traversal.
+ *
+ * AutoNAT is left out on purpose (docs/design.md).
  */
-import { autoNAT } from '@libp2p/autonat'
 import { circuitRelayServer } from '@libp2p/circuit-relay-v2'
 import { dcutr } from '@libp2p/dcutr'
 import type { PeerInfo } from '@libp2p/interface'
@@ -10,14 +10,15 @@ import { kadDHT } from '@libp2p/kad-dht'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { isLocal, isRelayed } from './addresses.ts'
 import type { Libp2pParts } from './libp2p-parts.ts'
-import { relayClient } from './relay-client.ts'
+import { ownAddresses } from './own-addresses.ts'
+import { relayReservations } from './relay-reservations.ts'
 
 export interface FullServicesOptions {
   /** Relay connections between other members. @default true */
   readonly relayHop?: boolean | undefined
   /** Find members' addresses through other members. @default true */
   readonly dht?: boolean | undefined
-  /** Learn whether others can reach us, punch holes, and get a place at a relay if they cannot. @default true */
+  /** Behind NAT, make a relay reservation and upgrade relayed connections to direct ones. @default true */
   readonly nat?: boolean | undefined
 }
 
@@ -37,11 +38,22 @@ const keep = (test: (address: Multiaddr) => boolean) => (peer: PeerInfo): PeerIn
   multiaddrs: peer.multiaddrs.filter(test)
 })
 
+/**
+ * Turns off libp2p's random walk, which relay discovery starts. It repeats DHT queries without any delay until a relay
+ * is found, and never yields to the event loop if the routing table is empty. Peers connect to each other anyway.
+ */
+function noRandomWalk ({ randomWalk }: { readonly randomWalk: { walk: () => AsyncIterable<PeerInfo> } }): object {
+  randomWalk.walk = async function* () {}
+  return {}
+}
+
 /** For `Libp2pParts.services`. */
 export function fullServices (
   { relayHop = true, dht = true, nat = true }: FullServicesOptions = {}
 ): NonNullable<Libp2pParts['services']> {
   return {
+    noRandomWalk,
+    ownAddresses: ownAddresses(),
     ...dht
       ? {
         lanDht: kadDHT({
@@ -63,7 +75,7 @@ export function fullServices (
         })
       }
       : {},
-    ...nat ? { autoNat: autoNAT(), dcutr: dcutr(), relayClient: relayClient() } : {},
+    ...nat ? { dcutr: dcutr(), relayReservations: relayReservations({ automatic: true }) } : {},
     ...relayHop ? { relay: circuitRelayServer({ reservations }) } : {}
   }
 }

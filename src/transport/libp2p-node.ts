@@ -20,7 +20,7 @@ import { Membership } from './membership.ts'
 import type { Misconduct } from './misconduct.ts'
 import { muxer } from './muxer.ts'
 import { needMembers } from './private-members.ts'
-import { relayPlaces } from './relay-places.ts'
+import { relayReservations } from './relay-reservations.ts'
 import type { SecretWatch } from './secret-watch.ts'
 import { parseSecret } from './secret.ts'
 
@@ -98,7 +98,7 @@ export async function createNode (
       identify: identify(),
       identifyPush: identifyPush(),
       ping: ping(),
-      relayPlaces: relayPlaces(),
+      relayReservations: relayReservations(),
       ...parts.services,
       pubsub: gossipsub(gossipOptions(options.pubsub))
     }

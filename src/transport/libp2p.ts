@@ -18,6 +18,7 @@ import type { Libp2pParts, Libp2pTransportOptions } from './libp2p-parts.ts'
 import { GossipPubSub } from './libp2p-pubsub.ts'
 import { Libp2pByteStream } from './libp2p-stream.ts'
 import { Misconduct } from './misconduct.ts'
+import { RetainedAddresses } from './retained-addresses.ts'
 import { SecretWatch } from './secret-watch.ts'
 import { Seeker } from './seeker.ts'
 import { StreamWatch } from './stream-watch.ts'
@@ -88,9 +89,12 @@ class NodeTransport implements Libp2pTransport {
   readonly #log: Logger
   readonly #dialler: Dialler
   readonly #seeker: Seeker
+  readonly #retained: RetainedAddresses
   readonly #absences = new Absences()
   /** Peers that were connected, or named by somebody, and not only found in the local network. */
   readonly #named = new LruMap<string, true>(1000)
+  /** Removed peers. The DHT may put their addresses back into the peer store. */
+  readonly #forgotten = new LruMap<string, true>(1000)
   readonly #background = new Set<Promise<void>>()
   readonly #endTimers: () => void
 
@@ -101,6 +105,7 @@ class NodeTransport implements Libp2pTransport {
   ) {
     this.node = node
     this.#endTimers = leftoverTimers(node)
+    this.#retained = new RetainedAddresses(node)
     this.#log = log
     this.#watch = watch
     this.#misconduct = misconduct
@@ -160,6 +165,7 @@ class NodeTransport implements Libp2pTransport {
       const connection = this.#connections.to(peer)
       if (connection !== undefined) this.#watch.forget(connection.remoteAddr)
       this.#named.set(peer.toString(), true)
+      this.#forgotten.delete(peer.toString())
       if (this.#connections.isProtected(peer)) this.#run(this.#tag(peer))
     })
   }
@@ -199,7 +205,12 @@ class NodeTransport implements Libp2pTransport {
   }
 
   async remember (addresses: readonly Multiaddr[]): Promise<void> {
-    for (const address of addresses) this.#named.set(peerOf(address)?.toString() ?? '', true)
+    for (const address of addresses) {
+      const peer = peerOf(address)
+      if (peer === undefined || peer.equals(this.peerId)) continue
+      this.#named.set(peer.toString(), true)
+      this.#retained.add(peer, [address])
+    }
     await this.#store(addresses)
   }
 
@@ -216,9 +227,12 @@ class NodeTransport implements Libp2pTransport {
   async known (): Promise<readonly KnownPeer[]> {
     const { peerStore } = this.node
     const peers = (await peerStore.all()).filter(({ id }) => !id.equals(this.peerId))
-    const away = this.#absences.long(peers.map(({ id }) => id), this.#connections.peers())
+    const absent = this.#absences.long(peers.map(({ id }) => id), this.#connections.peers())
+    const away = new Set([...absent, ...this.#forgotten.keys()])
     await Promise.all(peers.map(async ({ id }) => {
-      if (away.has(id.toString())) await peerStore.delete(id)
+      if (!away.has(id.toString())) return
+      this.#retained.delete(id)
+      await peerStore.delete(id)
     }))
     return peers
       .filter(({ id }) => !away.has(id.toString()))
@@ -229,6 +243,10 @@ class NodeTransport implements Libp2pTransport {
           ? { isStranger: true }
           : {}
       }))
+  }
+
+  forget (peer: PeerId): void {
+    if (this.#connections.to(peer) === undefined) this.#forgotten.set(peer.toString(), true)
   }
 
   async refusals (): Promise<readonly PeerId[]> {

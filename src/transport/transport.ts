@@ -73,6 +73,8 @@ export interface Transport extends Startable {
   penalize: (peer: PeerId, offence: string, points: number) => void
   /** Peers that were members, or were named as such, and turned out to use another cluster secret. @default nobody */
   refusals?: () => Promise<readonly PeerId[]>
+  /** Drops the addresses of a peer that was removed from the cluster, until it connects again. Optional. */
+  forget?: (peer: PeerId) => void
   /** Bytes by protocol, where the transport counts them. */
   bandwidth: () => ReadonlyMap<string, Bandwidth>
 }

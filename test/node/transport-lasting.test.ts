@@ -6,7 +6,7 @@ import { expect, it, onTestFinished, vi } from 'vitest'
 import { stopAll } from '../../src/component.ts'
 import type { MemberNode } from '../../src/transport/libp2p-node.ts'
 import type { Libp2pTransport } from '../../src/transport/libp2p.ts'
-import { relayPlaces } from '../../src/transport/relay-places.ts'
+import { relayReservations } from '../../src/transport/relay-reservations.ts'
 import { newHiddenMember, newMember } from './network.ts'
 
 async function start (...members: Libp2pTransport[]): Promise<void> {
@@ -83,7 +83,9 @@ it('an address where another cluster was is dialled at once in another network',
 it('a member that was full when it was asked to relay is asked again', async () => {
   const [relay, hidden] = [
     await newMember(),
-    await newHiddenMember({}, [multiaddr('/p2p-circuit')], { services: { relayPlaces: relayPlaces(500) } })
+    await newHiddenMember({}, [multiaddr('/p2p-circuit')], {
+      services: { relayReservations: relayReservations({ interval: 500 }) }
+    })
   ]
   await start(relay, hidden)
   const { reservationStore: places } = (relay.node.services as unknown as {
@@ -110,4 +112,27 @@ it('knows where members are, however long ago it first heard of them', async () 
   })
   expect((await one.known()).flatMap(({ addresses }) => addresses.map(String))).toContain(address(other).toString())
   expect((await one.addressesOf([other.peerId])).map(String)).toContain(address(other).toString())
+})
+
+it.each(['/dns4/localhost/tcp/1', '/dnsaddr/peer.invalid'])('keeps %s after identify', async (name) => {
+  const [one, other] = [await newMember(), await newMember()]
+  await start(one, other)
+  const named = multiaddr(`${name}/p2p/${other.peerId.toString()}`)
+  await one.remember([named])
+  const identified = once(one.node as unknown as EventTarget, 'peer:identify')
+  await other.connect(address(one))
+  await identified
+  await vi.waitFor(async () => {
+    expect((await one.addressesOf([other.peerId])).map(String).toSorted()).toEqual([named, address(other)].map(String))
+  })
+})
+
+it('forgets a removed peer until it connects again', async () => {
+  const [one, other] = [await newMember(), await newMember()]
+  await start(one, other)
+  one.forget?.(other.peerId)
+  await one.node.peerStore.merge(other.peerId, { multiaddrs: [address(other)] })
+  expect(await one.known()).toEqual([])
+  await one.connect(address(other))
+  expect((await one.known()).map(({ peer }) => peer.toString())).toEqual([other.peerId.toString()])
 })

@@ -17,7 +17,6 @@ import type { ComponentLogger } from '../../src/component.ts'
 import { silentLogger, stopAll } from '../../src/component.ts'
 import type { Libp2pTransport } from '../../src/transport/libp2p.ts'
 import { createLibp2pTransport } from '../../src/transport/libp2p.ts'
-import { needsRelay } from '../../src/transport/relay-client.ts'
 import { newMember, secret, webSocketListen } from './network.ts'
 
 const otherSecret = 'fedcba9876543210'.repeat(4)
@@ -374,15 +373,4 @@ it('reaches a member through a relay, and counts it once there is a direct conne
   await vi.waitFor(() => {
     expect(caller.node.getConnections(hidden.peerId).some(({ limits }) => limits === undefined)).toBe(true)
   }, { timeout: 30_000 })
-})
-
-it('wants a relay when it has members in the world and no address there', () => {
-  const state = (addresses: string[], connections: string[]) => ({
-    addressManager: { getAddresses: () => addresses.map((text) => multiaddr(text)) },
-    connectionManager: { getConnections: () => connections.map((text) => ({ remoteAddr: multiaddr(text) })) }
-  })
-  expect(needsRelay(state(['/ip4/192.168.1.2/tcp/1'], ['/ip4/9.9.9.9/tcp/1']))).toBe(true)
-  expect(needsRelay(state(['/ip4/192.168.1.2/tcp/1', '/ip4/8.8.8.8/tcp/1'], ['/ip4/9.9.9.9/tcp/1']))).toBe(false)
-  expect(needsRelay(state(['/dns4/cluster.example/tcp/1'], ['/ip4/9.9.9.9/tcp/1']))).toBe(false)
-  expect(needsRelay(state(['/ip4/127.0.0.1/tcp/1'], ['/ip4/127.0.0.1/tcp/2', '/ip4/10.0.0.1/tcp/3']))).toBe(false)
 })

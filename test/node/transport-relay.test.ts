@@ -92,3 +92,29 @@ it('where no direct way is found, streams go through the relay and the peer coun
   expect(one.connectedPeers().map(String)).toContain(other.peerId.toString())
   expect(one.node.getConnections(other.peerId).every(({ limits }) => limits !== undefined)).toBe(true)
 })
+
+it('ignores the addresses without a host in a reservation', async () => {
+  const [relay, hidden] = [await newMember(), await newHiddenMember({}, [multiaddr('/p2p-circuit')])]
+  await start(relay, hidden)
+  const server = relay.node.services['relay'] as { makeReservation: (...args: unknown[]) => Promise<object> }
+  const makeReservation = server.makeReservation.bind(server)
+  const addrs = [multiaddr(`/webrtc/p2p/${relay.peerId.toString()}`).bytes]
+  server.makeReservation = async (...args) => ({ ...await makeReservation(...args), addrs })
+  await hidden.connect(address(relay))
+  await vi.waitFor(() => {
+    expect(hidden.addresses().map(String)).toEqual([`${address(relay)}/p2p-circuit/p2p/${hidden.peerId.toString()}`])
+  }, { timeout: 15_000 })
+})
+
+it('does not query an empty DHT in a loop while it has no relay', async () => {
+  const member = await newMember({ listen: [multiaddr('/ip4/127.0.0.1/tcp/0'), multiaddr('/p2p-circuit')] })
+  // A failing query ends the loop, which would otherwise hang this test.
+  const query = vi.spyOn(member.node.peerRouting, 'getClosestPeers').mockThrow(new Error('queried'))
+  const relay = await newMember()
+  await start(member, relay)
+  await member.connect(address(relay))
+  await vi.waitFor(() => {
+    expect(member.addresses().join()).toContain('/p2p-circuit')
+  }, { timeout: 15_000 })
+  expect(query).not.toHaveBeenCalled()
+})

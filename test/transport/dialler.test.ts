@@ -17,8 +17,8 @@ function open () {
   const events = new EventTarget()
   const open = new Set<Connection>()
   let hasWay = true
-  const connect = (limits?: object): Connection => {
-    const connection = { remotePeer: peer, remoteAddr: address, status: 'open', limits } as unknown as Connection
+  const connect = (limits?: object, remoteAddr = address): Connection => {
+    const connection = { remotePeer: peer, remoteAddr, status: 'open', limits } as unknown as Connection
     open.add(connection)
     events.dispatchEvent(new CustomEvent('connection:open', { detail: connection }))
     return connection
@@ -41,9 +41,10 @@ function open () {
     dialler,
     peer,
     relayed: () => connect({ seconds: 7200 }),
+    webRtc: () => connect(undefined, multiaddr(`/webrtc/p2p/${peer.toString()}`)),
     isDirect: () => {
       const connection = connections.to(peer)
-      return connection !== undefined && connection.limits === undefined
+      return connection?.remoteAddr === address && connection.limits === undefined
     },
     /** Direct connections end, and there are no others for now. */
     cut: () => {
@@ -94,3 +95,15 @@ it.each([['counted before', true], ['did not count', false]])(
     expect(isDirect()).toBe(true)
   }
 )
+
+it('replaces a WebRTC connection with a direct one, and backs off while that fails', async () => {
+  const { clock, webRtc, isDirect, cut, mend } = open()
+  cut()
+  webRtc()
+  await clock.advance(5_000 + 120_000)
+  mend()
+  await clock.advance(120_000)
+  expect(isDirect()).toBe(false)
+  await clock.advance(120_000)
+  expect(isDirect()).toBe(true)
+})

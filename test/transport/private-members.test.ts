@@ -9,7 +9,8 @@ import { datastoreOf, nodeMembers } from '../../src/transport/libp2p-node.ts'
 import { GossipPubSub, speakingMembers } from '../../src/transport/libp2p-pubsub.ts'
 import { sparing, windowMembers } from '../../src/transport/muxer.ts'
 import { testedVersions } from '../../src/transport/private-members.ts'
-import { relayMembers, relayPlaces } from '../../src/transport/relay-places.ts'
+import type { RelayReservationsComponents } from '../../src/transport/relay-reservations.ts'
+import { relayMembers, relayReservations } from '../../src/transport/relay-reservations.ts'
 import { ManualClock } from '../contract/values.ts'
 
 /** An object with these members, but one. */
@@ -53,15 +54,8 @@ it.each(relayMembers)('the relay client without %s', (member) => {
     ...without(relayMembers, member),
     [Symbol.toStringTag]: '@libp2p/circuit-relay-v2-transport'
   } as unknown as Transport
-  const service = relayPlaces()({
-    connectionManager: { getConnections: () => [] },
-    peerStore: {
-      get: () => {
-        throw new Error('not asked')
-      }
-    },
-    transportManager: { getTransports: () => [transport] }
-  })
+  const components = { transportManager: { getTransports: () => [transport] } }
+  const service = relayReservations()(components as unknown as RelayReservationsComponents)
   expect(() => service.start()).toThrow(named('@libp2p/circuit-relay-v2', member))
 })
 

@@ -1,0 +1,50 @@
+/**
+ * Keeps the addresses that a peer does not announce itself: its DNS names, and the public side of its NAT or container
+ * port mapping. Identify replaces everything in libp2p's peer store with the announced addresses.
+ */
+import type { Libp2p, PeerId } from '@libp2p/interface'
+import type { Multiaddr } from '@multiformats/multiaddr'
+import { LruMap } from '../lru-map.ts'
+import { isLocal, isNamed, isRelayed, withoutPeer } from './addresses.ts'
+
+const maxPeers = 1000
+/** Limit for each kind of address of one peer: DNS names, public and local IP addresses. */
+const maxPerKind = 8
+
+export class RetainedAddresses {
+  readonly #byPeer = new LruMap<string, readonly Multiaddr[]>(maxPeers)
+
+  constructor (node: Pick<Libp2p, 'addEventListener' | 'peerStore'>) {
+    node.addEventListener('connection:open', ({ detail: { direction, remotePeer, remoteAddr } }) => {
+      // An address that works replaces the IP addresses that were only given, so stale ones do not accumulate.
+      if (direction === 'outbound' && !isRelayed(remoteAddr)) {
+        this.#set(remotePeer, [...this.#of(remotePeer).filter(isNamed), remoteAddr])
+      }
+    })
+    node.addEventListener('peer:update', ({ detail: { peer: { id, addresses } } }) => {
+      const stored = new Set(addresses.map(({ multiaddr }) => withoutPeer(multiaddr)))
+      const multiaddrs = this.#of(id).filter((address) => !stored.has(withoutPeer(address)))
+      // A failure is harmless: the next update of this peer tries again.
+      if (multiaddrs.length > 0) node.peerStore.merge(id, { multiaddrs }).catch(() => {})
+    })
+  }
+
+  /** Retains more addresses of a peer. Beyond the limit, the earlier ones win. */
+  add (peer: PeerId, addresses: readonly Multiaddr[]): void {
+    this.#set(peer, [...this.#of(peer), ...addresses.filter((address) => !isRelayed(address))])
+  }
+
+  delete (peer: PeerId): void {
+    this.#byPeer.delete(peer.toString())
+  }
+
+  #of (peer: PeerId): readonly Multiaddr[] {
+    return this.#byPeer.get(peer.toString()) ?? []
+  }
+
+  #set (peer: PeerId, addresses: readonly Multiaddr[]): void {
+    const unique = [...new Map(addresses.map((address) => [withoutPeer(address), address])).values()]
+    const kinds = Map.groupBy(unique, (address) => isNamed(address) ? 'name' : isLocal(address) ? 'local' : 'public')
+    this.#byPeer.set(peer.toString(), [...kinds.values()].flatMap((kind) => kind.slice(0, maxPerKind)))
+  }
+}
