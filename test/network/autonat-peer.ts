@@ -1,0 +1,28 @@
+/**
+ * A libp2p node with the AutoNAT client and server of pinswarm 0.2.0. Its server closes the connection over which it
+ * is asked. Connects to the given address and prints a line for each connection event.
+ *
+ * Usage: CLUSTER_SECRET=… node autonat-peer.ts <multiaddr>
+ */
+import { autoNAT } from '@libp2p/autonat'
+import { identify } from '@libp2p/identify'
+import { noise } from '@libp2p/noise'
+import { ping } from '@libp2p/ping'
+import { tcp } from '@libp2p/tcp'
+import { yamux } from '@libp2p/yamux'
+import { multiaddr } from '@multiformats/multiaddr'
+import { createLibp2p } from 'libp2p'
+import { connectionProtector } from '../../src/transport/protector.ts'
+
+const node = await createLibp2p({
+  addresses: { listen: ['/ip4/0.0.0.0/tcp/9096'] },
+  transports: [tcp()],
+  connectionProtector: connectionProtector({ secret: Buffer.from(process.env['CLUSTER_SECRET'] ?? '', 'hex') }),
+  connectionEncrypters: [noise()],
+  streamMuxers: [yamux()],
+  services: { identify: identify(), ping: ping(), autoNat: autoNAT() }
+})
+for (const event of ['peer:connect', 'peer:disconnect'] as const) {
+  node.addEventListener(event, ({ detail }) => process.stdout.write(`${event} ${detail.toString()}\n`))
+}
+await node.dial(multiaddr(process.argv[2]))

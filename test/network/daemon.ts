@@ -1,0 +1,115 @@
+/** A pinswarm daemon on a test host, with the default configuration, operated through its programs and its API. */
+import type { ChildProcess } from 'node:child_process'
+import { once } from 'node:events'
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { expect } from 'vitest'
+import { programPath } from '../processes.ts'
+import type { Host } from './host.ts'
+import type { Internet } from './internet.ts'
+import { eventually } from './schedule.ts'
+
+export interface PeerJson {
+  readonly id: string
+  readonly peername: string
+  readonly error: string
+  readonly addresses: readonly string[]
+}
+
+export class Daemon {
+  readonly name: string
+  /** Assign another host while the daemon is stopped to move it, as an orchestrator moves a pod. */
+  host: Host
+  /** The output of all runs. */
+  log = ''
+  readonly #internet: Internet
+  readonly #folder: string
+  readonly #env: NodeJS.ProcessEnv
+  #process: ChildProcess | undefined
+
+  constructor (internet: Internet, host: Host, env: NodeJS.ProcessEnv = {}) {
+    this.name = host.name
+    this.host = host
+    this.#internet = internet
+    this.#folder = join(internet.folder, host.name, '.ipfs-cluster')
+    this.#env = { HOME: join(internet.folder, host.name), IPFS_CLUSTER_LOG_LEVEL: 'info', ...env }
+  }
+
+  get isRunning (): boolean {
+    return this.#process !== undefined
+  }
+
+  async service (...args: readonly string[]): Promise<string> {
+    return await this.host.run([process.execPath, programPath('ipfs-cluster-service'), ...args], this.#env)
+  }
+
+  async ctl (...args: readonly string[]): Promise<string> {
+    return await this.host.run([process.execPath, programPath('ipfs-cluster-ctl'), ...args], this.#env)
+  }
+
+  /** Runs `pinswarm` with these arguments, without waiting for it to be ready. */
+  async launch (...args: readonly string[]): Promise<void> {
+    await this.#internet.assertClosed()
+    const child = this.host.spawn([process.execPath, programPath('pinswarm'), ...args], this.#env)
+    this.#process = child
+    for (const stream of [child.stdout, child.stderr]) {
+      stream.setEncoding('utf8').on('data', (text: string) => {
+        this.log += text
+      })
+    }
+  }
+
+  /** Runs `pinswarm` with these arguments until it is ready. */
+  async start (...args: readonly string[]): Promise<void> {
+    await this.launch(...args)
+    await this.ready()
+  }
+
+  async ready (): Promise<void> {
+    await eventually(async () => await this.#request('/health/ready'))
+  }
+
+  /** Sends SIGTERM, and expects a graceful shutdown. */
+  async stop (): Promise<void> {
+    const child = this.#process
+    if (child === undefined) throw new Error(`${this.name} is not running`)
+    expect(child.kill('SIGTERM'), `${this.name} is alive`).toBe(true)
+    expect(await once(child, 'exit', { signal: AbortSignal.timeout(60_000) }), `exit of ${this.name}`).toEqual([
+      0,
+      null
+    ])
+    this.#process = undefined
+  }
+
+  /** Returns the JSON response of a REST API route. */
+  async get<T> (path: string): Promise<T> {
+    return JSON.parse(await this.#request(path)) as T
+  }
+
+  /** Returns the names of the peers that respond to this one, sorted. */
+  async peerNames (): Promise<readonly string[]> {
+    const peers = (await this.#request('/peers')).trim().split('\n').map((line) => JSON.parse(line) as PeerJson)
+    return peers.map(({ id, peername, error }) => error === '' ? peername : `${id}: ${error}`).toSorted()
+  }
+
+  async peerId (): Promise<string> {
+    return (JSON.parse(await this.file('identity.json')) as { readonly id: string }).id
+  }
+
+  /** Returns the invitation for a daemon, or the one in the join link for a browser. */
+  async invitation (kind: 'command' | 'link' = 'command'): Promise<string> {
+    const [invitation] = (kind === 'link' ? /(?<=#join=)[\w-]+/ : /\beyJ[\w-]+/).exec(await this.service('invite'))
+      ?? []
+    if (invitation === undefined) throw new Error(`${this.name} printed no invitation`)
+    return invitation
+  }
+
+  /** Reads a file of the configuration folder. */
+  async file (name: string): Promise<string> {
+    return await readFile(join(this.#folder, name), 'utf8')
+  }
+
+  async #request (path: string): Promise<string> {
+    return await this.host.run(['curl', '-sS', '--fail-with-body', '--max-time', '30', `http://127.0.0.1:9094${path}`])
+  }
+}

@@ -1,0 +1,53 @@
+/** A browser tab on a test host. Its page has an https origin, like a deployed web app. */
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { Browser, Page } from 'playwright'
+import { chromium } from 'playwright'
+import { needBrowser } from '../browser.ts'
+import type {} from '../e2e/page/main.ts'
+import type { Host } from './host.ts'
+import type { Internet } from './internet.ts'
+
+export class Tab {
+  /** The directory of the built test page. Set it before opening a tab. */
+  static pageFolder = ''
+  readonly name: string
+  readonly #browser: Browser
+  readonly #page: Page
+
+  private constructor (name: string, browser: Browser, page: Page) {
+    this.name = name
+    this.#browser = browser
+    this.#page = page
+  }
+
+  static async open (internet: Internet, host: Host): Promise<Tab> {
+    await internet.assertClosed()
+    const executablePath = join(internet.folder, `chromium-${host.name}`)
+    const command = [...host.prefix, `'${needBrowser({ prefersShell: true })}'`].join(' ')
+    await writeFile(executablePath, `#!/bin/sh\nexec ${command} "$@"\n`, { mode: 0o755 })
+    const browser = await chromium.launch({ executablePath, args: ['--disable-gpu'] })
+    const page = await browser.newPage()
+    await page.route('https://app.example/**', async (route) => {
+      await route.fulfill({ path: join(Tab.pageFolder, new URL(route.request().url()).pathname) })
+    })
+    await page.goto('https://app.example/index.html')
+    return new Tab(host.name, browser, page)
+  }
+
+  async join (link: string): Promise<void> {
+    await this.#page.evaluate(async (options) => {
+      await lab.join(options)
+      await lab.peer.connected({ signal: AbortSignal.timeout(120_000) })
+    }, { join: link, name: this.name })
+  }
+
+  /** Reads a file of the cluster and returns its SHA-256. */
+  async digest (path: string): Promise<string> {
+    return (await this.#page.evaluate(async (name) => await lab.digest(name), path)).sha256
+  }
+
+  async close (): Promise<void> {
+    await this.#browser.close()
+  }
+}
