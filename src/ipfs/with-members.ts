@@ -84,7 +84,8 @@ class Feeder {
         await this.#clock.sleep(pause, { signal })
         await this.#untilStuck(pin, grown, signal)
         await walkDag(pin.cid, async (cid) => await this.#here(cid, pin.allocations, signal), {
-          maxDepth: pin.maxDepth,
+          // kubo has no depth limit: it pins a shard with everything below it, including blocks of other shards.
+          maxDepth: pin.maxDepth === 0 ? 0 : -1,
           signal,
           concurrency: this.#options.concurrency ?? 16
         })

@@ -8,6 +8,7 @@ import { MemoryConnector } from '../../src/ipfs/memory.ts'
 import type { MemberBlocks } from '../../src/ipfs/remote-blocks.ts'
 import { withMembers } from '../../src/ipfs/with-members.ts'
 import { pinWith } from '../../src/pin/pin.ts'
+import { replacing } from '../../src/replacing.ts'
 import { ipfsConnectorContract, rawBlock, sampleDag } from '../contract/ipfs-connector.ts'
 
 const id = peerIdFromString('12D3KooWFykm5gndKjXgNgAF2shsNfKvoDhEunPQF2XeWSkQrX4H')
@@ -59,6 +60,14 @@ it('puts into the IPFS what only members have, while it pins', async () => {
   const ipfs = waiting()
   await fed(ipfs, members(blocks)).pin(pinWith(root.cid))
   expect(await ipfs.pinStatus(pinWith(root.cid))).toBe('recursive')
+  expect(ipfs.blockCount).toBe(8)
+})
+
+it('supplies the blocks below the depth of a shard, because kubo pins it recursively', async () => {
+  const { root, blocks } = await sampleDag('shard')
+  const ipfs = waiting()
+  const kubo = replacing<IpfsConnector>(ipfs, { pin: (pin, options) => ipfs.pin({ ...pin, maxDepth: -1 }, options) })
+  await fed(kubo, members(blocks)).pin({ ...pinWith(root.cid), maxDepth: 1 })
   expect(ipfs.blockCount).toBe(8)
 })
 
