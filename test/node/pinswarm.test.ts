@@ -48,7 +48,7 @@ afterEach(async () => {
 
 async function pinswarm (args: readonly string[], outIsTerminal = false): Promise<RunInside> {
   const run = isClientCommand(args) ? runClient : runStart
-  return await runInside(async (given, streams) => await run(given, Object.assign(streams, { outIsTerminal })), args, {
+  return await runInside(async (given, streams) => await run(given, { ...streams, outIsTerminal }), args, {
     env: { IPFS_CLUSTER_PATH: folder }
   })
 }

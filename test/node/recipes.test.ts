@@ -2,6 +2,7 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { runService } from '../../node/commands/service/program.ts'
 import { runStart } from '../../node/commands/service/start.ts'
 import { runInside } from './run-inside.ts'
 
@@ -19,9 +20,11 @@ test('every recipe that opens an API to the network sets credentials', async () 
   )
   expect(opening.length).toBeGreaterThan(2)
   expect(opening.filter((text) => !/basic_?auth_?credentials/i.test(text))).toEqual([])
-  expect((await runInside(runStart, ['invite', '--help'])).stdout).toMatch(
-    /basic_auth_credentials[^]*http_listen_multiaddress/
-  )
+  for (const program of [runStart, runService]) {
+    expect((await runInside(program, ['invite', '--help'])).stdout).toMatch(
+      /basic_auth_credentials[^]*http_listen_multiaddress/
+    )
+  }
 })
 
 test('one service of the compose file builds the image, and the others do not pull it', () => {

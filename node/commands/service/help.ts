@@ -1,25 +1,5 @@
 /** What `--help` of commands teaches below the flags. Apart from the commands, which take a while to load. */
 
-export const inviteHelp = `
-A join link opens the dashboard in a browser and makes that tab a member. All it needs is in the part after '#', which
-browsers send to nobody: whoever has the link can join. With --no-secret the newcomer is asked for the secret instead.
-
-  member   may change the pinset, where the other peers trust it
-  reader   follows and changes nothing by itself
-
-The role is a wish: only consensus.crdt.trusted_peers in the configuration of the other peers decides whose changes
-count.
-
-Browsers let a page be a member on https or on localhost only. For other devices give the API listener a network
-address and a certificate (api.restapi.http_listen_multiaddress, ssl_cert_file, ssl_key_file), or name a dashboard
-that is deployed elsewhere with --url.
-
-Examples:
-  ipfs-cluster-service invite                            everything, with the secret
-  ipfs-cluster-service invite --role reader --no-secret  for an audience; the secret goes another way
-  ipfs-cluster-service invite --url https://dash.example/
-`
-
 export const joinHelp = `
 The secret, the name and the trusted peers of the cluster are written into service.json, with the members to find it
 by. A copy of what was there stays beside it. The peer must be stopped, and finds its new cluster at the next start.

@@ -16,7 +16,6 @@ import {
   dotHelp,
   finishHelp,
   infoHelp,
-  inviteHelp,
   markCleanHelp,
   markDirtyHelp,
   repairHelp,
@@ -24,6 +23,7 @@ import {
   tokenHelp
 } from './help.ts'
 import type { InitFlags } from './init.ts'
+import { inviteOptions } from './invite-options.ts'
 import type { InviteFlags } from './invite.ts'
 import { joinOptions } from './join-options.ts'
 import type { JoinFlags } from './join.ts'
@@ -42,6 +42,7 @@ export type ProcessContext = Pick<
   | 'onSignal'
   | 'serving'
   | 'hasTerminal'
+  | 'outIsTerminal'
   | 'outIsPrivate'
   | 'exitNow'
 >
@@ -107,11 +108,7 @@ export function serviceProgram (streams: ProcessContext): Command {
     .action(async (flags: DaemonFlags) => {
       await (await import('./daemon.ts')).daemon(await context(), flags)
     })
-  program.command('invite').description('print how another peer or a browser joins, with the secret')
-    .option('--role <member|reader>', 'of browsers, and of the peers in the commands', 'member')
-    .option('--no-secret', 'leave the secret out: whoever opens the link is asked for it')
-    .option('--url <url>', 'a dashboard that is deployed elsewhere (default: the one this peer serves)')
-    .addHelpText('after', inviteHelp)
+  inviteOptions(program.command('invite'))
     .action(async (flags: InviteFlags) => {
       await (await import('./invite.ts')).invite(await context(), flags)
     })
