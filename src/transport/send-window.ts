@@ -12,8 +12,10 @@ const initialSize = 65_536
 const minSize = 16_384
 /** Added in each adjustment, so that connections on the same link converge to equal shares. */
 const fairShare = 2048
-/** Pings per window. Go's yamux drops the responses to more than four outstanding pings, including the keep-alive. */
-const pingsPerWindow = 3
+const pingsPerWindow = 8
+/** Go's yamux drops the responses to more than 32 outstanding pings. */
+const maxPings = 24
+const minQuantum = 4096
 
 interface Ping {
   readonly id: number
@@ -42,13 +44,13 @@ export class SendWindow {
 
   /** The number of bytes between two pings, and the most that one stream may send in its turn. */
   get quantum (): number {
-    return Math.ceil(this.#size / pingsPerWindow)
+    return Math.max(minQuantum, Math.ceil(this.#size / pingsPerWindow))
   }
 
   onSent (bytes: number): void {
     this.#sent += bytes
     const unpinged = this.#sent - (this.#pings.at(-1)?.offset ?? this.#acknowledged)
-    if (unpinged < this.quantum || this.#pings.length === pingsPerWindow) return
+    if (unpinged < this.quantum || this.#pings.length === maxPings) return
     const ping = { sentAt: performance.now(), offset: this.#sent, inFlight: this.#sent - this.#acknowledged }
     this.#pings.push({ ...ping, id: this.#sendPing() })
   }

@@ -34,8 +34,8 @@ it.each([[100, 300], [1, 3_000_000]])('%s messages of %s bytes', async (count, s
     expect(read.subarray()).toEqual(message)
   }
   // One frame accepts the stream and two are the first ping and its response. Each half window, 131,072 bytes at first,
-  // then takes one window update. The send window adds at most one ping response for every 21,846 bytes.
-  expect(answers()).toBeLessThanOrEqual(3 + count * size * (1 / 131_072 + 1 / 21_846))
+  // then takes one window update. The send window adds at most one ping response for every 8,192 bytes.
+  expect(answers()).toBeLessThanOrEqual(3 + count * size * (1 / 131_072 + 1 / 8_192))
 })
 
 /** Bytes that the remote may still send. */
