@@ -102,6 +102,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     await run(keepPeerstore({
       path: peerstoreFile,
       known: async () => (await transport.known()).filter(({ isStranger }) => isStranger !== true),
+      onChange: (listener) => transport.node.addEventListener('peer:update', listener),
       isReady: () => peer.isReady,
       log: peerstoreLog
     }))

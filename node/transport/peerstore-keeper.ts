@@ -7,49 +7,51 @@ import { every, systemClock } from '../../src/component.ts'
 import type { KnownPeer } from '../../src/transport/transport.ts'
 import { writePeerstore } from './peerstore-file.ts'
 
-/** Ms from the start to the first write, and between later ones. */
-const firstWrite = 5_000
-const interval = 60_000
+/** The longest time from a change of addresses to the write, in ms. */
+const interval = 5_000
+/** Checks after which the file is compared even without a change, because removals and expiry emit no event. */
+const checksPerRefresh = 12
 
 export interface PeerstoreKeeperParts {
   readonly path: string
   readonly known: () => Promise<readonly KnownPeer[]>
+  /** Subscribes to changes of the known addresses. */
+  readonly onChange: (listener: () => void) => void
   /** Nothing is written while this is false, because a peer that has not taken part yet knows less than the file. */
   readonly isReady: () => boolean
   readonly log: Logger
 }
 
-/** Writes soon after the start, every minute and at the stop. */
-export function keepPeerstore ({ path, known, isReady, log }: PeerstoreKeeperParts): Startable {
+/** Writes the file soon after each change, and at shutdown. */
+export function keepPeerstore ({ path, known, onChange, isReady, log }: PeerstoreKeeperParts): Startable {
   const abort = new AbortController()
   let running = Promise.resolve()
-  let written = ''
+  // A peer that has never known another one leaves the file alone.
+  let written = '[]'
+  let checksUntilWrite = 0
   const write = async (): Promise<void> => {
     if (!isReady()) return
+    checksUntilWrite = checksPerRefresh
     const peers = await known()
-    const now = JSON.stringify(peers.map(({ addresses }) => addresses.map(String)))
+    const now = JSON.stringify(peers.flatMap(({ addresses }) => addresses.map(String)))
     if (now === written) return
     await writePeerstore(path, peers)
     written = now
   }
+  const check = async (): Promise<void> => {
+    if (--checksUntilWrite <= 0) await write()
+  }
   return {
     start: async () => {
-      let wait = firstWrite
-      running = every(
-        systemClock,
-        () => {
-          const next = wait
-          wait = interval
-          return next
-        },
-        write,
-        {
-          signal: abort.signal,
-          onError: (error) => {
-            log.warn('could not write the peerstore', error)
-          }
+      onChange(() => {
+        checksUntilWrite = 0
+      })
+      running = every(systemClock, interval, check, {
+        signal: abort.signal,
+        onError: (error) => {
+          log.warn('could not write the peerstore', error)
         }
-      )
+      })
     },
     stop: async () => {
       abort.abort(new Error('the peer stops'))
