@@ -19,6 +19,7 @@ import { isQuic } from '../../src/transport/addresses.ts'
 import type { NameResolver } from '../../src/transport/dns-addresses.ts'
 import { resolveNames } from '../../src/transport/dns-addresses.ts'
 import { Libp2pByteStream } from '../../src/transport/libp2p-stream.ts'
+import { ownAddresses } from '../../src/transport/own-addresses.ts'
 import { connectionProtector } from '../../src/transport/protector.ts'
 import type { Transport } from '../../src/transport/transport.ts'
 import { noiseCrypto } from '../transport/noise-crypto.ts'
@@ -66,6 +67,7 @@ export async function openLibp2pHttp (
   const node = await createLibp2p({
     ...parts(),
     privateKey,
+    services: { ...parts().services, ownAddresses: ownAddresses() },
     addresses: { listen: usable.map(String) },
     connectionManager: { maxConnections, inboundConnectionThreshold: 100 }
   })
