@@ -9,6 +9,7 @@ import { applyEnvironment } from '../../../src/config/environment.ts'
 import { joined, type Offer } from '../../../src/config/joined.ts'
 import type { JsonObject } from '../../../src/config/json.ts'
 import { sourceOf } from '../../../src/config/source.ts'
+import { readRaftInfo } from '../../../src/consensus/raft/offline.ts'
 import { writeWhole } from '../../files.ts'
 import type { Folder } from '../../folder.ts'
 import { readDocument } from '../../folder.ts'
@@ -191,9 +192,12 @@ async function replace (
     return tell(`This peer is a member of ${next.clusterName} already. Nothing was changed.\n`)
   }
   const { raft = config.consensus.raft } = (await doing(joining, () => decoded(changed))).consensus
-  if (raft !== undefined && await new RaftFolder(folder, raft, context.logger.forComponent('raft')).hasData()) {
+  const raftLog = context.logger.forComponent('raft')
+  const storage = raft && new RaftFolder(folder, raft, raftLog)
+  if (storage !== undefined && await storage.hasData()) {
+    const count = await storage.isGos() ? '' : ` (pins: ${(await readRaftInfo(storage, raftLog)).pinCount})`
     fail(
-      `this peer has the log of a Raft cluster, which may count on its vote. Have it removed there (\`peers rm\`), or keep its pins by \`${called.service} state export\` and run \`${called.service} state cleanup\`. Then join`
+      `this peer has the log of a Raft cluster${count}, which may count on its vote. Before joining, remove it there with \`peers rm\`, or save its pins with \`${called.service} state export\` and then run \`${called.service} state cleanup\``
     )
   }
   tell(changesText(config, next, isLeaving ? await countPins(context, config) : undefined, choice))
