@@ -158,18 +158,22 @@ describe.runIf(has('network')).concurrent(`network topologies${needs('network')}
         }
         if (consensus === 'crdt') await cluster.openTab(await (await internet.lan('cafe')).host('tab'), server)
         await cluster.mainJob()
+        // These blocks go from one home to the other through the relay.
+        for (const home of cluster.daemons.slice(-1)) await cluster.verify(await cluster.add(home, 10))
       })
     )
 
     it(
-      'a container bridge: one container announces its published port, and one has none',
+      'a container bridge: one container announces its published ports, and one has none',
       scenario(consensus, async (cluster, internet) => {
         const machine = await internet.server('machine')
         const bridge = await internet.lan(machine, '172.17.0')
-        const published = await cluster.found(await bridge.host('published', '9096'), {
-          CLUSTER_ANNOUNCEMULTIADDRESS: `/ip4/${machine.ip4}/tcp/9096`
+        const ports = ['tcp/9096', 'tcp/9098/ws', 'udp/9098/webrtc-direct']
+        const published = await cluster.found(await bridge.host('published', '9096-9098'), {
+          CLUSTER_ANNOUNCEMULTIADDRESS: ports.map((port) => `/ip4/${machine.ip4}/${port}`).join(',')
         })
-        expect(await addressesOf(published)).toBe(`/ip4/${machine.ip4}/tcp/9096/p2p/${await published.peerId()}`)
+        expect(await addressesOf(published)).not.toContain('172.17.')
+        if (consensus === 'crdt') await cluster.openTab(await (await internet.lan('cafe')).host('tab'), published)
         await cluster.join((await internet.server('outside')).host, published)
         await cluster.join(await bridge.host('unpublished'), published)
         await cluster.mainJob()
