@@ -88,7 +88,8 @@ export class StreamScheduler {
   #serve (): void {
     // Small messages do not wait for a full window to drain, which can take long after the link has slowed down.
     if (!this.#connection.writableNeedsDrain) {
-      for (const stream of [...this.#waiting]) if (stream.writeBufferLength <= smallMessage) this.#giveTurn(stream)
+      const small = [...this.#waiting].filter(({ writeBufferLength }) => writeBufferLength <= smallMessage)
+      for (const stream of small) this.#giveTurn(stream)
     }
     // A stream that has more to send after its turn is added again, and so comes up again in this loop.
     for (const stream of this.#waiting) {
