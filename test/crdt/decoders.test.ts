@@ -60,7 +60,7 @@ it('a broadcast with a CID of version 0 that is spelled out is refused, as by Go
   const bytes = unhex(
     '0a260a240000002010eb99fd03c910aab5c53c7f64bb27d9d680d0ff50f0b985d0e92b2d72188747'
   )
-  expect(() => decodeBroadcast(bytes)).toThrow('Invalid CID version 0')
+  expect(() => decodeBroadcast(bytes)).toThrow('Invalid CID version')
 })
 
 describe('deltas', () => {

@@ -5,17 +5,18 @@ import type { SendResult } from '@libp2p/utils'
 import { AbstractMultiaddrConnection } from '@libp2p/utils'
 import { multiaddr } from '@multiformats/multiaddr'
 import type { Uint8ArrayList } from 'uint8arraylist'
-import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { beforeEach, expect, it, onTestFinished, vi } from 'vitest'
 import { BandwidthCounter } from '../../src/transport/bandwidth.ts'
 import { Libp2pByteStream } from '../../src/transport/libp2p-stream.ts'
 import { muxer } from '../../src/transport/muxer.ts'
-import { testPeer } from '../contract/values.ts'
+import { ManualClock, testPeer } from '../contract/values.ts'
 
+let clock = new ManualClock(0)
 beforeEach(() => {
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date', 'performance'] })
-})
-afterEach(() => {
-  vi.useRealTimers()
+  clock = new ManualClock(0)
+  // Fake timers would also capture those of other test files in this worker.
+  for (const source of [Date, performance]) vi.spyOn(source, 'now').mockImplementation(clock.now)
+  return () => vi.restoreAllMocks()
 })
 
 /** One direction of a link. Several connections may share it. */
@@ -30,8 +31,8 @@ class Link {
   }
 
   carry (bytes: number, deliver: () => void): void {
-    this.#idleAt = Math.max(this.#idleAt, performance.now()) + bytes / (this.megabits * 125)
-    setTimeout(deliver, Math.ceil(this.#idleAt + this.#latency - performance.now()))
+    this.#idleAt = Math.max(this.#idleAt, clock.now()) + bytes / (this.megabits * 125)
+    void clock.sleep(Math.ceil(this.#idleAt + this.#latency - clock.now())).then(deliver)
   }
 }
 
@@ -61,6 +62,9 @@ const chunk = new Uint8Array(262_144)
 /** Opens a connection over an uplink. The remote reads everything, and echoes single bytes. */
 async function connect (uplink: Link, latency: number) {
   const [near, far] = [new LinkEnd(uplink, 'outbound'), new LinkEnd(new Link(1000, latency), 'inbound')]
+  onTestFinished(() => {
+    for (const end of [near, far]) end.abort(new Error('the test has ended'))
+  })
   near.remote = far
   far.remote = near
   const factory = muxer({ streamOptions: { maxStreamWindowSize: 2_097_152 } })()
@@ -72,7 +76,7 @@ async function connect (uplink: Link, latency: number) {
       if (received.get(stream.id) === 1) stream.send(data)
     })
   })
-  await vi.advanceTimersByTimeAsync(1000)
+  await clock.advance(1000)
   return {
     /** Starts an endless upload. */
     upload: async (): Promise<{ readonly stream: Stream, readonly bytes: () => number }> => {
@@ -86,13 +90,13 @@ async function connect (uplink: Link, latency: number) {
     /** Returns the round-trip time of a small message on a new stream, in simulated ms. */
     heartbeat: async (): Promise<number> => {
       const stream = await sender.createStream()
-      const start = performance.now()
+      const start = clock.now()
       let rtt = Infinity
       stream.addEventListener('message', () => {
-        rtt = performance.now() - start
+        rtt = clock.now() - start
       })
       stream.send(new Uint8Array(1))
-      await vi.advanceTimersByTimeAsync(1000)
+      await clock.advance(1000)
       return rtt
     }
   }
@@ -105,19 +109,19 @@ it.each([
   { megabits: 10, latency: 20, connections: 2, streams: 1 },
   { megabits: 50, latency: 100, connections: 1, streams: 4 }
 ])(
-  '$connections connections with $streams uploads each fill $megabits Mbit/s, and heartbeats keep the Raft lease',
+  'fills $megabits Mbit/s without delaying heartbeats (connections: $connections, uploads on each: $streams)',
   async ({ megabits, latency, connections, streams }) => {
     const uplink = new Link(megabits, latency)
     const peers = []
     for (let index = 0; index < connections; index++) peers.push(await connect(uplink, latency))
     const uploads = await Promise.all(peers.flatMap(({ upload }) => Array.from({ length: streams }, upload)))
-    await vi.advanceTimersByTimeAsync(3000)
-    const start = performance.now()
+    await clock.advance(3000)
+    const start = clock.now()
     const before = uploads.map(({ bytes }) => bytes())
     for (let round = 0; round < 20 / connections; round++) {
       for (const { heartbeat } of peers) expect(await heartbeat()).toBeLessThan(2 * latency + 300)
     }
-    const share = megabits * 125 * (performance.now() - start) / uploads.length
+    const share = megabits * 125 * (clock.now() - start) / uploads.length
     const shares = uploads.map(({ bytes }, index) => (bytes() - (before[index] ?? 0)) / share)
     expect(shares.reduce((sum, each) => sum + each) / shares.length).toBeGreaterThan(0.9)
     expect(Math.min(...shares)).toBeGreaterThan(0.5)
@@ -128,22 +132,22 @@ it('adapts when the link becomes slower and faster again', async () => {
   const uplink = new Link(50, 5)
   const { upload, heartbeat } = await connect(uplink, 5)
   const { bytes } = await upload()
-  await vi.advanceTimersByTimeAsync(2000)
+  await clock.advance(2000)
   uplink.megabits = 5
-  await vi.advanceTimersByTimeAsync(3000)
+  await clock.advance(3000)
   expect(await heartbeat()).toBeLessThan(250)
   uplink.megabits = 50
   const before = bytes()
-  await vi.advanceTimersByTimeAsync(2000)
+  await clock.advance(2000)
   expect(bytes() - before).toBeGreaterThan(0.9 * 50 * 125 * 2000)
 })
 
 it('keeps serving the other streams when a waiting one is aborted', async () => {
   const { upload } = await connect(new Link(5, 5), 5)
   const [aborted, other] = [await upload(), await upload()]
-  await vi.advanceTimersByTimeAsync(1000)
+  await clock.advance(1000)
   aborted.stream.abort(new Error('cancelled'))
   const before = other.bytes()
-  await vi.advanceTimersByTimeAsync(4000)
+  await clock.advance(4000)
   expect(other.bytes() - before).toBeGreaterThan(0.9 * 5 * 125 * 4000)
 })
