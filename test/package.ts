@@ -117,9 +117,12 @@ try {
     'LICENSE-MIT',
     'LICENSE-APACHE',
     'dist/LICENSES.txt',
+    'docs/raft.md',
     ...['pinswarm', ...programs].map((name) => `dist/bin/${name}.js`)
   ]) if (!files.includes(wanted)) throw new Error(`${wanted} is not in the package`)
-  const strays = files.filter((path) => !/^(?:dist\/|[^/]+$)/.test(path) || /\.test\.|\.env|\.log$/.test(path))
+  const strays = files.filter((path) =>
+    !/^(?:dist\/|docs\/[^/]+\.md$|[^/]+$)/.test(path) || /\.test\.|\.env|\.log$/.test(path)
+  )
   if (strays.length > 0) throw new Error(`these do not belong into the package: ${strays.join(', ')}`)
 
   const { messages } = await publint({ strict: true, pack: { tarball: (await readFile(tarball)).buffer } })
