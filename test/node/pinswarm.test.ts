@@ -267,5 +267,6 @@ describe('the report of join', () => {
     const { told, clock } = report('10.1.2.3', undefined)
     await clock.advance(20_000)
     expect(told).toEqual([expect.stringMatching(/not ready[^]*10\.1\.2\.3[^]*announce_multiaddress/)])
+    expect(told[0]).not.toContain('keeps trying')
   })
 })

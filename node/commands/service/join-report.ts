@@ -66,7 +66,9 @@ export async function reportJoin (options: JoinReportOptions, abort: AbortOption
     previous = count
     if (count === 0 && clock.now() >= warnAt) {
       warnAt = Infinity
-      tell(`${unreachedText(options, errors)}This peer keeps trying. Ctrl-C stops it.\n`)
+      // A Raft peer that is not admitted gives up after `wait_for_leader_timeout`.
+      const outlook = cluster() === undefined ? '' : 'This peer keeps trying. Ctrl-C stops it.\n'
+      tell(unreachedText(options, errors) + outlook)
     }
   }
 }
