@@ -9,7 +9,7 @@ import { writePeerstore } from './peerstore-file.ts'
 
 /** The longest time from a change of addresses to the write, in ms. */
 const interval = 5_000
-/** Checks after which the file is compared even without a change, because removals and expiry emit no event. */
+/** Number of checks between forced refreshes of the file. Removals and expiry emit no change event. */
 const checksPerRefresh = 12
 
 export interface PeerstoreKeeperParts {
@@ -26,7 +26,7 @@ export interface PeerstoreKeeperParts {
 export function keepPeerstore ({ path, known, onChange, isReady, log }: PeerstoreKeeperParts): Startable {
   const abort = new AbortController()
   let running = Promise.resolve()
-  // A peer that has never known another one leaves the file alone.
+  // Starts as the empty list, so that the file is not overwritten until a peer is known.
   let written = '[]'
   let checksUntilWrite = 0
   const write = async (): Promise<void> => {

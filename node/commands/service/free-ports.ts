@@ -37,8 +37,8 @@ export async function takeFreePorts ({ folder, tell }: Pick<ServiceContext, 'fol
 }
 
 /**
- * Returns the function that explains a failed start. It names the ports of other programs, which some libraries do not.
- * Call this before the start: afterwards this process may still hold a port itself.
+ * Returns a function that adds the ports already in use to a startup error, because some libraries omit them. Call it
+ * before starting, or this process's own ports may be reported.
  */
 export async function startErrors (
   config: Config,

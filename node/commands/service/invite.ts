@@ -26,8 +26,8 @@ export interface InviteFlags {
 }
 
 /**
- * Where a newcomer may dial this peer, best first: what it announces, else where it listens, public
- * addresses first. Plain TCP before WebSocket.
+ * Returns the addresses for an invitation: the announced addresses, or else the listen addresses. Public addresses come
+ * first, and TCP before WebSocket.
  */
 function joinAddresses (config: Config, peerId: string, interfaces: Interfaces): readonly string[] {
   const { announceMultiaddress, listenMultiaddress } = config.cluster

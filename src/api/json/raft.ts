@@ -7,7 +7,10 @@ export type RaftVoterJson = {
   /** These are null where it does not answer. */
   readonly term: number | null,
   readonly last_index: number | null,
-  /** The term of the last entry. Null for Go and pinswarm 0.2.0 voters, too. Absent from a 0.2.0 API. */
+  /**
+   * The term of the last log entry. Null if the voter does not respond, or runs Go or pinswarm 0.2.0. The 0.2.0 API
+   * omits this field.
+   */
   readonly last_term?: number | null,
   /** Entries by which it is behind the leader, or behind the newest log where no leader answers. */
   readonly lag: number | null
