@@ -54,7 +54,7 @@ const portable = process.env['ALL_IN_CHROMIUM'] === '1' ? [] : [
   'tracker/**',
   'adder/shards.test.ts',
   'api/openapi-requests.test.ts',
-  'transport/memory.test.ts'
+  'transport/{memory,stream-scheduler}.test.ts'
 ].map((files) => `test/${files}`)
 
 export default defineConfig({

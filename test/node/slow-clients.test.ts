@@ -117,7 +117,9 @@ describe('who says nothing, or little at a time', () => {
     onTestFinished(() => {
       clearInterval(timer)
     })
-    expect(await text(socket)).toMatch(/^HTTP\/1\.1 408 /)
+    // A byte that arrives after the response makes the system reset the connection.
+    socket.on('error', () => {})
+    expect(String(await once(socket, 'data'))).toMatch(/^HTTP\/1\.1 408 /)
   })
 
   test('a connection that waits for its next request is closed after the idle time', async () => {

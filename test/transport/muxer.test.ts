@@ -80,7 +80,8 @@ it.each([1, 16, 64])(
     }
     await allCame()
     const held = uploads.reduce((sum, { stream }) => sum + stream.readBufferLength + unreadBytes(stream), 0)
-    expect(held).toBeLessThan(defaultStreamLimits.bytesPerPeer / 2)
+    // Each of 64 streams may hold two windows of 256 KiB and the 64 KiB at which it resumes.
+    expect(held).toBeLessThan(defaultStreamLimits.bytesPerPeer * 0.6)
     // One that is alone gets all that it can use.
     if (count === 1) {
       expect(uploads.map(({ stream }) => Reflect.get(stream, 'recvWindow') as number)).toEqual([2_097_152])
