@@ -61,7 +61,7 @@ export interface StartOptions {
   readonly patience?: number | undefined
 }
 
-/** Returns the status and the remedy if the peer waits for something outside of itself. */
+/** Returns the status and the remedy if the peer is waiting for IPFS or for a Raft leader. */
 function obstacleOf ({ lacking, ipfs, isRaft }: StartOptions): readonly [status: string, remedy: string] | undefined {
   if (!lacking().includes('consensus')) {
     return [

@@ -1,6 +1,6 @@
 /** Addresses that a browser can dial, for join links. */
 import type { Multiaddr } from '@multiformats/multiaddr'
-import { isLocal, isLoopback, isRelayed } from '../transport/addresses.ts'
+import { isLocal, isLoopback, isRelayed, withoutPeer } from '../transport/addresses.ts'
 
 /** A QR code has to hold them all. */
 const maxAddresses = 8
@@ -20,7 +20,6 @@ const isNowhere = (address: Multiaddr): boolean =>
  * from any page, but is slower.
  */
 const kindOf = (address: Multiaddr): number => has(address, 'wss', 'tls') ? 0 : has(address, 'webrtc-direct') ? 2 : 1
-const withoutPeer = (address: Multiaddr): string => address.toString().replace(/\/p2p\/[^/]+$/, '')
 
 /**
  * Ranks an address for invitations, lowest first: public IPv4, others, loopback. Public IPv6 is not preferred, because
@@ -30,8 +29,7 @@ export const reachRank = (address: Multiaddr): number =>
   isLoopback(address) ? 2 : isLocal(address) || has(address, 'ip6') ? 1 : 0
 
 /**
- * Those of `addresses` that a browser can dial, best first: announced ones, public IPv4 ones, other networks,
- * loopback.
+ * Returns the addresses that a browser can dial, in this order: announced, public IPv4, other networks, loopback.
  */
 export function browserAddresses (
   addresses: readonly Multiaddr[],

@@ -50,7 +50,8 @@ const isPublic = ({ multiaddr: address, type }: OwnAddress): boolean =>
   type === 'announce'
   || (type === 'transport' && ipOf(address)?.byteLength === 4 && !isLocal(address) && !isRelayed(address))
 
-const isDirect = (address: Multiaddr): boolean =>
+/** Checks that an address names a host and leads to it without a relay. */
+const isHostAddress = (address: Multiaddr): boolean =>
   (ipOf(address) !== undefined || isNamed(address)) && !isRelayed(address) && !isWebRtc(address)
 
 /** Creates the libp2p service. */
@@ -110,7 +111,7 @@ class RelayReservations implements Startable {
 
   /** A relay in the same private network would not help a peer behind NAT. */
   #isUsable (address: Multiaddr): boolean {
-    return isDirect(address) && !(this.#isAutomatic && isLocal(address))
+    return isHostAddress(address) && !(this.#isAutomatic && isLocal(address))
   }
 
   /** Returns the connections over which a reservation is useful. Only a dial shows that a relay is reachable. */

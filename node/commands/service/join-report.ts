@@ -4,7 +4,7 @@ import type { Cluster } from '../../../src/cluster/cluster.ts'
 import type { AbortOptions, Clock } from '../../../src/component.ts'
 import { isLocal, withoutPeer } from '../../../src/transport/addresses.ts'
 
-/** Time in ms after which a peer without a connection says so. */
+/** Time in ms to wait for a connection before reporting that no peer was reached. */
 const patience = 20_000
 /** Time in ms between two counts of the members. */
 const interval = 1000
