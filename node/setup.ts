@@ -1,10 +1,10 @@
 /** Making a new peer: configuration, identity and peerstore in its folder. */
 import type { PeerId } from '@libp2p/interface'
-import { peerIdFromString } from '@libp2p/peer-id'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
 import { randomBytes } from 'node:crypto'
 import { access } from 'node:fs/promises'
+import { peerIdOfText } from '../src/address-text.ts'
 import type { Config, Environment } from '../src/config/config.ts'
 import { defaultConfig } from '../src/config/config.ts'
 import { decodeConfig, readConfig } from '../src/config/decode.ts'
@@ -47,7 +47,7 @@ export const exists = async (path: string): Promise<boolean> => await access(pat
 /** The peer a multiaddress ends in. */
 export function peerIdOf (address: Multiaddr): PeerId | undefined {
   const id = address.getComponents().findLast((part) => part.name === 'p2p')?.value
-  return id === undefined ? undefined : peerIdFromString(id)
+  return id === undefined ? undefined : peerIdOfText(id)
 }
 
 /** Comma-separated multiaddresses that each end in /p2p/<peer ID>; `what` names the flag in errors. */

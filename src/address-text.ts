@@ -3,6 +3,7 @@ import type { PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
+import { foreignCharacter } from './input/content-name.ts'
 
 /** Characters, with much room: to read base58 takes the square of its length. */
 const maxLength = 4096
@@ -23,18 +24,24 @@ export function withKey (peer: PeerId): PeerId {
   return peer
 }
 
+/** Rejects characters that the library ignores, such as padding, and that the Go implementation cannot parse. */
+export function checkIdCharacters (id: string): void {
+  if (/[^\dA-Za-z]/.test(id)) throw new Error(foreignCharacter(id) ?? 'a peer ID contains only letters and digits')
+}
+
 /** The peer ID that this text is. Throws where it is none. */
 export function peerIdOfText (text: string): PeerId {
   if (text.length > maxIdLength) throw new Error(`${text.length} characters are no peer ID`)
+  checkIdCharacters(text)
   return withKey(peerIdFromString(text))
 }
 
 /** Throws if the address has no binary form. The library checks the values only when it is asked for the bytes. */
-export function encodableAddress (text: string, checkId?: (id: string) => void): Multiaddr {
+export function encodableAddress (text: string, checkId = checkIdCharacters): Multiaddr {
   if (text.length > maxLength) throw new Error(`an address of ${text.length} characters`)
   const address = multiaddr(text)
   for (const { name, value = '' } of address.getComponents()) {
-    if (name === 'p2p') checkId?.(value)
+    if (name === 'p2p') checkId(value)
     if ((name === 'p2p' || name === 'certhash') && value.length > maxHashLength) {
       throw new Error(`its ${name} is too long`)
     }

@@ -2,7 +2,7 @@
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
-import { peerIdOfText } from '../address-text.ts'
+import { checkIdCharacters, peerIdOfText } from '../address-text.ts'
 import { errorText } from '../component.ts'
 import { isObject } from '../input/field.ts'
 import { readSize } from '../input/size.ts'
@@ -111,7 +111,9 @@ const multiaddrOf = (text: string): Multiaddr => {
   // the library takes it for the address of nothing
   if (text === '') throw new Error('expected a multiaddress, found an empty string')
   try {
-    return multiaddr(escapedUnix(text))
+    const address = multiaddr(escapedUnix(text))
+    for (const { name, value = '' } of address.getComponents()) if (name === 'p2p') checkIdCharacters(value)
+    return address
   } catch (error) {
     throw new Error(
       `${JSON.stringify(text)} is not a multiaddress: ${errorText(error)}`,

@@ -40,20 +40,41 @@ const bases = [
 const decoders = new Map(bases.map(({ prefix, decoder }) => [prefix as string, decoder]))
 /** Bases in which capital letters mean the same as small ones: QR codes and names of hosts change them. */
 const caseless = /^[bcftvkh]/i
+/** Prefixes of the bases that use padding. */
+const padded = /^[ctMU]/
 
 /** Characters of a CID, with much room. Some bases take a time that grows with the square of the length. */
 const maxCidLength = 1024
 
-/** A CID alone, as Go reads it. */
-function plainCid (given: string): CID {
+/** Describes the first non-ASCII character of an identifier, if any. Such characters often look like ASCII letters. */
+export function foreignCharacter (text: string): string | undefined {
+  const match = /\P{ASCII}/u.exec(text)
+  if (match === null) return undefined
+  const code = (match[0].codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, '0')
+  return `character ${match.index + 1} (U+${code}) is not ASCII; copy the full value from its source`
+}
+
+/**
+ * Parses a bare CID in any base, as strictly as the Go implementation does. The result prints in its canonical form.
+ * Use it instead of `CID.parse` for all external input: that accepts stray padding and prints the input back verbatim.
+ */
+export function plainCid (given: string): CID {
   if (given.length < 2) throw new DecodeError('invalid cid: cid too short')
   if (given.length > maxCidLength) throw new DecodeError(`invalid cid: ${given.length} characters`)
+  const foreign = foreignCharacter(given)
+  if (foreign !== undefined) throw new DecodeError(`invalid cid: ${foreign}`)
   const isFirstVersion = given.length === 46 && given.startsWith('Qm')
   const text = !isFirstVersion && caseless.test(given) ? given.toLowerCase() : given
   const decoder = decoders.get(text.charAt(0))
   try {
+    // Base58 has only one spelling, and CID.parse saves encoding it again.
     if (isFirstVersion) return CID.parse(text)
-    if (decoder !== undefined) return CID.parse(text, decoder)
+    if (decoder !== undefined) {
+      if (text.endsWith('=') && !padded.test(text)) throw new Error('unexpected padding')
+      const cid = CID.decode(decoder.decode(text))
+      if (cid.version === 0) throw new Error('Version 0 CID string must not include multibase prefix')
+      return cid
+    }
   } catch (cause) {
     throw new DecodeError(`invalid cid: ${errorText(cause)}`, { cause })
   }

@@ -6,7 +6,7 @@ import { base58btc } from 'multiformats/bases/base58'
 import { decode } from 'multiformats/hashes/digest'
 import { errorText } from '../component.ts'
 import { DecodeError } from '../errors.ts'
-import { decodeCid } from './content-name.ts'
+import { decodeCid, foreignCharacter } from './content-name.ts'
 
 const keyCodec = 0x72
 const identity = 0x00
@@ -19,6 +19,8 @@ const maxLength = 128
 export function readPeerId (given: string): string {
   if (given.length > maxAddress) throw new DecodeError(`${given.length} characters are no peer ID`)
   const text = given.trim().replace(/^.*\/(?:p2p|ipfs)\/([^/]+)\/?$/s, '$1')
+  const foreign = foreignCharacter(text)
+  if (foreign !== undefined) throw new DecodeError(`${JSON.stringify(text)} is not a peer ID: ${foreign}`)
   if (!/^(?:1|Qm)/.test(text)) {
     const cid = decodeCid(text)
     if (cid.code !== keyCodec) {

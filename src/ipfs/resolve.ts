@@ -1,9 +1,10 @@
 /** Paths below a CID, resolved block by block: `/ipfs/<cid>/a/b` and `/ipld/<cid>/a/b`. */
 import type { ReadableStorage } from 'ipfs-unixfs-exporter'
 import { walkPath } from 'ipfs-unixfs-exporter'
-import { CID } from 'multiformats/cid'
+import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../component.ts'
 import { InvalidValueError } from '../errors.ts'
+import { plainCid } from '../input/content-name.ts'
 
 export type BlockGet = (cid: CID, options: AbortOptions) => Promise<Uint8Array>
 
@@ -29,7 +30,7 @@ export function parsePath (path: string): { readonly root: CID, readonly segment
   if (first === 'ipns') throw new InvalidValueError('path', `${path}: only a kubo resolves IPNS names`)
   const [root = '', ...segments] = first === 'ipfs' || first === 'ipld' ? rest : [first, ...rest]
   try {
-    return { root: CID.parse(root), segments }
+    return { root: plainCid(root), segments }
   } catch (error) {
     throw new InvalidValueError('path', `${path} does not begin with a CID`, { cause: error })
   }

@@ -1,10 +1,11 @@
 /** JSON of a pin, as the REST API answers and `state export` writes it. */
 import type { Multiaddr } from '@multiformats/multiaddr'
-import { CID } from 'multiformats/cid'
+import type { CID } from 'multiformats/cid'
 import { peerIdOfText } from '../address-text.ts'
 import { cidOfBytes } from '../cid-bytes.ts'
 import { errorText } from '../component.ts'
 import { InvalidValueError } from '../errors.ts'
+import { plainCid } from '../input/content-name.ts'
 import { stringifyGo } from './go-json.ts'
 import { formatGoTime, isZeroTime, parseGoTime } from './go-time.ts'
 import { textBytes } from './keys.ts'
@@ -203,7 +204,7 @@ const parseMultiaddr = (text: string): Multiaddr => {
 
 function cidField (fields: Fields, name: string): CID | undefined {
   const text = stringField(fields, name)
-  return text === undefined || text === '' ? undefined : parsed(name, text, (source) => CID.parse(source))
+  return text === undefined || text === '' ? undefined : parsed(name, text, plainCid)
 }
 
 function typeField (fields: Fields): PinType {
