@@ -39,6 +39,7 @@ const portable = process.env['ALL_IN_CHROMIUM'] === '1' ? [] : [
   'monitor/**',
   'observations/**',
   'pin/**',
+  'public-api/**',
   'rpc/**',
   'api/{embedded-proxy,openapi,pinsvc,pinsvc-paging,proxy,query,quota,rest-api,tokens,vectors}.test.ts',
   'chaos/**',

@@ -17,8 +17,11 @@ export interface AdderComponents {
    */
   readonly pin: (pin: Pin, options?: AddedPinOptions) => Promise<unknown>
   readonly isPinned: (cid: CID, options?: AbortOptions) => Promise<boolean>
-  /** Takes back a shard or cluster DAG. If its pin is another one by now, nothing is done. */
-  readonly unpinPart: (pin: Pin) => Promise<void>
+  /**
+   * Unpins a shard or cluster DAG of an aborted add. The argument is both a `Pin` and its `CID`, so an implementation
+   * can take either type.
+   */
+  readonly unpinPart: (part: CID & Pin) => Promise<void>
   readonly logger: ComponentLogger
   readonly clock?: Clock | undefined
 }

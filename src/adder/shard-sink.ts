@@ -3,7 +3,7 @@
  * refers to it.
  */
 import type { PeerId } from '@libp2p/interface'
-import type { CID } from 'multiformats/cid'
+import { CID } from 'multiformats/cid'
 import type { Logger } from '../component.ts'
 import { DecodeError } from '../errors.ts'
 import type { Block } from '../ipfs/ipfs.ts'
@@ -186,6 +186,8 @@ export class ShardSink implements BlockSink {
       if (!(error instanceof Error && error.name === 'FewerCopiesError')) throw error
       this.#lacking ??= error
     }
+    // A custom `pin` function does not have to call `onCommitted`.
+    if (part !== undefined) part.pin ??= pin
   }
 
   async abort (reason: unknown): Promise<void> {
@@ -196,9 +198,11 @@ export class ShardSink implements BlockSink {
       if (--part.adds > 0 || this.#loose.get(key) !== part) continue
       this.#loose.delete(key)
       if (part.pin === undefined) continue
-      await this.#components.unpinPart(part.pin).catch((error: unknown) => {
-        this.#log.error(`the shard ${key} of an add that failed stays pinned:`, error)
-      })
+      await this.#components.unpinPart(Object.assign(CID.decode(part.pin.cid.bytes), part.pin)).catch(
+        (error: unknown) => {
+          this.#log.error(`the shard ${key} of an add that failed stays pinned:`, error)
+        }
+      )
     }
   }
 }

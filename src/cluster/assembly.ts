@@ -206,7 +206,9 @@ const adderParts = (
   allocate: (options) => pipeline.allocateNew(options),
   pin: async (pin, options) => await pipeline.submit(pin, options),
   isPinned: async (cid, options) => await log.pinset.has(cid, options),
-  unpinPart: async (pin) => {
-    await log.delete(pin.cid, { unlessChanged: pin })
+  unpinPart: async (part) => {
+    if (!('cid' in part)) return await log.delete(part)
+    // Only a committed pin has a timestamp and can be compared with the pinset.
+    await log.delete(part.cid, { unlessChanged: part.timestamp === undefined ? undefined : part })
   }
 })

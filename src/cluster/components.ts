@@ -41,8 +41,8 @@ export interface AdderParts {
    */
   readonly pin: (pin: Pin, options?: AddedPinOptions) => Promise<Pin>
   readonly isPinned: (cid: CID, options?: AbortOptions) => Promise<boolean>
-  /** Takes back a shard or cluster DAG that has just been pinned. */
-  readonly unpinPart: (pin: Pin) => Promise<void>
+  /** Unpins a shard or cluster DAG. Given a committed pin, does nothing if that pin has changed since. */
+  readonly unpinPart: (part: CID | Pin) => Promise<void>
   readonly logger: ComponentLogger
   readonly clock: Clock
 }

@@ -5,7 +5,7 @@ import type { Allocator } from '../allocator/allocator.ts'
 import type { IpfsConnector } from '../ipfs/ipfs.ts'
 import { LruMap } from '../lru-map.ts'
 import { replacing } from '../replacing.ts'
-import type { RpcStreamName, RpcUnaryName } from '../rpc/methods.ts'
+import type { RpcCallName, RpcStreamName } from '../rpc/methods.ts'
 import type { RpcClient } from '../rpc/rpc.ts'
 import type { SpanOptions, TracePlace, Tracer } from './tracer.ts'
 import { traced, tracedEach, tracedNow } from './tracer.ts'
@@ -80,7 +80,7 @@ function tracedRpc (rpc: RpcClient, tracer: Tracer): RpcClient {
     attributes: { 'rpc.system': 'libp2p-gorpc', 'rpc.peer': peer.toString() }
   })
   return {
-    call: async <M extends RpcUnaryName>(...[peer, method, argument, abort]: Parameters<typeof rpc.call<M>>) =>
+    call: async <M extends RpcCallName>(...[peer, method, argument, abort]: Parameters<typeof rpc.call<M>>) =>
       await traced(tracer, method, options(peer), async () => await rpc.call(peer, method, argument, abort)),
     stream: <M extends RpcStreamName>(...[peer, method, args, abort]: Parameters<typeof rpc.stream<M>>) =>
       tracedEach(tracer, method, options(peer), () => rpc.stream(peer, method, args, abort)),

@@ -5,8 +5,9 @@ import { DecodeError, RpcError } from '../errors.ts'
 import { anySignal, onAbort } from '../signals.ts'
 import type { ByteStream, Transport } from '../transport/transport.ts'
 import { finish } from './finish.ts'
+import { joinReport } from './gc-report.ts'
 import { callHeader, type InParts, type MethodSchema, methodSchemas } from './method-schemas.ts'
-import type { RpcMethodName, RpcMethods, RpcStreamName, RpcUnaryName } from './methods.ts'
+import type { RpcCallName, RpcMethodName, RpcMethods, RpcStreamName, RpcUnaryName } from './methods.ts'
 import { decode, encodeAfter } from './msgpack.ts'
 import type { RpcClient, RpcHandlers, StreamHandler, UnaryHandler } from './rpc.ts'
 import { rpcProtocol } from './rpc.ts'
@@ -41,11 +42,23 @@ class Client implements RpcClient {
     this.#clock = clock
   }
 
-  async call<M extends RpcUnaryName> (
+  async call<M extends RpcCallName> (
     peer: PeerId,
     method: M,
     argument: RpcMethods[M]['argument'],
-    { signal }: AbortOptions = {}
+    options: AbortOptions = {}
+  ): Promise<RpcMethods[M]['reply']> {
+    const name: RpcCallName = method
+    return name === 'Cluster.RepoGCLocal'
+      ? await joinReport(this.stream(peer, name, [argument as RpcMethods[typeof name]['argument']], options))
+      : await this.#unary(peer, name, argument as RpcMethods[typeof name]['argument'], options)
+  }
+
+  async #unary<M extends RpcUnaryName> (
+    peer: PeerId,
+    method: M,
+    argument: RpcMethods[M]['argument'],
+    { signal }: AbortOptions
   ): Promise<RpcMethods[M]['reply']> {
     signal?.throwIfAborted()
     if (peer.equals(this.#transport.peerId)) {

@@ -71,6 +71,15 @@ export async function encodeReport (parts: AsyncIterable<RepoGc>): Promise<reado
   return encodeParts(packedReport, { ...last, keys: { count, bytes } })
 }
 
+/** Joins the parts of one peer's report. */
+export async function joinReport (parts: AsyncIterable<RepoGc>): Promise<RepoGc> {
+  const keys: RepoGcKey[] = []
+  let last: RepoGc | undefined
+  for await (last of parts) for (const key of last.keys) keys.push(key)
+  if (last === undefined) throw new Error('a report without parts')
+  return { ...last, keys }
+}
+
 /** Most bytes of a key with its error, and of each other field. */
 const maxValue = 256 * 1024
 const maxFields = 64

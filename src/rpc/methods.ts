@@ -61,6 +61,8 @@ export type RpcMethodName = keyof RpcMethods
 type OfKind<Kind> = { [M in RpcMethodName]: RpcMethods[M]['kind'] extends Kind ? M : never }[RpcMethodName]
 export type RpcUnaryName = OfKind<'unary'>
 export type RpcStreamName = OfKind<'stream'>
+/** Methods with a single reply on the wire. `call` returns the garbage collection report whole, `stream` in parts. */
+export type RpcCallName = RpcUnaryName | 'Cluster.RepoGCLocal'
 
 /** Methods that only the Go peer itself may call. Here they are plain calls, and the names exist only to be refused. */
 export type ClosedMethodName =

@@ -1,7 +1,7 @@
 /** Calls between peers over `/ipfscluster/1.0/rpc`. */
 import type { PeerId } from '@libp2p/interface'
 import type { AbortOptions } from '../component.ts'
-import type { RpcMethodName, RpcMethods, RpcStreamName, RpcUnaryName } from './methods.ts'
+import type { RpcCallName, RpcMethodName, RpcMethods, RpcStreamName, RpcUnaryName } from './methods.ts'
 
 export const rpcProtocol = '/ipfscluster/1.0/rpc'
 
@@ -12,7 +12,7 @@ export const answerTimeout = 15_000
  * Calls other peers. A call to this peer itself never uses the network. Errors are RpcError, or those of the transport.
  */
 export interface RpcClient {
-  call: <M extends RpcUnaryName>(
+  call: <M extends RpcCallName>(
     peer: PeerId,
     method: M,
     argument: RpcMethods[M]['argument'],

@@ -47,8 +47,9 @@ export class FakeCluster {
       onCommitted?.(pin)
     },
     isPinned: async (cid) => this.pins.some((pin) => pin.cid.equals(cid)),
-    unpinPart: async (pin) => {
-      this.#remove(pin)
+    unpinPart: async (part) => {
+      // By identity: a pin that another add has committed since then has its own CID object.
+      this.#remove(this.pins.find(({ cid }) => cid === part.cid))
     }
   })
 

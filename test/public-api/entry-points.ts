@@ -1,0 +1,7 @@
+/** Every entry point of the package, as the input of the API report. */
+import * as node from '../../node/index.ts'
+import * as client from '../../src/api/client.ts'
+import * as core from '../../src/index.ts'
+import * as web from '../../web/index.ts'
+
+export { client, core, node, web }
