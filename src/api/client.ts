@@ -16,6 +16,7 @@ import { pinFromJson } from '../pin/pin-json.ts'
 import type { Pin, PinType } from '../pin/pin.ts'
 import type { StatusFilter } from '../pin/status.ts'
 import { formatStatusFilter } from '../pin/status.ts'
+import type { RetainedCopy } from '../tracker/tracker.ts'
 import type { Bandwidth } from '../transport/transport.ts'
 import type { RemoteNode } from './client/content.ts'
 import { nodeOf } from './client/content.ts'
@@ -29,6 +30,7 @@ import { ApiError } from './errors.ts'
 import type { ApiEvent } from './events.ts'
 import { addedFromJson, bandwidthFromJson, graphFromJson, readinessFromJson, repoGcFromJson } from './json/cluster.ts'
 import { eventFromJson, storageFromJson, syncFromJson } from './json/events.ts'
+import { cidOf } from './json/ids.ts'
 import type { Invite } from './json/invite.ts'
 import { inviteFromJson } from './json/invite.ts'
 import type { Json, JsonObject } from './json/json.ts'
@@ -201,6 +203,16 @@ export class ClusterClient {
    */
   verify (options?: VerifyOptions): AsyncIterable<VerifyStep> {
     return mapped(this.json.verify(options), verifyStepFromJson)
+  }
+  /** Lists the copies that the peer keeps of pins that were moved to others, because too few confirm a replica. */
+  async *retained (options?: AbortOptions): AsyncIterable<RetainedCopy> {
+    for await (const { cid, reason } of this.json.retained(options)) {
+      yield { cid: cidOf(cid, 'cid'), reason: asText(reason, 'reason') }
+    }
+  }
+  /** Unpins a retained copy on the peer, even if no other peer has the content. Needs `admin`. */
+  async release (cid: Identifier, options?: AbortOptions): Promise<void> {
+    await this.json.release(cid, options)
   }
   /** Whether the peer answers; throws where it does not. Needs no login. */
   async health (options?: AbortOptions): Promise<void> {

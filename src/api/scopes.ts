@@ -31,6 +31,8 @@ export const restScopes = {
   graph: ['read'],
   alerts: ['read'],
   bandwidth: ['read'],
+  retained: ['read'],
+  release: ['admin'],
   sync: ['read'],
   raft: ['read'],
   raftBarrier: ['read'],

@@ -111,7 +111,10 @@ export async function* continued<T> (first: T, iterator: AsyncIterator<T>): Asyn
 }
 
 /** Items as chunks of lines. */
-export async function* linesOf<T> (items: AsyncIterable<T>, encode: (item: T) => Json): AsyncGenerator<Uint8Array> {
+export async function* linesOf<T> (
+  items: AsyncIterable<T> | Iterable<T>,
+  encode: (item: T) => Json
+): AsyncGenerator<Uint8Array> {
   for await (const item of items) yield jsonLine(encode(item))
 }
 

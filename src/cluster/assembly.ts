@@ -28,10 +28,10 @@ import { peersetMonitor } from './peerset-monitor.ts'
 import { PinPipeline } from './pin-pipeline.ts'
 import { pinsetChanges } from './pinset-changes.ts'
 import { Repinner } from './repin.ts'
+import { ReplicaCheck } from './replica-check.ts'
 import { rpcHandlers } from './rpc-handlers.ts'
 import { rpcService } from './rpc-service.ts'
 import { StatusService } from './status.ts'
-import { Successors } from './successors.ts'
 import { Upkeep } from './upkeep.ts'
 
 /** The parts that answer the users of a peer. */
@@ -55,7 +55,7 @@ export function assemblePeer (components: PeerComponents, chosen: PeerOptions): 
   const { transport, bootstrap, addressBook, services = [], tracing, logger = silentLogger } = components
   const changes = pinsetChanges()
   const handlers: RpcHandlers = {}
-  const { context, metrics } = foundation(components, resolveOptions(chosen), changes, handlers)
+  const { context, metrics, replicas } = foundation(components, resolveOptions(chosen), changes, handlers)
   const { connector, consensus, monitor, options, tracker } = context
   if (!options.followerMode) consensus.attach?.(context)
 
@@ -71,7 +71,7 @@ export function assemblePeer (components: PeerComponents, chosen: PeerOptions): 
     }
   })
   const pipeline = new PinPipeline(context)
-  const repinner = new Repinner({ ...context, pipeline })
+  const repinner = new Repinner({ ...context, pipeline, replicas })
   changes.follow({
     pinned: (pin) => {
       tracing?.changed(pin.cid)
@@ -145,7 +145,7 @@ function foundation (
   options: ResolvedPeerOptions,
   hooks: PinsetHooks,
   local: RpcHandlers
-): { readonly context: PeerContext, readonly metrics: MetricsPublisher } {
+): { readonly context: PeerContext, readonly metrics: MetricsPublisher, readonly replicas: ReplicaCheck } {
   const { transport, store, tracing, clock = systemClock, logger = silentLogger, random = Math.random } = components
   const self = transport.peerId
   const log = logger.forComponent('cluster')
@@ -157,7 +157,7 @@ function foundation (
   const rpc = tracing?.rpc(calls) ?? calls
   const metrics = new MetricsPublisher({ self, options, connector, monitor, clock, log })
   const identity = (): PingValue => metrics.identity
-  const successors = new Successors({ monitor, rpc, clock, log })
+  const replicas = new ReplicaCheck({ monitor, rpc, clock, log })
   const tracker = statelessTracker(
     {
       peerId: self,
@@ -168,13 +168,14 @@ function foundation (
       store,
       clock,
       logger,
-      isKept: async (pin, abort) => await successors.have(pin, abort)
+      reasonToRetain: async (pin, abort) => await replicas.reasonToRetain(pin, abort)
     },
     { ...options.tracker, light: options.lightPeer }
   )
   const allocator = components.allocator ?? balancedAllocator({ random })
   return {
     metrics,
+    replicas,
     context: {
       self,
       options,

@@ -11,7 +11,7 @@ import type { Pin, PinOptions } from '../pin/pin.ts'
 import type { PinSelection } from '../pin/selection.ts'
 import type { StatusFilter } from '../pin/status.ts'
 import type { PinsFilter } from '../pinset/pinset.ts'
-import type { PinProgress } from '../tracker/tracker.ts'
+import type { PinProgress, RetainedCopy } from '../tracker/tracker.ts'
 import type { Bandwidth } from '../transport/transport.ts'
 import type { ConnectGraph, Lacking, Member, PeerInfo, RepoGc, StorageState, SyncState } from './types.ts'
 import type { VerifyOptions, VerifyStep } from './verify.ts'
@@ -104,6 +104,10 @@ export interface Cluster {
   /** With `local` an unknown CID is PinNotFoundError; without, everybody says `unpinned`. */
   recover: (cid: CID, options?: LocalOptions) => Promise<GlobalPinInfo>
   recoverAll: (options?: LocalOptions) => AsyncIterable<GlobalPinInfo>
+  /** Lists the copies that this peer keeps of pins that were moved to others. Optional: custom implementations may omit it. */
+  retained?: (() => Iterable<RetainedCopy>) | undefined
+  /** Unpins a retained copy on this peer, even if no other peer has the content. Returns false if it is not retained. */
+  release?: ((cid: CID, options?: AbortOptions) => Promise<boolean>) | undefined
 
   add: (entries: AsyncIterable<AddEntry>, options: AddOptions) => AsyncIterable<Added>
   /** Reads content back: /ipfs/<cid>[/path]. */

@@ -16,6 +16,7 @@ import type { Pin, PinOptions } from '../pin/pin.ts'
 import type { PinSelection } from '../pin/selection.ts'
 import type { StatusFilter } from '../pin/status.ts'
 import type { PinsFilter } from '../pinset/pinset.ts'
+import type { RetainedCopy } from '../tracker/tracker.ts'
 import type { Bandwidth } from '../transport/transport.ts'
 import { version } from '../version.ts'
 import { assemblePeer, type PeerParts } from './assembly.ts'
@@ -198,6 +199,12 @@ class ClusterPeer implements Peer {
   }
   recoverAll (options?: LocalOptions): AsyncIterable<GlobalPinInfo> {
     return this.#parts.status.recoverAll(options)
+  }
+  retained (): Iterable<RetainedCopy> {
+    return this.#context.tracker.retained()
+  }
+  async release (cid: CID, options?: AbortOptions): Promise<boolean> {
+    return await this.#context.tracker.release(cid, options)
   }
 
   async *add (entries: AsyncIterable<AddEntry>, options: AddOptions): AsyncGenerator<Added> {

@@ -66,17 +66,13 @@ export class PinPipeline {
     return peerName === '' ? peer.toString() : `${peerName} (${peer.toString()})`
   }
 
-  /** Finds other holders than `lost` for a pin that exists; false when nothing had to change. */
-  async repin (existing: Pin, lost: readonly PeerId[], abort: AbortOptions = {}): Promise<boolean> {
+  /** Returns the pin with holders other than `lost`, without committing it. Undefined if no change is needed. */
+  reallocate (existing: Pin, lost: readonly PeerId[]): Pin | undefined {
     this.#refuseFollower()
     const prepared = this.#prepare({ ...existing, allocations: [] }, existing)
     const allocations = this.#allocate(prepared, existing, lost)
-    if (samePeers(allocations, existing.allocations)) return false
-    await this.#parts.consensus.log.put(
-      { ...prepared, allocations, timestamp: this.#parts.clock.now() },
-      { ...abort, unlessChanged: existing }
-    )
-    return true
+    if (samePeers(allocations, existing.allocations)) return undefined
+    return { ...prepared, allocations, timestamp: this.#parts.clock.now() }
   }
 
   /** Where the blocks of a pin to come should go: its allocations, or every peer that is alive. */

@@ -11,6 +11,7 @@ import { clockLead } from './clocks.ts'
 import { closestFor } from './closest.ts'
 import type { PeerContext } from './components.ts'
 import type { PinPipeline } from './pin-pipeline.ts'
+import type { ReplicaCheck } from './replica-check.ts'
 
 /** Pins re-allocated at a time; their commits join. */
 const concurrency = 64
@@ -29,7 +30,8 @@ const namedPeers = 10
 const toldFailures = 10
 
 type Parts = Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'clock' | 'log'> & {
-  readonly pipeline: PinPipeline
+  readonly pipeline: PinPipeline,
+  readonly replicas: ReplicaCheck
 }
 
 /** `lost`: who is gone now; some may come back while it goes on. */
@@ -171,14 +173,18 @@ export class Repinner {
   }
 
   async #repin (cid: CID, round: Round, options: AbortOptions): Promise<void> {
-    const { pipeline, consensus: { log: { pinset } }, log } = this.#parts
+    const { pipeline, replicas, consensus, log } = this.#parts
     try {
-      const pin = await pinset.get(cid, options)
+      const pin = await consensus.log.pinset.get(cid, options)
       const lost = round.lost()
-      if (
-        pin === undefined || !pin.allocations.some((holder) => lost.some((peer) => peer.equals(holder)))
-        || !await pipeline.repin(pin, lost, options)
-      ) return
+      if (pin === undefined || !pin.allocations.some((holder) => lost.some((peer) => peer.equals(holder)))) return
+      const moved = pipeline.reallocate(pin, lost)
+      if (moved === undefined) return
+      // New holders could not fetch it, and a Go peer that returns would unpin the only copy.
+      if (!await replicas.canReallocate(pin, options)) {
+        throw new Error('no reachable holder confirms that it has the content')
+      }
+      await consensus.log.put(moved, { ...options, unlessChanged: pin })
       round.moved++
       log.debug('re-allocated', cid.toString())
     } catch (error) {

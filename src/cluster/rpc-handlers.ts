@@ -46,6 +46,7 @@ export function rpcHandlers (parts: ServedParts): RpcHandlers {
       yield* tracker.statusAll(await firstOf(filters) ?? 0, call)
     },
     'PinTracker.StatusMany': (cids, call) => inOrder(cids, async (cid) => await tracker.status(cid, call)),
+    'PinTracker.Holds': async (cid, call) => (await tracker.status(cid, call)).status === 'pinned',
     'PinTracker.Recover': async (cid, call) => await tracker.recover(cid, call),
     'PeerMonitor.IsDoubled': async (instance, { caller }) => {
       monitor.met(caller, instance)

@@ -78,6 +78,7 @@ export const methodSchemas: { readonly [M in RpcMethodName]: MethodSchema<M> } =
   'PinTracker.Status': method('unary', cid, pinInfo),
   'PinTracker.StatusAll': method('stream', int, pinInfo),
   'PinTracker.StatusMany': method('stream', cid, pinInfo),
+  'PinTracker.Holds': method('unary', cid, bool),
   'PinTracker.Recover': method('unary', cid, pinInfo),
   'PeerMonitor.IsDoubled': method('unary', str, bool),
   // IPFS blocks have at most 2 MiB, unless a user forced a larger one.

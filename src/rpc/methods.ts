@@ -42,6 +42,8 @@ export interface RpcMethods {
   'PinTracker.StatusAll': Stream<StatusFilter, PinInfo>
   /** Ours: an answer for each CID, in order. */
   'PinTracker.StatusMany': Stream<CID, PinInfo>
+  /** pinswarm only: whether the status is `pinned`. Open to all peers, so that a follower can verify a handover. */
+  'PinTracker.Holds': Unary<CID, boolean>
   'PinTracker.Recover': Unary<CID, PinInfo>
   /**
    * Asks whether another process uses the caller's identity. The caller says which process it is, since the pings of
@@ -114,6 +116,7 @@ export const rpcPolicy = {
   'Cluster.Version': 'open',
   'Cluster.PeerAdd': 'open',
   'PeerMonitor.IsDoubled': 'open',
+  'PinTracker.Holds': 'open',
   'Cluster.PeerRemove': 'trusted',
   'Cluster.Peers': 'trusted',
   'Cluster.RecoverAllLocal': 'trusted',

@@ -23,6 +23,10 @@ export class FreshPins {
     return hasRoom
   }
 
+  has (key: string): boolean {
+    return this.#cids.has(key)
+  }
+
   delete (key: string): void {
     this.#cids.delete(key)
   }

@@ -15,6 +15,8 @@ export interface JointPinsParts {
   readonly pinLocal: (cids: readonly CID[], options: AbortOptions) => Promise<void>
   /** What the operation is to pin; undefined when nothing any more. */
   readonly wanted: (operation: Operation) => Promise<Pin | undefined>
+  /** False for a pin outside the storage budget, which must fail on its own. */
+  readonly keeps: (pin: Pin) => boolean
   readonly pinned: (operation: Operation) => void
   readonly clock: Clock
   readonly log: Logger
@@ -73,12 +75,12 @@ export class JointPins {
 
   /** Those that can go together; one that is cancelled ends the call, and the others wait again. */
   async #begin (group: readonly Operation[], abort: AbortController): Promise<readonly Operation[]> {
-    const { operations, wanted, clock } = this.#parts
+    const { operations, wanted, keeps, clock } = this.#parts
     const known = await Promise.all(group.map(async (operation) => ({ operation, pin: await wanted(operation) })))
     return known.flatMap(({ operation, pin }) => {
       if (operation.cancelled) return []
       if (pin === undefined) operations.finish(operation)
-      else if (!isPlain(pin)) operations.putBack(operation, true)
+      else if (!isPlain(pin) || !keeps(pin)) operations.putBack(operation, true)
       else {
         const signal = operations.begin(operation, pin, clock.now())
         abortWith(abort, signal)

@@ -27,6 +27,8 @@ export interface Keeper {
   readonly budgetLeft?: number | undefined
   /** This peer keeps the pin, or is to. `cid`: the text of the CID of a pin that is allocated here. */
   has: (cid: string) => boolean
+  /** Returns the error for a pin that is allocated to this peer, but for which `has` is false. */
+  refusal?: (cid: CID) => string
   /** The pinset holds this pin now. Returns what the tracker has to do; undefined where the keeper sees to it. */
   offer: (pin: Pin) => Task | undefined
   /** The pinset does not hold it any more. */
@@ -65,6 +67,8 @@ export interface KeeperParts {
   readonly log: Logger
   /** Gives the tracker something to do. */
   readonly enqueue: (task: Task, pin: Pin) => void
+  /** Puts a pin into `pin_error`, with the message from `Keeper.refusal`. */
+  readonly refuse: (pin: Pin) => void
   /** Ends what the tracker does with this pin. Its work ends with the promise. */
   readonly takeOver: (cid: CID) => Promise<void> | undefined
   /** The keeper has pinned it. */

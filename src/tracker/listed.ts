@@ -4,7 +4,7 @@ import type { OperationState } from './operation.ts'
 
 /** What a listing says of a pin without an operation. */
 export interface Derived {
-  readonly status: 'sharded' | 'remote' | 'pinned' | 'unexpectedly_unpinned'
+  readonly status: 'sharded' | 'remote' | 'pin_queued' | 'pinned' | 'unexpectedly_unpinned'
   readonly error: string
 }
 
@@ -20,5 +20,7 @@ export const isOperation = (state: OperationState | Derived): state is Operation
 
 export const sharded: Derived = { status: 'sharded', error: '' }
 export const remote: Derived = { status: 'remote', error: '' }
+/** Allocated to a peer with a storage budget that has not determined the pin's size yet. */
+export const unsized: Derived = { status: 'pin_queued', error: '' }
 export const pinned: Derived = { status: 'pinned', error: '' }
 export const lost: Derived = { status: 'unexpectedly_unpinned', error: 'the item should be pinned but it is not' }

@@ -17,7 +17,7 @@ import type { PinsetReader } from '../pinset/pinset.ts'
 import { IpfsPins, listIpfs } from './ipfs-pins.ts'
 import type { Keeper } from './keeper.ts'
 import type { Derived, Listed } from './listed.ts'
-import { isOperation, lost, pinned, remote, sharded } from './listed.ts'
+import { isOperation, lost, pinned, remote, sharded, unsized } from './listed.ts'
 import { listOperations } from './operation-listing.ts'
 import { statusOf } from './operation.ts'
 import type { Operations } from './operations.ts'
@@ -104,7 +104,8 @@ export class StatusListing {
       replicationFactorMin: pin.replication_factor_min,
       replicationFactorMax: pin.replication_factor_max
     })
-    if (!(everywhere || pin.allocations?.includes(this.#self) === true) || !keeper.has(pin.cid)) return remote
+    if (!everywhere && pin.allocations?.includes(this.#self) !== true) return remote
+    if (!keeper.has(pin.cid)) return everywhere ? remote : unsized
     if (held === undefined) return undefined
     const ended = recent.size === 0 ? undefined : recent.get(key)
     if (ended === undefined ? held.has(key, pin.max_depth) : ended === 'pinned') return pinned

@@ -19,13 +19,14 @@ import type { Keeper, KeeperParts } from './keeper.ts'
 import { keepAllocated } from './keeper.ts'
 import type { LightOptions } from './light/light-keeper.ts'
 import { LightKeeper } from './light/light-keeper.ts'
-import { lost, pinned } from './listed.ts'
+import { lost, pinned, remote, unsized } from './listed.ts'
 import { StatusListing } from './listing.ts'
 import { Operations } from './operations.ts'
 import type { StatusListener } from './reports.ts'
 import { Reports } from './reports.ts'
+import { Retention } from './retention.ts'
 import { RoomMaker } from './room-maker.ts'
-import type { PinTracker, RecoverOptions } from './tracker.ts'
+import type { PinTracker, RecoverOptions, RetainedCopy } from './tracker.ts'
 import { Workers } from './workers.ts'
 
 export interface StatelessTrackerComponents {
@@ -49,12 +50,9 @@ export interface StatelessTrackerComponents {
   readonly identity: () => PingValue
   /** Tells when this peer is no longer alone: what failed before may be had now. @default it never is */
   readonly transport?: Pick<Transport, 'connectedPeers' | 'onConnect'> | undefined
-  /**
-   * Whether one of the peers that a pin is allocated to has it. Until then this peer keeps its copy. @default nobody is
-   * asked, and the copy goes at once
-   */
-  readonly isKept?: ((pin: Pin, options: AbortOptions) => Promise<boolean>) | undefined
-  /** Remembers what a peer with a storage budget keeps. @default nothing does */
+  /** Returns why this peer must keep its copy of a pin that is allocated to others. @default copies are not retained */
+  readonly reasonToRetain?: ((pin: Pin, options: AbortOptions) => Promise<string | undefined>) | undefined
+  /** Stores the retained copies, and the pins within a storage budget. @default they are kept in memory */
   readonly store?: Store | undefined
   readonly clock?: Clock | undefined
   readonly logger?: ComponentLogger | undefined
@@ -71,7 +69,8 @@ export interface StatelessTrackerOptions {
   /** Attempts after which it no longer is. @default 5 */
   readonly priorityPinMaxRetries?: number | undefined
   /**
-   * Keeps pins within a storage budget (`shareWithin`). Pins that do not fit are `remote`. It is passed in, so that its
+   * Keeps pins within a storage budget (`shareWithin`). A pin that does not fit has the status `pin_error` if it is
+   * allocated to this peer, and `remote` if its replication factor is -1. It is passed in, so that its
    * code stays out of the bundle for tabs. A light peer has no such budget.
    * @default no limit
    */
@@ -100,6 +99,7 @@ class StatelessTracker implements PinTracker {
   readonly #listing: StatusListing
   readonly #keeper: Keeper
   readonly #room: RoomMaker
+  readonly #retention: Retention
   readonly #workers: Workers
   #abort: AbortController | undefined
   #working: Promise<unknown> = Promise.resolve()
@@ -146,6 +146,12 @@ class StatelessTracker implements PinTracker {
       log: this.#log
     })
     components.connector.awaits?.(() => this.#awaited())
+    this.#retention = new Retention({
+      ...components,
+      clock: this.#clock,
+      log: this.#log,
+      retry: (cid) => this.#workers.enqueue('remote', pinWith(cid))
+    })
     this.#workers = new Workers(
       {
         ...components,
@@ -155,6 +161,7 @@ class StatelessTracker implements PinTracker {
         operations: this.#operations,
         reports: this.#reports,
         room: this.#room,
+        retention: this.#retention,
         onEnded: (operation, result) => {
           this.#listing.ended(operation, result)
         },
@@ -170,6 +177,7 @@ class StatelessTracker implements PinTracker {
     if (this.#abort !== undefined) return
     this.#abort = new AbortController()
     await this.#keeper.load?.()
+    await this.#retention.load()
     const { signal } = this.#abort
     this.#working = Promise.all([this.#workers.run(signal), this.#keeper.run(signal)])
     const { transport } = this.#components
@@ -181,6 +189,7 @@ class StatelessTracker implements PinTracker {
   async stop (): Promise<void> {
     this.#unsubscribe?.()
     this.#abort?.abort()
+    this.#retention.stop()
     this.#operations.cancelAll()
     await this.#working
     await this.#room.ready()
@@ -192,8 +201,10 @@ class StatelessTracker implements PinTracker {
       return
     }
     const task = this.#keeper.offer(pin)
-    if (task === undefined) return
-    if (task === 'remote' && this.#hasNothingOf(pin.cid)) this.#reports.announce(pin, 'remote')
+    if (task === undefined) {
+      // The keeper decides again, so an earlier refusal no longer applies.
+      if (this.#operations.get(pin.cid)?.type === 'pin') void this.#operations.drop(pin.cid)
+    } else if (task === 'remote' && this.#hasNothingOf(pin.cid)) this.#reports.announce(pin, 'remote')
     else this.#workers.enqueue(task, pin)
   }
 
@@ -212,7 +223,9 @@ class StatelessTracker implements PinTracker {
     }
     const timestamp = pin.timestamp ?? 0
     if (pin.type === 'meta-pin') return this.#reports.settled(pin, { status: 'sharded', timestamp })
-    if (!this.#workers.keeps(pin)) return this.#reports.settled(pin, { status: 'remote', timestamp })
+    if (!this.#workers.keeps(pin)) {
+      return this.#reports.settled(pin, { ...this.#workers.owes(pin) ? unsized : remote, timestamp })
+    }
     try {
       const held = await this.#components.connector.pinStatus(pin, options)
       // An operation may have begun while the IPFS was asked.
@@ -262,7 +275,7 @@ class StatelessTracker implements PinTracker {
   }
 
   async *recoverAll ({ failedBefore = Infinity, ...options }: RecoverOptions = {}): AsyncGenerator<PinInfo> {
-    this.#workers.giveUpAgain()
+    this.#workers.retryRemote()
     let recovered = 0
     try {
       for await (const text of this.#listing.recoverable(failedBefore, options)) {
@@ -280,6 +293,16 @@ class StatelessTracker implements PinTracker {
     } finally {
       if (recovered > 0) this.#log.info(`restarted pin operations: ${recovered}`)
     }
+  }
+
+  retained (): Iterable<RetainedCopy> {
+    return this.#retention.list()
+  }
+
+  async release (cid: CID, options?: AbortOptions): Promise<boolean> {
+    if (!this.#retention.has(cid)) return false
+    await this.#workers.release(cid, options)
+    return true
   }
 
   pinQueueSize (): number {
@@ -330,6 +353,9 @@ class StatelessTracker implements PinTracker {
       log: this.#log,
       enqueue: (task, pin) => {
         this.#workers.enqueue(task, pin)
+      },
+      refuse: (pin) => {
+        if (this.#operations.get(pin.cid)?.type !== 'pin') this.#workers.enqueue('pin', pin)
       },
       takeOver: (cid) => this.#operations.drop(cid),
       onKept: (pin) => {

@@ -15,6 +15,13 @@ export interface PinProgress {
   readonly totalBytes?: number | undefined
 }
 
+/** Content that a peer keeps although its pin is now allocated to others, because too few of them confirm a replica. */
+export interface RetainedCopy {
+  readonly cid: CID
+  /** The number of confirmed replicas, and the state of each other holder. */
+  readonly reason: string
+}
+
 export interface RecoverOptions extends AbortOptions {
   /** Leave alone what failed at this time (unix ms) or later. @default nothing */
   failedBefore?: number | undefined
@@ -37,6 +44,9 @@ export interface PinTracker extends Startable {
   recover: (cid: CID, options?: AbortOptions) => Promise<PinInfo>
   /** Re-queues all of them; yields only what was re-queued. */
   recoverAll: (options?: RecoverOptions) => AsyncIterable<PinInfo>
+  retained: () => Iterable<RetainedCopy>
+  /** Unpins a retained copy, even if no other peer has the content. Returns false if the CID is not retained. */
+  release: (cid: CID, options?: AbortOptions) => Promise<boolean>
   /** Operations waiting to pin. */
   pinQueueSize: () => number
   /** Bytes that this peer's storage budget still has for what others allocate to it; undefined where it has none. */

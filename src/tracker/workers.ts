@@ -11,13 +11,13 @@ import type { IpfsConnector } from '../ipfs/ipfs.ts'
 import type { Pin } from '../pin/pin.ts'
 import { isAllocatedTo, isEverywhere, pinWith } from '../pin/pin.ts'
 import type { PinsetReader } from '../pinset/pinset.ts'
-import { Handover, OnlyCopyError } from './handover.ts'
 import { gather, JointPins } from './joint-pins.ts'
 import type { Keeper } from './keeper.ts'
 import { Leftovers } from './leftovers.ts'
 import type { Operation, OperationState, OperationType } from './operation.ts'
 import type { Operations } from './operations.ts'
 import type { Reports } from './reports.ts'
+import { RetainedError, type Retention } from './retention.ts'
 import type { RoomMaker } from './room-maker.ts'
 
 export interface WorkersParts {
@@ -28,8 +28,7 @@ export interface WorkersParts {
   readonly operations: Operations
   readonly reports: Reports
   readonly room: RoomMaker
-  /** Whether one of the peers that a pin is allocated to has it. @default nobody is asked */
-  readonly isKept?: ((pin: Pin, options: AbortOptions) => Promise<boolean>) | undefined
+  readonly retention: Retention
   /** Something was pinned or unpinned. */
   readonly onEnded: (operation: Operation, result: 'pinned' | 'unpinned') => void
   /** There is room again for a pin that others count on. */
@@ -53,26 +52,14 @@ export class Workers {
   readonly #parts: WorkersParts
   readonly #options: WorkersOptions
   readonly #leftovers: Leftovers
-  /** Where the others can be asked: what of theirs has to stay for a while. */
-  readonly #handover: Handover | undefined
   /** Where the IPFS pins several in one call. */
   readonly #joint: JointPins | undefined
 
   constructor (parts: WorkersParts, options: WorkersOptions) {
     this.#parts = parts
     this.#options = options
-    const { connector, operations, isKept, clock, log } = parts
+    const { connector, operations, clock, log } = parts
     this.#leftovers = new Leftovers({ connector, clock, log })
-    if (isKept !== undefined) {
-      this.#handover = new Handover({
-        connector,
-        isKept,
-        clock,
-        onDue: () => {
-          this.giveUpAgain()
-        }
-      })
-    }
     const pinLocal = connector.pinLocal?.bind(connector)
     if (pinLocal !== undefined) {
       this.#joint = new JointPins({
@@ -81,6 +68,7 @@ export class Workers {
         clock,
         log,
         wanted: async (operation) => await this.#wanted(operation),
+        keeps: (pin) => this.#parts.keeper.has(pin.cid.toString()),
         pinned: (operation) => {
           this.#ended(operation, 'pinned')
         }
@@ -102,6 +90,7 @@ export class Workers {
     const now = this.#parts.clock.now()
     const { priorityPinMaxAge, priorityPinMaxRetries } = this.#options
     if (type === 'remote') this.#leftovers.came(pin.cid)
+    else this.#parts.retention.forget(pin.cid)
     return this.#parts.operations.enqueue(type, pin, {
       now,
       priority: (attempts) =>
@@ -110,11 +99,28 @@ export class Workers {
     })
   }
 
-  /** Tries again to give up what had to stay for others. It is not an item of ours, so it is not reported. */
-  giveUpAgain (): void {
+  /** Retries the failed unpins of content that is allocated to other peers, retained copies included. */
+  retryRemote (): void {
     for (const [cid, { type, phase }] of this.#parts.operations.entries()) {
       if (type === 'remote' && phase === 'failed') this.enqueue('remote', pinWith(cid))
     }
+  }
+
+  /** Unpins a retained copy without checking its replicas. */
+  async release (cid: CID, options?: AbortOptions): Promise<void> {
+    const { connector, operations, pinset, retention, room } = this.#parts
+    await connector.unpin(cid, options)
+    retention.forget(cid)
+    room.freed(cid.toString())
+    if (operations.get(cid)?.type === 'remote') await operations.drop(cid)
+    // The pin may have been allocated to this peer again in the meantime.
+    const pin = await pinset.get(cid)
+    if (pin !== undefined && this.keeps(pin)) this.enqueue('pin', pin)
+  }
+
+  /** Whether the pin's allocations name this peer. Such a pin is never `remote`, even outside the storage budget. */
+  owes (pin: Pin): boolean {
+    return !isEverywhere(pin) && isAllocatedTo(pin, this.#parts.peerId)
   }
 
   /** Allocated here, and kept. */
@@ -147,7 +153,7 @@ export class Workers {
         operation.type === 'remote'
         && await this.#leftovers.hasNothing(operation, this.#parts.operations.waiting('remote'), { signal: stopped })
       ) {
-        this.#parts.operations.finish(operation)
+        this.#ended(operation, undefined)
         return
       }
       if (operation.cancelled) return
@@ -165,14 +171,16 @@ export class Workers {
       this.#ended(operation, done)
     } catch (error) {
       if (operation.cancelled) return
-      if (error instanceof OnlyCopyError) this.#handover?.later(stopped)
-      else this.#parts.log.error(`${operation.type} of ${operation.key} failed:`, errorText(error))
+      if (!(error instanceof RetainedError)) {
+        this.#parts.log.error(`${operation.type} of ${operation.key} failed:`, errorText(error))
+      }
       this.#parts.operations.fail(operation, errorText(error), this.#parts.clock.now())
       if (isStorageFull(error)) this.#noRoom(operation, stopped)
     }
   }
 
   #ended (operation: Operation, done: 'pinned' | 'unpinned' | undefined): void {
+    this.#parts.retention.forget(operation.cid)
     if (done !== undefined) this.#parts.onEnded(operation, done)
     if (this.#parts.operations.finish(operation) && done !== undefined) this.#emitDone(operation, done)
     if (done === undefined) return
@@ -187,7 +195,7 @@ export class Workers {
     if (operation.type !== 'pin') return operation.pin = pinWith(operation.cid)
     const pin = await this.#parts.pinset.get(operation.cid)
     // New options may have come meanwhile.
-    if (operation.pin === undefined && pin !== undefined && this.keeps(pin)) operation.pin = pin
+    if (operation.pin === undefined && pin !== undefined && (this.keeps(pin) || this.owes(pin))) operation.pin = pin
     return operation.pin
   }
 
@@ -195,11 +203,13 @@ export class Workers {
     for (;;) {
       const { pin } = operation
       if (pin === undefined) throw new TypeError('a pin that is not known cannot be pinned')
+      const { keeper } = this.#parts
+      if (keeper.refusal !== undefined && !keeper.has(operation.key)) throw new Error(keeper.refusal(pin.cid))
       await this.#parts.room.fit(operation.key, async () => {
         await this.#parts.connector.pin(pin, {
           signal,
           onProgress: (blocks, bytes) => {
-            if (this.#parts.keeper.takes?.(pin.cid, bytes ?? 0) !== false) this.#progress(operation, blocks, bytes)
+            if (keeper.takes?.(pin.cid, bytes ?? 0) !== false) this.#progress(operation, blocks, bytes)
           }
         })
       })
@@ -218,8 +228,12 @@ export class Workers {
     const current = await pinset.get(cid, { signal: stopped })
     if (current !== undefined && current.type !== 'meta-pin') {
       if (this.keeps(current)) return undefined
-      // What is allocated to this peer may have to go, too, where its storage budget became smaller.
-      if (type === 'remote' && !isEverywhere(current)) await this.#handover?.check(current, { signal })
+      if (this.owes(current)) {
+        // Outside the storage budget. The content stays, and the pin operation fails with the reason.
+        this.enqueue('pin', current)
+        return undefined
+      }
+      if (type === 'remote' && !isEverywhere(current)) await this.#parts.retention.check(current, { signal })
       if (operation.cancelled) return undefined
     }
     await connector.unpin(cid, { signal: stopped })

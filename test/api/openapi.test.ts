@@ -40,6 +40,8 @@ const calls: Readonly<Record<Exclude<keyof ClusterClient, 'json'>, (client: Clus
   cat: (client) => client.cat(cid),
   repoGc: (client) => client.repoGc(),
   verify: (client) => client.verify(),
+  retained: (client) => client.retained(),
+  release: (client) => client.release(cid),
   health: (client) => client.health(),
   lacking: (client) => client.lacking(),
   openApi: (client) => client.openApi(),

@@ -47,12 +47,8 @@ describe('when a member dies', () => {
     }, 300_000)
   })
 
-  it('and is back, it keeps what the new holder cannot get, until that has it', async () => {
-    const cluster = await runningCluster(2, {
-      replicationFactorMin: 1,
-      replicationFactorMax: 1,
-      disableRepinning: false
-    })
+  it('keeps its copy after it returns, until the new holder has the content', async () => {
+    const cluster = await runningCluster(2, { replicationFactorMin: 1, replicationFactorMax: 1 })
     const [heir, lost] = [cluster.at(0), cluster.at(1)]
     await heir.peer.pin(testCid(1), { userAllocations: [lost.id] })
     await cluster.until(async () => {
@@ -60,18 +56,15 @@ describe('when a member dies', () => {
     })
     heir.connector.fail('pin', new Error('nobody has the content'))
     cluster.network.partition([lost.id])
-    await cluster.until(async () => {
-      expect(await holders(cluster, 1)).toEqual([heir.id.toString()])
-    }, 300_000)
+    await cluster.clock.advance(60_000)
+    await heir.peer.pin(testCid(1), { name: 'pinned again while the holder is offline' })
+    expect(await holders(cluster, 1)).toEqual([heir.id.toString()])
     cluster.network.heal()
     await cluster.until(async () => {
       expect((await lost.peer.pinGet(testCid(1))).allocations.map(String)).toEqual([heir.id.toString()])
     }, 300_000)
     await cluster.clock.advance(300_000)
     expect(await holds(lost, 1)).toBe(true)
-    expect((await lost.peer.consensus.log.pinset.get(testCid(1)))?.allocations.map(String)).toEqual([
-      heir.id.toString()
-    ])
     heir.connector.fail('pin')
     await heir.peer.recover(testCid(1))
     await cluster.until(async () => {
@@ -81,12 +74,12 @@ describe('when a member dies', () => {
 
   it('its pins get new holders as soon as somebody can take them', async () => {
     const cluster = await runningCluster(3, {
-      replicationFactorMin: 1,
-      replicationFactorMax: 1,
+      replicationFactorMin: 2,
+      replicationFactorMax: 2,
       disableRepinning: false
     })
     const [one, two, lost] = [cluster.at(0), cluster.at(1), cluster.at(2)]
-    await one.peer.pin(testCid(1), { userAllocations: [lost.id] })
+    await one.peer.pin(testCid(1), { userAllocations: [lost.id, one.id] })
     await cluster.until(() => {
       for (const { peer } of cluster.members) expect(peer.pinCount()).toBe(1)
     })
@@ -101,23 +94,23 @@ describe('when a member dies', () => {
       }
     })
     await cluster.clock.advance(5_000)
-    expect(await holders(cluster, 1)).toEqual([lost.id.toString()])
+    expect(await holders(cluster, 1)).toEqual(texts([lost.id, one.id]))
     for (const { connector } of [one, two]) connector.fail('repoStat')
     await cluster.until(async () => {
-      expect(await holders(cluster, 1)).not.toEqual([lost.id.toString()])
+      expect(await holders(cluster, 1)).toEqual(texts([one.id, two.id]))
     }, 300_000)
   })
 
   it('several at once: what they held together gets new holders in one go', async () => {
     const cluster = await runningCluster(5, {
-      replicationFactorMin: 2,
-      replicationFactorMax: 2,
+      replicationFactorMin: 3,
+      replicationFactorMax: 3,
       disableRepinning: false
     })
     const lost = [cluster.at(3), cluster.at(4)]
     const numbers = Array.from({ length: 10 }, (_, index) => index + 1)
     for (const number of numbers) {
-      await cluster.at(0).peer.pin(testCid(number), { userAllocations: lost.map(({ id }) => id) })
+      await cluster.at(0).peer.pin(testCid(number), { userAllocations: [cluster.at(0), ...lost].map(({ id }) => id) })
     }
     await cluster.until(async () => {
       for (const { peer } of cluster.members) expect(peer.pinCount()).toBe(numbers.length)
@@ -128,7 +121,7 @@ describe('when a member dies', () => {
       for (const number of numbers) {
         const held = await holders(cluster, number)
         expect(held.filter((holder) => lost.some(({ id }) => id.toString() === holder))).toEqual([])
-        expect(held).toHaveLength(2)
+        expect(held).toHaveLength(3)
       }
     }, 300_000)
     expect(spies.reduce((puts, spy) => puts + spy.mock.calls.length, 0)).toBe(numbers.length)
@@ -136,9 +129,10 @@ describe('when a member dies', () => {
 
   it('all pins are read for a tab only if it may hold one', async () => {
     const cluster = new TestCluster()
-    const options = { replicationFactorMin: 1, replicationFactorMax: 1, disableRepinning: false, allowLightPeers: true }
+    const options = { replicationFactorMin: 2, replicationFactorMax: 2, disableRepinning: false, allowLightPeers: true }
     const server = cluster.create(options)
     const tabs = [1, 2, 3].map(() => cluster.create({ disableRepinning: true, lightPeer: { keepEverywhere: false } }))
+    const spare = cluster.create()
     await cluster.start()
     const { peer: { consensus: { log: { pinset } } } } = server
     const reading = vi.spyOn(pinset, 'listed')
@@ -149,10 +143,11 @@ describe('when a member dies', () => {
     }
     expect([await close(tabs[0]), await close(tabs[1])]).toEqual([1, 1])
     const [, , last] = tabs
-    await server.peer.pin(testCid(1), { userAllocations: last === undefined ? [] : [last.id] })
-    expect(await holders(cluster, 1)).toEqual([last?.id.toString()])
+    const userAllocations = [server.id, ...last === undefined ? [] : [last.id]]
+    await server.peer.pin(testCid(1), { userAllocations })
+    expect(await holders(cluster, 1)).toEqual(texts(userAllocations))
     expect(await close(last)).toBe(2)
-    expect(await holders(cluster, 1)).toEqual([server.id.toString()])
+    expect(await holders(cluster, 1)).toEqual(texts([server.id, spare.id]))
   })
 
   it('nothing moves while enough hold it, when repinning is off, or when it is everywhere', async () => {
@@ -213,13 +208,15 @@ describe('when a member dies', () => {
 
   it('and comes back while its pins get new holders, it keeps the others', async () => {
     const cluster = await runningCluster(3, {
-      replicationFactorMin: 1,
-      replicationFactorMax: 1,
+      replicationFactorMin: 2,
+      replicationFactorMax: 2,
       disableRepinning: false
     })
     const [one, two, lost] = [cluster.at(0), cluster.at(1), cluster.at(2)]
     const count = 300
-    for (let number = 1; number <= count; number++) await one.peer.pin(testCid(number), { userAllocations: [lost.id] })
+    for (let number = 1; number <= count; number++) {
+      await one.peer.pin(testCid(number), { userAllocations: [lost.id, one.id] })
+    }
     await cluster.until(() => {
       for (const { peer } of cluster.members) expect(peer.pinCount()).toBe(count)
     })
@@ -245,7 +242,9 @@ describe('when a member dies', () => {
     back.resolve()
     await cluster.clock.advance(60_000)
     expect(moved).toBeLessThanOrEqual(128)
-    expect((await collect(one.peer.pins())).filter(({ allocations }) => allocations[0]?.equals(lost.id) === true))
+    expect(
+      (await collect(one.peer.pins())).filter(({ allocations }) => allocations.some((peer) => peer.equals(lost.id)))
+    )
       .toHaveLength(count - moved)
   })
 

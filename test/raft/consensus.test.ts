@@ -86,9 +86,9 @@ describe('changes', () => {
     for (const number of range(8)) {
       await follower.peer.pin(testCid(number), { expireAt: cluster.clock.now() + 3000 })
       await leader.peer.pin(testCid(10 + number), {
-        replicationFactorMin: 1,
-        replicationFactorMax: 1,
-        userAllocations: [lost.peerId]
+        replicationFactorMin: 2,
+        replicationFactorMax: 2,
+        userAllocations: [lost.peerId, follower.peerId]
       })
     }
     await lost.stop()

@@ -11,6 +11,7 @@ import type { Block } from '../../src/ipfs/ipfs.ts'
 import { MemoryConnector } from '../../src/ipfs/memory.ts'
 import type { Pin } from '../../src/pin/pin.ts'
 import { pinWith } from '../../src/pin/pin.ts'
+import { trackerStatusBits } from '../../src/pin/status.ts'
 import { MemoryStore } from '../../src/store/memory.ts'
 import { PriorityQueue } from '../../src/tracker/share/priority-queue.ts'
 import { shareWithin } from '../../src/tracker/share/share-keeper.ts'
@@ -296,6 +297,63 @@ describe('a peer with a storage budget', () => {
     await vi.waitFor(() => {
       expect(tracker.budgetLeft()).toBe(150)
     }, { timeout: 5000 })
+  })
+
+  it('reports pin_error for allocated pins that do not fit, and pins them once there is room', async () => {
+    const parts = await network(60)
+    for (const { cid } of parts.blocks) parts.pinset.put(allocated(cid))
+    const { tracker, holds } = await open(parts, 250)
+    const [one, two, three, four] = first(parts.blocks, 4) as [CID, CID, CID, CID]
+    const expectErrors = async (count: number): Promise<void> => {
+      await vi.waitFor(async () => {
+        expect(await collect(tracker.statusAll(trackerStatusBits.pin_error))).toHaveLength(count)
+      }, { timeout: 5000 })
+    }
+    await expectErrors(58)
+    expect(await tracker.status(three)).toMatchObject({
+      status: 'pin_error',
+      error: expect.stringContaining('storage budget of 250 bytes') as string
+    })
+    expect(await collect(tracker.statusAll(trackerStatusBits.remote))).toEqual([])
+
+    // Recovery must not bypass the budget.
+    await collect(tracker.recoverAll())
+    await expectErrors(58)
+    await holds([one, two])
+
+    tracker.track(parts.pinset.put(everywhere(four)))
+    expect((await tracker.status(four)).status).toBe('remote')
+    parts.pinset.delete(one)
+    tracker.untrack(one)
+    await holds([two, three])
+    await expectErrors(56)
+  })
+
+  it('reports an allocated pin as queued until its size is known, and as failed if the root is unreachable', async () => {
+    const parts = await network(0)
+    const { tracker } = await open(parts, 250)
+    tracker.track(parts.pinset.put(allocated(testCid(1))))
+    expect((await tracker.status(testCid(1))).status).toBe('pin_queued')
+    await vi.waitFor(async () => {
+      expect(await collect(tracker.statusAll(0))).toMatchObject([
+        { status: 'pin_error', error: expect.stringContaining('root block') as string }
+      ])
+    }, { timeout: 5000 })
+  })
+
+  it('keeps allocated content when the budget shrinks below it, and reports the error', async () => {
+    const parts = await network(3)
+    const cids = first(parts.blocks, 3)
+    for (const cid of cids) parts.pinset.put(allocated(cid))
+    const before = await open(parts, 300)
+    await before.holds(cids)
+    await before.tracker.stop()
+    const { tracker, holds } = await open(parts, 200)
+    await vi.waitFor(async () => {
+      expect((await collect(tracker.statusAll(0))).map(({ status }) => status).toSorted())
+        .toEqual(['pin_error', 'pinned', 'pinned'])
+    }, { timeout: 5000 })
+    await holds(cids)
   })
 
   it('gives up what it held before it had a budget', async () => {

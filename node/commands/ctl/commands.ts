@@ -72,6 +72,11 @@ export const commands: readonly CommandEntry[] = [
     load: async () => (await import('./health-bandwidth.ts')).healthBandwidth
   },
   {
+    name: 'health retained',
+    summary: 'List or release copies of moved pins',
+    load: async () => (await import('./health-retained.ts')).healthRetained
+  },
+  {
     name: 'health sync',
     summary: 'Show how far the pinset has come',
     load: async () => (await import('./health-sync.ts')).healthSync

@@ -182,6 +182,12 @@ export class JsonClient {
   async members (options: AbortOptions = {}): Promise<readonly Json[]> {
     return await this.#list('GET', '/members', options)
   }
+  retained (options: AbortOptions = {}): AsyncGenerator<JsonObject> {
+    return this.#stream('GET', '/health/retained', options)
+  }
+  async release (cid: Identifier, options: AbortOptions = {}): Promise<void> {
+    await valueOf(await this.#send('DELETE', `/health/retained/${encodeURIComponent(cid.toString())}`, options))
+  }
   async peerAdd (peer: Identifier, options: AbortOptions = {}): Promise<JsonObject> {
     return await this.#value('POST', '/peers', {
       ...options,

@@ -132,6 +132,7 @@ const peers = {
       }, ['error'])
     )
   }),
+  RetainedCopy: object({ cid, reason: text('the number of confirmed replicas, and the state of each other holder') }),
   PinCheck: object({
     cid,
     name: text(),

@@ -7,7 +7,7 @@ import { alertToJson, metricToJson } from '../json/metric.ts'
 import { gcPartsToJson, repoGcText } from '../json/repo-gc.ts'
 import { verifyStepToJson } from '../json/verify.ts'
 import { withPulse } from '../pulse.ts'
-import { flag, isLocal } from '../query.ts'
+import { cidParameter, flag, isLocal } from '../query.ts'
 import { ApiResponse, json, jsonType, noContent } from '../response.ts'
 import { linesOf, listing } from '../stream.ts'
 import type { Handler, RestRoute } from './route.ts'
@@ -29,6 +29,17 @@ const verify: Handler = async ({ cluster, request, query }) => {
   return await listing(request, linesOf(cluster.verify(options), verifyStepToJson))
 }
 
+const retained: Handler = async ({ cluster, request }) =>
+  await listing(request, linesOf(cluster.retained?.() ?? [], ({ cid, reason }) => ({ cid: cid.toString(), reason })))
+
+const release: Handler = async ({ cluster, request, param }) => {
+  const cid = cidParameter(param('cid'))
+  if (await cluster.release?.(cid, request) !== true) {
+    throw new ApiError(404, `this peer does not retain ${cid.toString()}`)
+  }
+  return noContent()
+}
+
 export const healthRoutes: readonly RestRoute[] = [
   ['GET', '/health', () => noContent(), 'health'],
   ['GET', '/health/ready', ({ cluster }) => {
@@ -38,6 +49,8 @@ export const healthRoutes: readonly RestRoute[] = [
   ['GET', '/health/graph', async ({ cluster, request }) => json(graphToJson(await cluster.graph(request))), 'graph'],
   ['GET', '/health/alerts', ({ cluster }) => json(cluster.alerts().map(alertToJson)), 'alerts'],
   ['GET', '/health/bandwidth', ({ cluster }) => json(bandwidthToJson(cluster.bandwidth())), 'bandwidth'],
+  ['GET', '/health/retained', retained, 'retained'],
+  ['DELETE', '/health/retained/:cid', release, 'release'],
   ['GET', '/sync', ({ cluster }) => json(syncToJson(cluster.sync())), 'sync'],
   ['GET', '/storage', async ({ cluster, request }) => json(storageToJson(await cluster.storage(request))), 'storage'],
   ['GET', '/monitor/metrics', ({ cluster }) => json(cluster.metricNames()), 'metricNames'],

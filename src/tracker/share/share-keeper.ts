@@ -89,6 +89,12 @@ class ShareKeeper implements Keeper {
     return this.#share.has(key)
   }
 
+  refusal (cid: CID): string {
+    return this.#later.has(cid.toString())
+      ? 'its size is unknown, because no reachable peer supplied its root block'
+      : `it does not fit into this peer's storage budget of ${this.#share.budget} bytes. Raise pin_tracker.stateless.max_storage (--max-storage), or allocate the pin to another peer`
+  }
+
   async load (): Promise<void> {
     for (const key of await this.#share.load()) this.#leave(CID.parse(key))
   }
@@ -136,8 +142,8 @@ class ShareKeeper implements Keeper {
     if (this.#share.rankOf(cid, isOwed(pin)) < this.#closedAt) {
       if (!this.#fresh.add(cid)) this.#rescan = true
       this.#waiting.wake()
-    }
-    this.#parts.announce(pin, 'remote')
+    } else if (isOwed(pin)) return 'pin'
+    this.#parts.announce(pin, isOwed(pin) ? 'pin_queued' : 'remote')
     return undefined
   }
 
@@ -247,7 +253,7 @@ class ShareKeeper implements Keeper {
           if (found.size <= this.#share.budget) missed++
           if (isOwed(found.pin)) {
             this.#owesMore = true
-            this.#parts.log.warn('%s is allocated to this peer and does not fit into its storage budget', found.pin.cid)
+            this.#parts.refuse(found.pin)
           }
           continue
         }
@@ -292,6 +298,7 @@ class ShareKeeper implements Keeper {
       signal.throwIfAborted()
       this.#parts.log.debug('the size of %s is not known: %s', cid, errorText(error))
       this.#later.add(pin)
+      if (isOwed(pin) && this.#considered.has(key)) this.#parts.refuse(pin)
       return undefined
     }
   }
@@ -321,9 +328,12 @@ class ShareKeeper implements Keeper {
       if (batch.length < batchSize) break
     }
     for await (const pin of this.#parts.pinset.pins({ signal })) {
-      if (
-        !this.#share.has(pin.cid.toString()) && held.has(cidKey(pin.cid), pin.maxDepth) && this.#isWanted(pin)
-      ) this.#leave(pin.cid)
+      const key = pin.cid.toString()
+      if (this.#share.has(key) || !this.#isWanted(pin)) continue
+      if (isOwed(pin)) {
+        // The scan stopped before it reached this pin.
+        if (missed >= misfits && this.#owesMore && !this.#fresh.has(key)) this.#parts.refuse(pin)
+      } else if (held.has(cidKey(pin.cid), pin.maxDepth)) this.#leave(pin.cid)
     }
     this.#parts.log.info('this peer keeps %d of %d bytes', this.#share.used, this.#share.budget)
   }

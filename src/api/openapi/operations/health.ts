@@ -1,7 +1,7 @@
 /** What is said of health, metrics and events. */
 import { eventTypes } from '../../json/events.ts'
 import type { Operation } from '../operation.ts'
-import { answer, inQuery, listing, nothing, value } from '../operation.ts'
+import { answer, cidInPath, inQuery, listing, nothing, value } from '../operation.ts'
 import { local } from '../parameters.ts'
 import { boolean, listOf, mapOf, text } from '../schema.ts'
 import { ref } from '../values.ts'
@@ -28,6 +28,17 @@ export const healthOperations = {
     summary: 'Traffic of this peer',
     answers: { 200: answer('by protocol', mapOf(ref('Bandwidth'))) },
     failures: {}
+  },
+  retained: {
+    summary: 'List the copies that this peer keeps of pins that were moved to other peers',
+    answers: listing('RetainedCopy', 'the retained copies'),
+    failures: {}
+  },
+  release: {
+    summary: 'Unpin a retained copy on this peer, even if no other peer has the content',
+    path: { cid: cidInPath },
+    answers: nothing('the copy was unpinned'),
+    failures: { 400: 'invalid CID', 404: 'this peer does not retain the CID', 500: 'IPFS does not respond' }
   },
   sync: { summary: 'How far the pinset here has come', answers: value('SyncState', 'counts'), failures: {} },
   storage: {

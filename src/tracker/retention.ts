@@ -1,0 +1,124 @@
+/**
+ * Retains the content of pins that were moved to other peers until enough of those peers have it. A peer that was
+ * offline may return with the only copy. If it unpinned that at once, the next garbage collection would delete it.
+ */
+import { CID } from 'multiformats/cid'
+import { backoffTime } from '../backoff.ts'
+import type { AbortOptions, Clock, Logger } from '../component.ts'
+import { errorText } from '../component.ts'
+import type { IpfsConnector } from '../ipfs/ipfs.ts'
+import type { Pin } from '../pin/pin.ts'
+import type { Store, StoreOperation } from '../store/store.ts'
+import { prefixRange } from '../store/store.ts'
+import type { RetainedCopy } from './tracker.ts'
+
+export interface RetentionComponents {
+  readonly connector: Pick<IpfsConnector, 'pinStatus'>
+  /** Returns why this peer must keep its copy of a pin that is allocated to others. @default copies are not retained */
+  readonly reasonToRetain?: ((pin: Pin, options: AbortOptions) => Promise<string | undefined>) | undefined
+  /** Keeps the list of retained copies across restarts. */
+  readonly store?: Store | undefined
+  /** Queues another attempt to unpin a retained copy. */
+  readonly retry: (cid: CID) => void
+  readonly clock: Clock
+  readonly log: Logger
+}
+
+/** The copy must stay. The message gives the reason. */
+export class RetainedError extends Error {
+  override name = 'RetainedError'
+}
+
+const prefix = '/retained/'
+/** Milliseconds between checks. The delay doubles while the list of retained copies does not change. */
+const firstDelay = 60_000
+const longestDelay = 3_600_000
+
+export class Retention {
+  readonly #components: RetentionComponents
+  /** The reason for each retained copy, by CID. */
+  readonly #copies = new Map<string, string>()
+  #unchangedRounds = 0
+  #timer: AbortController | undefined
+  #stopped = false
+
+  constructor (components: RetentionComponents) {
+    this.#components = components
+  }
+
+  /** Queues a check of the copies that were retained before a restart. */
+  async load (): Promise<void> {
+    for await (const keys of this.#components.store?.keys(prefixRange(prefix)) ?? []) {
+      for (const key of keys) this.#copies.set(key.slice(prefix.length), 'retained: not checked since the restart')
+    }
+    this.retryAll()
+  }
+
+  stop (): void {
+    this.#stopped = true
+    this.#timer?.abort()
+  }
+
+  *list (): Generator<RetainedCopy> {
+    for (const [cid, reason] of this.#copies) yield { cid: CID.parse(cid), reason }
+  }
+
+  has (cid: CID): boolean {
+    return this.#copies.size > 0 && this.#copies.has(cid.toString())
+  }
+
+  /** Throws RetainedError if the local IPFS holds the pin and must keep it. */
+  async check (pin: Pin, options: AbortOptions): Promise<void> {
+    const { connector, reasonToRetain } = this.#components
+    if (reasonToRetain === undefined) return
+    const held = await connector.pinStatus(pin, options) !== 'unpinned'
+    const reason = held ? await reasonToRetain(pin, options) : undefined
+    options.signal?.throwIfAborted()
+    if (reason === undefined) return
+    const key = pin.cid.toString()
+    if (!this.#copies.has(key)) this.#changed({ type: 'put', key: prefix + key, value: new Uint8Array(0) })
+    this.#copies.set(key, reason)
+    this.#schedule()
+    throw new RetainedError(reason)
+  }
+
+  /** Called when the copy is unpinned, or is wanted on this peer again. */
+  forget (cid: CID): void {
+    if (!this.has(cid)) return
+    this.#copies.delete(cid.toString())
+    this.#changed({ type: 'del', key: prefix + cid.toString() })
+  }
+
+  retryAll (): void {
+    for (const { cid } of this.list()) this.#components.retry(cid)
+  }
+
+  #changed (operation: StoreOperation): void {
+    const { store, log } = this.#components
+    if (this.#unchangedRounds > 0) {
+      this.#unchangedRounds = 0
+      this.#timer?.abort()
+      this.#timer = undefined
+      this.#schedule()
+    }
+    store?.batch([operation]).catch((error: unknown) => {
+      log.warn('could not store the list of retained copies: %s', errorText(error))
+    })
+  }
+
+  #schedule (): void {
+    if (this.#timer !== undefined || this.#stopped) return
+    const { clock, log } = this.#components
+    const { signal } = this.#timer = new AbortController()
+    clock.sleep(backoffTime(this.#unchangedRounds + 1, firstDelay, longestDelay), { signal }).then(() => {
+      this.#timer = undefined
+      if (this.#unchangedRounds++ > 0 && this.#copies.size > 0) {
+        log.warn(
+          'retaining %d pins that were moved to other peers, because too few of those confirm a replica. `ipfs-cluster-ctl health retained` lists them',
+          this.#copies.size
+        )
+      }
+      this.retryAll()
+    }, () => {})
+  }
+}
