@@ -5,7 +5,14 @@
 export { createPeer } from './cluster/peer.ts'
 export type { Peer } from './cluster/peer.ts'
 export type { PeerComponents, PeerOptions } from './cluster/components.ts'
-export type { Cluster, ClusterEvents, ContentNode, LocalOptions, RemoveOptions } from './cluster/cluster.ts'
+export type {
+  Cluster,
+  ClusterEvents,
+  ContentNode,
+  LocalOptions,
+  RemoveOptions,
+  RepoGcOptions
+} from './cluster/cluster.ts'
 export type { IpfsId, RepoStat } from './ipfs/ipfs.ts'
 export type { Bandwidth } from './transport/transport.ts'
 export type { ConnectGraph, PeerInfo, RepoGc } from './cluster/types.ts'

@@ -6,7 +6,7 @@
  * for await (const added of client.add([{ kind: 'file', path: 'hello.txt', content: new Blob(['hello']) }])) console.log(added.cid)
  */
 import type { Added } from '../adder/adder.ts'
-import type { RemoveOptions } from '../cluster/cluster.ts'
+import type { RemoveOptions, RepoGcOptions } from '../cluster/cluster.ts'
 import type { ConnectGraph, Lacking, Member, PeerInfo, RepoGc, StorageState, SyncState } from '../cluster/types.ts'
 import type { VerifyOptions, VerifyStep } from '../cluster/verify.ts'
 import type { AbortOptions } from '../component.ts'
@@ -194,7 +194,7 @@ export class ClusterClient {
     yield* node.content
   }
 
-  async repoGc (options?: ScopeOptions): Promise<ReadonlyMap<string, RepoGc>> {
+  async repoGc (options?: RepoGcOptions): Promise<ReadonlyMap<string, RepoGc>> {
     return repoGcFromJson(await this.json.repoGc(options))
   }
   /**

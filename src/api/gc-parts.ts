@@ -1,11 +1,11 @@
 /** The report of a garbage collection as answers need it. */
-import type { Cluster, LocalOptions } from '../cluster/cluster.ts'
+import type { Cluster, RepoGcOptions } from '../cluster/cluster.ts'
 import type { RepoGc } from '../cluster/types.ts'
 
 /** In parts as they come, or at its end from a cluster that gives none. */
 export async function* gcPartsOf (
   cluster: Pick<Cluster, 'repoGc' | 'repoGcParts'>,
-  options: LocalOptions
+  options: RepoGcOptions
 ): AsyncGenerator<RepoGc> {
   if (cluster.repoGcParts === undefined) yield* (await cluster.repoGc(options)).values()
   else yield* cluster.repoGcParts(options)

@@ -59,6 +59,11 @@ export interface LocalOptions extends AbortOptions {
   readonly local?: boolean | undefined
 }
 
+export interface RepoGcOptions extends LocalOptions {
+  /** Do not wait for adds in progress on peers with kubo. Their content may be lost. @default false */
+  readonly force?: boolean | undefined
+}
+
 export interface RemoveOptions extends AbortOptions {
   /** With Raft: remove the peer even if the remaining reachable voters lack a majority. @default false */
   readonly force?: boolean | undefined
@@ -124,7 +129,7 @@ export interface Cluster {
   bandwidth: () => ReadonlyMap<string, Bandwidth>
   metricNames: () => readonly string[]
   metrics: (name: string) => readonly Metric[]
-  repoGc: (options?: LocalOptions) => Promise<ReadonlyMap<string, RepoGc>>
+  repoGc: (options?: RepoGcOptions) => Promise<ReadonlyMap<string, RepoGc>>
   /** Looks whether the IPFS of this peer has what it is to keep, and mends it if asked to. @default it cannot */
   verify?: ((options?: VerifyOptions) => AsyncIterable<VerifyStep>) | undefined
   /**
@@ -132,7 +137,7 @@ export interface Cluster {
    * has its error.
    * @default repoGc, at its end
    */
-  repoGcParts?: ((options?: LocalOptions) => AsyncIterable<RepoGc>) | undefined
+  repoGcParts?: ((options?: RepoGcOptions) => AsyncIterable<RepoGc>) | undefined
 
   addEventListener: <K extends keyof ClusterEvents>(type: K, listener: (event: ClusterEvents[K]) => void) => void
   removeEventListener: <K extends keyof ClusterEvents>(type: K, listener: (event: ClusterEvents[K]) => void) => void

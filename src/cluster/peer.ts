@@ -21,7 +21,7 @@ import type { Bandwidth } from '../transport/transport.ts'
 import { version } from '../version.ts'
 import { assemblePeer, type PeerParts } from './assembly.ts'
 import type { AnnounceOptions } from './background.ts'
-import type { Cluster, ClusterEvents, ContentNode, LocalOptions, RemoveOptions } from './cluster.ts'
+import type { Cluster, ClusterEvents, ContentNode, LocalOptions, RemoveOptions, RepoGcOptions } from './cluster.ts'
 import type { PeerComponents, PeerContext, PeerOptions } from './components.ts'
 import { connectGraph } from './graph.ts'
 import { removePeer } from './remove-peer.ts'
@@ -266,13 +266,13 @@ class ClusterPeer implements Peer {
   metrics (name: string): readonly Metric[] {
     return this.#context.monitor.latestValid(name)
   }
-  async repoGc (options?: LocalOptions): Promise<ReadonlyMap<string, RepoGc>> {
+  async repoGc (options?: RepoGcOptions): Promise<ReadonlyMap<string, RepoGc>> {
     return await repoGc(this.#context, options)
   }
   verify (options?: VerifyOptions): AsyncIterable<VerifyStep> {
     return verifyPins(this.#context, options)
   }
-  repoGcParts (options?: LocalOptions): AsyncIterable<RepoGc> {
+  repoGcParts (options?: RepoGcOptions): AsyncIterable<RepoGc> {
     return repoGcParts(this.#context, options)
   }
 

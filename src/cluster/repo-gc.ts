@@ -1,12 +1,11 @@
 /** Garbage collection of the IPFS of each member, one after another. Millions of blocks may go: reports come in parts. */
 import { Channel } from '../adder/channel.ts'
-import type { AbortOptions } from '../component.ts'
 import { errorText } from '../component.ts'
 import { InvalidValueError } from '../errors.ts'
 import type { RepoGcKey } from '../ipfs/ipfs.ts'
 import { packKeys, unpackKeys } from '../rpc/gc-report.ts'
 import { anySignal } from '../signals.ts'
-import type { LocalOptions } from './cluster.ts'
+import type { RepoGcOptions } from './cluster.ts'
 import type { PeerContext } from './components.ts'
 import { isAuthorizationError } from './errors.ts'
 import type { RepoGc } from './types.ts'
@@ -47,13 +46,13 @@ async function takeAll (keys: AsyncIterable<RepoGcKey>, waiting: Waiting): Promi
  */
 export async function* repoGcHere (
   { self, options: { peername }, connector }: Pick<Parts, 'self' | 'options' | 'connector'>,
-  { signal }: AbortOptions = {}
+  { signal, force }: Omit<RepoGcOptions, 'local'> = {}
 ): AsyncGenerator<RepoGc, void> {
   const part = (keys: readonly RepoGcKey[], error = ''): RepoGc => ({ peer: self, peerName: peername, keys, error })
   const left = new AbortController()
   const waiting: Waiting = new Channel(Infinity)
   const either = anySignal([signal, left.signal])
-  const taking = takeAll(connector.repoGc({ signal: either }), waiting)
+  const taking = takeAll(connector.repoGc({ signal: either, force }), waiting)
   try {
     for await (const keys of waiting) yield part(keys instanceof Uint8Array ? unpackKeys(keys) : keys)
     yield part([])
@@ -72,7 +71,7 @@ export async function* repoGcHere (
  */
 export async function* repoGcParts (
   parts: Parts,
-  { local = false, signal }: LocalOptions = {}
+  { local = false, force, signal }: RepoGcOptions = {}
 ): AsyncGenerator<RepoGc, void> {
   const { self, consensus, monitor, rpc, log } = parts
   const members = local ? [self] : await consensus.peerset.peers()
@@ -82,7 +81,7 @@ export async function* repoGcParts (
     try {
       for await (
         const report of peer.equals(self)
-          ? repoGcHere(parts, { signal })
+          ? repoGcHere(parts, { signal, force })
           : rpc.stream(peer, 'Cluster.RepoGCLocal', [{}], { signal })
       ) yield { ...report, peer }
     } catch (error) {
@@ -109,5 +108,5 @@ export async function wholeReports (parts: AsyncIterable<RepoGc>): Promise<Reado
 }
 
 /** Collects as `repoGcParts` does, and tells at the end. */
-export const repoGc = async (parts: Parts, options?: LocalOptions): Promise<ReadonlyMap<string, RepoGc>> =>
+export const repoGc = async (parts: Parts, options?: RepoGcOptions): Promise<ReadonlyMap<string, RepoGc>> =>
   await wholeReports(repoGcParts(parts, options))

@@ -1,9 +1,10 @@
 /**
- * Whether this peer has what it should keep: the pin in its IPFS, and the blocks below it. It fetches nothing to find
- * out. A repair has the tracker pin what is not pinned, and fetches missing blocks below what is. It never removes a
- * pin, and pins nothing twice.
+ * Checks that the local IPFS holds every pin allocated to this peer, and that its blocks match their CIDs. The check
+ * fetches nothing. A repair pins what is not pinned, fetches missing blocks and replaces corrupt ones. It never removes
+ * a pin.
  */
 import type { CID } from 'multiformats/cid'
+import * as raw from 'multiformats/codecs/raw'
 import { Channel } from '../adder/channel.ts'
 import { backoffTime } from '../backoff.ts'
 import type { AbortOptions } from '../component.ts'
@@ -14,6 +15,7 @@ import type { Pin } from '../pin/pin.ts'
 import { isAllocatedTo } from '../pin/pin.ts'
 import type { TrackerStatus } from '../pin/status.ts'
 import { abortWith, within } from '../signals.ts'
+import { BlockRepair } from './block-repair.ts'
 import type { PeerContext } from './components.ts'
 
 type Parts = Pick<PeerContext, 'self' | 'connector' | 'consensus' | 'tracker' | 'clock'>
@@ -32,6 +34,8 @@ export interface PinCheck {
   readonly status: TrackerStatus
   /** Blocks that were not here; there may be more beneath them. Undefined where nobody looked. */
   readonly missing?: number | undefined
+  /** Blocks whose stored bytes do not match their CID. Undefined if none were found. */
+  readonly corrupt?: number | undefined
   /** Undefined where nobody tried. */
   readonly mended?: boolean | undefined
   readonly error: string
@@ -48,6 +52,22 @@ export interface VerifyProgress {
 }
 
 export type VerifyStep = { readonly pin: PinCheck } | { readonly progress: VerifyProgress }
+
+/** The result of reading the blocks of a pin. */
+interface Damage extends Pick<PinCheck, 'missing' | 'corrupt' | 'error'> {
+  /** One of the bad blocks, if there are any. A block that may have links is preferred. */
+  readonly block?: CID | undefined
+}
+
+/** A pin whose repair is in progress. */
+interface Repair {
+  readonly pin: Pin
+  /** Its status if the repair fails. */
+  readonly status: TrackerStatus
+  readonly damage?: Damage | undefined
+  /** The corrupt blocks for which another peer has supplied a copy. */
+  readonly replaced: readonly CID[]
+}
 
 /** Pins looked at together, and blocks of each. */
 const pinsTogether = 8
@@ -95,8 +115,8 @@ class Verification {
   readonly #parts: Parts
   readonly #wanted: VerifyOptions
   readonly #signal: AbortSignal
-  /** The tracker is at them. */
-  readonly #coming: Pin[] = []
+  readonly #repairs: Repair[] = []
+  readonly #blocks: BlockRepair
   #checked = 0
   #damaged = 0
   #mended = 0
@@ -106,6 +126,7 @@ class Verification {
     this.#parts = parts
     this.#wanted = wanted
     this.#signal = signal
+    this.#blocks = new BlockRepair(parts.connector, signal)
   }
 
   /** Never rejects: what ends it ends the steps. */
@@ -124,8 +145,10 @@ class Verification {
         await this.#check(pin)
         this.#checked++
       })
-      await forEachConcurrently(this.#coming, outcomesTogether, async (pin) => {
-        await this.#outcome(pin)
+      await this.#blocks.flush()
+      this.#signal.throwIfAborted()
+      await forEachConcurrently(this.#repairs, outcomesTogether, async (repair) => {
+        await this.#outcome(repair)
       })
       await this.#tell()
       this.steps.end()
@@ -151,100 +174,133 @@ class Verification {
   }
 
   async #check (pin: Pin): Promise<void> {
-    const { self, tracker } = this.#parts
+    const { self, connector, tracker } = this.#parts
+    const { full = false, repair = false } = this.#wanted
     if (!isAllocatedTo(pin, self)) return
-    const { status, error } = await tracker.status(pin.cid, { signal: this.#signal })
-    if (settled.has(status) || (status === 'pinned' && this.#wanted.full !== true)) return
-    if (status === 'cluster_error') {
-      await this.#report(pin, { status, error })
-    } else if (status !== 'pinned' && this.#wanted.repair === true) {
-      // At once: until it is pinned, a collection may take what is still here.
-      await tracker.recover(pin.cid, { signal: this.#signal })
+    const found = await tracker.status(pin.cid, { signal: this.#signal })
+    if (settled.has(found.status) || (found.status === 'pinned' && !full)) return
+    if (found.status === 'cluster_error') {
       this.#damaged++
-      this.#coming.push(pin)
+      await this.#report(pin, { status: found.status, error: found.error })
+      return
+    }
+    const isRecovering = repair && found.status !== 'pinned'
+    // At once: until it is pinned, a collection may take what is still here.
+    if (isRecovering) await tracker.recover(pin.cid, { signal: this.#signal })
+    // Pinning is a complete repair only if the IPFS checks the blocks by itself.
+    const damage: Damage = isRecovering && connector.markDamaged === undefined ? { error: '' } : await this.#read(pin)
+    if (found.status === 'pinned' && damage.block === undefined) return
+    this.#damaged++
+    const isFailed = await this.#mark(pin, damage)
+    const status = isFailed ? 'pin_error' : found.status
+    const { missing, corrupt } = damage
+    if (!repair) {
+      await this.#report(pin, { status, missing, corrupt, error: damage.error || found.error })
+    } else if (isRecovering && !isFailed && corrupt === undefined) {
+      this.#repairs.push({ pin, status, replaced: [] })
     } else {
-      const { missing, unreadable } = await this.#missing(pin)
-      if (status !== 'pinned') await this.#report(pin, { status, missing, error })
-      else if (missing > 0) {
-        await this.#report(pin, {
-          status,
-          missing,
-          error: unreadable,
-          ...this.#wanted.repair === true ? await this.#fetch(pin) : {}
-        })
+      try {
+        this.#repairs.push({ pin, status, damage, replaced: await this.#fetch(pin) })
+      } catch (error) {
+        this.#signal.throwIfAborted()
+        await this.#report(pin, { status, missing, corrupt, mended: false, error: errorText(error) })
       }
     }
   }
 
+  /** Reports damage to an IPFS that does not notice it. Returns true if that turns its pin into a `pin_error`. */
+  async #mark (pin: Pin, { block, corrupt }: Damage): Promise<boolean> {
+    const { connector, tracker, consensus: { log: { pinset } } } = this.#parts
+    if (block === undefined || connector.markDamaged === undefined) return false
+    const isHeld = await connector.pinStatus(pin, { signal: this.#signal }) !== 'unpinned'
+    // The pin may have been changed or removed while its blocks were read.
+    const current = await pinset.get(pin.cid, { signal: this.#signal })
+    if (current === undefined || (!isHeld && corrupt === undefined)) return false
+    connector.markDamaged(pin.cid, block)
+    if (isHeld) tracker.track(current)
+    return isHeld
+  }
+
   async #report ({ cid, name }: Pin, found: Omit<PinCheck, 'cid' | 'name'>): Promise<void> {
-    this.#damaged++
     if (found.mended === true) this.#mended++
     await this.steps.push({ pin: { cid, name, ...found } })
   }
 
   /** Waits until the tracker has pinned it, or has not been able to. */
-  async #outcome (pin: Pin): Promise<void> {
-    const { clock, tracker } = this.#parts
+  async #outcome ({ pin, status: failed, damage, replaced }: Repair): Promise<void> {
+    const { clock, connector, tracker } = this.#parts
+    const counts = { missing: damage?.missing, corrupt: damage?.corrupt }
+    const failure = this.#blocks.failure(replaced)
+    if (failure !== undefined) {
+      await this.#report(pin, { ...counts, status: failed, mended: false, error: failure })
+      return
+    }
+    if (damage !== undefined) {
+      connector.markDamaged?.(pin.cid, undefined)
+      await tracker.recover(pin.cid, { signal: this.#signal })
+    }
     for (let looks = 1;; looks++) {
       const { status, error } = await tracker.status(pin.cid, { signal: this.#signal })
       if (status !== 'pinning' && status !== 'pin_queued') {
         // Somebody may have unpinned it meanwhile.
-        const mended = status === 'pinned' || settled.has(status)
-        if (mended) this.#mended++
-        await this.steps.push({ pin: { cid: pin.cid, name: pin.name, status, mended, error } })
+        await this.#report(pin, { ...counts, status, mended: status === 'pinned' || settled.has(status), error })
         return
       }
       await clock.sleep(backoffTime(looks, 50, tick), { signal: this.#signal })
     }
   }
 
-  /** The block, if it is here and can be read. An IPFS that does not answer is an error, and no missing block. */
-  async #local (
-    cid: CID,
-    options: AbortOptions,
-    onUnreadable: (reason: string) => void = () => {}
-  ): Promise<Uint8Array | undefined> {
+  /** Returns the local block, or the error if it is corrupt or unreadable. Rejects if the IPFS is unreachable. */
+  async #local (cid: CID, options: AbortOptions): Promise<Uint8Array | Error | undefined> {
     try {
       return await this.#parts.connector.blockGetLocal(cid, options)
     } catch (error) {
-      if (!(error instanceof Error && error.name === 'IpfsError')) throw error
-      onUnreadable(error.message)
-      return undefined
+      if (error instanceof Error && (isCorrupt(error) || ['IpfsError', 'DecodeError'].includes(error.name))) {
+        return error
+      }
+      throw error
     }
   }
 
-  /** How many blocks are not here, and why one of them could not be read. */
-  async #missing (pin: Pin): Promise<{ readonly missing: number, readonly unreadable: string }> {
-    if (
-      await this.#parts.connector.isWhole?.(pin, {
-        signal: this.#signal,
-        onBytes: (bytes) => {
-          this.#bytes += bytes
-        }
-      }) === true
-    ) return { missing: 0, unreadable: '' }
-    const { cid: root, maxDepth } = pin
+  /** Reads every block of the pin. An unreadable block counts as missing. */
+  async #read ({ cid: root, maxDepth }: Pin): Promise<Damage> {
     let missing = 0
-    let unreadable = ''
+    let corrupt: number | undefined
+    let error = ''
+    let block: CID | undefined
     await walkDag(root, async (cid, options) => {
-      const bytes = await this.#local(cid, options, (reason) => {
-        unreadable ||= reason
-      })
-      if (bytes === undefined) missing++
-      this.#bytes += bytes?.length ?? 0
-      return bytes
+      const local = await this.#local(cid, options)
+      if (local instanceof Uint8Array) {
+        this.#bytes += local.length
+        return local
+      }
+      if (isCorrupt(local)) corrupt = (corrupt ?? 0) + 1
+      else missing++
+      error ||= local?.message ?? ''
+      if (block === undefined || block.code === raw.code) block = cid
+      return undefined
     }, { maxDepth, signal: this.#signal, concurrency: blocksTogether, ignoreBroken: true })
-    return { missing, unreadable }
+    return { missing, corrupt, error, block }
   }
 
-  /** Fetches what is missing beneath a pin, which protects it from then on. */
-  async #fetch ({ cid: root, maxDepth }: Pin): Promise<Pick<PinCheck, 'mended' | 'error'>> {
+  /** Stores the missing blocks of a pin, and queues copies of the corrupt ones, whose CIDs it returns. */
+  async #fetch ({ cid: root, maxDepth }: Pin): Promise<readonly CID[]> {
     const { connector, clock } = this.#parts
-    try {
-      await walkDag(root, async (cid, options) => {
-        const here = await this.#local(cid, options)
-        if (here !== undefined) return here
-        const bytes = await within(clock, blockTimeout, options, async (abort) => await connector.blockGet(cid, abort))
+    const replaced: CID[] = []
+    await walkDag(root, async (cid, options) => {
+      const local = await this.#local(cid, options)
+      if (local instanceof Uint8Array) return local
+      // Putting does not overwrite an unreadable block, and it may be intact.
+      if (local !== undefined && !isCorrupt(local)) throw local
+      const bytes = await within(clock, blockTimeout, options, async (abort) => await connector.blockGet(cid, abort))
+        .catch((cause: unknown) => {
+          if (!isCorrupt(cause)) throw cause
+          throw new Error(
+            `block ${cid} is corrupt, and no peer supplied a copy: repair again when a pinswarm peer that has it is online`,
+            { cause }
+          )
+        })
+      if (local === undefined) {
         // What comes from members has not been stored by being read.
         for await (const _ of connector.blockPutStream(
           (async function* () {
@@ -252,12 +308,14 @@ class Verification {
           })(),
           options
         )) { /* until it is */ }
-        return bytes
-      }, { maxDepth, signal: this.#signal, concurrency: blocksTogether, ignoreBroken: true })
-      return { mended: true, error: '' }
-    } catch (error) {
-      this.#signal.throwIfAborted()
-      return { mended: false, error: errorText(error) }
-    }
+      } else {
+        replaced.push(cid)
+        await this.#blocks.add({ cid, bytes })
+      }
+      return bytes
+    }, { maxDepth, signal: this.#signal, concurrency: blocksTogether, ignoreBroken: true })
+    return replaced
   }
 }
+
+const isCorrupt = (error: unknown): boolean => error instanceof Error && error.name === 'CorruptBlockError'

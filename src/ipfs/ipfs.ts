@@ -50,6 +50,13 @@ export interface GcOptions extends AbortOptions {
    * false
    */
   keepRecent?: boolean | undefined
+  /** Collect at once, even if that deletes blocks of adds in progress. Only kubo needs to wait for them. @default false */
+  force?: boolean | undefined
+}
+
+export interface BlockPutOptions extends AbortOptions {
+  /** The peer that sends the blocks of an add. @default the blocks are not part of an add */
+  readonly caller?: PeerId | undefined
 }
 
 export interface IpfsConnector extends Startable {
@@ -73,8 +80,8 @@ export interface IpfsConnector extends Startable {
   /** Status of one pin, asked in the pin's own mode. */
   pinStatus: (pin: Pin, options?: AbortOptions) => Promise<IpfsPinStatus>
   /**
-   * True only if every block of the pin is certainly here. Reads them, and fetches none. `onBytes` gets how many more
-   * were read. @default it is not known
+   * True only if every block of the pin is present. Fetches nothing and does not check hashes. `onBytes` receives the
+   * number of bytes read since its last call. @default it is not known
    */
   isWhole?:
     | ((pin: Pin, options: AbortOptions & { readonly onBytes: (bytes: number) => void }) => Promise<boolean>)
@@ -102,9 +109,22 @@ export interface IpfsConnector extends Startable {
   feed?: ((nodes: readonly IpfsId[]) => void) | undefined
   /** CID at the end of /ipfs/<cid>/… , /ipns/… or /ipld/… */
   resolve: (path: string, options?: AbortOptions) => Promise<CID>
-  /** Stores blocks as they come, with backpressure; yields each CID once it is stored. No GC protection. */
-  blockPutStream: (blocks: AsyncIterable<Block>, options?: AbortOptions) => AsyncIterable<CID>
-  /** The block from the local repository only; undefined when it is not there. */
+  /** Stores blocks as they come, with backpressure; yields each CID once it is stored. */
+  blockPutStream: (blocks: AsyncIterable<Block>, options?: BlockPutOptions) => AsyncIterable<CID>
+  /**
+   * Overwrites corrupt blocks with these intact copies. May delete other corrupt blocks.
+   * @default the IPFS drops corrupt blocks when it reads them
+   */
+  replaceBlocks?: ((blocks: readonly Block[], options?: AbortOptions) => Promise<void>) | undefined
+  /**
+   * Records that `block` is corrupt or missing, so that `pin` rejects for `root` until its content is intact. Without a
+   * block, removes the record. @default the IPFS tracks damage by itself
+   */
+  markDamaged?: ((root: CID, block: CID | undefined) => void) | undefined
+  /**
+   * The block from the local repository only; undefined when it is not there. Never returns bytes that do not match the
+   * CID: a corrupt block is undefined or an error named `CorruptBlockError`.
+   */
   blockGetLocal: (cid: CID, options?: AbortOptions) => Promise<Uint8Array | undefined>
   /** The block from wherever it can be had. */
   blockGet: (cid: CID, options?: AbortOptions) => Promise<Uint8Array>

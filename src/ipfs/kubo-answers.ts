@@ -123,6 +123,9 @@ export function decodeGcLine (value: unknown): RepoGcKey {
   return { key: typeof link === 'string' ? cidFrom(link) : undefined, error: typeof error === 'string' ? error : '' }
 }
 
+/** Returns the message in one line of `repo/verify`. Progress lines have an empty one. */
+export const decodeVerifyLine = (value: unknown): string => text(value, 'Msg')
+
 export const decodeSwarmPeers = (value: unknown): readonly PeerId[] =>
   list(value, 'Peers').map((peer) => peerFrom(text(peer, 'Peer')))
 

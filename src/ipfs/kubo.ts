@@ -9,12 +9,13 @@ import { InvalidConfigError } from '../errors.ts'
 import type { Measures } from '../observations/measures.ts'
 import { newMeasures } from '../observations/measures.ts'
 import type { Pin } from '../pin/pin.ts'
+import { pinWith } from '../pin/pin.ts'
 import { batches } from './batches.ts'
-import { inlineBlock, maxBlockSize } from './block.ts'
+import { inlineBlock } from './block.ts'
 import { withinDisk } from './disk-room.ts'
 import { BlockMismatchError, BlockNotFoundError, UnpinDisabledError } from './errors.ts'
 import type { IpfsId, RepoGcKey, RepoStat } from './ipfs.ts'
-import type { Block, IpfsConnector, IpfsPinStatus, PinProgressOptions } from './ipfs.ts'
+import type { Block, BlockPutOptions, GcOptions, IpfsConnector, IpfsPinStatus, PinProgressOptions } from './ipfs.ts'
 import {
   decodeBlockPut,
   decodeGcLine,
@@ -26,12 +27,15 @@ import {
   decodeSwarmPeers
 } from './kubo-answers.ts'
 import { blockPutPath, carOf, importPath, isSmallLeaf, multipartOf } from './kubo-blocks.ts'
+import { DamagedPins, deleteCorruptBlocks } from './kubo-damage.ts'
 import type { FreeAt } from './kubo-disk.ts'
 import { kuboDiskFree } from './kubo-disk.ts'
+import { GcRefusedError, KuboGcGuard } from './kubo-gc-guard.ts'
 import type { KuboAsk, KuboCall, KuboPost } from './kubo-http.ts'
 import { IpfsError, IpfsUnreachableError, KuboHttp, unixProtocol } from './kubo-http.ts'
 import { kuboLogin, refusedLogin } from './kubo-login.ts'
 import { KuboPins } from './kubo-pins.ts'
+import { readBlock, storedBlocks } from './kubo-read.ts'
 import { hasWholeDag } from './kubo-whole.ts'
 
 /** Times in ms. */
@@ -102,6 +106,9 @@ export class KuboConnector implements IpfsConnector {
   readonly #log: Logger
   readonly #measures: Measures
   readonly #pins: KuboPins
+  readonly #guard: KuboGcGuard
+  readonly #damaged = new DamagedPins(async (cid, options) => await this.blockGetLocal(cid, options))
+  readonly #isLoopback: boolean
   readonly #requestTimeout: number
   readonly #background = new Set<Promise<void>>()
   readonly #stopped = new AbortController()
@@ -142,6 +149,13 @@ export class KuboConnector implements IpfsConnector {
         requestTimeout: this.#requestTimeout
       }
     )
+    this.#isLoopback = /^http\+unix:|\/\/(127\.[\d.]+|\[::1\]|localhost):/.test(origin)
+    this.#guard = new KuboGcGuard({
+      clock,
+      stored: async (cids, abort) => await storedBlocks(this.#http, cids, this.#call(abort)),
+      isPinned: async (cid, abort) => await this.#pins.status(pinWith(cid), abort) !== 'unpinned',
+      isWhole: async (cid, abort) => await hasWholeDag(this.#http, cid, this.#call(abort), () => {})
+    })
   }
 
   async start (): Promise<void> {}
@@ -166,10 +180,22 @@ export class KuboConnector implements IpfsConnector {
     } finally {
       this.#pinning--
     }
+    this.#guard.pinned(pin.cid)
+    await this.#damaged.check(pin, options)
   }
 
   async pinLocal (cids: readonly CID[], options: AbortOptions = {}): Promise<void> {
+    if (cids.some((cid) => this.#damaged.has(cid))) throw new Error('a damaged pin must be checked by itself')
     await this.#pins.pinLocal(cids, options)
+    for (const cid of cids) this.#guard.pinned(cid)
+  }
+
+  awaits (roots: () => Iterable<CID>): void {
+    this.#guard.awaits(roots)
+  }
+
+  markDamaged (root: CID, block: CID | undefined): void {
+    this.#damaged.mark(root, block)
   }
 
   #connectOrigins (origins: readonly Multiaddr[]): void {
@@ -188,6 +214,7 @@ export class KuboConnector implements IpfsConnector {
   async unpin (cid: CID, options: AbortOptions = {}): Promise<void> {
     if (this.#options.unpinDisable === true) throw new UnpinDisabledError()
     await this.#pins.unpin(cid, options)
+    this.#damaged.mark(cid, undefined)
   }
 
   async isWhole (
@@ -233,12 +260,23 @@ export class KuboConnector implements IpfsConnector {
     const ask = async (path: string): Promise<unknown> => await this.#http.value(path, this.#call(options))
     const [stat, free] = await Promise.all([
       ask('repo/stat?size-only=true'),
-      kuboDiskFree(ask, this.#options.freeAt ?? nowhere, options)
+      kuboDiskFree(ask, this.#options.freeAt ?? nowhere, { signal: options?.signal, isLoopback: this.#isLoopback })
     ])
     return withinDisk(decodeRepoStat(stat), free)
   }
 
-  async *repoGc (options?: AbortOptions): AsyncGenerator<RepoGcKey> {
+  async *repoGc (options: GcOptions = {}): AsyncGenerator<RepoGcKey> {
+    const damaged = options.force === true ? [] : this.#damaged.withBadLinks()
+    if (damaged.length > 0) {
+      throw new GcRefusedError(
+        `it could delete intact blocks of damaged pins (${damaged.slice(0, 10).join(', ')})`,
+        'Run ipfs-cluster-ctl ipfs verify --repair, remove these pins'
+      )
+    }
+    yield* this.#guard.collect(() => this.#collect(options), options)
+  }
+
+  async *#collect (options: AbortOptions): AsyncGenerator<RepoGcKey> {
     try {
       for await (const line of this.#http.values(
         'repo/gc?stream-errors=true',
@@ -266,16 +304,31 @@ export class KuboConnector implements IpfsConnector {
     return decodeResolved(await this.#http.value(`resolve?arg=${encodeURIComponent(path)}`, this.#call(options)))
   }
 
-  async *blockPutStream (blocks: AsyncIterable<Block>, options?: AbortOptions): AsyncGenerator<CID> {
-    for await (const batch of batches(blocks, ({ bytes }) => bytes.length, putBatch)) {
-      const small = this.#imports && this.#pinning === 0 ? batch.filter(isSmallLeaf) : []
-      const isImported = small.length >= fewestImported && await this.#import(small, options)
-      if (isImported) { for (const { cid } of small) yield cid }
-      const left = isImported ? batch.filter((block) => !isSmallLeaf(block)) : batch
-      for (const [path, group] of Map.groupBy(left.filter(({ cid }) => inlineBlock(cid) === undefined), blockPutPath)) {
-        yield* this.#put(path, group, options)
-      }
-      for (const { cid } of left) if (inlineBlock(cid) !== undefined) yield cid
+  async *blockPutStream (blocks: AsyncIterable<Block>, options: BlockPutOptions = {}): AsyncGenerator<CID> {
+    const source = batches(blocks, ({ bytes }) => bytes.length, putBatch)
+    // Blocks that are fetched for a pin must not wait for a collection: kubo makes the collection wait for that pin.
+    if (options.caller === undefined) { for await (const batch of source) yield* this.#putBatch(batch, options) }
+    else yield* this.#guard.upload(source, (batch) => this.#putBatch(batch, options), options)
+  }
+
+  async *#putBatch (batch: readonly Block[], options: AbortOptions): AsyncGenerator<CID> {
+    const small = this.#imports && this.#pinning === 0 ? batch.filter(isSmallLeaf) : []
+    const isImported = small.length >= fewestImported && await this.#import(small, options)
+    if (isImported) { for (const { cid } of small) yield cid }
+    const left = isImported ? batch.filter((block) => !isSmallLeaf(block)) : batch
+    for (const [path, group] of Map.groupBy(left.filter(({ cid }) => inlineBlock(cid) === undefined), blockPutPath)) {
+      yield* this.#put(path, group, options)
+    }
+    for (const { cid } of left) if (inlineBlock(cid) !== undefined) yield cid
+  }
+
+  async replaceBlocks (blocks: readonly Block[], options: AbortOptions = {}): Promise<void> {
+    await deleteCorruptBlocks(this.#http, this.#call(options), this.#log)
+    for (const block of blocks) {
+      // Kubo's cache lists a deleted block until a read misses it, and ignores a put until then.
+      if (await this.blockGetLocal(block.cid, options) !== undefined) continue
+      for await (const _ of this.#putBatch([block], options));
+      if (await this.blockGetLocal(block.cid, options) === undefined) throw new BlockNotFoundError(block.cid)
     }
   }
 
@@ -324,24 +377,12 @@ export class KuboConnector implements IpfsConnector {
   }
 
   async blockGetLocal (cid: CID, options?: AbortOptions): Promise<Uint8Array | undefined> {
-    const inline = inlineBlock(cid)
-    if (inline !== undefined) return inline
-    try {
-      return await this.#http.all(`block/get?arg=${cid}&offline=true`, this.#call(options), 2 * maxBlockSize)
-    } catch (error) {
-      if (error instanceof IpfsError && /not find|not found/.test(error.reason)) return undefined
-      throw error
-    }
+    return await readBlock(this.#http, cid, 'local', this.#call(options))
   }
 
   async blockGet (cid: CID, options?: AbortOptions): Promise<Uint8Array> {
-    try {
-      return inlineBlock(cid) ?? await this.#http.all(`block/get?arg=${cid}`, this.#call(options), 2 * maxBlockSize)
-    } catch (error) {
-      if (error instanceof IpfsError && /not find|not found/.test(error.reason)) {
-        throw new BlockNotFoundError(cid, { cause: error })
-      }
-      throw error
-    }
+    const bytes = await readBlock(this.#http, cid, 'network', this.#call(options))
+    if (bytes === undefined) throw new BlockNotFoundError(cid)
+    return bytes
   }
 }

@@ -5,6 +5,7 @@ import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions, Clock, ComponentLogger, Logger } from '../component.ts'
 import { errorText, systemClock, timeSince } from '../component.ts'
+import { limitedLog } from '../limited-log.ts'
 import type { Pin } from '../pin/pin.ts'
 import { replacing } from '../replacing.ts'
 import { abortWith } from '../signals.ts'
@@ -46,6 +47,7 @@ class Feeder {
   readonly #members: MemberBlocks
   readonly #clock: Clock
   readonly #log: Logger
+  readonly #readErrors: Logger
   readonly #options: WithMembersOptions
 
   constructor (
@@ -56,6 +58,7 @@ class Feeder {
     this.#members = members
     this.#clock = clock
     this.#log = logger.forComponent('ipfshttp')
+    this.#readErrors = limitedLog(this.#log, clock.now)
     this.#options = options
   }
 
@@ -100,16 +103,32 @@ class Feeder {
 
   /** An IPFS that has the root and makes progress needs no help. A walk would read everything that it has. */
   async #untilStuck (pin: Pin, grown: () => number, signal: AbortSignal): Promise<void> {
-    if (await this.#connector.blockGetLocal(pin.cid, { signal }) === undefined) return
+    if (await this.#read(pin.cid, { signal }) === undefined) return
     const quiet = this.#options.quiet ?? 1500
     for (let left = quiet; left > 0; left = quiet - timeSince(this.#clock, grown())) {
       await this.#clock.sleep(Math.min(left, quiet), { signal })
     }
   }
 
+  /**
+   * Returns the local block, or a member's copy if the local one is corrupt or unreadable. Kubo does not search its
+   * network for a block that it believes it has.
+   */
+  async #read (cid: CID, options: AbortOptions): Promise<Uint8Array | undefined> {
+    try {
+      return await this.#connector.blockGetLocal(cid, options)
+    } catch (error) {
+      if (!(error instanceof Error && ['CorruptBlockError', 'IpfsError'].includes(error.name))) throw error
+      this.#readErrors.warn('requesting a block from other peers: %s', error.message)
+      const bytes = await this.#members.fetchNow(cid, options)
+      if (bytes === undefined) throw error
+      return bytes
+    }
+  }
+
   /** The block, stored in the IPFS. */
   async #here (cid: CID, from: readonly PeerId[], signal: AbortSignal): Promise<Uint8Array> {
-    const local = await this.#connector.blockGetLocal(cid, { signal })
+    const local = await this.#read(cid, { signal })
     if (local !== undefined) return local
     const bytes = await this.#members.fetchNow(cid, { from, signal })
     if (bytes === undefined) throw new BlockNotFoundError(cid)
@@ -132,7 +151,7 @@ class Feeder {
    * searches.
    */
   async blockGet (cid: CID, { signal }: AbortOptions = {}): Promise<Uint8Array> {
-    const local = await this.#connector.blockGetLocal(cid, { signal })
+    const local = await this.#read(cid, { signal })
     if (local !== undefined) return local
     const other = new AbortController()
     const part = abortWith(other, signal)

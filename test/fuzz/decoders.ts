@@ -367,7 +367,8 @@ const kuboAnswers: ReadonlyArray<(value: unknown) => unknown> = [
   kubo.decodeSwarmPeers,
   kubo.decodeResolved,
   kubo.decodeDagStat,
-  kubo.decodeBlockPut
+  kubo.decodeBlockPut,
+  kubo.decodeVerifyLine
 ]
 /** Answers of kubo, each read as any of them: the first byte says which. */
 const kuboAnswer: Decoder = {

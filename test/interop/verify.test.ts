@@ -1,9 +1,7 @@
 /** A real kubo that lost pins, blocks, and blocks beneath pins; another one still has some of it. */
 import { multiaddr } from '@multiformats/multiaddr'
-import { base32upper } from 'multiformats/bases/base32'
 import { CID } from 'multiformats/cid'
-import { readdir, rm } from 'node:fs/promises'
-import { join } from 'node:path'
+import { rm } from 'node:fs/promises'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { nodeKuboPost } from '../../node/ipfs/kubo-post.ts'
 import type { PinCheck, VerifyOptions } from '../../src/cluster/verify.ts'
@@ -14,6 +12,7 @@ import { pinWith } from '../../src/pin/pin.ts'
 import { statelessTracker } from '../../src/tracker/stateless.ts'
 import { TestPinset } from '../contract/tracker.ts'
 import { testPeer } from '../contract/values.ts'
+import { blockFile } from '../kubo/peers.ts'
 import { has, needs } from '../prerequisites.ts'
 import type { Kubo } from './programs.ts'
 import { createKubo, runIpfs } from './programs.ts'
@@ -39,15 +38,6 @@ async function startKubo (): Promise<
   }
 }
 
-/** Takes a block off the disk, as a failing one does: kubo itself removes nothing that is pinned. */
-async function loseBlock (kubo: Kubo, cid: CID): Promise<void> {
-  const { RepoPath } = JSON.parse(await kubo.call('repo/stat')) as { readonly RepoPath: string }
-  const name = `${base32upper.encode(cid.multihash.bytes).slice(1)}.data`
-  const found = (await readdir(join(RepoPath, 'blocks'), { recursive: true })).find((path) => path.endsWith(name))
-  if (found === undefined) throw new Error(`no file of ${cid}`)
-  await rm(join(RepoPath, 'blocks', found))
-}
-
 describe.runIf(usable)(`ipfs verify${needs('kubo')}`, () => {
   test('finds what a kubo lost, mends what another one has, and leaves every other pin alone', async () => {
     const [ours, other] = await Promise.all([startKubo(), startKubo()])
@@ -66,7 +56,7 @@ describe.runIf(usable)(`ipfs verify${needs('kubo')}`, () => {
     await ours.ipfs(['repo', 'gc', '-q'])
     await ours.ipfs(['pin', 'rm', cidOf('unpinned').toString()])
     const leaves = (await ours.ipfs(['refs', cidOf('hollow').toString()])).split('\n')
-    for (const leaf of leaves.slice(0, 2)) await loseBlock(ours, CID.parse(leaf))
+    for (const leaf of leaves.slice(0, 2)) await rm(await blockFile(ours, CID.parse(leaf)))
 
     const { post, close } = nodeKuboPost()
     onTestFinished(close)
@@ -110,7 +100,7 @@ describe.runIf(usable)(`ipfs verify${needs('kubo')}`, () => {
       collected: { ...unpinned, missing: 1 },
       lost: { ...unpinned, missing: 1 }
     })
-    expect(await verify({ full: true })).toMatchObject({ hollow: { status: 'pinned', missing: 2 } })
+    expect(await verify({ full: true })).toMatchObject({ hollow: { status: 'pin_error', missing: 2 } })
     const { Addresses: [address = ''] } = JSON.parse(await other.call('id')) as {
       readonly Addresses: readonly string[]
     }

@@ -62,3 +62,22 @@ it.runIf(has('kubo'))(`so does a kubo, whose blocks may be on another disk${need
   onTestFinished(() => moved.stop())
   expect(await room(connector())).toBeGreaterThan(128 * 2 ** 20)
 })
+
+it.runIf(has('kubo'))(`a kubo with --repo-dir reports the disk of that folder${needs('kubo')}`, async (context) => {
+  const [home, disk] = [await smallDisk(context, 16), await smallDisk(context, 256)]
+  const first = await startKubo()
+  await first.stop({ keep: true })
+  const folder = join(disk, 'repository')
+  spawnSync('cp', ['-r', first.folder, folder])
+  await rm(first.folder, { recursive: true })
+  const kubo = await startKubo({ ...first, folder }, home)
+  onTestFinished(() => kubo.stop())
+  const free = async (freeAt = diskFree): Promise<number> =>
+    Number((await new KuboConnector(kubo.api, { logger: silentLogger }, { freeAt }).repoStat()).storageMax) / 2 ** 20
+  // `diag/sys` fails without ~/.ipfs, and reports the wrong disk with it.
+  expect(await free()).toBeCloseTo(256, -2)
+  await mkdir(join(home, '.ipfs'))
+  expect(await free()).toBeCloseTo(256, -2)
+  // From another machine the disk is unknown, so only StorageMax applies.
+  expect(await free(async () => undefined)).toBe(10e9 / 2 ** 20)
+})

@@ -16,8 +16,11 @@ export interface KuboDaemon {
   readonly stop: (options?: { readonly keep?: boolean }) => Promise<void>
 }
 
-/** Starts kubo, or starts one again on the folder and ports of an earlier one. */
-export async function startKubo (earlier?: KuboDaemon): Promise<KuboDaemon> {
+/**
+ * Starts kubo, or starts one again on the folder and ports of an earlier one. With `home`, it runs with that home folder
+ * and gets its repository from `--repo-dir`.
+ */
+export async function startKubo (earlier?: KuboDaemon, home?: string): Promise<KuboDaemon> {
   const folder = earlier?.folder ?? await mkdtemp(join(tmpdir(), 'pinswarm-kubo-'))
   const ports = earlier?.ports ?? { api: await freePort(), swarm: await freePort() }
   if (earlier === undefined) {
@@ -26,8 +29,9 @@ export async function startKubo (earlier?: KuboDaemon): Promise<KuboDaemon> {
       ['Addresses.Swarm', [`/ip4/127.0.0.1/tcp/${ports.swarm}`, '/ip4/127.0.0.1/tcp/0/ws']]
     ])
   }
-  const env = { ...process.env, ...kuboEnv(folder) }
-  const daemon = spawn('ipfs', ['daemon'], { env, stdio: ['ignore', 'pipe', 'pipe'] })
+  const env = { ...process.env, ...kuboEnv(folder), ...home === undefined ? {} : { HOME: home, IPFS_PATH: '' } }
+  const args = home === undefined ? ['daemon'] : ['--repo-dir', folder, 'daemon']
+  const daemon = spawn('ipfs', args, { env, stdio: ['ignore', 'pipe', 'pipe'] })
   const exited = Promise.withResolvers<void>()
   daemon.once('exit', () => {
     exited.resolve()

@@ -19,15 +19,16 @@ const plural = (number: number, word: string): string => `${number} ${word}${num
 export function formatCheck (pin: JsonObject): string {
   const [name, error] = [asText(pin['name'], 'name'), asText(pin['error'], 'error')]
   const missing = pin['missing'] === undefined ? undefined : count(pin, 'missing')
-  // For a CID that is not pinned, the status is the whole reason. For a pinned one, the disk may be failing.
-  const reason = asText(pin['status'], 'status') === 'pinned' && pin['mended'] === undefined && error !== ''
-    ? [error]
-    : []
+  const corrupt = pin['corrupt'] === undefined ? 0 : count(pin, 'corrupt')
+  // For a CID that is not pinned, the status is the whole reason. Otherwise the disk may be failing.
+  const hasReason = ['pinned', 'pin_error'].includes(asText(pin['status'], 'status')) && corrupt === 0
+  const reason = hasReason && pin['mended'] === undefined && error !== '' ? [error] : []
   return [
     asText(pin['cid'], 'cid'),
     ...name === '' ? [] : [name],
     asText(pin['status'], 'status').toUpperCase(),
-    ...missing === undefined
+    ...corrupt === 0 ? [] : [`${plural(corrupt, 'block')} corrupt`],
+    ...missing === undefined || (missing === 0 && corrupt > 0)
       ? []
       : [missing === 0 ? 'all content is here' : `at least ${plural(missing, 'block')} missing`],
     ...reason,
@@ -43,17 +44,18 @@ const progressText = (progress: JsonObject): string =>
 export const ipfsVerify = command({
   usage: '',
   description:
-    `Looks whether the IPFS of the peer that answers still has what it is to keep, and lists pins that it lost or whose content is not whole.
-Nothing is fetched or changed without --repair. Of pins that the IPFS holds only --full reads the content: it takes as long as reading everything.
-With --repair what is not pinned is pinned again, and missing blocks are fetched from whoever has them; what nobody has is listed as NOT MENDED, and
-the peer goes on trying. No pin is removed or made anew. Exit code 4: something is left that is not as it should be.`,
+    `Checks that the IPFS of the contacted peer holds every pin allocated to it, and lists lost and damaged pins.
+--full also reads and hashes every block of pinned content. With kubo, a damaged pin gets the status PIN_ERROR. Nothing is fetched without --repair.
+--repair restores lost pins, fetches missing blocks and replaces corrupt ones with a copy from another peer. It never removes a pin. Content that no peer
+has is listed as NOT MENDED. To replace a block, kubo (0.39 or later) scans its whole repository and deletes all corrupt blocks in it.
+Exit code 4: damage remains.`,
   examples: [
     ['ipfs verify', 'pins that the IPFS lost'],
     ['ipfs verify --repair', 'and get them back'],
-    ['ipfs verify --full', 'also blocks that are missing beneath pins'],
+    ['ipfs verify --full', 'also missing and corrupt blocks of pinned content'],
     ['--host /ip4/10.0.0.5/tcp/9094 ipfs verify', 'of another peer']
   ],
-  flags: { full: toggle('read the content of every pin'), repair: toggle('pin and fetch again what is not here') },
+  flags: { full: toggle('read and hash the content of every pin'), repair: toggle('restore lost pins and bad blocks') },
   run: async ({ client, flags, out, signal, tell }) => {
     const isLive = isWatched()
     let last: JsonObject = {}

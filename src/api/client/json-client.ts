@@ -3,6 +3,7 @@
  * print JSON use this one.
  */
 import type { RemoveOptions } from '../../cluster/cluster.ts'
+import type { RepoGcOptions } from '../../cluster/cluster.ts'
 import type { VerifyOptions } from '../../cluster/verify.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
@@ -32,6 +33,9 @@ export interface ClientOptions {
   /** @default fetch, which in Node gives up where no answer begins within five minutes: `repoGc` may take longer */
   readonly transport?: Transport | undefined
 }
+
+const gcQuery = (local = false, force = false): URLSearchParams =>
+  new URLSearchParams({ local: String(local), ...force ? { force: 'true' } : {} })
 
 export interface ScopeOptions extends AbortOptions {
   /** Ask only the peer that is connected to. @default false */
@@ -250,14 +254,12 @@ export class JsonClient {
     return this.#stream('POST', '/pins/recover', { ...options, query: new URLSearchParams({ local: String(local) }) })
   }
 
-  async repoGc ({ local = false, ...options }: ScopeOptions = {}): Promise<JsonObject> {
-    return await this.#value('POST', '/ipfs/gc', { ...options, query: new URLSearchParams({ local: String(local) }) })
+  async repoGc ({ local, force, ...options }: RepoGcOptions = {}): Promise<JsonObject> {
+    return await this.#value('POST', '/ipfs/gc', { ...options, query: gcQuery(local, force) })
   }
   /** The same answer as it comes, for reports that are too long to be held. */
-  async repoGcBytes ({ local = false, ...options }: ScopeOptions = {}): Promise<AsyncIterable<Uint8Array>> {
-    return (await checked(
-      await this.#send('POST', '/ipfs/gc', { ...options, query: new URLSearchParams({ local: String(local) }) })
-    )).body
+  async repoGcBytes ({ local, force, ...options }: RepoGcOptions = {}): Promise<AsyncIterable<Uint8Array>> {
+    return (await checked(await this.#send('POST', '/ipfs/gc', { ...options, query: gcQuery(local, force) }))).body
   }
 
   /** Pins that are not as they should be, and once a second `progress`. */

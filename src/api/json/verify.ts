@@ -1,5 +1,5 @@
 /**
- * What a verification finds, as lines: `{"cid","name","status","missing","mended","error"}` for each pin, and
+ * What a verification finds, as lines: `{"cid","name","status","missing","corrupt","mended","error"}` for each pin, and
  * `{"progress":{…}}` between them.
  */
 import type { VerifyProgress, VerifyStep } from '../../cluster/verify.ts'
@@ -10,8 +10,8 @@ import { statusOf } from './status.ts'
 
 export const verifyStepToJson = (step: VerifyStep): JsonObject => {
   if ('progress' in step) return { progress: { ...step.progress } }
-  const { cid, name, status, missing, mended, error } = step.pin
-  return { cid: cid.toString(), name, status, missing, mended, error: error === '' ? undefined : error }
+  const { cid, name, status, missing, corrupt, mended, error } = step.pin
+  return { cid: cid.toString(), name, status, missing, corrupt, mended, error: error === '' ? undefined : error }
 }
 
 const progressFromJson = (value: JsonObject): VerifyProgress => {
@@ -35,6 +35,7 @@ export function verifyStepFromJson (value: Json): VerifyStep {
       status: statusOf(step['status']),
       error: asText(step['error'], 'error'),
       missing: step['missing'] === undefined ? undefined : asInteger(step['missing'], 'missing'),
+      corrupt: step['corrupt'] === undefined ? undefined : asInteger(step['corrupt'], 'corrupt'),
       mended: step['mended'] === undefined ? undefined : asBoolean(step['mended'], 'mended')
     }
   }

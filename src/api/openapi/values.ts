@@ -138,6 +138,7 @@ const peers = {
     name: text(),
     status: to('TrackerStatus'),
     missing: integer('blocks that were not there; there may be more beneath them'),
+    corrupt: integer('blocks whose stored bytes do not match their CID; left out if there are none'),
     mended: boolean('left out where nobody tried'),
     error: text(),
     progress: object({
@@ -147,7 +148,7 @@ const peers = {
       mended: integer(),
       bytes: int64('read so far')
     })
-  }, ['cid', 'name', 'status', 'missing', 'mended', 'error', 'progress']),
+  }, ['cid', 'name', 'status', 'missing', 'corrupt', 'mended', 'error', 'progress']),
   Bandwidth: object({
     total_in: int64(),
     total_out: int64(),

@@ -20,9 +20,12 @@ const lineOf = ({ key, error }: RepoGcKey, withErrors: boolean): string =>
 
 export const repoGc: ProxyHandler = ({ cluster, request, query }) => {
   const withErrors = query.get('stream-errors') === 'true'
+  const force = query.get('force') === 'true'
   const errors: string[] = []
   const pieces = async function* (): AsyncGenerator<string> {
-    for await (const { keys } of gcPartsOf(cluster, { signal: request.signal })) {
+    for await (const { peer, keys, error } of gcPartsOf(cluster, { signal: request.signal, force })) {
+      // The failure of a whole peer is always a trailer, so that the client does not report success.
+      if (error !== '') errors.push(`${peer.toString()}: ${error}; `)
       if (!withErrors) { for (const { error } of keys) if (error !== '') errors.push(`${error}; `) }
       if (keys.length > 0) yield keys.map((key) => lineOf(key, withErrors)).join('')
     }

@@ -14,7 +14,7 @@ import type { Handler, RestRoute } from './route.ts'
 
 /** It may take hours and list millions of blocks: the answer begins at once and is written while blocks go. */
 const collect: Handler = ({ cluster, clock, request, query }) => {
-  const options = { signal: request.signal, local: isLocal(query) }
+  const options = { signal: request.signal, local: isLocal(query), force: flag(query, 'force') }
   return new ApiResponse({
     status: 200,
     headers: jsonType,

@@ -82,15 +82,18 @@ export const healthOperations = {
   },
   repoGc: {
     summary: 'Free what no pin holds',
-    parameters: [local],
-    answers: value('RepoGc', 'what was removed, peer by peer'),
-    failures: { 500: 'the members cannot be asked' }
+    parameters: [
+      local,
+      inQuery('force', 'do not wait up to 60 s for adds in progress on a kubo; their content may be lost', boolean())
+    ],
+    answers: value('RepoGc', 'the removed blocks of each peer; a peer that refused or failed has an `error`'),
+    failures: { 400: 'a parameter cannot be read', 500: 'the members cannot be asked' }
   },
   verify: {
     summary: 'Whether the IPFS of this peer has what it is to keep',
     parameters: [
-      inQuery('full', 'read what is pinned as well, which takes as long as reading all of it', boolean()),
-      inQuery('repair', 'pin again what is not pinned, and fetch blocks that are missing beneath pins', boolean())
+      inQuery('full', 'also read and hash every block of pinned content', boolean()),
+      inQuery('repair', 'restore lost pins, fetch missing blocks and replace corrupt ones', boolean())
     ],
     answers: listing('PinCheck', 'pins that are not as they should be, and counts between them'),
     failures: { 400: 'a parameter cannot be read', 404: 'this peer cannot do it', 500: 'the IPFS does not answer' }

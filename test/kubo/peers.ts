@@ -1,0 +1,144 @@
+/** A cluster of two peers in this process. The first has an in-memory IPFS, and the second a real kubo. */
+import { multiaddr } from '@multiformats/multiaddr'
+import { base32upper } from 'multiformats/bases/base32'
+import type { CID } from 'multiformats/cid'
+import { readdir } from 'node:fs/promises'
+import { join } from 'node:path'
+import { expect, onTestFinished } from 'vitest'
+import { runCtl } from '../../node/commands/ctl/program.ts'
+import { createHttpServer } from '../../node/http/server.ts'
+import { nodeKuboPost } from '../../node/ipfs/kubo-post.ts'
+import type { AddEntry, AddOptions } from '../../src/adder/adder.ts'
+import { createApi } from '../../src/api/api.ts'
+import type { Peer } from '../../src/cluster/peer.ts'
+import { silentLogger, systemClock } from '../../src/component.ts'
+import { BlockNotFoundError } from '../../src/ipfs/errors.ts'
+import type { IpfsConnector } from '../../src/ipfs/ipfs.ts'
+import type { KuboPost } from '../../src/ipfs/kubo-http.ts'
+import { KuboConnector } from '../../src/ipfs/kubo.ts'
+import { withMembers } from '../../src/ipfs/with-members.ts'
+import type { PinInfoShort } from '../../src/pin/pin-info.ts'
+import { defaultPinOptions } from '../../src/pin/pin.ts'
+import { replacing } from '../../src/replacing.ts'
+import { raceSignal } from '../../src/signals.ts'
+import { TestCluster } from '../cluster/test-cluster.ts'
+import { each } from '../contract/ipfs-connector.ts'
+import { collect, ManualClock } from '../contract/values.ts'
+import type { Kubo } from '../interop/programs.ts'
+import type { RunInside } from '../node/run-inside.ts'
+import { runInside } from '../node/run-inside.ts'
+
+export interface KuboPeersOptions {
+  /** Awaited before each request to kubo. May return another URL for it. */
+  readonly onRequest?: (url: string) => Promise<string | undefined> | string | undefined
+  /** Awaited before the tracker pins. */
+  readonly beforePin?: () => Promise<void>
+}
+
+export interface KuboPeers {
+  readonly other: Peer
+  readonly otherIpfs: ReturnType<TestCluster['at']>['connector']
+  readonly peer: Peer
+  readonly connector: IpfsConnector
+  /** The clock of the kubo connector. */
+  readonly clock: ManualClock
+  /** Runs `ipfs-cluster-ctl` against the peer with kubo. */
+  readonly ctl: (...args: string[]) => Promise<RunInside>
+  readonly infoOf: (cid: CID) => Promise<PinInfoShort | undefined>
+  /** Waits until the pin has this status on the peer with kubo. */
+  readonly hasStatus: (cid: CID, status: string) => Promise<void>
+}
+
+export const eventually = { timeout: 20_000, interval: 10 }
+
+export async function kuboPeers (kubo: Kubo, { onRequest, beforePin }: KuboPeersOptions = {}): Promise<KuboPeers> {
+  const logger = silentLogger
+  const poster = nodeKuboPost()
+  onTestFinished(poster.close)
+  const post: KuboPost = async (url, request) => await poster.post(await onRequest?.(url) ?? url, request)
+  const clock = new ManualClock()
+  // Kubo responds in real time, so the peers run on the system clock.
+  const cluster = new TestCluster()
+  // Their consensus keeps the cluster's clock, which follows the system clock.
+  const ticking = setInterval(() => void cluster.clock.advance(50), 10)
+  onTestFinished(() => {
+    clearInterval(ticking)
+  })
+  const { peer: other, connector: otherIpfs } = cluster.create({
+    monitorPingInterval: 500,
+    components: { clock: systemClock }
+  })
+  const fed = withMembers({
+    connector: new KuboConnector(multiaddr(`/ip4/127.0.0.1/tcp/${kubo.apiPort}`), { logger, clock }, { post }),
+    members: {
+      fetchNow: async (cid) => await otherIpfs.blockGetLocal(cid),
+      fetch: async (cid) => await Promise.reject(new BlockNotFoundError(cid))
+    },
+    logger
+  })
+  const connector = beforePin === undefined ? fed : replacing(fed, {
+    pin: async (pin, options) => {
+      await raceSignal(beforePin(), options?.signal)
+      await fed.pin(pin, options)
+    },
+    pinLocal: async (cids, options) => {
+      await raceSignal(beforePin(), options?.signal)
+      await fed.pinLocal?.(cids, options)
+    }
+  })
+  const { peer } = cluster.create({ monitorPingInterval: 500, components: { connector, clock: systemClock } })
+  await Promise.all([other.start(), peer.start()])
+  await cluster.network.connectAll()
+  await expect.poll(() => [other, peer].map((one) => one.isReady && one.metrics('ping').length), eventually).toEqual([
+    2,
+    2
+  ])
+  const server = createHttpServer(
+    { api: createApi(peer), logger },
+    { listen: ['/ip4/127.0.0.1/tcp/0'], accessLog: () => {}, stopTimeout: 100 }
+  )
+  await server.start()
+  onTestFinished(() => server.stop())
+  const infoOf: KuboPeers['infoOf'] = async (cid) =>
+    (await peer.status(cid, { local: true })).peerMap.get(peer.peerId.toString())
+  return {
+    infoOf,
+    other,
+    otherIpfs,
+    peer,
+    connector,
+    clock,
+    ctl: async (...args) => await runInside(runCtl, ['--host', server.addresses()[0] ?? '', ...args]),
+    hasStatus: async (cid, status) => {
+      await expect.poll(async () => (await infoOf(cid))?.status, eventually).toBe(status)
+    }
+  }
+}
+
+/** Adds one file in chunks of 1,000 bytes, and returns its CID. */
+export async function addFile (
+  peer: Peer,
+  content: AsyncIterable<Uint8Array> | Uint8Array,
+  options: Partial<AddOptions> = {}
+): Promise<CID> {
+  const entry: AddEntry = {
+    kind: 'file',
+    path: 'file',
+    content: content instanceof Uint8Array ? each([content]) : content
+  }
+  const added = await collect(
+    peer.add(each([entry]), { pin: defaultPinOptions, chunker: 'size-1000', cidVersion: 1, ...options })
+  )
+  const cid = added.findLast(({ name }) => name === 'file')?.cid
+  if (cid === undefined) throw new Error('the add has no root')
+  return cid
+}
+
+/** Returns the path of the file in which kubo stores a block. */
+export async function blockFile (kubo: Kubo, cid: CID): Promise<string> {
+  const { RepoPath } = JSON.parse(await kubo.call('repo/stat')) as { readonly RepoPath: string }
+  const name = `${base32upper.encode(cid.multihash.bytes).slice(1)}.data`
+  const found = (await readdir(join(RepoPath, 'blocks'), { recursive: true })).find((path) => path.endsWith(name))
+  if (found === undefined) throw new Error(`no file of ${cid}`)
+  return join(RepoPath, 'blocks', found)
+}
