@@ -39,3 +39,24 @@ export function bytesOfName (name: string): Uint8Array {
     })
   )
 }
+
+/** Like `encodeURIComponent`, but also for names that are not UTF-8. */
+export const percentEncode = (name: string): string =>
+  name.isWellFormed()
+    ? encodeURIComponent(name)
+    : Array.from(bytesOfName(name), (byte) => `%${byte.toString(16).toUpperCase().padStart(2, '0')}`).join('')
+
+/** Like `decodeURIComponent`, but also for names that are not UTF-8. Returns undefined for a malformed escape. */
+export function percentDecode (text: string): string | undefined {
+  try {
+    return decodeURIComponent(text)
+  } catch { /* malformed, or not UTF-8 */ }
+  if (/%(?![\da-f]{2})/i.test(text)) return undefined
+  return nameOfBytes(
+    Uint8Array.from(
+      text.split(/%([\da-f]{2})/i).flatMap((part, index) =>
+        index % 2 === 1 ? [parseInt(part, 16)] : [...bytesOfName(part)]
+      )
+    )
+  )
+}

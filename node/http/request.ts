@@ -159,7 +159,9 @@ export async function send (
   for (const [name, value] of grouped) outgoing.setHeader(name, value)
   outgoing.statusCode = answer.status
   if (body === undefined) {
-    if (answer.status !== 204 && answer.status !== 304) outgoing.setHeader('Content-Length', 0)
+    // The headers of a HEAD response describe the body that GET would send.
+    const isEmpty = answer.status !== 204 && answer.status !== 304 && outgoing.req.method !== 'HEAD'
+    if (isEmpty) outgoing.setHeader('Content-Length', 0)
     if (!outgoing.req.complete) outgoing.flushHeaders()
     await beforeEnd()
     outgoing.end()

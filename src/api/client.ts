@@ -18,7 +18,7 @@ import type { StatusFilter } from '../pin/status.ts'
 import { formatStatusFilter } from '../pin/status.ts'
 import type { RetainedCopy } from '../tracker/tracker.ts'
 import type { Bandwidth } from '../transport/transport.ts'
-import type { RemoteNode } from './client/content.ts'
+import type { ContentOptions, RemoteNode } from './client/content.ts'
 import { nodeOf } from './client/content.ts'
 import type { AddCallOptions, ClientOptions, ScopeOptions } from './client/json-client.ts'
 import { JsonClient } from './client/json-client.ts'
@@ -48,7 +48,7 @@ export { WaitFailedError } from './client/wait.ts'
 export { ApiError } from './errors.ts'
 export type { ApiEvent } from './events.ts'
 export type { AddCallOptions, ClientOptions, ScopeOptions } from './client/json-client.ts'
-export type { DirectoryEntry, RemoteNode } from './client/content.ts'
+export type { ContentOptions, DirectoryEntry, RemoteNode } from './client/content.ts'
 export type {
   AddRequest,
   EventsRequest,
@@ -176,13 +176,13 @@ export class ClusterClient {
   }
 
   /** What is at `<cid>[/path]`. */
-  async get (target: Identifier, options?: AbortOptions): Promise<RemoteNode> {
+  async get (target: Identifier, options?: ContentOptions): Promise<RemoteNode> {
     return await nodeOf(await this.json.content(target, options))
   }
   /** The bytes of a file. Throws at their end when the answer was cut. */
   async *cat (
     target: Identifier,
-    options?: AbortOptions & { readonly offset?: bigint | number | undefined }
+    options?: ContentOptions & { readonly offset?: bigint | number | undefined }
   ): AsyncIterable<Uint8Array> {
     const response = await this.json.content(target, options)
     const node = await nodeOf(response)

@@ -1,6 +1,8 @@
 /** Types of answers that are no file. */
 export const directoryType = 'application/x-ndjson; kind=directory'
 export const symlinkType = 'inode/symlink'
+export const rawType = 'application/vnd.ipld.raw'
+export const carType = 'application/vnd.ipld.car; version=1; order=dfs; dups=n'
 
 /** Content types by the end of a name: those that browsers show or play. */
 const types: Readonly<Record<string, string>> = {

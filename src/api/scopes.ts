@@ -26,6 +26,7 @@ export const restScopes = {
   unpinPath: ['unpin'],
   add: ['pin'],
   content: ['read'],
+  contentHead: ['read'],
   health: [],
   ready: [],
   graph: ['read'],

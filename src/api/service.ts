@@ -6,6 +6,7 @@ import { TrieRouter } from 'hono/router/trie-router'
 import type { Clock } from '../component.ts'
 import { errorText, systemClock } from '../component.ts'
 import { candidatesIn } from '../errors.ts'
+import { percentDecode } from '../name-bytes.ts'
 import type { Login } from './auth.ts'
 import type { CorsOptions } from './cors.ts'
 import { createCors } from './cors.ts'
@@ -58,12 +59,11 @@ function createRouter<C> (routes: ReadonlyArray<Route<C>>): TrieRouter<Route<C> 
   return router
 }
 
-function decodeSegment (text: string): string {
-  try {
-    return decodeURIComponent(text)
-  } catch (error) {
-    throw badRequest(`invalid URL escape in ${JSON.stringify(text.slice(0, 64))}`, error)
-  }
+/** Only the path of `GET /ipfs/…` may hold bytes that are not UTF-8: other routes pass their variables to kubo as text. */
+function decodeSegment (text: string, allowBytes: boolean): string {
+  const decoded = percentDecode(text)
+  if (decoded !== undefined && (allowBytes || decoded.isWellFormed())) return decoded
+  throw badRequest(`invalid URL escape in ${JSON.stringify(text.slice(0, 64))}`)
 }
 
 /** Path and query as they came; a URL object would already have cleaned them. */
@@ -150,7 +150,7 @@ export function createService<C> (
           isAuthenticated: user !== undefined || grant?.scopes.includes('admin') === true,
           grant,
           query: new URLSearchParams(search),
-          param: (name) => decodeSegment(variables[name] ?? '')
+          param: (name) => decodeSegment(variables[name] ?? '', path.startsWith('/ipfs/'))
         })
       )
       return answer.with(extra)

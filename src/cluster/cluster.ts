@@ -5,6 +5,7 @@ import type { CID } from 'multiformats/cid'
 import type { Added, AddEntry, AddOptions } from '../adder/adder.ts'
 import type { AbortOptions } from '../component.ts'
 import type { RepoStat } from '../ipfs/ipfs.ts'
+import type { FileMetadata } from '../ipfs/unixfs-node.ts'
 import type { Alert, Metric } from '../monitor/metric.ts'
 import type { GlobalPinInfo, PinInfo } from '../pin/pin-info.ts'
 import type { Pin, PinOptions } from '../pin/pin.ts'
@@ -18,27 +19,33 @@ import type { VerifyOptions, VerifyStep } from './verify.ts'
 
 /** A file, or a directory listing, below a CID that the cluster keeps. */
 export type ContentNode =
-  | {
-    readonly kind: 'file',
-    readonly cid: CID,
-    readonly name: string,
-    readonly size: bigint,
-    readonly content: (range?: { readonly offset: bigint, readonly length: bigint }) => AsyncIterable<Uint8Array>
-  }
-  | {
-    readonly kind: 'directory',
-    readonly cid: CID,
-    readonly name: string,
-    readonly entries: () => AsyncIterable<
-      {
-        readonly name: string,
-        readonly cid: CID,
-        readonly size: bigint,
-        readonly kind: 'file' | 'directory' | 'symlink' | 'raw'
-      }
-    >
-  }
-  | { readonly kind: 'symlink', readonly cid: CID, readonly name: string, readonly target: string }
+  & FileMetadata
+  & (
+    | {
+      readonly kind: 'file',
+      readonly cid: CID,
+      readonly name: string,
+      readonly size: bigint,
+      readonly content: (range?: { readonly offset: bigint, readonly length: bigint }) => AsyncIterable<Uint8Array>
+    }
+    | {
+      readonly kind: 'directory',
+      readonly cid: CID,
+      readonly name: string,
+      readonly entries: () => AsyncIterable<
+        {
+          readonly name: string,
+          readonly cid: CID,
+          /** Length of the file or of the link target; 0 for a directory. */
+          readonly size: bigint,
+          readonly kind: 'file' | 'directory' | 'symlink' | 'raw',
+          /** The target of a symbolic link. */
+          readonly target?: string | undefined
+        }
+      >
+    }
+    | { readonly kind: 'symlink', readonly cid: CID, readonly name: string, readonly target: string }
+  )
 
 export interface ClusterEvents {
   'pin:added': CustomEvent<Pin>
@@ -117,6 +124,8 @@ export interface Cluster {
   add: (entries: AsyncIterable<AddEntry>, options: AddOptions) => AsyncIterable<Added>
   /** Reads content back: /ipfs/<cid>[/path]. */
   content: (path: string, options?: AbortOptions) => Promise<ContentNode>
+  /** Reads one block. Without it, the REST API refuses the `raw` and `car` formats. */
+  block?: ((cid: CID, options?: AbortOptions) => Promise<Uint8Array>) | undefined
 
   graph: (options?: AbortOptions) => Promise<ConnectGraph>
   alerts: () => readonly Alert[]

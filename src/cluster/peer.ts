@@ -220,7 +220,11 @@ class ClusterPeer implements Peer {
   }
 
   async content (path: string, options?: AbortOptions): Promise<ContentNode> {
-    return await readContent(path, async (cid, abort) => await this.#context.connector.blockGet(cid, abort), options)
+    return await readContent(path, async (cid, abort) => await this.block(cid, abort), options)
+  }
+
+  async block (cid: CID, options?: AbortOptions): Promise<Uint8Array> {
+    return await this.#context.connector.blockGet(cid, options)
   }
 
   async graph (options?: AbortOptions): Promise<ConnectGraph> {

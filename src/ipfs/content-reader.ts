@@ -3,6 +3,8 @@ import type { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import type { ContentNode } from '../cluster/cluster.ts'
 import type { AbortOptions } from '../component.ts'
+import { DecodeError } from '../errors.ts'
+import { bytesOfName } from '../name-bytes.ts'
 import { fileContent } from './file-content.ts'
 import type { BlockGet } from './resolve.ts'
 import { parsePath, resolvePath } from './resolve.ts'
@@ -22,16 +24,17 @@ export async function readContent (path: string, blockGet: BlockGet, options: Ab
   const node = unixFsNode(cid, await blockGet(cid, options))
   switch (node.kind) {
     case 'symlink':
-      return { kind: 'symlink', cid, name, target: node.target }
+      return { kind: 'symlink', cid, name, ...node.metadata, target: node.target }
     case 'directory':
     case 'shard':
-      return { kind: 'directory', cid, name, entries: () => entriesOf(node, blockGet, options) }
+      return { kind: 'directory', cid, name, ...node.metadata, entries: () => entriesOf(node, blockGet, options) }
     default: {
-      const size = node.kind === 'raw' ? BigInt(node.bytes.length) : node.size
+      const size = sizeOf(node)
       return {
         kind: 'file',
         cid,
         name,
+        ...node.metadata,
         size,
         content: (range) =>
           fileContent(
@@ -52,7 +55,7 @@ async function* entriesOf (
 ): AsyncGenerator<DirectoryEntry> {
   const waiting: Array<Promise<DirectoryEntry>> = []
   for await (const link of linksOf(node, blockGet, options)) {
-    const entry = kindOf(link.cid, blockGet, options).then((kind) => ({ ...link, kind }))
+    const entry = entryOf(link, blockGet, options)
     entry.catch(() => {})
     waiting.push(entry)
     if (waiting.length < lookAhead) continue
@@ -79,18 +82,27 @@ async function* linksOf (
       continue
     }
     const shard = unixFsNode(link.cid, await blockGet(link.cid, options))
-    if (shard.kind === 'shard') stack.push(...shard.links.toReversed())
+    if (shard.kind !== 'shard') throw new DecodeError(`block ${link.cid} is not part of a sharded directory`)
+    for (const child of shard.links.toReversed()) stack.push(child)
   }
 }
 
-/** A block that cannot be had or read hides only its own kind. */
-async function kindOf (cid: CID, blockGet: BlockGet, options: AbortOptions): Promise<DirectoryEntry['kind']> {
-  if (cid.code === raw.code) return 'raw'
+/** Returns the size as `ipfs ls` reports it: the length of a file or of a link target, and 0 for a directory. */
+function sizeOf (node: UnixFsNode): bigint {
+  if (node.kind === 'raw') return BigInt(node.bytes.length)
+  if (node.kind === 'symlink') return BigInt(bytesOfName(node.target).length)
+  return node.kind === 'file' ? node.size : 0n
+}
+
+/** An entry whose block is unavailable or unreadable is listed as a file with the size that its link declares. */
+async function entryOf (link: FolderLink, blockGet: BlockGet, options: AbortOptions): Promise<DirectoryEntry> {
+  if (link.cid.code === raw.code) return { ...link, kind: 'raw' }
   try {
-    const { kind } = unixFsNode(cid, await blockGet(cid, options))
-    return kind === 'shard' ? 'directory' : kind === 'raw' ? 'file' : kind
+    const node = unixFsNode(link.cid, await blockGet(link.cid, options))
+    const kind = node.kind === 'shard' ? 'directory' : node.kind === 'raw' ? 'file' : node.kind
+    return { ...link, kind, size: sizeOf(node), ...node.kind === 'symlink' ? { target: node.target } : {} }
   } catch {
     options.signal?.throwIfAborted()
-    return 'file'
+    return { ...link, kind: 'file' }
   }
 }

@@ -1,19 +1,15 @@
 /** Paths below a CID, resolved block by block: `/ipfs/<cid>/a/b` and `/ipld/<cid>/a/b`. */
-import type { ReadableStorage } from 'ipfs-unixfs-exporter'
-import { walkPath } from 'ipfs-unixfs-exporter'
+import * as dagPb from '@ipld/dag-pb'
+import { murmur3128 } from '@multiformats/murmur3'
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../component.ts'
 import { InvalidValueError } from '../errors.ts'
 import { plainCid } from '../input/content-name.ts'
+import { bytesOfName } from '../name-bytes.ts'
+import type { UnixFsNode } from './unixfs-node.ts'
+import { unixFsNode } from './unixfs-node.ts'
 
 export type BlockGet = (cid: CID, options: AbortOptions) => Promise<Uint8Array>
-
-/** What the UnixFS exporter reads from. */
-const readableFrom = (blockGet: BlockGet): ReadableStorage => ({
-  get: async function* (cid: CID, options: AbortOptions = {}) {
-    yield await blockGet(cid, options)
-  }
-})
 
 /** A path that names nothing; the REST API answers 404. */
 export class PathNotFoundError extends Error {
@@ -36,29 +32,54 @@ export function parsePath (path: string): { readonly root: CID, readonly segment
   }
 }
 
-/** The CID at the end of a path; PathNotFoundError where there is none. */
-export async function resolvePath (path: string, blockGet: BlockGet, options: AbortOptions = {}): Promise<CID> {
-  const { root, segments } = parsePath(path)
-  if (segments.length === 0) return root
-  let cid = root
-  let remainder: readonly string[] = segments
-  try {
-    for await (const entry of walkPath(
-      `${root}/${segments.join('/')}`,
-      readableFrom(blockGet),
-      options.signal === undefined ? {} : { signal: options.signal }
-    )) {
-      cid = entry.cid
-      remainder = entry.remainder
-    }
-  } catch (error) {
-    if (
-      error instanceof Error
-      && ['NotFoundError', 'BadPathError', 'NotUnixFSError', 'NoResolverError'].includes(error.name)
-    ) throw new PathNotFoundError(path, { cause: error })
-    throw error
+/** Sharded directories use the first 64 bits of a name's hash. */
+const hashBits = 64
+
+/** Finds a name in a plain or sharded directory by its exact bytes, which the exporter's `walkPath` cannot do. */
+async function findEntry (
+  directory: UnixFsNode,
+  name: string,
+  blockGet: BlockGet,
+  options: AbortOptions
+): Promise<CID | undefined> {
+  if (directory.kind === 'directory') return directory.links.find((link) => link.name === name)?.cid
+  const digest = await murmur3128.encode(bytesOfName(name))
+  const hash = new DataView(digest.buffer, digest.byteOffset).getBigUint64(0)
+  for (let node: UnixFsNode = directory, unused = hashBits; node.kind === 'shard' && node.fanout > 1n;) {
+    unused -= (node.fanout - 1n).toString(2).length
+    if (unused < 0) break
+    const prefix = ((hash >> BigInt(unused)) % node.fanout).toString(16).toUpperCase().padStart(node.prefixLength, '0')
+    const link = node.links.find((each) => each.name === prefix || each.name === prefix + name)
+    if (link?.name !== prefix) return link?.cid
+    node = unixFsNode(link.cid, await blockGet(link.cid, options))
   }
-  // Segments are left over if the path goes on inside a file, or ends inside an object.
-  if (remainder.length > 0) throw new PathNotFoundError(path)
+  return undefined
+}
+
+/** Follows the first link on a path out of a block, and returns its target with the remaining segments. */
+async function followLink (
+  cid: CID,
+  segments: readonly string[],
+  blockGet: BlockGet,
+  options: AbortOptions
+): Promise<{ readonly cid: CID, readonly remainder: readonly string[] } | undefined> {
+  if (cid.code === dagPb.code) {
+    const [name = '', ...remainder] = segments
+    const found = await findEntry(unixFsNode(cid, await blockGet(cid, options)), name, blockGet, options)
+    return found === undefined ? undefined : { cid: found, remainder }
+  }
+  const { followIpldLink } = await import('./ipld-path.ts')
+  return await followIpldLink(cid, segments, blockGet, options)
+}
+
+/** Returns the CID at the end of a path. Throws PathNotFoundError if the path does not end at a block. */
+export async function resolvePath (path: string, blockGet: BlockGet, options: AbortOptions = {}): Promise<CID> {
+  let { root: cid, segments } = parsePath(path)
+  while (segments.length > 0) {
+    const next = await followLink(cid, segments, blockGet, options)
+    if (next === undefined) throw new PathNotFoundError(path)
+    cid = next.cid
+    segments = next.remainder
+  }
   return cid
 }

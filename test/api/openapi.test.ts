@@ -88,7 +88,7 @@ test('the client has a call for every endpoint, and none that leads nowhere', as
   }
   expect(
     endpoints.map(([method, pattern]) => `${method} ${pattern}`).filter((each) =>
-      !reached.has(each) && !byPath.has(each)
+      !reached.has(each.replace('HEAD', 'GET')) && !byPath.has(each)
     )
   ).toEqual([])
 })

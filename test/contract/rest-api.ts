@@ -162,7 +162,7 @@ export function restApiContract (name: string, openWay: OpenWay): void {
     test('pages of other sites change nothing where CORS does not allow it, and programs and its own pages notice nothing', async () => {
       const { ask, pinset, stop } = await setup(openWay)
       const before = pinset()
-      const changing = samples.filter(({ question }) => question.method !== 'GET')
+      const changing = samples.filter(({ question }) => !['GET', 'HEAD'].includes(question.method))
       for (const { question } of changing) {
         for (const page of [
           { origin: 'https://evil.example' },

@@ -1,14 +1,18 @@
 /** Writes what a CID leads to below a path on disk. */
 import { randomBytes } from 'node:crypto'
-import { createWriteStream } from 'node:fs'
-import { lstat, mkdir, rename, rm, symlink } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { createWriteStream, lstatSync, renameSync } from 'node:fs'
+import { chmod, lstat, lutimes, mkdir, readdir, rm, symlink } from 'node:fs/promises'
+import { dirname, join, sep } from 'node:path'
 import { pipeline } from 'node:stream/promises'
-import type { RemoteNode } from '../../../src/api/client/content.ts'
+import type { ContentOptions, RemoteNode } from '../../../src/api/client/content.ts'
 import { nodeOf } from '../../../src/api/client/content.ts'
 import type { JsonClient } from '../../../src/api/client/json-client.ts'
+import type { FileMetadata } from '../../../src/ipfs/unixfs-node.ts'
+import { nameOfBytes } from '../../../src/name-bytes.ts'
 import { abortWith } from '../../../src/signals.ts'
+import { codeOf } from '../../files.ts'
 import { UsageError } from './command.ts'
+import { onDisk } from './upload-files.ts'
 
 const concurrentFiles = 8
 
@@ -50,76 +54,147 @@ class Tasks {
   }
 }
 
-/** Makes it under another name first, so that whatever has the final name is complete. */
-async function place (path: string, make: (partial: string) => Promise<void>): Promise<void> {
+/** Where a file, directory or link is written. */
+export interface Destination {
+  readonly path: string
+  /** The CID or path of the content. */
+  readonly source: string
+  /**
+   * Whether exactly this name existed before the download. Anything else that is found at the path has a name that the
+   * file system does not distinguish from this one, such as another case or Unicode normalization.
+   */
+  readonly existed: boolean
+}
+
+/** Applies the stored mode and mtime as kubo does: the mode regardless of the umask, and never to a link. */
+async function restore (path: string, { kind, mode, mtime }: FileMetadata & Pick<RemoteNode, 'kind'>): Promise<void> {
+  if (mode !== undefined && kind !== 'symlink') await chmod(onDisk(path), mode)
+  // Node replaces a negative number with the current time, but takes a string as it is.
+  if (mtime !== undefined) await lutimes(onDisk(path), String(mtime), String(mtime))
+}
+
+/** Creates a file or link under a temporary name, so that it appears complete. Returns false if its name is taken. */
+async function place (
+  { path, existed }: Destination,
+  node: RemoteNode,
+  make: (partial: string | Buffer) => Promise<void>
+): Promise<boolean> {
   const partial = join(dirname(path), `.${randomBytes(6).toString('hex')}.partial`)
+  let isPlaced = false
   try {
-    await make(partial)
-    await rename(partial, path)
-  } catch (error) {
-    await rm(partial, { force: true })
-    throw error
+    await make(onDisk(partial))
+    await restore(partial, node)
+    // Synchronous, so that no other entry can take the name between the check and the rename.
+    if (!existed && lstatSync(onDisk(path), { throwIfNoEntry: false }) !== undefined) return false
+    renameSync(onDisk(partial), onDisk(path))
+    isPlaced = true
+    return true
+  } finally {
+    if (!isPlaced) await rm(onDisk(partial), { force: true })
   }
 }
 
-/** Makes a real folder. A link in its place would lead the files elsewhere. */
-async function makeFolder (path: string): Promise<void> {
+/** Creates or reuses a directory, and returns the names that it already has. Returns undefined if its name is taken. */
+async function makeFolder ({ path, existed }: Destination, { mode }: FileMetadata): Promise<Set<string> | undefined> {
+  // The owner needs full access until the entries are written.
+  const writable = (mode ?? 0o777) & 0o777 | 0o700
   try {
-    await mkdir(path)
+    await mkdir(onDisk(path), writable)
+    return new Set()
   } catch (error) {
-    if (!(await lstat(path)).isDirectory()) throw error
+    if (codeOf(error) !== 'EEXIST') throw error
+    if (!existed) return undefined
+    // A link in its place would lead the files elsewhere.
+    if (!(await lstat(onDisk(path))).isDirectory()) throw error
+    if (mode !== undefined) await chmod(onDisk(path), writable)
+    return new Set((await readdir(onDisk(path), 'buffer')).map(nameOfBytes))
   }
 }
 
-/** Downloads a file or tree to `path`. Links are made last, so that nothing is written through them. */
-export async function download (client: JsonClient, target: string, path: string, given: AbortSignal): Promise<void> {
-  const tasks = new Tasks(concurrentFiles, given)
+/**
+ * Downloads a file or tree to `path`. Links are made last, so that nothing is written through them. Returns the entries
+ * that were skipped because their name is taken.
+ */
+export async function download (
+  client: JsonClient,
+  target: string,
+  path: string,
+  options: ContentOptions & { readonly signal: AbortSignal }
+): Promise<readonly Destination[]> {
+  const tasks = new Tasks(concurrentFiles, options.signal)
   const { signal } = tasks
-  const links: Array<readonly [target: string, path: string]> = []
-  const nodeAt = async (remote: string): Promise<RemoteNode> => await nodeOf(await client.content(remote, { signal }))
+  const links: Array<readonly [Destination, Extract<RemoteNode, { kind: 'symlink' }>]> = []
+  const folders: Array<readonly [string, FileMetadata]> = []
+  const skipped: Destination[] = []
+  // Once the root is found, its entries may take as long as the peer allows.
+  const nodeAt = async (remote: string, timeout: number | undefined): Promise<RemoteNode> =>
+    await nodeOf(await client.content(remote, { signal, timeout }))
 
   const write = async (
     node: RemoteNode,
-    to: string,
+    to: Destination,
     run: (task: () => Promise<void>) => Promise<void>
   ): Promise<void> => {
     if (node.kind === 'symlink') {
-      links.push([node.target, to])
+      links.push([to, node])
       return
     }
     if (node.kind === 'file') {
-      await place(to, async (partial) => {
-        await pipeline(node.content, createWriteStream(partial), { signal })
+      const isPlaced = await place(to, node, async (partial) => {
+        await pipeline(node.content, createWriteStream(partial, { mode: (node.mode ?? 0o666) & 0o777 }), { signal })
       })
+      if (!isPlaced) skipped.push(to)
       return
     }
-    await makeFolder(to)
-    for await (const entry of node.entries) {
-      const child = join(to, entry.name)
-      if (entry.type === 'directory') await write(await nodeAt(`/ipfs/${entry.cid}`), child, run)
+    const present = await makeFolder(to, node)
+    if (present === undefined) {
+      skipped.push(to)
+      // Releases the connection.
+      for await (const _ of node.entries) break
+      return
+    }
+    const names = new Set<string>()
+    for await (const { name, cid, type } of node.entries) {
+      if (sep === '\\' && /[\\:]/.test(name)) {
+        throw new Error(`Windows cannot store the name ${JSON.stringify(name)} of ${cid}`)
+      }
+      const child = { path: join(to.path, name), source: cid, existed: present.has(name) }
+      if (names.has(name)) {
+        skipped.push(child)
+        continue
+      }
+      names.add(name)
+      if (type === 'directory') await write(await nodeAt(cid, 0), child, run)
       // A peer that could not read a folder in time reports it as a file. The files in it run within this task. As
       // tasks of their own they could wait for room that only this one can free.
       else {
         await run(async () => {
-          await write(await nodeAt(`/ipfs/${entry.cid}`), child, async (task) => {
+          await write(await nodeAt(cid, 0), child, async (task) => {
             await task()
           })
         })
       }
     }
+    folders.push([to.path, { mode: node.mode, mtime: node.mtime }])
   }
-  const root = await nodeAt(target)
+  const root = await nodeAt(target, options.timeout)
   if (await lstat(path).then((found) => found.isDirectory(), () => false) && root.kind !== 'directory') {
     throw new UsageError(`error : ${path} is a directory`)
   }
   await tasks.all(async () => {
-    await write(root, path, async (task) => {
+    await write(root, { path, source: target, existed: true }, async (task) => {
       await tasks.run(task)
     })
   })
-  for (const [link, at] of links) {
-    await place(at, async (partial) => {
-      await symlink(link, partial)
+  for (const [to, link] of links) {
+    const isPlaced = await place(to, link, async (partial) => {
+      await symlink(onDisk(link.target), partial)
     })
+    if (!isPlaced) skipped.push(to)
   }
+  // Last and children first: writing an entry changes the mtime of its directory, and a mode may deny access.
+  for (const [folder, metadata] of folders.toSorted(([a], [b]) => b.length - a.length)) {
+    await restore(folder, { kind: 'directory', ...metadata })
+  }
+  return skipped
 }

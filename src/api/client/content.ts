@@ -1,22 +1,42 @@
 /** What a client reads back: files, directories, symlinks. */
+import { concat } from '../../bytes.ts'
+import type { AbortOptions } from '../../component.ts'
+import type { FileMetadata } from '../../ipfs/unixfs-node.ts'
+import { nameOfBytes } from '../../name-bytes.ts'
 import { ApiError } from '../errors.ts'
 import type { Json } from '../json/json.ts'
 import { asBigInt, asObject, asText } from '../json/json.ts'
-import { checked, linesOf, textOf } from './answers.ts'
+import { checked, linesOf } from './answers.ts'
 import type { ClientResponse } from './transport.ts'
 
+export interface ContentOptions extends AbortOptions {
+  /**
+   * How long the peer may search for the content before it responds with 504, in ms. With 0, only the timeout of its
+   * IPFS connector applies.
+   * @default 20_000
+   */
+  readonly timeout?: number | undefined
+}
+
 export interface DirectoryEntry {
-  /** One path segment: never empty, `.`, `..` or with a slash. */
+  /**
+   * One path segment: never empty, `.`, `..` or with a slash. A byte that is not UTF-8 is a lone surrogate from U+DC80
+   * to U+DCFF.
+   */
   readonly name: string
   readonly cid: string
+  /** Length of the file or of the link target; 0 for a directory. */
   readonly size: bigint
   readonly type: 'file' | 'directory' | 'symlink' | 'raw'
 }
 
 export type RemoteNode =
-  | { readonly kind: 'file', readonly size: bigint | undefined, readonly content: AsyncIterable<Uint8Array> }
-  | { readonly kind: 'directory', readonly entries: AsyncIterable<DirectoryEntry> }
-  | { readonly kind: 'symlink', readonly target: string }
+  & FileMetadata
+  & (
+    | { readonly kind: 'file', readonly size: bigint | undefined, readonly content: AsyncIterable<Uint8Array> }
+    | { readonly kind: 'directory', readonly entries: AsyncIterable<DirectoryEntry> }
+    | { readonly kind: 'symlink', readonly target: string }
+  )
 
 function entryOf (value: Json): DirectoryEntry {
   const entry = asObject(value, 'entry')
@@ -49,13 +69,27 @@ async function* wholeContent (response: ClientResponse, size: bigint | undefined
   }
 }
 
+function metadataOf (response: ClientResponse): FileMetadata {
+  const mode = response.header('x-unixfs-mode') ?? ''
+  const mtime = Number.parseFloat(response.header('x-unixfs-mtime') ?? '')
+  return {
+    .../^[0-7]{1,4}$/.test(mode) ? { mode: Number.parseInt(mode, 8) } : {},
+    ...Number.isFinite(mtime) ? { mtime } : {}
+  }
+}
+
 /** The node that an answer to `/ipfs/…` carries. */
 export async function nodeOf (response: ClientResponse): Promise<RemoteNode> {
   await checked(response)
   const type = response.header('content-type') ?? ''
-  if (type.includes('kind=directory')) return { kind: 'directory', entries: entriesOf(response) }
-  if (type.startsWith('inode/symlink')) return { kind: 'symlink', target: await textOf(response.body) }
+  const metadata = metadataOf(response)
+  if (type.includes('kind=directory')) return { kind: 'directory', entries: entriesOf(response), ...metadata }
+  if (type.startsWith('inode/symlink')) {
+    const chunks: Uint8Array[] = []
+    for await (const chunk of response.body) chunks.push(chunk)
+    return { kind: 'symlink', target: nameOfBytes(concat(chunks)), ...metadata }
+  }
   const length = response.header('content-length')
   const size = length === null || !/^\d+$/.test(length) ? undefined : BigInt(length)
-  return { kind: 'file', size, content: wholeContent(response, size) }
+  return { kind: 'file', size, content: wholeContent(response, size), ...metadata }
 }

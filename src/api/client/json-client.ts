@@ -8,6 +8,7 @@ import type { VerifyOptions } from '../../cluster/verify.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import { basicLogin } from '../../login-header.ts'
+import { percentEncode } from '../../name-bytes.ts'
 import { ApiError } from '../errors.ts'
 import type { Json, JsonObject } from '../json/json.ts'
 import { asList, asObject, asText } from '../json/json.ts'
@@ -18,6 +19,7 @@ import type { SentEvent } from '../sent-events.ts'
 import { sentEvents } from '../sent-events.ts'
 import { hasStatusLine, statusLineType } from '../stream.ts'
 import { checked, linesOf, valueOf } from './answers.ts'
+import type { ContentOptions } from './content.ts'
 import { named } from './named.ts'
 import type { AddRequest, EventsRequest, Identifier, InviteRequest, PinRequest, SelectionRequest } from './query.ts'
 import { addQuery, eventsQuery, pinQuery, selectionQuery } from './query.ts'
@@ -66,7 +68,7 @@ export const contentPath = (target: Identifier): string => {
   const text = target.toString()
   return text.startsWith('/') ? text : `/ipfs/${text}`
 }
-const escapedPath = (path: string): string => path.split('/').map(encodeURIComponent).join('/')
+const escapedPath = (path: string): string => path.split('/').map(percentEncode).join('/')
 
 /** Servers take addresses of some kB. */
 const cidsTogether = 100
@@ -368,10 +370,11 @@ export class JsonClient {
   /** What is at `<cid>[/path]` or `/ipfs/<cid>[/path]`. */
   async content (
     target: Identifier,
-    options: AbortOptions & { readonly offset?: bigint | number | undefined } = {}
+    options: ContentOptions & { readonly offset?: bigint | number | undefined } = {}
   ): Promise<ClientResponse> {
-    const { offset, signal } = options
+    const { offset, timeout, signal } = options
+    const query = new URLSearchParams(timeout === undefined ? {} : { timeout: `${Math.ceil(timeout)}ms` })
     const headers = { Accept: statusLineType, ...offset === undefined ? {} : { Range: `bytes=${offset}-` } }
-    return await checked(await this.#send('GET', escapedPath(contentPath(target)), { signal, headers }))
+    return await checked(await this.#send('GET', escapedPath(contentPath(target)), { signal, headers, query }))
   }
 }

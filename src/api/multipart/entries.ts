@@ -2,7 +2,7 @@
 import type { AddEntry } from '../../adder/adder.ts'
 import { concat } from '../../bytes.ts'
 import { DecodeError } from '../../errors.ts'
-import { bytesOfName, nameOfBytes } from '../../name-bytes.ts'
+import { nameOfBytes, percentDecode } from '../../name-bytes.ts'
 import type { Part } from './parser.ts'
 
 const maxTargetBytes = 4096
@@ -16,18 +16,7 @@ function fileNameIn (header: string): string {
 /** As Go's QueryUnescape; a text that is not escaped stays. What is escaped may be no text. */
 function unescape (text: string): string {
   if (!/[+%]/.test(text)) return text
-  const spaced = text.replaceAll('+', ' ')
-  try {
-    return decodeURIComponent(spaced)
-  } catch { /* not escaped, or not UTF-8 */ }
-  if (/%(?![\da-f]{2})/i.test(text)) return text
-  return nameOfBytes(
-    Uint8Array.from(
-      spaced.split(/%([\da-f]{2})/i).flatMap((part, index) =>
-        index % 2 === 1 ? [parseInt(part, 16)] : [...bytesOfName(part)]
-      )
-    )
-  )
+  return percentDecode(text.replaceAll('+', ' ')) ?? text
 }
 
 /** Relative path without empty and `.` segments; `..` never leaves. */

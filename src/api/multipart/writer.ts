@@ -1,6 +1,6 @@
 /** Writes an upload as `multipart/form-data`. Content may be a Blob, bytes, or a stream. */
 import { concat } from '../../bytes.ts'
-import { bytesOfName } from '../../name-bytes.ts'
+import { bytesOfName, percentEncode } from '../../name-bytes.ts'
 
 export type Content = Blob | Uint8Array | AsyncIterable<Uint8Array>
 
@@ -16,7 +16,7 @@ const escaped = (code: number): string => `%${code.toString(16).toUpperCase().pa
 const escapeName = (path: string): string =>
   /^[\w./-]*$/.test(path)
     ? path.replaceAll('/', '%2F')
-    : (path.isWellFormed() ? encodeURIComponent(path) : Array.from(bytesOfName(path), escaped).join('')).replaceAll(
+    : percentEncode(path).replaceAll(
       '%20',
       '+'
     ).replaceAll(/[!'()*]/g, (character) => escaped(character.charCodeAt(0)))

@@ -92,7 +92,7 @@ function operationOf (name: OperationName, { names, suffix }: Path, method: stri
       ...Object.fromEntries(Object.entries(failures).map(([status, when]) => [status, failure(when)])),
       ...names.includes('path') ? { 301: responseRef('Cleaned'), 307: responseRef('WithoutSlash') } : {},
       ...asks ? { 401: responseRef('Unauthorized') } : {},
-      ...asks || method !== 'GET' ? { 403: responseRef('Forbidden') } : {},
+      ...asks || !['GET', 'HEAD'].includes(method) ? { 403: responseRef('Forbidden') } : {},
       431: responseRef('HeadersTooLarge')
     },
     security: !isSecured ? undefined : isOpen ? [] : [{ basic: [] }, { bearer: [] }]

@@ -36,7 +36,7 @@ export interface RequestBody {
 }
 
 /** Statuses of failures that a route names; their body is an `Error`. */
-type Failure = 400 | 401 | 404 | 409 | 500
+type Failure = 400 | 401 | 404 | 406 | 409 | 500 | 504
 
 export interface Operation {
   readonly summary: string

@@ -88,7 +88,12 @@ const pins = {
     size: int64('of the DAG below'),
     allocations: listOf(peerId)
   }, ['bytes', 'size', 'allocations']),
-  DirectoryEntry: object({ name: text(), cid, size: int64(), type: choice(['file', 'directory', 'symlink', 'raw']) })
+  DirectoryEntry: object({
+    name: text('a byte that is not UTF-8 is a lone surrogate from U+DC80 to U+DCFF'),
+    cid,
+    size: int64('length of the file or of the link target; 0 for a directory'),
+    type: choice(['file', 'directory', 'symlink', 'raw'])
+  })
 } satisfies Record<string, Schema>
 
 const peers = {

@@ -58,8 +58,15 @@ const ls: EmbeddedCommand = async (context) => {
   const node = await cluster.content(pathOf(context), { signal })
   const links = async function* (): AsyncGenerator<JsonObject> {
     if (node.kind !== 'directory') return
-    for await (const { name, cid, size, kind } of node.entries()) {
-      yield { Name: name, Hash: cid.toString(), Size: size, Type: types[kind], Target: '' }
+    for await (const { name, cid, size, kind, target = '' } of node.entries()) {
+      // Like kubo, this replaces bytes that are not UTF-8.
+      yield {
+        Name: name.toWellFormed(),
+        Hash: cid.toString(),
+        Size: size,
+        Type: types[kind],
+        Target: target.toWellFormed()
+      }
     }
   }
   const head = `"Hash":${encodeJson(arg)}`

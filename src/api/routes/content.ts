@@ -5,21 +5,28 @@
  * - A directory answers one JSON line for each entry, `{"name","cid","size","type"}`. Its content type has
  *   `kind=directory`. To read a tree, ask for the CIDs of the entries.
  * - A symlink answers its target as `inode/symlink`.
+ * - `format=raw` and `format=car` return the block or the DAG instead (see content-formats.ts).
  *
  * Content must never run as a page of this origin. So it is sandboxed, browsers may not guess its type, and scripts
  * come as text. As at IPFS gateways,
  * `filename=` gives a file a name and a type, and with `download=true` browsers save it.
  */
-import type { CID } from 'multiformats/cid'
 import type { ContentNode } from '../../cluster/cluster.ts'
 import { errorText } from '../../component.ts'
 import { decodeCid } from '../../input/content-name.ts'
+import type { BlockGet } from '../../ipfs/resolve.ts'
+import { resolvePath } from '../../ipfs/resolve.ts'
+import { bytesOfName } from '../../name-bytes.ts'
+import { parseDuration } from '../../pin/go-duration.ts'
+import { abortWith, alarm } from '../../signals.ts'
 import { ApiError, badRequest } from '../errors.ts'
-import { contentTypeOf, directoryType, symlinkType } from '../media-types.ts'
+import { carType, contentTypeOf, directoryType, rawType, symlinkType } from '../media-types.ts'
 import { parseRange } from '../range.ts'
 import type { ApiRequest, HeaderList } from '../response.ts'
 import { ApiResponse } from '../response.ts'
-import { hasStatusLine, linesOf, streamed } from '../stream.ts'
+import { continued, hasStatusLine, linesOf, streamed } from '../stream.ts'
+import type { Format } from './content-formats.ts'
+import { carOf, formatOf } from './content-formats.ts'
 import type { Handler, RestRoute, RouteContext } from './route.ts'
 
 /**
@@ -32,8 +39,8 @@ const typeOf = (name: string): string => contentTypeOf(name).replace('javascript
  * `type`: of a file. PDFs are not sandboxed, since their viewers would stay blank. Without type sniffing a PDF is never
  * run as a page.
  */
-const contentHeaders = (node: ContentNode, type?: string): HeaderList => [
-  ['Etag', `"${node.cid.toString()}"`],
+const commonHeaders = (type?: string): HeaderList => [
+  ['Vary', 'Accept'],
   ['X-Content-Type-Options', 'nosniff'],
   ...type === 'application/pdf'
     ? []
@@ -45,21 +52,35 @@ const contentHeaders = (node: ContentNode, type?: string): HeaderList => [
     ]
 ]
 
+const contentHeaders = ({ mode, mtime }: ContentNode, etag: string, type?: string): HeaderList => [
+  ['Etag', etag],
+  ...commonHeaders(type),
+  ...mode === undefined ? [] : [['X-Unixfs-Mode', mode.toString(8).padStart(4, '0')] as const],
+  ...mtime === undefined ? [] : [['X-Unixfs-Mtime', String(mtime)] as const]
+]
+
 /** For old clients in ASCII, then as it is (RFC 6266). */
 const disposition = (kind: string, name: string): string =>
   `${kind}; filename="${name.replaceAll(/[^ -~]|["%\\]/g, '_')}"; filename*=UTF-8''${
     encodeURIComponent(name).replaceAll(/['()*]/g, (mark) => `%${mark.charCodeAt(0).toString(16)}`)
   }`
 
-/** The client has it already. */
-const isKnown = (node: ContentNode, { headers }: ApiRequest): boolean =>
-  headers.get('if-none-match') === `"${node.cid.toString()}"`
+const etagOf = ({ cid }: ContentNode, suffix = ''): string => `"${cid.toString()}${suffix}"`
 
-function fileAnswer (node: Extract<ContentNode, { kind: 'file' }>, { request, query }: RouteContext): ApiResponse {
-  const name = query.get('filename') ?? ''
-  const type = typeOf(name === '' ? node.name : name)
-  const common = contentHeaders(node, type)
-  if (isKnown(node, request)) return new ApiResponse({ status: 304, headers: common })
+/** The client has it already. */
+const isKnown = (etag: string, { headers }: ApiRequest): boolean => headers.get('if-none-match') === etag
+
+/** `isBlock`: the node holds the bytes of a block, which is another representation of the same CID. */
+function fileAnswer (
+  node: Extract<ContentNode, { kind: 'file' }>,
+  { request, query }: RouteContext,
+  isBlock = false
+): ApiResponse {
+  const name = query.get('filename') ?? (isBlock ? node.name : '')
+  const type = isBlock ? rawType : typeOf(name === '' ? node.name : name)
+  const etag = etagOf(node, isBlock ? '.raw' : '')
+  const common = contentHeaders(node, etag, type)
+  if (isKnown(etag, request)) return new ApiResponse({ status: 304, headers: common })
   const headers: HeaderList = [
     ['Content-Type', type],
     ['Accept-Ranges', 'bytes'],
@@ -67,7 +88,10 @@ function fileAnswer (node: Extract<ContentNode, { kind: 'file' }>, { request, qu
     ...name === ''
       ? []
       : [
-        ['Content-Disposition', disposition(query.get('download') === 'true' ? 'attachment' : 'inline', name)] as const
+        [
+          'Content-Disposition',
+          disposition(isBlock || query.get('download') === 'true' ? 'attachment' : 'inline', name)
+        ] as const
       ]
   ]
   const range = parseRange(request.headers.get('range'), node.size)
@@ -107,45 +131,143 @@ function directoryAnswer (node: Extract<ContentNode, { kind: 'directory' }>, req
     headers: [
       ['Content-Type', type],
       ...answer.headers.filter(([name]) => name !== 'Content-Type'),
-      ...contentHeaders(node)
+      ...contentHeaders(node, etagOf(node))
     ],
     body: answer.body,
     trailers: answer.trailers
   })
 }
 
-/** Names of errors by which stores and exporters say that a path leads nowhere. */
-const absent = new Set(['NotFoundError', 'NoPropError', 'ERR_NOT_FOUND', 'ERR_NO_PROP'])
-
-async function nodeAt ({ cluster, request, param }: RouteContext): Promise<ContentNode> {
-  const path = `/ipfs/${param('path')}`
-  const [first = '', ...rest] = param('path').split('/')
-  let root: CID
-  try {
-    root = decodeCid(first)
-  } catch (cause) {
-    throw badRequest(`invalid path ${JSON.stringify(path)}: ${errorText(cause)}`, cause)
+async function blockAnswer (
+  format: Format,
+  path: string,
+  context: RouteContext,
+  signal: AbortSignal
+): Promise<ApiResponse> {
+  const blockGet: BlockGet | undefined = context.cluster.block?.bind(context.cluster)
+  if (blockGet === undefined) throw new ApiError(406, `this peer cannot serve the format ${format.name}`)
+  if (format.name === 'car') {
+    const { cid, body } = await carOf(path, format, blockGet, { signal })
+    const name = context.query.get('filename') ?? `${cid}.car`
+    return new ApiResponse({
+      status: 200,
+      headers: [
+        ['Content-Type', carType],
+        ['Content-Disposition', disposition('attachment', name)],
+        ...commonHeaders()
+      ],
+      body
+    })
   }
-  try {
-    // Whatever base it came in.
-    return await cluster.content(`/ipfs/${[root, ...rest].join('/')}`, request)
-  } catch (cause) {
-    if (cause instanceof Error && absent.has(cause.name)) throw new ApiError(404, cause.message, { cause })
-    throw cause
+  const cid = await resolvePath(path, blockGet, { signal })
+  const bytes = await blockGet(cid, { signal })
+  const size = BigInt(bytes.length)
+  const content = async function* ({ offset, length } = { offset: 0n, length: size }): AsyncGenerator<Uint8Array> {
+    yield bytes.subarray(Number(offset), Number(offset + length))
   }
+  return fileAnswer({ kind: 'file', cid, name: `${cid}.bin`, size, content }, context, true)
 }
 
-const content: Handler = async (context) => {
-  const { request } = context
-  const node = await nodeAt(context)
-  if (node.kind === 'file') return fileAnswer(node, context)
-  if (isKnown(node, request)) return new ApiResponse({ status: 304, headers: contentHeaders(node) })
+async function unixFsAnswer (path: string, context: RouteContext, signal: AbortSignal): Promise<ApiResponse> {
+  const { cluster, request } = context
+  const node = await cluster.content(path, { signal })
+  if (node.kind === 'file') return await withFirstChunk(fileAnswer(node, context))
+  const headers = contentHeaders(node, etagOf(node))
+  if (isKnown(etagOf(node), request)) return new ApiResponse({ status: 304, headers })
   if (node.kind === 'directory') return directoryAnswer(node, request)
   return new ApiResponse({
     status: 200,
-    headers: [['Content-Type', symlinkType], ...contentHeaders(node)],
-    body: node.target
+    headers: [['Content-Type', symlinkType], ...headers],
+    body: bytesOfName(node.target)
   })
 }
 
-export const contentRoutes: readonly RestRoute[] = [['GET', '/ipfs/:path{.+}', content, 'content']]
+const isStream = (body: ApiResponse['body']): body is AsyncIterable<Uint8Array> =>
+  typeof body === 'object' && Symbol.asyncIterator in body
+
+/** Reads the first chunk before the status is sent, so that a file with only its root block is reported as missing. */
+async function withFirstChunk (answer: ApiResponse): Promise<ApiResponse> {
+  const { status, headers, body } = answer
+  if (!isStream(body)) return answer
+  const chunks = body[Symbol.asyncIterator]()
+  const first = await chunks.next()
+  return new ApiResponse({ status, headers, body: first.done === true ? '' : continued(first.value, chunks) })
+}
+
+function pathOf ({ param }: RouteContext): string {
+  const [first = '', ...rest] = param('path').split('/')
+  try {
+    // Whatever base it came in.
+    return `/ipfs/${[decodeCid(first), ...rest].join('/')}`
+  } catch (cause) {
+    throw badRequest(`invalid path ${JSON.stringify(`/ipfs/${param('path')}`)}: ${errorText(cause)}`, cause)
+  }
+}
+
+/** How long the peer searches for content before it responds with 504, in ms. */
+const defaultTimeout = 20_000
+
+function timeoutOf (query: URLSearchParams): number {
+  const text = query.get('timeout') ?? ''
+  try {
+    const timeout = text === '' ? defaultTimeout : parseDuration(text)
+    if (timeout < 0) throw new RangeError('must not be negative')
+    return timeout
+  } catch (cause) {
+    throw badRequest(`parameter timeout invalid: ${errorText(cause)}`, cause)
+  }
+}
+
+/** Names of errors by which stores and exporters say that a path leads nowhere. */
+const absent = new Set(['NotFoundError', 'BlockNotFoundError', 'NoPropError', 'ERR_NOT_FOUND', 'ERR_NO_PROP'])
+
+async function* followedBy<T> (items: AsyncIterable<T>, end: () => void): AsyncGenerator<T> {
+  try {
+    yield* items
+  } finally {
+    end()
+  }
+}
+
+/** The timeout ends with the headers. After them, a slow transfer is limited only by the timeout of the connector. */
+const content: Handler = async (context) => {
+  const { request, query, clock } = context
+  const [path, format, timeout] = [pathOf(context), formatOf(query, request.headers.get('accept')), timeoutOf(query)]
+  const reading = new AbortController()
+  const unlink = abortWith(reading, request.signal)
+  const end = (): void => {
+    unlink()
+    reading.abort(new Error('the response has ended'))
+  }
+  const stopTimer = timeout === 0 ? undefined : alarm(clock, timeout, () => {
+    reading.abort(
+      new ApiError(
+        504,
+        `${path} was not found within ${
+          timeout / 1000
+        } s. Check that a peer that holds it is online, or raise the timeout`
+      )
+    )
+  })
+  try {
+    const { status, headers, body, trailers } = format === undefined
+      ? await unixFsAnswer(path, context, reading.signal)
+      : await blockAnswer(format, path, context, reading.signal)
+    if (request.method === 'GET' && isStream(body)) {
+      return new ApiResponse({ status, headers, body: followedBy(body, end), trailers })
+    }
+    end()
+    return new ApiResponse({ status, headers, body: request.method === 'GET' ? body : undefined })
+  } catch (error) {
+    const cause: unknown = reading.signal.aborted ? reading.signal.reason : error
+    end()
+    throw cause instanceof Error && absent.has(cause.name) ? new ApiError(404, cause.message, { cause }) : cause
+  } finally {
+    stopTimer?.()
+  }
+}
+
+export const contentRoutes: readonly RestRoute[] = [
+  ['GET', '/ipfs/:path{.+}', content, 'content'],
+  ['HEAD', '/ipfs/:path{.+}', content, 'contentHead']
+]

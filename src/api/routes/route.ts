@@ -36,7 +36,7 @@ export interface RequestParts {
  * @default ['admin']
  */
 export type Route<C> = readonly [
-  method: 'GET' | 'POST' | 'DELETE' | 'PUT',
+  method: 'GET' | 'HEAD' | 'POST' | 'DELETE' | 'PUT',
   path: string,
   handler: (context: C) => Promise<ApiResponse> | ApiResponse,
   scopes?: readonly Scope[]

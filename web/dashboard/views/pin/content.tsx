@@ -157,7 +157,7 @@ export function PinContent ({ session, pin, statuses }: PinContentProps): JSX.El
     session,
     isOpen ? target : '',
     async (signal): Promise<Shown | undefined> =>
-      isOpen ? await look(await session.client.get(target, { signal })) : undefined
+      isOpen ? await look(await session.client.get(target, { signal, timeout: 0 })) : undefined
   )
   const title = path.at(-1) ?? (name === '' ? cid.slice(-12) : name)
   return (

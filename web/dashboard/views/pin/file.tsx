@@ -26,7 +26,7 @@ async function readBlob (
 ): Promise<Blob> {
   let parts: BlobPart[] = []
   let bytes = 0
-  for await (const chunk of session.client.cat(target, { signal })) {
+  for await (const chunk of session.client.cat(target, { signal, timeout: 0 })) {
     parts.push(chunk.slice())
     // Bytes stay in the memory of the page until they are in a Blob.
     if (parts.length >= partsInMemory) parts = [new Blob(parts)]

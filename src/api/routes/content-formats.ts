@@ -1,0 +1,140 @@
+/** The verifiable formats of `GET /ipfs/…`, as in the trustless gateway specification: one block, or a CAR file. */
+import * as dagCbor from '@ipld/dag-cbor'
+import { varint } from 'multiformats'
+import type { CID } from 'multiformats/cid'
+import { concat } from '../../bytes.ts'
+import type { AbortOptions } from '../../component.ts'
+import { inlineBlock, linksOf } from '../../ipfs/block.ts'
+import type { Block } from '../../ipfs/ipfs.ts'
+import type { BlockGet } from '../../ipfs/resolve.ts'
+import { resolvePath } from '../../ipfs/resolve.ts'
+import { ApiError, badRequest } from '../errors.ts'
+
+interface CarFormat {
+  readonly name: 'car'
+  /** `block`: only the blocks on the path. `all`: also the DAG below its end. */
+  readonly scope: 'block' | 'all'
+}
+export type Format = { readonly name: 'raw' } | CarFormat
+
+/** Media types that select a gateway format. Others, such as `application/json`, are sent by clients as a default. */
+const gatewayType = /^application\/(?:vnd\.ip(?:ld|fs)\.|x-(?=tar$))(.+)$/
+
+interface MediaRange {
+  /** The name of the gateway format, or undefined for any other type. */
+  readonly format: string | undefined
+  readonly parameters: URLSearchParams
+}
+
+/** Parses an Accept header, most preferred first. */
+function mediaRanges (accept: string): readonly MediaRange[] {
+  const quality = ({ parameters }: MediaRange): number => Number(parameters.get('q') ?? 1)
+  return accept.toLowerCase().replaceAll(/[\s"]/g, '').split(',').filter((range) => range !== '').map((range) => {
+    const [type = '', ...parameters] = range.split(';')
+    return { format: gatewayType.exec(type)?.[1], parameters: new URLSearchParams(parameters.join('&')) }
+  }).filter((range) => quality(range) > 0).toSorted((a, b) => quality(b) - quality(a))
+}
+
+function carFormat (query: URLSearchParams, accepted = new URLSearchParams()): CarFormat {
+  const choice = (name: string, value: string | null, allowed: readonly string[]): string | null => {
+    if (value === null || allowed.includes(value)) return value
+    throw badRequest(`${name}=${value.slice(0, 64)} is not supported. Use ${allowed.join(' or ')}`)
+  }
+  if (query.has('entity-bytes')) throw badRequest('entity-bytes is not supported. Request the whole DAG')
+  choice('version', query.get('car-version') ?? accepted.get('version'), ['1'])
+  choice('order', query.get('car-order') ?? accepted.get('order'), ['dfs', 'unk'])
+  choice('dups', query.get('car-dups') ?? accepted.get('dups'), ['n'])
+  return {
+    name: 'car',
+    scope: choice('dag-scope', query.get('dag-scope'), ['all', 'block']) === 'block' ? 'block' : 'all'
+  }
+}
+
+/**
+ * Selects the format by the `format` parameter, or else by the Accept header. Returns undefined for the plain file or
+ * listing. Throws ApiError if the request asks only for formats that are not supported.
+ */
+export function formatOf (query: URLSearchParams, accept: string | null): Format | undefined {
+  const ranges = mediaRanges(accept ?? '')
+  const given = query.get('format') ?? ''
+  const usable = ranges.filter(({ format }) => format === undefined || format === 'raw' || format === 'car')
+  // A format that is named is more specific than a wildcard of the same quality.
+  const best = usable.filter(({ parameters }) => parameters.get('q') === usable[0]?.parameters.get('q'))
+  const name = given !== ''
+    ? given
+    : usable.length === 0
+    ? ranges[0]?.format
+    : best.find(({ format }) => format !== undefined)?.format
+  if (name === undefined) return undefined
+  if (name === 'raw') return { name }
+  if (name === 'car') return carFormat(query, ranges.find(({ format }) => format === name)?.parameters)
+  throw new ApiError(
+    given === '' ? 406 : 400,
+    `the format ${JSON.stringify(name.slice(0, 64))} is not supported. Use raw or car, or no format for the file itself`
+  )
+}
+
+/** Prefixes the parts with their total length. */
+function section (...parts: readonly Uint8Array[]): Uint8Array {
+  const length = parts.reduce((sum, part) => sum + part.length, 0)
+  return concat([varint.encodeTo(length, new Uint8Array(varint.encodingLength(length))), ...parts])
+}
+
+/** Blocks that are requested ahead of the one that is sent. */
+const readAhead = 8
+
+/** Yields a block and the DAG below it, depth first and each block once. */
+async function* blocksBelow (
+  root: Block,
+  blockGet: BlockGet,
+  options: AbortOptions
+): AsyncGenerator<Block> {
+  const seen = new Set<string>()
+  const stack: Array<{ readonly cid: CID, bytes?: Promise<Uint8Array> }> = [{
+    cid: root.cid,
+    bytes: Promise.resolve(root.bytes)
+  }]
+  for (let step = stack.pop(); step !== undefined; step = stack.pop()) {
+    const { cid } = step
+    if (seen.has(cid.toString())) continue
+    seen.add(cid.toString())
+    const bytes = await (step.bytes ?? blockGet(cid, options))
+    yield { cid, bytes }
+    for (const link of linksOf(cid, bytes).toReversed()) stack.push({ cid: link })
+    for (const next of stack.slice(-readAhead)) {
+      if (next.bytes !== undefined || seen.has(next.cid.toString())) continue
+      next.bytes = blockGet(next.cid, options)
+      // A failure is thrown when the block is due.
+      next.bytes.catch(() => {})
+    }
+  }
+}
+
+/**
+ * Resolves the path, and returns a CAR file (version 1) whose root is the CID at its end. The blocks on the path come
+ * first, so that the client can verify the path too. The body throws if a block is unavailable.
+ */
+export async function carOf (
+  path: string,
+  { scope }: CarFormat,
+  blockGet: BlockGet,
+  options: AbortOptions
+): Promise<{ readonly cid: CID, readonly body: AsyncIterable<Uint8Array> }> {
+  const onPath: Block[] = []
+  const cid = await resolvePath(path, async (each) => {
+    const bytes = await blockGet(each, options)
+    onPath.push({ cid: each, bytes })
+    return bytes
+  }, options)
+  const root = { cid, bytes: await blockGet(cid, options) }
+  const body = async function* (): AsyncGenerator<Uint8Array> {
+    yield section(dagCbor.encode({ version: 1, roots: [cid] }))
+    for (const blocks of [onPath, scope === 'all' ? blocksBelow(root, blockGet, options) : [root]]) {
+      // Identity CIDs contain their block, and the specification excludes them.
+      for await (const block of blocks) {
+        if (inlineBlock(block.cid) === undefined) yield section(block.cid.bytes, block.bytes)
+      }
+    }
+  }
+  return { cid, body: body() }
+}

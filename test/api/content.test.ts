@@ -1,0 +1,199 @@
+/** `GET` and `HEAD /ipfs/…` of a peer in memory: formats, names as bytes, and missing content. */
+import { CarReader } from '@ipld/car'
+import { CID } from 'multiformats/cid'
+import { describe, expect, test } from 'vitest'
+import type { AddEntry } from '../../src/adder/adder.ts'
+import { createApi } from '../../src/api/api.ts'
+import type { Cluster } from '../../src/cluster/cluster.ts'
+import { linksOf, matchesCid } from '../../src/ipfs/block.ts'
+import { readContent } from '../../src/ipfs/content-reader.ts'
+import { BlockNotFoundError } from '../../src/ipfs/errors.ts'
+import type { BlockGet } from '../../src/ipfs/resolve.ts'
+import { unixFsNode } from '../../src/ipfs/unixfs-node.ts'
+import { percentEncode } from '../../src/name-bytes.ts'
+import { defaultPinOptions } from '../../src/pin/pin.ts'
+import { replacing } from '../../src/replacing.ts'
+import { raceSignal } from '../../src/signals.ts'
+import { runningCluster } from '../cluster/test-cluster.ts'
+import { collect, each } from '../contract/ipfs-connector.ts'
+import { ManualClock } from '../contract/values.ts'
+
+const file = (path: string, text: string): AddEntry => ({
+  kind: 'file',
+  path,
+  content: each([new TextEncoder().encode(text)])
+})
+/** Two equal chunks and a different one. */
+const chunked = `${'a'.repeat(200)}end`
+const oddNames = ['M\udcfcller.txt', 'M\udcf6ller.txt', 'twin', '\ufefftwin']
+
+async function served (more: readonly AddEntry[] = []) {
+  const { peer } = (await runningCluster(1)).at(0)
+  const stored = async (cid: CID): Promise<Uint8Array> => await peer.block?.(cid) ?? new Uint8Array()
+  const entries = [
+    file('d/big', chunked),
+    file('d/sub/x', 'x'),
+    ...oddNames.map((name, index) => file(`d/${name}`, `${index}`)),
+    ...more
+  ]
+  const added = await collect(peer.add(each(entries), { pin: defaultPinOptions, chunker: 'size-100' }))
+  const cidOf = (path: string): CID => CID.parse(String(added.find(({ name }) => name === path)?.cid))
+  const clock = new ManualClock()
+  /** Blocks that are never found, and blocks that are reported as missing. */
+  const [stalled, absent] = [new Set<string>(), new Set<string>()]
+  const searching = Promise.withResolvers<AbortSignal | undefined>()
+  const block: BlockGet = async (cid, { signal }) => {
+    if (absent.has(cid.toString())) throw new BlockNotFoundError(cid)
+    if (!stalled.has(cid.toString())) return await stored(cid)
+    searching.resolve(signal)
+    return await raceSignal(new Promise<never>(() => {}), signal)
+  }
+  const api = createApi(
+    replacing<Cluster>(peer, {
+      block: async (cid, options = {}) => await block(cid, options),
+      content: async (path, options) => await readContent(path, block, options)
+    }),
+    { clock }
+  )
+  const root = cidOf('d')
+  const ask = async (path: string, init?: RequestInit): Promise<Response> => {
+    const { method, url, headers, signal } = new Request(`http://peer/ipfs/${root}${path}`, init)
+    return (await api.fetch({ method, url, headers, signal, body: null })).response
+  }
+  return { stored, root, cidOf, ask, clock, stalled, absent, searching: searching.promise }
+}
+
+const bytesOf = async (response: Response): Promise<Uint8Array> => new Uint8Array(await response.arrayBuffer())
+
+describe('formats', () => {
+  test('raw returns the block, by parameter or by Accept', async () => {
+    const { ask, cidOf } = await served()
+    for (
+      const response of [
+        await ask('/big?format=raw', { headers: { Accept: 'application/vnd.ipld.car' } }),
+        await ask('/big', { headers: { Accept: '*/*, application/vnd.ipld.raw' } }),
+        await ask('/big', {
+          headers: { Accept: 'application/vnd.ipld.car;q=0.5, application/x-tar, application/vnd.ipld.raw;q=0.9' }
+        })
+      ]
+    ) {
+      expect(response.headers.get('content-type')).toBe('application/vnd.ipld.raw')
+      expect(response.headers.get('etag')).toBe(`"${cidOf('d/big')}.raw"`)
+      expect(await matchesCid(cidOf('d/big'), await bytesOf(response))).toBe(true)
+    }
+  })
+
+  test('car returns the path, then the DAG depth first with each block once', async () => {
+    const { ask, cidOf, root, stored } = await served()
+    const big = cidOf('d/big')
+    const blocksOf = async (response: Response): Promise<readonly string[]> => {
+      expect(response.headers.get('content-type')).toMatch(/^application\/vnd\.ipld\.car; version=1/)
+      const car = await CarReader.fromBytes(await bytesOf(response))
+      expect((await car.getRoots()).map(String)).toEqual([big.toString()])
+      const blocks = await collect(car.blocks())
+      for (const { cid, bytes } of blocks) expect(await matchesCid(cid, bytes)).toBe(true)
+      return blocks.map(({ cid }) => cid.toString())
+    }
+    const all = [root, big, ...linksOf(big, await stored(big))].map(String)
+    expect(all).toHaveLength(4)
+    expect(await blocksOf(await ask('/big?format=car'))).toEqual(all)
+    expect(await blocksOf(await ask('/big', { headers: { Accept: 'application/vnd.ipld.car; version=1' } }))).toEqual(
+      all
+    )
+    expect(await blocksOf(await ask('/big?format=car&dag-scope=block'))).toEqual(all.slice(0, 2))
+  })
+
+  test('a CAR with a missing block fails instead of ending early', async () => {
+    const { ask, cidOf, absent } = await served()
+    absent.add(cidOf('d/sub/x').toString())
+    await expect(bytesOf(await ask('?format=car'))).rejects.toThrow('was not found')
+  })
+
+  test('other formats are refused, and ordinary Accept headers get the file', async () => {
+    const { ask } = await served()
+    for (const query of [
+      'tar',
+      'dag-json',
+      'nonsense',
+      'car&dag-scope=entity',
+      'car&entity-bytes=0:1',
+      'car&car-version=2'
+    ]) {
+      expect((await ask(`/big?format=${query}`)).status, query).toBe(400)
+    }
+    for (const Accept of ['application/x-tar', 'application/vnd.ipld.dag-cbor', 'application/vnd.ipfs.ipns-record']) {
+      expect((await ask('/big', { headers: { Accept } })).status, Accept).toBe(406)
+    }
+    for (const Accept of ['application/json', 'application/x-tar, */*;q=0.1', 'application/vnd.ipld.raw;q=0, */*']) {
+      expect(await (await ask('/big', { headers: { Accept } })).text(), Accept).toBe(chunked)
+    }
+  })
+})
+
+test('HEAD has the status and headers of GET, and no body', async () => {
+  const { ask } = await served()
+  for (const path of ['/big', '/sub', '/big?format=raw', '?format=car']) {
+    const [head, get] = [await ask(path, { method: 'HEAD' }), await ask(path)]
+    expect([head.status, [...head.headers], head.body]).toEqual([200, [...get.headers], null])
+    await get.arrayBuffer()
+  }
+  expect((await ask('/nope', { method: 'HEAD' })).status).toBe(404)
+})
+
+describe('missing content', () => {
+  test.each([
+    ['GET', '/big', 20_000],
+    ['HEAD', '/big', 20_000],
+    ['GET', '/big?format=raw', 20_000],
+    ['GET', '/big?format=car&timeout=3s', 3000]
+  ])(
+    '%s %s is a 504 after %d ms, and the search ends',
+    async (method, path, timeout) => {
+      const { ask, cidOf, stalled, clock, searching } = await served()
+      stalled.add(cidOf('d/big').toString())
+      const response = ask(path, { method })
+      const signal = await searching
+      await clock.advance(timeout - 1)
+      expect(signal?.aborted).toBe(false)
+      await clock.advance(1)
+      expect([(await response).status, signal?.aborted]).toEqual([504, true])
+    }
+  )
+
+  test('is a 404 if the connector reports it, also for a file that has only its root block', async () => {
+    const { ask, cidOf, absent, stored } = await served()
+    absent.add(cidOf('d/sub').toString())
+    for (const leaf of linksOf(cidOf('d/big'), await stored(cidOf('d/big')))) absent.add(leaf.toString())
+    for (const path of ['/sub', '/sub/x', '/sub?format=car', '/big']) expect((await ask(path)).status, path).toBe(404)
+  })
+
+  test('the timeout does not limit a transfer that has begun', async () => {
+    const { ask, clock } = await served()
+    const response = await ask('/big')
+    await clock.advance(60_000)
+    expect(await response.text()).toBe(chunked)
+  })
+})
+
+test.each([['plain', 0], ['sharded', 1000]])(
+  'a %s directory keeps the bytes of names and lists file sizes',
+  async (_, count) => {
+    const filler = Array.from({ length: count }, (_, index) => file(`d/${String(index).padEnd(250, '-')}`, ''))
+    const { ask, stored, root } = await served(filler)
+    expect(unixFsNode(root, await stored(root)).kind).toBe(count === 0 ? 'directory' : 'shard')
+    const lines = (await (await ask('')).text()).trim().split('\n').map((line) =>
+      JSON.parse(line) as { name: string, size: number }
+    )
+    const sizes = Object.fromEntries(lines.map(({ name, size }) => [name, size]))
+    expect(lines).toHaveLength(count + 6)
+    expect(sizes).toMatchObject({
+      big: chunked.length,
+      sub: 0,
+      ...Object.fromEntries(oddNames.map((name) => [name, 1]))
+    })
+    for (const [index, name] of oddNames.entries()) {
+      expect(await (await ask(`/${percentEncode(name)}`)).text()).toBe(`${index}`)
+    }
+    expect((await ask(`/${percentEncode('M\ufffdller.txt')}`)).status).toBe(404)
+  }
+)
