@@ -52,7 +52,8 @@ function indexEntries (key: string, pin: Pin): readonly string[] {
 export const keyOfEntry = (entry: string): string => entry.slice(entry.lastIndexOf('/'))
 
 export const pinView: View<Pin> = {
-  version: 1,
+  // Version 1 could store a CID or an origin as it was typed. Version 2 always prints them from their bytes.
+  version: 2,
   read: pinOf,
   part: (pin) => ({ tag: pinTypes.indexOf(pin.type), bytes: encodePinLine(pin, { fromState: true }) }),
   entries: indexEntries

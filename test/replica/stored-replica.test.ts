@@ -383,7 +383,7 @@ describe('the format of the store', () => {
     const again = await openReplica(store)
     expect([again.pinset.count(), again.heads.size, await collect(again.pinset.lines())]).toEqual([0, 0, []])
     expect((await collect(store.keys({}))).flat()).toEqual([layout.format, '/other'])
-    expect(text(await store.get(layout.format))).toBe('{"store":1,"view":1}')
+    expect(text(await store.get(layout.format))).toBe('{"store":1,"view":2}')
   })
 
   it('keeps two namespaces apart', async () => {

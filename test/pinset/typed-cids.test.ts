@@ -1,0 +1,53 @@
+import { expect, test } from 'vitest'
+import { silentLogger } from '../../src/component.ts'
+import { openOfflineCrdtState } from '../../src/consensus/crdt/offline.ts'
+import { plainCid } from '../../src/input/content-name.ts'
+import { cidKey } from '../../src/pin/keys.ts'
+import { pinFromJson } from '../../src/pin/pin-json.ts'
+import { encodePin } from '../../src/pin/pin-proto.ts'
+import { pinView } from '../../src/pinset/pin-view.ts'
+import { MemoryStore } from '../../src/store/memory.ts'
+import { collect } from '../contract/values.ts'
+import { PinReplica } from '../replica/pin-replica.ts'
+
+/** Input that 0.2.0 accepted and kept in the stored JSON line, and the value that it stored as bytes. */
+const cid = {
+  typed: 'QmYwAPJzv5CZsnA625s3Xf2nemtYgPpHdWEz79ojWnPbd…',
+  stored: 'QmYwAPJzv5CZsnA625s3Xf2nemtYgPpHdWEz79ojWnPZH1'
+}
+const peer = {
+  typed: '12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5…A',
+  stored: '12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJPh1A'
+}
+
+test('a pin that 0.2.0 stored with an invalid CID or origin is listed with valid ones, and can be removed', async () => {
+  const store = new MemoryStore()
+  const logger = silentLogger.forComponent('crdt')
+  const old = new PinReplica(
+    { store, logger },
+    {
+      view: {
+        ...pinView,
+        version: 1,
+        part: (pin) => {
+          const { tag, bytes } = pinView.part(pin)
+          const line = new TextDecoder().decode(bytes).replace(cid.stored, cid.typed).replace(peer.stored, peer.typed)
+          return { tag, bytes: new TextEncoder().encode(line) }
+        }
+      }
+    }
+  )
+  await old.open()
+  const pin = pinFromJson({ cid: cid.stored, origins: [`/p2p/${peer.stored}`] })
+  await old.commit(() => [{ type: 'put', key: cidKey(pin.cid), value: encodePin(pin) }])
+  expect((await collect(old.pinset.listed())).flat()).toMatchObject([{ cid: cid.typed }])
+
+  const { pinset } = await openOfflineCrdtState({ store })
+  const listed = (await collect(pinset.listed())).flat()
+  expect(listed).toMatchObject([{ cid: cid.stored, origins: [`/p2p/${peer.stored}`] }])
+
+  const upgraded = new PinReplica({ store, logger })
+  await upgraded.open()
+  await upgraded.commit(() => listed.map((line) => ({ type: 'delete', key: cidKey(plainCid(line.cid)) })))
+  expect(await collect(upgraded.pinset.listed())).toEqual([])
+})
