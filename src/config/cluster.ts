@@ -53,6 +53,7 @@ export const clusterSchema = schema({
         }`
   }),
   previousSecrets: field(textList, [], {
+    extension: true,
     // like CLUSTER_SECRET: members that have the old one would be cut off
     zeroIsDefault: true,
     secret: true,
@@ -71,8 +72,8 @@ export const clusterSchema = schema({
   announceMultiaddress: field(stringsOfMultiaddrs, []),
   noAnnounceMultiaddress: field(stringsOfMultiaddrs, []),
   enableRelayHop: flag(true, { whenMissing: false }),
-  tlsCertFile: text('', { hide: 'when zero', zeroIsDefault: true }),
-  tlsKeyFile: text('', { hide: 'when zero', zeroIsDefault: true }),
+  tlsCertFile: text('', { extension: true, hide: 'when zero', zeroIsDefault: true }),
+  tlsKeyFile: text('', { extension: true, hide: 'when zero', zeroIsDefault: true }),
   connectionManager: schema(
     { highWater: count(400), lowWater: count(100), gracePeriod: duration(2 * minute, { emptyVariable: 'refused' }) },
     (values) =>
@@ -104,7 +105,7 @@ export const clusterSchema = schema({
   pinOnlyOnTrustedPeers: flag(false),
   pinOnlyOnUntrustedPeers: flag(false),
   disableRepinning: flag(true, { whenMissing: false }),
-  allowLightPeers: flag(false, { hide: 'when zero' }),
+  allowLightPeers: flag(false, { extension: true, hide: 'when zero' }),
   followerMode: flag(false, { hide: 'when zero' }),
   peerstoreFile: text('', { hide: 'when zero', zeroIsDefault: true }),
   peerAddresses: field(multiaddrList, [], { doubt: withoutPeer })

@@ -14,6 +14,7 @@ export const statelessSchema = schema({
    * (`remote`). A Go peer ignores this key.
    */
   maxStorage: field(sizeKind, 0, {
+    extension: true,
     hide: 'when zero',
     check: (value) => value >= 0 ? undefined : 'must not be negative'
   })

@@ -4,8 +4,9 @@ import { isObject, spellingOf } from '../input/field.ts'
 import { formatDuration, parseDuration } from '../pin/go-duration.ts'
 import type { Json, JsonObject } from './json.ts'
 import { durationKind } from './kinds.ts'
+import { rewardsSchema } from './rewards.ts'
 import type { Fields, Schema } from './schema.ts'
-import { keyOf } from './schema.ts'
+import { isSchema, keyOf } from './schema.ts'
 import { sections } from './sections.ts'
 
 /** The object with this part of it replaced; null takes it out. */
@@ -14,9 +15,6 @@ export function replaced (object: JsonObject, key: string, replace: (part: JsonO
   const part = name === undefined ? undefined : object[name]
   return name !== undefined && isObject(part) ? { ...object, [name]: replace(part) } : object
 }
-
-const without = (object: JsonObject, ...keys: readonly string[]): JsonObject =>
-  Object.fromEntries(Object.entries(object).filter(([key]) => !keys.includes(key.toLowerCase())))
 
 const isOurListener = (address: Json): boolean =>
   typeof address === 'string' && /\/(?:webrtc-direct|tls\/ws|wss)(?:\/|$)/.test(address)
@@ -30,32 +28,45 @@ function hours (text: string): string {
   }
 }
 
-function inHours (section: Schema<Fields>, value: JsonObject): JsonObject {
+/** Removes the keys that the schema marks as extensions, and converts durations. */
+function sectionForGo (section: Schema<Fields>, value: JsonObject): JsonObject {
   return Object.fromEntries(
-    Object.entries(value).map(([name, item]) => {
+    Object.entries(value).flatMap(([name, item]): Array<[string, Json]> => {
       const [, field] = Object.entries(section.fields).find(([property]) => keyOf(property) === name.toLowerCase())
         ?? []
-      if (field === undefined) return [name, item]
-      if ('fields' in field) return [name, isObject(item) ? inHours(field, item) : item]
-      return [name, field.kind.expected === durationKind.expected && typeof item === 'string' ? hours(item) : item]
+      if (field === undefined) return [[name, item]]
+      if (isSchema(field)) return [[name, isObject(item) ? sectionForGo(field, item) : item]]
+      if (field.extension === true) return []
+      return [[name, field.kind.expected === durationKind.expected && typeof item === 'string' ? hours(item) : item]]
     })
   )
 }
 
-const withGoDurations = (document: JsonObject): JsonObject =>
-  sections.reduce((whole, { path: [group = '', component], schema }) => replaced(whole, group, (part) => {
-    if (component === undefined) return inHours(schema, part)
-    const section = part[component]
-    return isObject(section) ? { ...part, [component]: inHours(schema, section) } : part
-  }), document)
+const isExtension = ({ fields }: Schema<Fields>): boolean =>
+  Object.values(fields).every((field) => isSchema(field) ? isExtension(field) : field.extension === true)
+
+/** Converts every section. A top-level section that has only extensions is removed. */
+const sectionsForGo = (document: JsonObject): JsonObject =>
+  [...sections, { path: ['rewards'], schema: rewardsSchema }].reduce(
+    (whole, { path: [group = '', component], schema }) => {
+      if (component === undefined && isExtension(schema)) {
+        return Object.fromEntries(Object.entries(whole).filter(([key]) => key.toLowerCase() !== group))
+      }
+      return replaced(whole, group, (part) => {
+        if (component === undefined) return sectionForGo(schema, part)
+        const section = part[component]
+        return isObject(section) ? { ...part, [component]: sectionForGo(schema, section) } : part
+      })
+    },
+    document
+  )
 
 /**
  * Changes the document so that a Go peer can run it. Pebble replaces our LevelDB, which Go would open as its own. Keys
  * and listeners that only we have are removed. Throws InvalidConfigError if a Go peer cannot do the same job. For
  * example, Go does not know `ipfs_connector.helia`, and would drive the IPFS at port 5001 instead.
  */
-export function configForGo (given: JsonObject): JsonObject {
-  const document = withGoDurations(given)
+export function configForGo (document: JsonObject): JsonObject {
   const connector = spellingOf(document, 'ipfs_connector')
   const connectors = connector === undefined ? undefined : document[connector]
   if (isObject(connectors) && (connectors['helia'] ?? null) !== null) {
@@ -73,22 +84,11 @@ export function configForGo (given: JsonObject): JsonObject {
       'a Go peer cannot log in to a kubo. Let it reach a kubo without API.Authorizations, and remove this key first'
     )
   }
-  const cluster = replaced(document, 'cluster', (section) => {
-    const own = without(section, 'allow_light_peers', 'previous_secrets', 'tls_cert_file', 'tls_key_file')
+  const cluster = replaced(sectionsForGo(document), 'cluster', (own) => {
     const listen = spellingOf(own, 'listen_multiaddress')
     if (listen === undefined) return own
     const addresses = [own[listen] ?? []].flat().filter((address) => !isOurListener(address))
     return { ...own, [listen]: addresses.length === 1 ? addresses[0] ?? [] : addresses }
   })
-  const apis = replaced(
-    cluster,
-    'api',
-    (section) => replaced(section, 'ipfsproxy', (proxy) => without(proxy, 'node_authorization'))
-  )
-  const observed = replaced(
-    apis,
-    'observations',
-    (observations) => replaced(observations, 'tracing', (section) => without(section, 'otlp_endpoint'))
-  )
-  return replaced(observed, 'datastore', (engines) => (engines['leveldb'] ?? null) === null ? engines : { pebble: {} })
+  return replaced(cluster, 'datastore', (engines) => (engines['leveldb'] ?? null) === null ? engines : { pebble: {} })
 }

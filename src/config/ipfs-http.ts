@@ -8,7 +8,13 @@ import { schema } from './schema.ts'
 
 export const ipfsHttpSchema = schema({
   nodeMultiaddress: field(multiaddrKind, multiaddr('/ip4/127.0.0.1/tcp/5001'), { required: true }),
-  nodeAuthorization: text('', { hide: 'when zero', zeroIsDefault: true, secret: true, check: refusedLogin }),
+  nodeAuthorization: text('', {
+    extension: true,
+    hide: 'when zero',
+    zeroIsDefault: true,
+    secret: true,
+    check: refusedLogin
+  }),
   connectSwarmsDelay: optionalDuration(30 * second),
   ipfsRequestTimeout: duration(5 * minute),
   pinTimeout: duration(2 * minute),

@@ -15,7 +15,13 @@ export const ipfsProxySchema = schema({
     decode: (value) => value === '' ? usualNode : multiaddrKind.decode(value)
   }, usualNode),
   nodeHttps: flag(false, { hide: 'when zero' }),
-  nodeAuthorization: text('', { hide: 'when zero', zeroIsDefault: true, secret: true, check: refusedLogin }),
+  nodeAuthorization: text('', {
+    extension: true,
+    hide: 'when zero',
+    zeroIsDefault: true,
+    secret: true,
+    check: refusedLogin
+  }),
   logFile: text('', { zeroIsDefault: true }),
   readTimeout: optionalDuration(0),
   readHeaderTimeout: optionalDuration(5 * second),

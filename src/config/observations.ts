@@ -33,6 +33,7 @@ export const tracingSchema = schema({
   }),
   serviceName: text('cluster-daemon', { whenMissing: '' }),
   otlpEndpoint: text('http://127.0.0.1:4318', {
+    extension: true,
     zeroIsDefault: true,
     hide: 'at default',
     secret: true,

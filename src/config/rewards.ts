@@ -18,8 +18,11 @@ function readPayer (text: string): string {
 }
 
 export const rewardsSchema = schema({
-  payer: field(readBy('a peer ID', readPayer), '', { required: true }),
-  payTo: field(readBy('a payout address', (text) => text === '' ? '' : readAddress(text)), '', { hide: 'when zero' })
+  payer: field(readBy('a peer ID', readPayer), '', { extension: true, required: true }),
+  payTo: field(readBy('a payout address', (text) => text === '' ? '' : readAddress(text)), '', {
+    extension: true,
+    hide: 'when zero'
+  })
 })
 export type RewardsConfig = SchemaValues<typeof rewardsSchema>
 

@@ -42,6 +42,8 @@ export interface FieldOptions<T> {
   readonly required?: boolean
   /** The key is read and kept but changes nothing here: why, in a few words. Warned about when it is set. */
   readonly unused?: string
+  /** The Go implementation does not have this key, so `config export --for go` removes it. @default false */
+  readonly extension?: boolean
   /** The reason why a value is refused; undefined when it is fine. */
   check?(value: T): string | undefined
   /** What to say about a value that is taken all the same; it follows the key. */

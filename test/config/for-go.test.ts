@@ -1,5 +1,10 @@
 import { expect, test } from 'vitest'
 import { configForGo } from '../../src/config/for-go.ts'
+import type { Fields, Schema } from '../../src/config/schema.ts'
+import { isSchema, keyOf } from '../../src/config/schema.ts'
+import { sections } from '../../src/config/sections.ts'
+import goCrdt from '../vectors/ctl/service-crdt.json' with { type: 'json' }
+import goRaft from '../vectors/ctl/service-raft.json' with { type: 'json' }
 
 const listen = [
   '/ip4/0.0.0.0/tcp/9096',
@@ -62,4 +67,48 @@ test('an embedded IPFS is refused, which Go would not see', () => {
     expect(() => configForGo(document)).toThrow(/^ipfs_connector\.helia: .*5001/)
   }
   expect(configForGo({ ipfs_connector: { helia: null } })).toEqual({ ipfs_connector: { helia: null } })
+})
+
+test('the rewards section and the storage budget are removed', () => {
+  expect(
+    configForGo({ Rewards: { payer: 'p' }, pin_tracker: { stateless: { Max_Storage: '1GB', concurrent_pins: 3 } } })
+  ).toEqual({ pin_tracker: { stateless: { concurrent_pins: 3 } } })
+})
+
+test('every key of the schema is either one that Go has or marked as an extension', () => {
+  /** Keys that Go's `init` omits while they have their default. */
+  const omitted = [
+    'data_folder',
+    'datastore_namespace',
+    'extract_headers_extra',
+    'extract_headers_path',
+    'extract_headers_ttl',
+    'follower_mode',
+    'id',
+    'libp2p_listen_multiaddress',
+    'max_pin_queue_size',
+    'max_queue_size',
+    'node_https',
+    'peerset_metric',
+    'peerstore_file',
+    'private_key',
+    'rebroadcast_interval',
+    'ssl_cert_file',
+    'ssl_key_file',
+    'unpin_disable'
+  ]
+  const known = new Set(
+    [...JSON.stringify([goCrdt, goRaft]).matchAll(/"(\w+)":/g)].map(([, key]) => key).concat(omitted)
+  )
+  const wrong = ({ fields }: Schema<Fields>): readonly string[] =>
+    Object.entries(fields).flatMap(([property, field]) =>
+      isSchema(field)
+        ? wrong(field)
+        : known.has(keyOf(property)) === (field.extension === true)
+        ? [keyOf(property)]
+        : []
+    )
+  // These two sections are refused or replaced as a whole.
+  const exported = sections.filter(({ path }) => !path.includes('helia') && !path.includes('leveldb'))
+  expect(exported.flatMap(({ schema }) => wrong(schema))).toEqual([])
 })
