@@ -5,6 +5,7 @@ import type { ComponentLogger, Logger } from '../src/component.ts'
 import { errorText } from '../src/component.ts'
 import type { Environment } from '../src/config/config.ts'
 import { InvalidConfigError } from '../src/errors.ts'
+import { printable } from '../src/printable.ts'
 
 const levels = ['debug', 'info', 'warn', 'error', 'fatal'] as const
 export type Level = typeof levels[number]
@@ -171,7 +172,7 @@ export function createLogger (options: LoggerOptions = {}): NodeLogger {
             format === 'color' ? `${colours[level]}${level.toUpperCase()}\u001b[0m` : level.toUpperCase(),
             facility,
             caller,
-            text,
+            printable(text),
             ...labels
           ].join('\t')
         }\n`

@@ -2,11 +2,14 @@
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { isatty } from 'node:tty'
+import { printableLines } from '../../src/printable.ts'
 
 /** What runs in a container writes to its log, on a terminal, too. */
 const isContainer = (): boolean =>
   ['container', 'KUBERNETES_SERVICE_HOST'].some((name) => process.env[name] !== undefined)
   || ['/.dockerenv', '/run/.containerenv'].some((path) => existsSync(path))
+
+const clearLine = '\r\u001b[K'
 
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
@@ -34,8 +37,10 @@ export const processStreams = {
   write: async (bytes: Uint8Array): Promise<void> => {
     if (!process.stdout.write(bytes)) await once(process.stdout, 'drain')
   },
+  /** Escapes control characters other than line feeds, tabs and the sequence with which a progress bar begins. */
   tell: (text: string): void => {
-    process.stderr.write(text)
+    const start = text.startsWith(clearLine) ? clearLine : ''
+    process.stderr.write(start + printableLines(text.slice(start.length)))
   },
   onSignal: (listener: (signal: string) => void): () => void => {
     for (const signal of signals) process.on(signal, listener)

@@ -135,3 +135,11 @@ test('a variable that is set, but empty is as good as none', () => {
   log.error('bad')
   expect(written.mock.calls).toEqual([[expect.stringMatching(/\tbad\n$/)]])
 })
+
+test('control and bidirectional characters are escaped in text, and kept in JSON', () => {
+  const name = 'a\r\t\u001b[2J\u009b\u202eb'
+  const [text, json] = [collect(), collect({ format: 'json' })]
+  for (const { logger } of [text, json]) logger.forComponent('cluster').info('peer %s', name)
+  expect(text.lines[0]?.split('\t').slice(4)).toEqual(['peer a\\r\\t\\x1b[2J\\u009b\\u202eb\n'])
+  expect(JSON.parse(json.lines[0] ?? '')).toMatchObject({ msg: `peer ${name}` })
+})

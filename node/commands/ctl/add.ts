@@ -79,7 +79,7 @@ async function printOne (added: JsonObject, given: AddFlags, out: CommandContext
   const cid = asText(added['cid'], 'cid')
   await out.value(
     added,
-    () => given.quiet || given.quieter ? `${cid}\n` : `added ${cid} ${asText(added['name'], 'name')}\n`
+    ({ name }) => given.quiet || given.quieter ? `${cid}\n` : `added ${cid} ${asText(name, 'name')}\n`
   )
 }
 
@@ -118,6 +118,10 @@ A path may be a file, a directory (with -r), an http(s) URL, or - for stdin.`,
     }
     bar?.clear()
     if (last === undefined) return
+    if (given.quieter) await printOne(last, given, out)
+    else if (given.noStream && out.encoding === 'json') await out.text(prettyJson(added))
+    else for (const one of added) await printOne(one, given, out)
+    // After printing: the content is added even if the wait times out.
     if (given.wait && !given.noPin) {
       await waitUntil(
         context,
@@ -127,9 +131,6 @@ A path may be a file, a directory (with -r), an http(s) URL, or - for stdin.`,
         given.waitTimeout
       )
     }
-    if (given.quieter) await printOne(last, given, out)
-    else if (given.noStream && out.encoding === 'json') await out.text(prettyJson(added))
-    else for (const one of added) await printOne(one, given, out)
     if (unsteady.length > 0) throw new Error(`added, but not as it was: ${listed(unsteady)} while it was read`)
   }
 })

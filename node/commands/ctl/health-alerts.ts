@@ -1,7 +1,6 @@
 /** `ipfs-cluster-ctl health alerts`. */
 import { command } from './command.ts'
 import { formatAlert } from './format/health.ts'
-import { prettyJson } from './output.ts'
 
 export const healthAlerts = command({
   usage: '',
@@ -10,6 +9,6 @@ export const healthAlerts = command({
   flags: {},
   run: async ({ client, out, signal }) => {
     const alerts = await client.alerts({ signal })
-    await out.text(out.encoding === 'json' ? prettyJson(alerts) : alerts.map(formatAlert(Date.now())).join(''))
+    await out.value(alerts, (list) => list.map(formatAlert(Date.now())).join(''))
   }
 })

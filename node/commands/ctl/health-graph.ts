@@ -2,6 +2,7 @@
 import { writeFile } from 'node:fs/promises'
 import { command, text, toggle } from './command.ts'
 import { formatGraph } from './format/graph.ts'
+import { printableJson } from './output.ts'
 
 export const healthGraph = command({
   usage: '',
@@ -13,7 +14,7 @@ export const healthGraph = command({
   ],
   flags: { file: text('path', 'write it here', 'f'), allIpfsPeers: toggle('also IPFS peers outside of the cluster') },
   run: async ({ client, flags, out, signal }) => {
-    const graph = formatGraph(await client.graph({ signal }), flags.allIpfsPeers)
+    const graph = formatGraph(printableJson(await client.graph({ signal })), flags.allIpfsPeers)
     if (flags.file === '') await out.text(graph)
     else await writeFile(flags.file, graph)
   }

@@ -1,7 +1,6 @@
 /** `ipfs-cluster-ctl health metrics`. */
 import { command } from './command.ts'
 import { formatMetric } from './format/health.ts'
-import { prettyJson } from './output.ts'
 
 export const healthMetrics = command({
   usage: '[name]',
@@ -15,13 +14,12 @@ export const healthMetrics = command({
   flags: {},
   run: async ({ client, args, out, signal }) => {
     const [name] = args
-    const json = out.encoding === 'json'
     if (name === undefined) {
       const names = await client.metricNames({ signal })
-      await out.text(json ? prettyJson(names) : names.map((each) => `${each}\n`).join(''))
+      await out.value(names, (list) => list.map((each) => `${each}\n`).join(''))
     } else {
       const metrics = await client.metrics(name, { signal })
-      await out.text(json ? prettyJson(metrics) : metrics.map(formatMetric(Date.now())).join(''))
+      await out.value(metrics, (list) => list.map(formatMetric(Date.now())).join(''))
     }
   }
 })

@@ -1,6 +1,7 @@
 /** What a command prints: text for people, or JSON exactly as the reference prints it. */
 import type { Json } from '../../../src/api/json/json.ts'
 import { encodeJson } from '../../../src/api/json/json.ts'
+import { printable, printableLines } from '../../../src/printable.ts'
 
 export type Encoding = 'text' | 'json'
 export type Write = (bytes: Uint8Array) => Promise<void>
@@ -8,6 +9,18 @@ export type Write = (bytes: Uint8Array) => Promise<void>
 export const jsonIndent = '    '
 /** One value on lines of its own, indented by four. */
 export const prettyJson = (value: Json): string => `${encodeJson(value, jsonIndent)}\n`
+
+/** Escapes every string and key, so that a name can neither add a line to text output nor control the terminal. */
+export function printableJson<T extends Json> (value: T): T {
+  const escape = (item: Json | undefined): Json | undefined => {
+    if (typeof item === 'string') return printable(item)
+    if (typeof item !== 'object' || item === null) return item
+    if (Array.isArray(item)) return (item as readonly Json[]).map((each) => escape(each) ?? null)
+    return Object.fromEntries(Object.entries(item).map(([key, each]) => [printable(key), escape(each)]))
+  }
+  // Only the content of strings changes.
+  return escape(value) as T
+}
 
 export class Output {
   readonly encoding: Encoding
@@ -19,18 +32,18 @@ export class Output {
     this.#write = write
   }
 
-  /** A value: as JSON, or as the text that `format` makes of it. */
+  /** A value: as JSON, or as the text that `format` makes of it. `format` receives the value with its strings escaped. */
   async value<T extends Json> (value: T, format: (value: T) => string): Promise<void> {
-    await this.text(this.encoding === 'json' ? prettyJson(value) : format(value))
+    await this.text(this.encoding === 'json' ? prettyJson(value) : format(printableJson(value)))
   }
 
   async values<T extends Json> (values: AsyncIterable<T>, format: (value: T) => string): Promise<void> {
     for await (const value of values) await this.value(value, format)
   }
 
-  /** Text as it is, whatever the encoding. */
+  /** Prints finished output. Line feeds are kept, so pass any name in it through `printable` first. */
   async text (text: string): Promise<void> {
-    if (text !== '') await this.#write(this.#encoder.encode(text))
+    if (text !== '') await this.#write(this.#encoder.encode(this.encoding === 'json' ? text : printableLines(text)))
   }
   async bytes (bytes: Uint8Array): Promise<void> {
     await this.#write(bytes)

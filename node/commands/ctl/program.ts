@@ -3,6 +3,7 @@ import type { JsonClient } from '../../../src/api/client/json-client.ts'
 import type { ApiError } from '../../../src/api/errors.ts'
 import { errorText } from '../../../src/component.ts'
 import type { Candidates } from '../../../src/errors.ts'
+import { printable } from '../../../src/printable.ts'
 import { version } from '../../../src/version.ts'
 import type { LocalApi } from '../../apis/local-api.ts'
 import type { Flags, Values } from './command.ts'
@@ -94,9 +95,11 @@ const formatCandidates = (candidates: readonly Candidates[] = []): string =>
     candidates.map(({ reason, count, peers }) =>
       [
         ...peers.map(({ id, peername }) =>
-          `    > ${(peername === '' ? id : peername).padEnd(20)} : ${reason}${peername === '' ? '' : ` | ${id}`}\n`
+          `    > ${printable(peername === '' ? id : peername).padEnd(20)} : ${printable(reason)}${
+            peername === '' ? '' : ` | ${id}`
+          }\n`
         ),
-        ...count > peers.length ? [`    > ${`${count - peers.length} more`.padEnd(20)} : ${reason}\n`] : []
+        ...count > peers.length ? [`    > ${`${count - peers.length} more`.padEnd(20)} : ${printable(reason)}\n`] : []
       ].join('')
     ).join('')
   }`
@@ -107,20 +110,21 @@ async function told (error: unknown, encoding: Encoding, streams: ProgramStreams
     const { code, message, candidates } = error as ApiError
     const shown = encoding === 'json'
       ? prettyJson({ code, message, candidates })
-      : `An error occurred:\n  Code: ${code}\n  Message: ${message}\n${formatCandidates(candidates)}`
+      : `An error occurred:\n  Code: ${code}\n  Message: ${printable(message)}\n${formatCandidates(candidates)}`
     await streams.write(new TextEncoder().encode(shown))
     return code === 0 ? exitCodes.local : exitCodes.api
   }
+  const reason = printable(errorText(error))
   if (named(error, 'WaitTimeoutError')) {
-    streams.tell(`error waiting for pin status: ${errorText(error)}\n`)
+    streams.tell(`error waiting for pin status: ${reason}\n`)
     return exitCodes.waitTimeout
   }
   if (named(error, 'DamageError')) {
-    streams.tell(`${errorText(error)}\n`)
+    streams.tell(`${reason}\n`)
     return exitCodes.damage
   }
-  if (named(error, 'WaitFailedError')) streams.tell(`error waiting for pin status: ${errorText(error)}\n`)
-  else streams.tell(errorText(error).startsWith('error ') ? `${errorText(error)}\n` : `error : ${errorText(error)}\n`)
+  if (named(error, 'WaitFailedError')) streams.tell(`error waiting for pin status: ${reason}\n`)
+  else streams.tell(reason.startsWith('error ') ? `${reason}\n` : `error : ${reason}\n`)
   return exitCodes.local
 }
 

@@ -6,6 +6,7 @@ import { asObject } from '../../../src/api/json/json.ts'
 import { errorText, silentLogger } from '../../../src/component.ts'
 import { foreignEngines } from '../../../src/config/datastore.ts'
 import { openOfflineCrdtState } from '../../../src/consensus/crdt/offline.ts'
+import { printable } from '../../../src/printable.ts'
 import { lockFolder } from '../../lock.ts'
 import { exists } from '../../setup.ts'
 import { ForeignStoreError, refuseForeign } from '../../store/foreign.ts'
@@ -16,7 +17,7 @@ import type { FollowContext } from './context.ts'
 import { FollowError, notInitialized } from './context.ts'
 
 const line = (status: string, cid: string, name: string, error: string): string =>
-  `${status.padEnd(20)} ${cid} ${name}${error === '' ? '' : ` (${error})`}\n`
+  printable(`${status.padEnd(20)} ${cid} ${name}${error === '' ? '' : ` (${error})`}`) + '\n'
 const textOf = (value: Json | undefined): string => typeof value === 'string' ? value : ''
 
 function onlineLine (value: Json): string {

@@ -3,6 +3,7 @@ import type { Finding } from '../../../src/config/finding.ts'
 import { Findings } from '../../../src/config/finding.ts'
 import { sourceOf } from '../../../src/config/source.ts'
 import { withoutLogin } from '../../../src/login-header.ts'
+import { printable } from '../../../src/printable.ts'
 import { inspectFolder } from '../../folder.ts'
 import { inspectStart } from '../../inspect-start.ts'
 import type { ServiceContext } from './context.ts'
@@ -19,7 +20,7 @@ export function findingLine ({ level, key, text, value, variable }: Finding, fil
     ...value === undefined ? [] : [`value ${value}`],
     ...from === undefined || from === key ? [] : [`from ${from}`]
   ]
-  return `${level}: ${key}${text}${details.length === 0 ? '' : ` [${details.join(', ')}]`}\n`
+  return printable(`${level}: ${key}${text}${details.length === 0 ? '' : ` [${details.join(', ')}]`}`) + '\n'
 }
 
 const counted = (count: number, word: string): string => `${count} ${word}${count === 1 ? '' : 's'}`

@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs'
 import { join as joinPath } from 'node:path'
 import { errorText, systemClock } from '../../../src/component.ts'
 import type { Config } from '../../../src/config/config.ts'
+import { printable } from '../../../src/printable.ts'
 import { version } from '../../../src/version.ts'
 import { defaultFolder, folderAt, inspectFolder } from '../../folder.ts'
 import { inviteToken } from '../../invite-token.ts'
@@ -81,7 +82,7 @@ function readyBlock (peer: NodePeer, folder: string, isDefaultFolder: boolean, t
     `pinswarm ${version} is ready. Ctrl-C stops it.`,
     '',
     ...rows.flatMap(([label, lines]) =>
-      lines.map((line, index) => `  ${(index === 0 ? label : '').padEnd(14)}${line}`)
+      lines.map((line, index) => `  ${(index === 0 ? label : '').padEnd(14)}${printable(line)}`)
     ),
     '',
     ''

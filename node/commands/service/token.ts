@@ -4,6 +4,7 @@ import type { TokenRecord } from '../../../src/api/tokens.ts'
 import { isOwner, newToken } from '../../../src/api/tokens.ts'
 import { parseDuration } from '../../../src/pin/go-duration.ts'
 import { formatGoTime } from '../../../src/pin/go-time.ts'
+import { printable } from '../../../src/printable.ts'
 import { loadFolder } from '../../folder.ts'
 import { changeTokens, readTokens } from '../../tokens.ts'
 import type { ServiceContext } from './context.ts'
@@ -84,7 +85,7 @@ const line = ({ id, owner, scopes: allowed, namePrefix, maxPins, expiresAt }: To
 
 export async function listTokens (context: ServiceContext): Promise<void> {
   const tokens = await doing('listing tokens', async () => await readTokens(context.folder))
-  for (const token of tokens) context.out(`${line(token, Date.now())}\n`)
+  for (const token of tokens) context.out(`${printable(line(token, Date.now()))}\n`)
 }
 
 export async function revokeToken ({ folder, tell }: ServiceContext, id: string): Promise<void> {

@@ -3,6 +3,7 @@ import type { Json, JsonObject } from '../../../../src/api/json/json.ts'
 import { asBigInt, asBoolean, asInteger, asNumber, asObject, asText } from '../../../../src/api/json/json.ts'
 import type { GcPart } from '../../../../src/api/json/repo-gc.ts'
 import { troubles } from '../../../../src/monitor/metric.ts'
+import { printable } from '../../../../src/printable.ts'
 import { humanBytes, humanTime } from './humanize.ts'
 
 const expiryOf = (metric: JsonObject): number => Number(asBigInt(metric['expire'], 'expire') / 1_000_000n)
@@ -52,13 +53,15 @@ export function formatSync (sync: JsonObject): string {
 
 const gcLine = (key: JsonObject): string => {
   const failed = asText(key['error'], 'error')
-  return `    - ${failed === '' ? asText(key['key'], 'key') : `ERROR: ${failed}`}\n`
+  return `    - ${failed === '' ? asText(key['key'], 'key') : `ERROR: ${printable(failed)}`}\n`
 }
 
 /** Of each peer its name and what went. An error stands beside the name; one that comes behind keys, below them. */
 export async function* formatRepoGc (parts: AsyncIterable<GcPart>): AsyncGenerator<string> {
   const heading = ({ peer, peername }: GcPart, error = ''): string =>
-    `${(peername === '' ? peer : peername).padEnd(15)}${error === '' ? '' : ` | ERROR: ${error}`}\n  > CIDs:\n`
+    `${printable(peername === '' ? peer : peername).padEnd(15)}${
+      error === '' ? '' : ` | ERROR: ${printable(error)}`
+    }\n  > CIDs:\n`
   let peer = ''
   let unnamed: GcPart | undefined
   for await (const part of parts) {
@@ -70,7 +73,7 @@ export async function* formatRepoGc (parts: AsyncIterable<GcPart>): AsyncGenerat
     if (unnamed !== undefined && (part.keys.length > 0 || part.error !== '')) {
       yield heading(part, part.error)
       unnamed = undefined
-    } else if (part.error !== '') yield `    - ERROR: ${part.error}\n`
+    } else if (part.error !== '') yield `    - ERROR: ${printable(part.error)}\n`
     if (part.keys.length > 0) yield part.keys.map(gcLine).join('')
   }
   if (unnamed !== undefined) yield heading(unnamed)

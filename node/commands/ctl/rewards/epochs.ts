@@ -25,7 +25,7 @@ export const payout = command({
   ],
   flags: { format: text('name', 'csv, json-signed or merkle; or peers (CSV) or report (JSON)') },
   run: async ({ client, args: [epoch = 'last'], flags, out, signal }) => {
-    await out.text((await rewardsCalls(client, { signal }).file(epoch, flags.format)).text)
+    await out.bytes(Buffer.from((await rewardsCalls(client, { signal }).file(epoch, flags.format)).text))
   }
 })
 
