@@ -47,7 +47,10 @@ export async function changeTokens (
 ): Promise<void> {
   const lock = await turn(folder.at('tokens.lock'))
   try {
-    await writeWhole(pathOf(folder), encodeTokens(change(await readTokens(folder))), 0o600)
+    const text = encodeTokens(change(await readTokens(folder)))
+    // A file beyond the limits could not be read again, which would lock out every token.
+    decodeTokens(text)
+    await writeWhole(pathOf(folder), text, 0o600)
   } finally {
     await lock.release()
   }

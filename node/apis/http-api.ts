@@ -3,6 +3,7 @@ import type { WriteStream } from 'node:fs'
 import { createWriteStream } from 'node:fs'
 import type { Credentials } from '../../src/api/auth.ts'
 import { loginWith } from '../../src/api/auth.ts'
+import type { Problem } from '../../src/api/problem.ts'
 import type { Api, ServiceOptions } from '../../src/api/service.ts'
 import { tokenGate } from '../../src/api/token-gate.ts'
 import { tracedApi } from '../../src/api/traced.ts'
@@ -71,7 +72,8 @@ export async function openHttpApi (
   section: 'restapi' | 'pinsvcapi',
   config: HttpApiConfig,
   host: ApiHost,
-  create: (options: ServiceOptions) => Api
+  create: (options: ServiceOptions) => Api,
+  problem?: Problem
 ): Promise<HttpServer> {
   const { folder, logger, tracer, credentials } = host
   const tls = await certificateOf(section, config, folder)
@@ -100,6 +102,7 @@ export async function openHttpApi (
       writeTimeout: config.writeTimeout,
       idleTimeout: config.idleTimeout,
       maxHeaderBytes: config.maxHeaderBytes,
+      problem,
       tls,
       accessLog: accessLog?.write
     }

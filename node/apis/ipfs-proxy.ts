@@ -1,7 +1,9 @@
 /** The IPFS proxy of a running peer as `api.ipfsproxy` configures it. */
 import type { Multiaddr } from '@multiformats/multiaddr'
+import { kuboError } from '../../src/api/proxy/answers.ts'
 import { embeddedIpfs } from '../../src/api/proxy/embedded.ts'
 import { createProxy } from '../../src/api/proxy/proxy.ts'
+import { jsonType } from '../../src/api/response.ts'
 import { tracedApi } from '../../src/api/traced.ts'
 import type { Cluster } from '../../src/cluster/cluster.ts'
 import { stopAll } from '../../src/component.ts'
@@ -84,6 +86,7 @@ export function openIpfsProxy (
       writeTimeout: config.writeTimeout,
       idleTimeout: config.idleTimeout,
       maxHeaderBytes: config.maxHeaderBytes,
+      problem: (status, message, headers = []) => kuboError(message, status).with([...jsonType, ...headers]),
       accessLog: accessLog?.write
     }
   )

@@ -1,5 +1,5 @@
 /** The Pinning Service API of a running peer as `api.pinsvcapi` configures it. */
-import { createPinsvcApi } from '../../src/api/pinsvc/pinsvc.ts'
+import { createPinsvcApi, pinsvcProblem } from '../../src/api/pinsvc/pinsvc.ts'
 import type { Cluster } from '../../src/cluster/cluster.ts'
 import type { HttpApiConfig } from '../../src/config/http-api.ts'
 import type { HttpServer } from '../http/server.ts'
@@ -8,4 +8,4 @@ import { openHttpApi } from './http-api.ts'
 
 /** Not listening yet. */
 export const openPinsvcApi = async (cluster: Cluster, config: HttpApiConfig, host: ApiHost): Promise<HttpServer> =>
-  await openHttpApi('pinsvcapi', config, host, (options) => createPinsvcApi(cluster, options))
+  await openHttpApi('pinsvcapi', config, host, (options) => createPinsvcApi(cluster, options), pinsvcProblem)

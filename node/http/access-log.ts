@@ -25,12 +25,14 @@ const unprintable = /[^\x20-\x7e]|["\\]/
 const printable = (text: string): string =>
   !unprintable.test(text) ? text : text.replaceAll(/["\\]/g, '\\$&').replaceAll(/[^\x20-\x7e]/g, '?')
 
+const maxLoggedUrl = 8192
+
 /** The address of a request as logs may have it: the `ipfs` program writes the secret of `--api-auth` into it, too. */
 export const shownUrl = (url = ''): string =>
   url.replaceAll(
     /([?&][^=&]*)=[^&]*/g,
     (pair, name: string) => /^.api(?:-|%2d)auth$/i.test(name) ? `${name}=hidden` : pair
-  )
+  ).slice(0, maxLoggedUrl)
 
 /** One line; `bytes` of the body as sent. */
 export const accessLine = (

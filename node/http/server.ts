@@ -5,10 +5,12 @@ import { createServer as createTlsServer } from 'node:https'
 import type { Duplex } from 'node:stream'
 import type { SecureContextOptions } from 'node:tls'
 import type { Api } from '../../src/api/api.ts'
+import type { Problem } from '../../src/api/problem.ts'
 import type { ApiRequest, ApiResponse } from '../../src/api/response.ts'
 import type { ComponentLogger, Logger, Startable } from '../../src/component.ts'
 import { errorText, longestTimer } from '../../src/component.ts'
 import { accessLine, shownUrl } from './access-log.ts'
+import { HeadLimits } from './head-limits.ts'
 import { whenUploaded } from './held-answer.ts'
 import { InOrder } from './in-order.ts'
 import { addressOf, listen, listenOptions } from './listen.ts'
@@ -46,8 +48,10 @@ export interface HttpServerOptions {
   readonly writeTimeout?: number | undefined
   /** How long a connection may wait for its next request, in ms; 0 = for ever. @default 120_000 */
   readonly idleTimeout?: number | undefined
-  /** Longest headers with the request line; 4096 more are let through, as in Go. @default 4096 */
+  /** Limit for the headers; 4096 more bytes are accepted, as in Go. The URL has its own limit. @default 4096 */
   readonly maxHeaderBytes?: number | undefined
+  /** Formats the refusal of a request that exceeds those limits. @default as the REST API does */
+  readonly problem?: Problem | undefined
   /** With it the server speaks HTTPS. @default none */
   readonly tls?: TlsOptions | undefined
   /** How long `stop` waits for running requests before it cancels them, in ms. @default 5000 */
@@ -98,6 +102,7 @@ class ApiHttpServer implements HttpServer {
   readonly #running = new Map<AbortController, Promise<void>>()
   #stopping = false
   readonly #turns: Turns
+  readonly #limits: HeadLimits
   readonly #inOrder = new InOrder()
 
   constructor (components: { readonly api: Api, readonly logger: ComponentLogger }, options: HttpServerOptions) {
@@ -105,6 +110,7 @@ class ApiHttpServer implements HttpServer {
     const facility = options.facility ?? 'restapi'
     this.#log = components.logger.forComponent(facility)
     this.#options = options
+    this.#limits = new HeadLimits(options.maxHeaderBytes, options.problem)
     this.#turns = new Turns(options.turns)
     const log = components.logger.forComponent(`${facility}log`)
     this.#accessLog = options.accessLog ?? ((line) => {
@@ -151,10 +157,10 @@ class ApiHttpServer implements HttpServer {
   }
 
   #create (tls: HttpServerOptions['tls']): Server {
-    const { maxHeaderBytes = 4096, readTimeout = 0, readHeaderTimeout = 5000, idleTimeout = 120_000 } = this.#options
+    const { readTimeout = 0, readHeaderTimeout = 5000, idleTimeout = 120_000 } = this.#options
     const options: ServerOptions = {
+      maxHeaderSize: this.#limits.total,
       // Node takes whole ms, and no longer time for the headers than for all of the request.
-      maxHeaderSize: maxHeaderBytes + 4096,
       requestTimeout: Math.ceil(readTimeout),
       headersTimeout: Math.ceil(readTimeout === 0 ? readHeaderTimeout : Math.min(readHeaderTimeout, readTimeout)),
       keepAliveTimeout: Math.ceil(idleTimeout),
@@ -176,6 +182,9 @@ class ApiHttpServer implements HttpServer {
     }
     const server = tls === undefined ? createServer(options) : this.#createSecure(options, tls)
     server.on('request', onRequest)
+    server.on('clientError', (error, socket) => {
+      this.#limits.onClientError(error, socket)
+    })
     // With `Expect: 100-continue`, a request can be refused before the client sends the upload.
     return server.on('checkContinue', (incoming, outgoing) => {
       onRequest(incoming, outgoing, () => {
@@ -237,7 +246,10 @@ class ApiHttpServer implements HttpServer {
     let length = 0
     try {
       const request = new NodeRequest(incoming, gone.signal, invite)
-      const answer = await whenUploaded(await this.#answer(request), request.body)
+      const answer = await whenUploaded(
+        this.#limits.check(incoming, outgoing) ?? await this.#answer(request),
+        request.body
+      )
       // The client may send the upload nevertheless, or its next request. The server cannot tell which.
       if (request.body?.isUnwanted === true) outgoing.setHeader('Connection', 'close')
       length = await send(outgoing, answer, this.#turns, async () => {

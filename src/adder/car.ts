@@ -85,10 +85,13 @@ function rootsIn (header: Uint8Array): readonly CID[] {
   })
 }
 
+const tooLarge = (length: number): DecodeError =>
+  new DecodeError(`CAR: a section of ${length} bytes: the limit for a block is ${maxBlockSize} bytes`)
+
 function blockIn (section: Uint8Array): Block {
   try {
     const [cid, bytes] = CID.decodeFirst(section)
-    if (cid.bytes.length > maxCid || bytes.length > maxBlockSize) throw new Error('too long')
+    if (cid.bytes.length > maxCid) throw new Error(`a CID of more than ${maxCid} bytes`)
     return { cid, bytes }
   } catch (error) {
     throw new DecodeError('CAR: a section does not begin with a CID', { cause: error })
@@ -114,8 +117,10 @@ async function* sections (reader: ByteReader): AsyncGenerator<Block> {
   try {
     for (let length = await reader.varint(); length !== undefined; length = await reader.varint()) {
       if (length === 0) return await reader.skipPadding()
-      if (length > maxBlockSize + maxCid) throw new DecodeError(`CAR: a section of ${length} bytes`)
-      yield blockIn(await reader.take(length))
+      if (length > maxBlockSize + maxCid) throw tooLarge(length)
+      const block = blockIn(await reader.take(length))
+      if (block.bytes.length > maxBlockSize) throw tooLarge(length)
+      yield block
     }
   } finally {
     await reader.close()

@@ -125,7 +125,9 @@ export const encodeTokens = (tokens: readonly TokenRecord[]): string =>
 
 /** Throws if any part cannot be read. Half of the tokens would say wrong things about who may do what. */
 export function decodeTokens (text: string): readonly TokenRecord[] {
-  if (text.length > maxTokensLength) throw new DecodeError('tokens: the file is too long')
+  if (text.length > maxTokensLength) {
+    throw new DecodeError(`tokens: the file is too long: the limit is ${maxTokensLength} characters`)
+  }
   const list = asList(asObject(parseJson(text), 'tokens')['tokens'], 'tokens')
   if (list.length > maxTokens) throw new DecodeError(`tokens: more than ${maxTokens}`)
   return list.map(recordFromJson)

@@ -1,5 +1,6 @@
 /** The API on Node's HTTP server: what only a real connection shows. */
 import { CID } from 'multiformats/cid'
+import { identity } from 'multiformats/hashes/identity'
 import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtemp, rm, stat } from 'node:fs/promises'
@@ -19,6 +20,7 @@ import { createHttpServer } from '../../node/http/server.ts'
 import type { Api } from '../../src/api/api.ts'
 import { createApi } from '../../src/api/api.ts'
 import { ClusterClient } from '../../src/api/client.ts'
+import { createPinsvcApi, pinsvcProblem } from '../../src/api/pinsvc/pinsvc.ts'
 import { ApiResponse } from '../../src/api/response.ts'
 import { silentLogger } from '../../src/component.ts'
 import { MemoryCluster } from '../api/memory-cluster.ts'
@@ -330,11 +332,41 @@ test('a body that breaks cuts the connection: it never looks complete', async ()
     .toThrow()
 })
 
-test('long headers: what Go lets through passes, more is 431', async () => {
+test('a URL or headers beyond their limit get a 431 that names the limits', async () => {
   const { port } = await serve()
-  expect((await call(port, { path: `/pins?cids=${cid}&x=${'y'.repeat(7500)}` })).statusCode).toBe(200)
-  expect(await raw(port, `GET /pins?x=${'y'.repeat(9000)} HTTP/1.1\r\nHost: x\r\n\r\n`)).toMatch(/^HTTP\/1\.1 431 /)
+  const ask = async (urlBytes: number, headerBytes: number): Promise<string> =>
+    await raw(
+      port,
+      `GET ${'/version?x='.padEnd(urlBytes, 'y')} HTTP/1.1\r\nHost: x\r\nConnection: close\r\nX: ${
+        'y'.repeat(headerBytes - 21)
+      }\r\n\r\n`
+    )
+  expect(await ask(131_072, 8192)).toMatch(/^HTTP\/1\.1 200 /)
+  for (const [url, headers] of [[131_073, 100], [100, 8193], [2 ** 20, 100], [100, 2 ** 20]] as const) {
+    const [head, body = ''] = (await ask(url, headers)).split('\r\n\r\n')
+    expect(head).toMatch(/^HTTP\/1\.1 431 /)
+    expect(JSON.parse(body)).toEqual({
+      code: 431,
+      message: expect.stringMatching(/131072 bytes .* 8192 bytes .*max_header_bytes/) as string
+    })
+  }
   expect(await raw(port, 'not http\r\n\r\n')).toMatch(/^HTTP\/1\.1 400 /)
+})
+
+test('a Pinning Service query takes 1,000 CIDs, and its refusals name the limit', async () => {
+  const { base } = await serve({ problem: pinsvcProblem }, createPinsvcApi(new MemoryCluster()))
+  const query = async (count: number): Promise<readonly [number, unknown]> => {
+    // As long as a CID with a 512-bit hash.
+    const cids = Array.from(
+      { length: count },
+      (_, index) => CID.createV1(0x55, identity.digest(Buffer.from(String(index).padEnd(64))))
+    )
+    const response = await fetch(`${base}/pins?${new URLSearchParams({ cid: cids.join() }).toString()}`)
+    return [response.status, await response.json()]
+  }
+  expect(await query(1000)).toEqual([200, { count: 0, results: [] }])
+  expect(await query(1001)).toEqual([400, { error: { reason: expect.stringContaining('1000 CIDs') as string } }])
+  expect(await query(5000)).toEqual([431, { error: { reason: expect.stringContaining('131072 bytes') as string } }])
 })
 
 test('headers that do not come in time', async () => {

@@ -165,7 +165,7 @@ describe('clients that misbehave', () => {
   test('what is no HTTP, or too long for it, is refused', async () => {
     const { cluster, open, answers } = await serve()
     const bad: ReadonlyArray<readonly [string, number]> = [
-      [`GET /pins?x=${'y'.repeat(9000)} HTTP/1.1\r\nHost: x\r\n\r\n`, 431],
+      [`GET /pins?x=${'y'.repeat(140_000)} HTTP/1.1\r\nHost: x\r\n\r\n`, 431],
       [`POST /pins/${cid} HTTP/1.1\r\nHost: x\r\nX: ${'y'.repeat(9000)}\r\n\r\n`, 431],
       ['nonsense\r\n\r\n', 400],
       [`POST /pins/${cid} HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n`, 400],

@@ -97,7 +97,9 @@ function pinOf (value: unknown, importer: Importer, overrides: Overrides): Pin {
   )
   // Here the error can say which pin it was.
   if (encodePin(pin).length > maxPinBytes) {
-    throw new RangeError(`the options of ${pin.cid.toString()} are too long to be stored`)
+    throw new RangeError(
+      `the options of ${pin.cid.toString()} are too long to be stored: the limit is ${maxPinBytes} bytes`
+    )
   }
   return pin
 }

@@ -34,7 +34,9 @@ async function targetOf (body: AsyncIterable<Uint8Array>): Promise<string> {
   let length = 0
   for await (const chunk of body) {
     parts.push(chunk)
-    if ((length += chunk.length) > maxTargetBytes) throw new DecodeError('multipart: symlink target too long')
+    if ((length += chunk.length) > maxTargetBytes) {
+      throw new DecodeError(`multipart: symlink target too long: the limit is ${maxTargetBytes} bytes`)
+    }
   }
   return nameOfBytes(concat(parts))
 }

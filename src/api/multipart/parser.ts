@@ -125,7 +125,7 @@ class MultipartReader {
     if (this.#buffer[0] === 45 && this.#buffer[1] === 45) return null
     const at = indexOf(this.#buffer, endOfHeaders, headersSkips)
     if (at > maxHeaderBytes || (at < 0 && this.#buffer.length > maxHeaderBytes)) {
-      throw new DecodeError('multipart: part header too large')
+      throw new DecodeError(`multipart: part header too large: the limit is ${maxHeaderBytes} bytes`)
     }
     if (at < 0) return undefined
     const line = indexOf(this.#buffer, endOfLine, lineSkips)

@@ -16,7 +16,7 @@ what ended it early is told by the trailer X-Stream-Error. Who cannot read trail
 {"stream_status":"complete"} or {"stream_status":"failed","code":500,"message":"…"}. \`x-item-schema\` describes each line.
 
 Paths that end with a slash are redirected (307), and such with double slashes (301). A path that is known with other methods is answered with 405. \
-Headers beyond the limit of the peer are answered with 431, requests that are no HTTP with 400, both without a body. A variable named \`path\` may hold slashes.`
+A URL or headers beyond the limits of the peer get 431 with an error that names the limits. A request that is not valid HTTP gets 400 without a body. A variable named \`path\` may hold slashes.`
 
 const security = {
   basic: { type: 'http', scheme: 'basic' },
@@ -106,7 +106,7 @@ const responses = (isSecured: boolean): JsonObject => ({
     headers: headersOf({ Location: 'the path' }),
     content: { 'text/html; charset=utf-8': {} }
   },
-  HeadersTooLarge: { description: 'the headers with the request line are longer than the peer takes' },
+  HeadersTooLarge: failure('the URL or the headers exceed their limit, which the message names'),
   Forbidden: failure(
     `${
       isSecured ? 'the scoped token does not allow it, or ' : ''

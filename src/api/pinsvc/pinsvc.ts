@@ -9,7 +9,7 @@ import { createService } from '../service.ts'
 import { clusterOf } from '../token-gate.ts'
 import { pinsvcRoutes } from './routes.ts'
 
-const problem: Problem = (status, reason, headers = [], candidates) =>
+export const pinsvcProblem: Problem = (status, reason, headers = [], candidates) =>
   jsonText(
     encodeJson({ error: { reason, details: candidates === undefined ? undefined : candidatesText(candidates) } }),
     status,
@@ -19,7 +19,7 @@ const problem: Problem = (status, reason, headers = [], candidates) =>
 export const createPinsvcApi = (cluster: Cluster, options: ServiceOptions = {}): Api =>
   createService({
     ...options,
-    problem,
+    problem: pinsvcProblem,
     routes: pinsvcRoutes,
     context: (parts) => ({ ...parts, cluster: clusterOf(cluster, options.tokens, parts.grant) })
   })

@@ -226,7 +226,7 @@ class MerkleCrdtConsensus implements CrdtConsensus {
     const value = encodePin(pin)
     if (value.length > maxValueBytes) {
       throw new PinRefusedError(
-        `the pin's options take ${value.length} bytes, more than fits into one change of the pinset`
+        `the pin's options take ${value.length} bytes, more than fits into one change of the pinset: the limit is ${maxValueBytes} bytes`
       )
     }
     await this.#replica.write({ key: cidKey(pin.cid), value, item: asStored(pin), when: isStill(unlessChanged) })

@@ -122,7 +122,7 @@ async function importPins (
     const value = encodePin(pin)
     if (value.length > maxValueBytes) {
       throw new PinRefusedError(
-        `the options of ${pin.cid} take ${value.length} bytes, more than fits into one change of the pinset`
+        `the options of ${pin.cid} take ${value.length} bytes, more than fits into one change of the pinset: the limit is ${maxValueBytes} bytes`
       )
     }
     const key = cidKey(pin.cid)

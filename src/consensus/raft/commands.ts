@@ -56,7 +56,7 @@ export function makeCommand (pin: Pin, action: 'pin' | 'unpin'): Command {
   const value = action === 'pin' ? encodePin(pin) : undefined
   if (value !== undefined && value.length > maxValueBytes) {
     throw new PinRefusedError(
-      `the pin's options take ${value.length} bytes, more than fits into one change of the pinset`
+      `the pin's options take ${value.length} bytes, more than fits into one change of the pinset: the limit is ${maxValueBytes} bytes`
     )
   }
   const data = encode(logOp, { pin, type: action === 'pin' ? pinning : unpinning })

@@ -1,0 +1,77 @@
+/** Separate size limits for the URL and the headers of a request. Node has one for both, and does not name it. */
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import { STATUS_CODES } from 'node:http'
+import type { Duplex } from 'node:stream'
+import type { Problem } from '../../src/api/problem.ts'
+import type { ApiResponse } from '../../src/api/response.ts'
+import { failureWith } from '../../src/api/response.ts'
+import { codeOf } from '../files.ts'
+
+/** Enough for the 1,000 CIDs of a Pinning Service query, also with 512-bit hashes. */
+const maxUrlBytes = 128 * 1024
+/** The Go implementation accepts this much more than `max_header_bytes`. */
+const headerSlack = 4096
+/** How long a refused client may go on sending, in ms. Closing earlier could reset the connection and lose the response. */
+const lingerTime = 1000
+
+/** The statuses with which Node responds to other errors. The default is 400. */
+const statuses: Readonly<Record<string, number>> = { HPE_CHUNK_EXTENSIONS_OVERFLOW: 413, ERR_HTTP_REQUEST_TIMEOUT: 408 }
+
+export class HeadLimits {
+  readonly #headers: number
+  readonly #url: number
+  readonly #problem: Problem
+  /** The latest response of each connection. */
+  readonly #responses = new WeakMap<Duplex, ServerResponse>()
+
+  constructor (maxHeaderBytes = 4096, problem: Problem = failureWith) {
+    this.#headers = maxHeaderBytes + headerSlack
+    this.#url = Math.max(maxUrlBytes, this.#headers)
+    this.#problem = problem
+  }
+
+  /** The limit for Node's parser, which counts the URL and the names and values of the headers. */
+  get total (): number {
+    return this.#url + this.#headers + 1
+  }
+
+  #refusal (): ApiResponse {
+    return this.#problem(
+      431,
+      `the request exceeds the limit of ${this.#url} bytes for the URL or of ${this.#headers} bytes for the headers. Split it into several requests, or raise max_header_bytes`,
+      [['Connection', 'close']]
+    )
+  }
+
+  /** Returns the refusal if the request exceeds a limit. Call it for every request. */
+  check ({ url = '', rawHeaders, socket }: IncomingMessage, outgoing: ServerResponse): ApiResponse | undefined {
+    this.#responses.set(socket, outgoing)
+    const headers = rawHeaders.reduce((sum, text) => sum + text.length, 0)
+    return url.length > this.#url || headers > this.#headers ? this.#refusal() : undefined
+  }
+
+  /** Responds to a request that the parser rejected as Node does, but with a body that names the limits. */
+  onClientError (error: Error, socket: Duplex): void {
+    const code = codeOf(error) ?? ''
+    const isTooLarge = code === 'HPE_HEADER_OVERFLOW'
+    // The parser reports the error again for each further chunk.
+    if (isTooLarge && socket.writableEnded) return
+    const response = this.#responses.get(socket)
+    const isResponding = response?.headersSent === true && !response.writableFinished
+    if (!socket.writable || isResponding) {
+      socket.destroy()
+    } else if (isTooLarge) {
+      const { body } = this.#refusal()
+      const text = typeof body === 'string' ? body : ''
+      socket.end(
+        `${headOf(431)}Content-Type: application/json\r\nContent-Length: ${Buffer.byteLength(text)}\r\n\r\n${text}`
+      )
+      setTimeout(() => socket.destroy(), lingerTime).unref()
+    } else {
+      socket.write(`${headOf(statuses[code] ?? 400)}\r\n`)
+      socket.destroy()
+    }
+  }
+}
+
+const headOf = (status: number): string => `HTTP/1.1 ${status} ${STATUS_CODES[status] ?? ''}\r\nConnection: close\r\n`
