@@ -97,6 +97,11 @@ export function restApiContract (name: string, openWay: OpenWay): void {
       const before = pinset()
       for (const { question } of samples.filter(({ isOpen }) => !isOpen)) {
         const none = await ask(question)
+        if (question.method === 'HEAD') {
+          // The response has no body to compare.
+          expect([question.path, none.status]).toEqual([question.path, 401])
+          continue
+        }
         expect([question.path, none.status, JSON.parse(none.text)]).toEqual([question.path, 401, {
           code: 401,
           message: 'unauthorized: no auth provided'
