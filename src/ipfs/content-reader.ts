@@ -1,5 +1,4 @@
 /** Reads back what the cluster keeps: files with ranges, directories (sharded ones too), symbolic links. */
-import type { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import type { ContentNode } from '../cluster/cluster.ts'
 import type { AbortOptions } from '../component.ts'
