@@ -12,7 +12,7 @@ import { mkdir, open, readdir, readFile, rename, rm, stat, unlink, writeFile } f
 import { join } from 'node:path'
 import type { Logger } from '../../src/component.ts'
 import { errorText } from '../../src/component.ts'
-import type { BlockStorage } from '../../src/ipfs/block-storage.ts'
+import type { BlockStorage, DamageHandler } from '../../src/ipfs/block-storage.ts'
 import { blockKey } from '../../src/ipfs/block-storage.ts'
 import { matchesCid } from '../../src/ipfs/block.ts'
 import { StorageFullError } from '../../src/ipfs/errors.ts'
@@ -66,8 +66,9 @@ export class FileBlocks implements BlockStorage {
   readonly #writing = new Map<string, Promise<void>>()
   #counting: Promise<void> = Promise.resolve()
   #counted = false
-  /** The store was not closed cleanly, so files may have the right size and the wrong content. */
-  #inDoubt = false
+  /** Keys of files that could not be read. They count as missing, but are kept: the error may be temporary. */
+  readonly #unreadable = new Set<string>()
+  #onDamage: DamageHandler = (remove) => remove()
   #closed = false
   #size = 0n
   /** Begins the names of files that are being written. In a container the process ID is the same at every start. */
@@ -108,7 +109,6 @@ export class FileBlocks implements BlockStorage {
       blocks.#size = BigInt(text)
       blocks.#counted = true
     } else {
-      blocks.#inDoubt = true
       blocks.#counting = blocks.#count().catch((error: unknown) => {
         log.error('could not count the stored blocks: %s', error)
       }).finally(() => {
@@ -123,12 +123,22 @@ export class FileBlocks implements BlockStorage {
     return { folder, file: join(folder, key) }
   }
 
+  onDamage (handler: DamageHandler): void {
+    this.#onDamage = handler
+  }
+
   async get (cid: CID): Promise<Uint8Array | undefined> {
     const key = blockKey(cid)
-    const bytes = await this.#small?.get(key) ?? await this.#read(key)
+    const read = async (): Promise<Uint8Array | undefined> => await this.#small?.get(key) ?? await this.#read(key)
+    const bytes = await read()
     if (bytes === undefined || await matchesCid(cid, bytes)) return bytes
-    this.#log.warn('block %s was broken on disk and has been removed', cid)
-    await this.delete(cid)
+    await this.#onDamage(async () => {
+      // An intact copy may have been stored in the meantime.
+      const current = await read()
+      if (current === undefined || await matchesCid(cid, current)) return
+      await this.delete(cid)
+      this.#log.warn('block %s was broken on disk and has been removed', cid)
+    })
     return undefined
   }
 
@@ -144,16 +154,22 @@ export class FileBlocks implements BlockStorage {
   async #read (key: string): Promise<Uint8Array | undefined> {
     try {
       const buffer = await this.#withFile(async () => await readFile(this.#path(key).file))
+      this.#unreadable.delete(key)
       return new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.byteLength)
     } catch (error) {
-      if (isMissing(error)) return undefined
-      throw error
+      if (isMissing(error) || this.#unreadable.has(key)) return undefined
+      this.#log.warn('block %s cannot be read: %s', cidOf(key), errorText(error))
+      await this.#onDamage(async () => {
+        this.#unreadable.add(key)
+      })
+      return undefined
     }
   }
 
   async has (cid: CID): Promise<boolean> {
     const key = blockKey(cid)
-    return await this.#small?.has(key) === true || await stat(this.#path(key).file).then(() => true, () => false)
+    if (await this.#small?.has(key) === true) return true
+    return !this.#unreadable.has(key) && await stat(this.#path(key).file).then(() => true, () => false)
   }
 
   async put ({ cid, bytes }: Block): Promise<void> {
@@ -163,6 +179,7 @@ export class FileBlocks implements BlockStorage {
     })
     this.#writing.set(key, writing)
     await writing
+    this.#unreadable.delete(key)
   }
 
   async #keep (key: string, bytes: Uint8Array): Promise<void> {
@@ -191,7 +208,8 @@ export class FileBlocks implements BlockStorage {
   async #write (key: string, bytes: Uint8Array): Promise<void> {
     const { folder, file } = this.#path(key)
     const present = await stat(file).catch(() => undefined)
-    if (present?.size === bytes.length && (!this.#inDoubt || await hasBytes(file, bytes))) return
+    // A damaged file is replaced.
+    if (present?.size === bytes.length && await hasBytes(file, bytes)) return
     // What is replaced must have been counted as it was.
     if (present !== undefined) await this.#counting
     const added = BigInt(bytes.length - (present?.size ?? 0))

@@ -3,6 +3,7 @@
  * system calls and its own fsync. Here, all blocks that come while one batch is written go into the next one, with one
  * fsync.
  */
+import { equals } from 'multiformats/bytes'
 import type { Store } from '../../src/store/store.ts'
 import { prefixRange } from '../../src/store/store.ts'
 
@@ -15,6 +16,11 @@ interface Waiting {
   readonly bytes: Uint8Array
   readonly resolve: () => void
   readonly reject: (error: unknown) => void
+}
+
+interface Added extends Waiting {
+  /** Bytes reserved for the block: its length, less that of the damaged copy that it replaces. */
+  readonly growth: number
 }
 
 export interface SmallBlocksOptions {
@@ -62,7 +68,7 @@ export class SmallBlocks {
     while (this.#waiting.length > 0) {
       const group = this.#waiting
       this.#waiting = []
-      let added: readonly Waiting[] = []
+      let added: readonly Added[] = []
       try {
         added = await this.#withRoom(group)
         await this.#store.batch(added.map(({ key, bytes }) => ({ type: 'put', key: prefix + key, value: bytes })), {
@@ -70,27 +76,29 @@ export class SmallBlocks {
         })
         for (const { resolve } of group) resolve()
       } catch (error) {
-        this.#options.reserve(-added.reduce((sum, { bytes }) => sum + bytes.length, 0))
+        this.#options.reserve(-added.reduce((sum, { growth }) => sum + growth, 0))
         for (const { reject } of group) reject(error)
       }
     }
     this.#writing = undefined
   }
 
-  /** Those that are new, each once, and have room. */
-  async #withRoom (group: readonly Waiting[]): Promise<readonly Waiting[]> {
-    const isThere = await this.#store.hasMany(group.map(({ key }) => prefix + key))
-    const added = new Map<string, Waiting>()
+  /** Returns the blocks that are new or replace a damaged copy, each once, if there is space for them. */
+  async #withRoom (group: readonly Waiting[]): Promise<readonly Added[]> {
+    const stored = await this.#store.getMany(group.map(({ key }) => prefix + key))
+    const added = new Map<string, Added>()
     for (const [index, one] of group.entries()) {
-      if (isThere[index] === true || added.has(one.key)) continue
+      const present = stored[index]
+      if ((present !== undefined && equals(present, one.bytes)) || added.has(one.key)) continue
+      const growth = one.bytes.length - (present?.length ?? 0)
       try {
-        this.#options.reserve(one.bytes.length)
+        this.#options.reserve(growth)
       } catch (error) {
         one.reject(error)
         continue
       }
-      added.set(one.key, one)
-      this.#fresh?.add(one.key)
+      added.set(one.key, { ...one, growth })
+      if (present === undefined) this.#fresh?.add(one.key)
     }
     return [...added.values()]
   }

@@ -2,9 +2,12 @@
 import { base32 } from 'multiformats/bases/base32'
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
-import { inlineBlock } from './block.ts'
-import { StorageFullError } from './errors.ts'
+import { inlineBlock, mayHaveLinks } from './block.ts'
+import { BlockNotFoundError, StorageFullError } from './errors.ts'
 import type { Block } from './ipfs.ts'
+
+/** Handles a corrupt or unreadable block. It must call `remove`, after which `has` is false for that block. */
+export type DamageHandler = (remove: () => Promise<void>) => Promise<void>
 
 export interface BlockStorage {
   /** Bytes that were checked against the CID; undefined where there are none, or broken ones. */
@@ -34,6 +37,8 @@ export interface BlockStorage {
    * known
    */
   readonly diskFree?: (() => Promise<bigint | undefined>) | undefined
+  /** Sets the handler for damaged blocks that `get` finds. Absent if blocks cannot be damaged. */
+  readonly onDamage?: ((handler: DamageHandler) => void) | undefined
   close: () => Promise<void>
 }
 
@@ -84,3 +89,15 @@ export class MemoryBlockStorage implements BlockStorage {
 /** A block that is stored, or that its CID holds. */
 export const localBlock = async (storage: Pick<BlockStorage, 'get'>, cid: CID): Promise<Uint8Array | undefined> =>
   inlineBlock(cid) ?? await storage.get(cid)
+
+/** Throws BlockNotFoundError unless the block is stored. Reads and returns it only if its links are needed. */
+export async function requireBlock (
+  storage: BlockStorage,
+  cid: CID,
+  followsLinks: boolean
+): Promise<Uint8Array | undefined> {
+  const isRead = followsLinks && mayHaveLinks(cid)
+  const bytes = isRead ? await localBlock(storage, cid) : inlineBlock(cid)
+  if (bytes === undefined && (isRead || !await storage.has(cid))) throw new BlockNotFoundError(cid)
+  return bytes
+}

@@ -5,6 +5,7 @@ import { equals } from 'multiformats/bytes'
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { DecodeError } from '../errors.ts'
+import { gitLinks, gitRawCode } from './git-links.ts'
 import { digestOf, hashOf } from './hashes.ts'
 import type { Block } from './ipfs.ts'
 
@@ -25,29 +26,47 @@ export async function matchesCid (cid: CID, bytes: Uint8Array): Promise<boolean>
 export const inlineBlock = (cid: CID): Uint8Array | undefined =>
   cid.multihash.code === 0 ? cid.multihash.digest : undefined
 
-const dagJsonCode = 0x0129
+/** The link decoders of the codecs whose links kubo follows. */
+const linkDecoders = new Map<number, (bytes: Uint8Array) => readonly CID[]>([
+  [dagPb.code, (bytes) => dagPb.decode(bytes).Links.map((link) => link.Hash)],
+  [dagCbor.code, (bytes) => cidsIn(dagCbor.decode(bytes))],
+  [0x0129, dagJsonLinks],
+  [0x85, dagJoseLinks],
+  [gitRawCode, gitLinks]
+])
+/** raw, json, cbor and libp2p-key. */
+const codecsWithoutLinks: ReadonlySet<number> = new Set([raw.code, 0x0200, 0x51, 0x72])
+
+/** Returns true if the codec has links that `linksOf` can decode. */
+export const mayHaveLinks = ({ code }: CID): boolean => linkDecoders.has(code)
+
+/** Returns false if the block may have links that `linksOf` cannot decode. */
+export const isSupportedCodec = (cid: CID): boolean => mayHaveLinks(cid) || codecsWithoutLinks.has(cid.code)
 
 /**
- * The CIDs a block links to, in order, each once. Codecs that carry no links have none; a codec that is not known is
- * taken as opaque.
+ * Returns the CIDs that a block links to, in order and without duplicates. The list is empty for an unsupported codec,
+ * so a caller that needs a complete DAG must check `isSupportedCodec`.
  */
 export function linksOf (cid: CID, bytes: Uint8Array): readonly CID[] {
   try {
-    switch (cid.code) {
-      case raw.code:
-        return []
-      case dagPb.code:
-        return distinct(dagPb.decode(bytes).Links.map((link) => link.Hash))
-      case dagCbor.code:
-        return distinct(cidsIn(dagCbor.decode(bytes)))
-      case dagJsonCode:
-        return distinct(cidsInJson(JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes))))
-      default:
-        return []
-    }
+    return distinct(linkDecoders.get(cid.code)?.(bytes) ?? [])
   } catch (error) {
     throw new DecodeError(`block ${cid} does not parse`, { cause: error })
   }
+}
+
+/**
+ * dag-jose is dag-cbor in which the payload of a signature (JWS) may be a binary CID. The `dag-jose` package would add
+ * second copies of dag-cbor and multiformats.
+ */
+function dagJoseLinks (bytes: Uint8Array): CID[] {
+  const value = dagCbor.decode<{ readonly payload?: unknown, readonly ciphertext?: unknown }>(bytes)
+  const links = cidsIn(value)
+  if (value.payload instanceof Uint8Array) {
+    // A JWS may also sign a JSON object, which kubo does not follow.
+    if (value.payload[0] !== '{'.charCodeAt(0)) links.unshift(CID.decode(value.payload))
+  } else if (!(value.ciphertext instanceof Uint8Array)) throw new Error('neither a JWS nor a JWE')
+  return links
 }
 
 function distinct (cids: readonly CID[]): readonly CID[] {
@@ -82,9 +101,9 @@ function cidsIn (root: unknown): CID[] {
 }
 
 /** dag-json writes a link as `{"/": "<cid>"}`. */
-function cidsInJson (root: unknown): CID[] {
+function dagJsonLinks (bytes: Uint8Array): CID[] {
   const found: CID[] = []
-  const stack: unknown[] = [root]
+  const stack: unknown[] = [JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes))]
   while (stack.length > 0) {
     const value = stack.pop()
     if (typeof value !== 'object' || value === null) continue

@@ -25,11 +25,11 @@ interface Step {
 
 /**
  * Walks depth first, so that the queue stays short. The first failure ends the walk. A block that `get` does not have
- * is skipped.
+ * is skipped. `followsLinks` is false for blocks at the depth limit.
  */
 export async function walkDag (
   root: CID,
-  get: (cid: CID, options: AbortOptions) => Promise<Uint8Array | undefined>,
+  get: (cid: CID, options: AbortOptions, followsLinks: boolean) => Promise<Uint8Array | undefined>,
   options: WalkOptions
 ): Promise<void> {
   const { maxDepth, concurrency = 32, onVisit, onBlock } = options
@@ -44,10 +44,12 @@ export async function walkDag (
 
   const add = (cid: CID, depth: number): void => {
     const key = blockKey(cid)
-    const known = depths.get(key)
+    // The same bytes have different links under different codecs.
+    const node = `${cid.code}/${key}`
+    const known = depths.get(node)
     // A limited walk comes back to what it first met further down.
     if (known !== undefined && (maxDepth < 0 || known <= depth)) return
-    depths.set(key, depth)
+    depths.set(node, depth)
     onVisit?.(key)
     stack.push({ cid, depth })
   }
@@ -61,10 +63,11 @@ export async function walkDag (
   }
   const visit = async ({ cid, depth }: Step): Promise<void> => {
     try {
-      const bytes = await get(cid, { signal: controller.signal })
+      const followsLinks = maxDepth < 0 || depth < maxDepth
+      const bytes = await get(cid, { signal: controller.signal }, followsLinks)
       if (bytes !== undefined) {
         onBlock?.(++blocks, bytes)
-        if (maxDepth < 0 || depth < maxDepth) {
+        if (followsLinks) {
           for (const link of links(cid, bytes).toReversed()) add(link, depth + 1)
         }
       }

@@ -1,5 +1,7 @@
 /** Errors of the IPFS connectors; their texts end up in `pin_error`. */
 import type { CID } from 'multiformats/cid'
+import { errorText } from '../component.ts'
+import { unsupportedCodecName } from './codec-names.ts'
 
 /** No new block arrived within `pin_timeout`; the text begins as Go's does. */
 export class PinTimeoutError extends Error {
@@ -15,6 +17,29 @@ export class BlockNotFoundError extends Error {
   override name = 'BlockNotFoundError'
   constructor (cid: CID, options?: ErrorOptions) {
     super(`block ${cid} was not found`, options)
+  }
+}
+
+/** The links of a block cannot be followed, so its DAG cannot be pinned recursively. */
+export class UnsupportedCodecError extends Error {
+  override name = 'UnsupportedCodecError'
+  constructor (cid: CID) {
+    super(
+      `block ${cid} uses the unsupported codec ${unsupportedCodecName(cid.code)}, so its links cannot be followed; `
+        + 'remove the pin, and pin its blocks in direct mode'
+    )
+  }
+}
+
+/** Garbage collection cannot determine which blocks belong to a pin. */
+export class UnreadablePinError extends Error {
+  override name = 'UnreadablePinError'
+  constructor (pin: CID, cause: unknown) {
+    super(
+      `garbage collection deleted nothing because pin ${pin} is unreadable: ${errorText(cause)}; `
+        + 'add its content again, start a peer that has it, or remove the pin',
+      { cause }
+    )
   }
 }
 

@@ -6,8 +6,7 @@ import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions, Clock, ComponentLogger, Logger } from '../component.ts'
-import { errorText, systemClock } from '../component.ts'
-import { forEachConcurrently } from '../concurrently.ts'
+import { systemClock } from '../component.ts'
 import type { Measures } from '../observations/measures.ts'
 import { newMeasures } from '../observations/measures.ts'
 import type { Pin } from '../pin/pin.ts'
@@ -16,14 +15,22 @@ import type { Store } from '../store/store.ts'
 import { batches } from './batches.ts'
 import type { BlockStorage } from './block-storage.ts'
 import { blockKey, localBlock } from './block-storage.ts'
-import { inlineBlock, matchesCid, maxBlockSize } from './block.ts'
+import { inlineBlock, isSupportedCodec, matchesCid, maxBlockSize } from './block.ts'
 import { walkDag } from './dag-walk.ts'
 import { withinDisk } from './disk-room.ts'
-import { BlockMismatchError, BlockNotFoundError, StorageFullError, UnpinDisabledError } from './errors.ts'
+import {
+  BlockMismatchError,
+  BlockNotFoundError,
+  PinTimeoutError,
+  StorageFullError,
+  UnpinDisabledError,
+  UnsupportedCodecError
+} from './errors.ts'
 import { GcGuard } from './gc-guard.ts'
-import { markIfWhole, markPin } from './gc-mark.ts'
+import { collectGarbage } from './gc.ts'
 import type { IpfsId, RepoGcKey, RepoStat } from './ipfs.ts'
 import type { Block, GcOptions, IpfsConnector, IpfsPinStatus, PinProgressOptions } from './ipfs.ts'
+import { type IncompletePinListener, type IncompletePinSource, PinCheck } from './pin-check.ts'
 import { PinRecords } from './pin-records.ts'
 import { ProgressWatch } from './progress-watch.ts'
 import { type ContentNetwork, fetchRemote, type MemberBlocks, type Wanted } from './remote-blocks.ts'
@@ -32,7 +39,7 @@ import { tidy } from './tidy.ts'
 
 export interface HeliaComponents {
   readonly storage: BlockStorage
-  /** Keeps the pins; every key begins with `pin/`. Closed at stop, as the storage is. */
+  /** Keeps the pins. Closed at stop, as the storage is. */
   readonly store: Store
   readonly network: ContentNetwork
   readonly logger: ComponentLogger
@@ -59,11 +66,18 @@ export interface HeliaOptions {
 const putGrace = 60_000
 /** Bytes of blocks that are written at the same time. */
 const putBatch = 8 * 1024 * 1024
+/** How long garbage collection waits for a lost block of a pin, in ms, unless `pinTimeout` is shorter. */
+const refetchTimeout = 10_000
 
-export class HeliaConnector implements IpfsConnector {
+/** An incomplete pin is `indirect`: its blocks are retained, but it does not count as pinned. */
+const statusOf = (maxDepth: number, isIncomplete: boolean): IpfsPinStatus =>
+  isIncomplete ? 'indirect' : maxDepth === 0 ? 'direct' : 'recursive'
+
+export class HeliaConnector implements IpfsConnector, IncompletePinSource {
   readonly #storage: BlockStorage
   readonly #store: Store
   readonly #pins: PinRecords
+  readonly #check: PinCheck
   readonly #network: ContentNetwork
   readonly #clock: Clock
   readonly #log: Logger
@@ -77,6 +91,7 @@ export class HeliaConnector implements IpfsConnector {
   readonly #stopped = new AbortController()
   #members: MemberBlocks | undefined
   #awaited: () => Iterable<CID> = () => []
+  #onIncomplete: IncompletePinListener | undefined
   #collecting: Promise<void> | undefined
   #stopping: Promise<void> | undefined
 
@@ -93,6 +108,15 @@ export class HeliaConnector implements IpfsConnector {
     this.#clock = clock
     this.#log = logger.forComponent('helia')
     this.#options = options
+    this.#check = new PinCheck({
+      storage,
+      store,
+      records: this.#pins,
+      markIncomplete: (cid, reason) => this.#markIncomplete(cid, reason),
+      log: this.#log,
+      signal: this.#stopped.signal
+    })
+    storage.onDamage?.((remove) => this.#check.request(remove))
   }
 
   /** For an exchange that is made later, because it serves the blocks of this connector. */
@@ -102,6 +126,7 @@ export class HeliaConnector implements IpfsConnector {
 
   async start (options?: AbortOptions): Promise<void> {
     this.#measures.ipfsPins = await this.#pins.load(options)
+    await this.#check.resume()
   }
 
   async stop (): Promise<void> {
@@ -112,6 +137,7 @@ export class HeliaConnector implements IpfsConnector {
   async #close (): Promise<void> {
     this.#stopped.abort(new Error('the IPFS has stopped'))
     await this.#collecting
+    await this.#check.idle()
     try {
       await this.#network.stop()
     } finally {
@@ -128,23 +154,29 @@ export class HeliaConnector implements IpfsConnector {
   }
 
   async pin (pin: Pin, options: PinProgressOptions = {}): Promise<void> {
-    const held = await this.#pins.get(pin.cid)
+    const { maxDepth: held, fault } = await this.#pins.get(pin.cid)
     if (held !== undefined && held < 0 && pin.maxDepth === 0) {
       throw new Error(`pin: ${pin.cid} already pinned recursively`)
     }
-    if (held === pin.maxDepth || (held !== undefined && held < 0)) return
+    const maxDepth = held !== undefined && held < 0 ? held : pin.maxDepth
+    if (held === maxDepth && fault === undefined) return
     this.#measures.pinRequests++
     const progress = new ProgressWatch(pin.cid, this.#options.pinTimeout ?? 120_000, options.signal)
     const release = this.#guard.protect()
     const { pace } = options
+    const checks = this.#check.requests
     let bytes = 0
+    let unsupported: UnsupportedCodecError | undefined
     try {
       const onBytes = (): void => {
         progress.moved()
         options.onBytes?.()
       }
-      await walkDag(pin.cid, (cid, { signal }) => this.#blockFor(pin, cid, { signal, onBytes, pace }), {
-        maxDepth: pin.maxDepth,
+      await walkDag(pin.cid, (cid, { signal }, followsLinks) => {
+        if (followsLinks && !isSupportedCodec(cid)) unsupported ??= new UnsupportedCodecError(cid)
+        return this.#blockFor(pin, cid, { signal, onBytes, pace })
+      }, {
+        maxDepth,
         concurrency: pace === undefined ? this.#options.concurrency : 1,
         signal: progress.signal,
         onVisit: release.visited,
@@ -156,10 +188,17 @@ export class HeliaConnector implements IpfsConnector {
       progress.signal.throwIfAborted()
       // Where the record survives a crash the blocks must, too.
       await this.#storage.sync?.()
-      await this.#pins.put(pin.cid, pin.maxDepth)
+      // With an unsupported codec the pin fails, but its record protects the blocks that could be reached.
+      await this.#pins.put(pin.cid, maxDepth, unsupported?.message ?? (fault === undefined ? undefined : null))
       if (held === undefined) this.#measures.ipfsPins++
+      // A block may have been lost after the walk read it, and a check skips pins that are not complete yet.
+      if (this.#check.requests !== checks) await this.#check.request()
+      if (unsupported !== undefined) throw unsupported
     } catch (error) {
       this.#measures.pinErrors++
+      if (fault !== undefined && error instanceof PinTimeoutError) {
+        error.message += `; the stored copy is incomplete: ${fault}`
+      }
       throw error
     } finally {
       progress.clear()
@@ -173,12 +212,8 @@ export class HeliaConnector implements IpfsConnector {
     const here = await localBlock(this.#storage, cid)
     if (here !== undefined) return here
     await wanted.pace?.({ signal: wanted.signal })
-    return await this.#fetched(cid, { ...wanted, from: pin.allocations, origins: pin.origins })
-  }
-
-  /** Fetches a block and stores it. */
-  async #fetched (cid: CID, wanted: Wanted): Promise<Uint8Array> {
-    const bytes = await fetchRemote(this.#members, this.#network, cid, wanted)
+    const { allocations: from, origins } = pin
+    const bytes = await fetchRemote(this.#members, this.#network, cid, { ...wanted, from, origins })
     await this.#put({ cid, bytes })
     return bytes
   }
@@ -197,21 +232,31 @@ export class HeliaConnector implements IpfsConnector {
     if (await this.#pins.delete(cid)) this.#measures.ipfsPins--
   }
 
+  onIncomplete (listener: IncompletePinListener): void {
+    this.#onIncomplete = listener
+  }
+
+  async #markIncomplete (cid: CID, reason: string): Promise<void> {
+    if (!await this.#pins.markIncomplete(cid, reason)) return
+    this.#log.warn('pin %s is incomplete: %s', cid, reason)
+    this.#onIncomplete?.(cid, reason)
+  }
+
   mayHold (cid: CID): boolean {
     return this.#pins.mayHave(cid)
   }
 
   async pinStatus ({ cid, maxDepth }: Pin): Promise<IpfsPinStatus> {
-    const held = await this.#pins.get(cid)
+    const { maxDepth: held, fault } = await this.#pins.get(cid)
     if (held === undefined || (held === 0) !== (maxDepth === 0)) return 'unpinned'
-    return held === 0 ? 'direct' : 'recursive'
+    return statusOf(held, fault !== undefined)
   }
 
   async *pins (options?: AbortOptions): AsyncGenerator<{ readonly cid: CID, readonly status: IpfsPinStatus }> {
     let total = 0
-    for await (const { cid, maxDepth } of this.#pins.all(options)) {
+    for await (const { cid, maxDepth, isIncomplete } of this.#pins.all(options)) {
       total++
-      yield { cid, status: maxDepth === 0 ? 'direct' : 'recursive' }
+      yield { cid, status: statusOf(maxDepth, isIncomplete) }
     }
     this.#measures.ipfsPins = total
   }
@@ -225,31 +270,18 @@ export class HeliaConnector implements IpfsConnector {
     this.#awaited = roots
   }
 
-  /**
-   * Removes what no pin reaches. Pins that wait or are being made, and blocks that are being added, are left alone. The
-   * set of reached blocks is in memory, at about 100 bytes each.
-   */
+  /** Removes the blocks that no pin reaches, except those of waiting pins, pins in progress and uploads. */
   async *repoGc ({ keepRecent = false, ...options }: GcOptions = {}): AsyncGenerator<RepoGcKey> {
-    const sweep = this.#guard.beginSweep()
-    try {
-      for (const keys of [...this.#coming, ...keepRecent ? this.#recent : []]) for (const key of keys) sweep.keep(key)
-      await forEachConcurrently(this.#awaited(), 8, async (cid) => {
-        await markIfWhole(this.#storage, cid, sweep.keep, options)
-      })
-      for await (const { cid, maxDepth } of this.#pins.all(options)) {
-        await markPin(this.#storage, this.#log, cid, maxDepth, sweep.keep, options)
-      }
-      for await (const cid of this.#storage.all()) {
-        options.signal?.throwIfAborted()
-        try {
-          if (await sweep.remove(blockKey(cid), () => this.#storage.delete(cid))) yield { key: cid, error: '' }
-        } catch (error) {
-          yield { key: cid, error: errorText(error) }
-        }
-      }
-    } finally {
-      sweep.end()
-    }
+    const timeout = Math.min(this.#options.pinTimeout ?? Infinity, refetchTimeout)
+    yield* collectGarbage({
+      storage: this.#storage,
+      records: this.#pins,
+      guard: this.#guard,
+      uploads: () => [...this.#coming, ...keepRecent ? this.#recent : []],
+      awaited: this.#awaited,
+      fetch: (cid, { signal }) => this.#fetchWithin(timeout, cid, signal),
+      markIncomplete: (cid, reason) => this.#markIncomplete(cid, reason)
+    }, options)
   }
 
   async swarmConnect (addresses: readonly Multiaddr[], options?: AbortOptions): Promise<void> {
@@ -327,18 +359,22 @@ export class HeliaConnector implements IpfsConnector {
   }
 
   /** What is read stays here until the next garbage collection. A full store only reads. */
-  async #read (cid: CID, outer?: AbortSignal): Promise<Uint8Array> {
+  async #read (cid: CID, signal?: AbortSignal): Promise<Uint8Array> {
+    const bytes = await this.#fetchWithin(this.#options.requestTimeout ?? 300_000, cid, signal)
+    await this.#put({ cid, bytes }).catch((error: unknown) => {
+      if (!(error instanceof StorageFullError)) throw error
+    })
+    return bytes
+  }
+
+  async #fetchWithin (timeout: number, cid: CID, outer?: AbortSignal): Promise<Uint8Array> {
     try {
-      const bytes = await withTimeout(
+      return await withTimeout(
         this.#clock,
-        this.#options.requestTimeout ?? 300_000,
+        timeout,
         { signal: outer },
         async (options) => await fetchRemote(this.#members, this.#network, cid, options)
       )
-      await this.#put({ cid, bytes }).catch((error: unknown) => {
-        if (!(error instanceof StorageFullError)) throw error
-      })
-      return bytes
     } catch (error) {
       if (error instanceof TimeoutError && outer?.aborted !== true) throw new BlockNotFoundError(cid, { cause: error })
       throw error

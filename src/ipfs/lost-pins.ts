@@ -3,7 +3,7 @@
  * once.
  *
  * First every root is looked for. Then whole pins are read back, slowly, from where the last session ended. A pin that
- * lost a block loses its record, so that its status is true, and `onLost` can have it pinned again.
+ * lost a block is marked as incomplete, so that its status is true, and `onLost` can have it pinned again.
  */
 import type { CID } from 'multiformats/cid'
 import type { Clock, ComponentLogger, Logger, Startable } from '../component.ts'
@@ -13,6 +13,7 @@ import type { Store } from '../store/store.ts'
 import { type BlockStorage, localBlock } from './block-storage.ts'
 import { inlineBlock } from './block.ts'
 import { walkDag } from './dag-walk.ts'
+import { BlockNotFoundError } from './errors.ts'
 import type { PinRecord } from './pin-records.ts'
 import { PinRecords } from './pin-records.ts'
 
@@ -20,7 +21,7 @@ export interface LostPinSearchParts {
   readonly storage: Pick<BlockStorage, 'get' | 'has'>
   /** Of the embedded IPFS; it remembers its own place there, too. */
   readonly store: Store
-  /** A pin was held and is not any more; its record is gone. */
+  /** Called for a pin that lacks a block, after it has been marked as incomplete. */
   readonly onLost: (cid: CID) => Promise<unknown>
   /** False for what the pinset no longer holds: its record goes, too. @default everything is wanted */
   readonly isWanted?: ((cid: CID) => Promise<boolean>) | undefined
@@ -134,6 +135,7 @@ class Search implements LostPinSearch {
       signal,
       after: place === undefined ? undefined : new TextDecoder().decode(place)
     })) {
+      if (record.isIncomplete) continue
       const begun = this.#clock.now()
       const { bytes, missing } = await this.#read(record, signal)
       if (missing === undefined || !await this.#lose(record.cid, missing)) whole++
@@ -175,11 +177,11 @@ class Search implements LostPinSearch {
     return { bytes, missing }
   }
 
-  /** Removes the record of the pin. False if the pin is complete after all, because something was fetched meanwhile. */
+  /** Marks the pin as incomplete. Returns false if it was removed, or the block was fetched, in the meantime. */
   async #lose (cid: CID, missing: CID): Promise<boolean> {
-    if (await this.#records.get(cid) === undefined || await this.#parts.storage.has(missing)) return false
+    if ((await this.#records.get(cid)).maxDepth === undefined || await this.#parts.storage.has(missing)) return false
     this.#log.warn('%s is not whole any more: %s is missing', cid, missing)
-    await this.#records.delete(cid)
+    await this.#records.markIncomplete(cid, new BlockNotFoundError(missing).message)
     this.#lost++
     await this.#parts.onLost(cid).catch((error: unknown) => {
       this.#log.warn('%s is not seen to: %s', cid, errorText(error))

@@ -83,6 +83,11 @@ export class Reports {
     if (this.isHeard) this.#tell(this.settled(pin, { status, timestamp: this.#parts.clock.now() }), progress)
   }
 
+  /** Reports that a pin failed outside an operation. */
+  announceError (pin: Pin, error: string): void {
+    if (this.isHeard) this.#tell(this.settled(pin, { status: 'pin_error', error, timestamp: this.#parts.clock.now() }))
+  }
+
   /** An operation has got here; made up only where somebody listens. */
   announceOperation (pin: Pin, state: OperationState, progress?: PinProgress): void {
     if (this.isHeard) this.#tell(this.ofOperation(pin, state), progress)

@@ -4,6 +4,7 @@ import { CID } from 'multiformats/cid'
 import type { AbortOptions, Clock, ComponentLogger, Logger } from '../component.ts'
 import { errorText, silentLogger, systemClock } from '../component.ts'
 import type { IpfsConnector, IpfsPinStatus } from '../ipfs/ipfs.ts'
+import type { IncompletePinSource } from '../ipfs/pin-check.ts'
 import type { PingValue } from '../monitor/metric.ts'
 import type { PinInfo } from '../pin/pin-info.ts'
 import type { Pin } from '../pin/pin.ts'
@@ -32,20 +33,22 @@ import { Workers } from './workers.ts'
 export interface StatelessTrackerComponents {
   readonly peerId: PeerId
   readonly pinset: Pick<PinsetReader, 'get' | 'pins' | 'listed'>
-  readonly connector: Pick<
-    IpfsConnector,
-    | 'pin'
-    | 'pinLocal'
-    | 'unpin'
-    | 'mayHold'
-    | 'pinStatus'
-    | 'pins'
-    | 'pinnedKeys'
-    | 'repoGc'
-    | 'awaits'
-    | 'blockGetLocal'
-    | 'blockGet'
-  >
+  readonly connector:
+    & Pick<
+      IpfsConnector,
+      | 'pin'
+      | 'pinLocal'
+      | 'unpin'
+      | 'mayHold'
+      | 'pinStatus'
+      | 'pins'
+      | 'pinnedKeys'
+      | 'repoGc'
+      | 'awaits'
+      | 'blockGetLocal'
+      | 'blockGet'
+    >
+    & Partial<IncompletePinSource>
   /** What this peer tells of itself: its name, its IPFS and where that is. */
   readonly identity: () => PingValue
   /** Tells when this peer is no longer alone: what failed before may be had now. @default it never is */
@@ -152,6 +155,7 @@ class StatelessTracker implements PinTracker {
       log: this.#log,
       retry: (cid) => this.#workers.enqueue('remote', pinWith(cid))
     })
+    components.connector.onIncomplete?.((cid, reason) => void this.#refetch(cid, reason))
     this.#workers = new Workers(
       {
         ...components,
@@ -327,6 +331,18 @@ class StatelessTracker implements PinTracker {
 
   onChange (listener: StatusListener): () => void {
     return this.#reports.listen(listener)
+  }
+
+  /** Reports a pin that lost a block, and fetches it again. Never rejects: the periodic recovery retries. */
+  async #refetch (cid: CID, reason: string): Promise<void> {
+    try {
+      const pin = await this.#components.pinset.get(cid)
+      if (pin === undefined) return
+      if (this.#workers.keeps(pin) && !this.#mayLack(pin)) this.#reports.announceError(pin, reason)
+      await this.recover(cid)
+    } catch (error) {
+      this.#log.warn('could not queue the incomplete pin %s: %s', cid, errorText(error))
+    }
   }
 
   /** What is to be pinned here; its content may have been added here. */

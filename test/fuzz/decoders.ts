@@ -38,6 +38,7 @@ import { readPinList } from '../../src/input/pin-list.ts'
 import { readSize } from '../../src/input/size.ts'
 import { readTable } from '../../src/input/table.ts'
 import { decodeText, parseJsonText } from '../../src/input/text.ts'
+import { linksOf } from '../../src/ipfs/block.ts'
 import * as kubo from '../../src/ipfs/kubo-answers.ts'
 import { unixFsNode } from '../../src/ipfs/unixfs-node.ts'
 import { decodeJoinLink, encodeJoinFragment } from '../../src/join/join-link.ts'
@@ -63,6 +64,7 @@ import { decode, encode } from '../../src/rpc/msgpack.ts'
 import { ValueReader } from '../../src/rpc/value-reader.ts'
 import { decodeProofFrame, encodeProofFrame } from '../../src/transport/member-proof.ts'
 import { testCid, testMetric, testPeer } from '../contract/values.ts'
+import { gitDag, jwe, jws } from '../ipfs/codec-blocks.ts'
 import crdt from '../vectors/wire/crdt.json' with { type: 'json' }
 import live from '../vectors/wire/live-capture.json' with { type: 'json' }
 import values from '../vectors/wire/msgpack.json' with { type: 'json' }
@@ -405,6 +407,18 @@ const files: readonly Decoder[] = [
     decode: async (bytes) => {
       await readAll((await readCar(pieces(bytes))).blocks)
     }
+  },
+  {
+    name: 'git-raw',
+    errors: decodeError,
+    seeds: async () => (await gitDag('fuzz')).blocks.map(({ bytes }) => bytes),
+    decode: (bytes) => linksOf(CID.createV1(0x78, cid.multihash), bytes)
+  },
+  {
+    name: 'dag-jose',
+    errors: decodeError,
+    seeds: async () => [(await jws(cid.bytes)).bytes, (await jwe()).bytes],
+    decode: (bytes) => linksOf(CID.createV1(0x85, cid.multihash), bytes)
   },
   {
     name: 'multipart',

@@ -119,7 +119,10 @@ it('tells the truth about pins whose root is gone', async () => {
     expect(await status(other.root.cid)).toBe('pin_error')
   })
   expect(await status(one.root.cid)).toBe('remote')
-  expect((await collect(connector.pins())).map(({ cid }) => cid.toString())).toEqual([kept.root.cid.toString()])
+  const complete = (await collect(connector.pins())).filter(({ status }) => status === 'recursive')
+  expect(complete.map(({ cid }) => cid.toString())).toEqual([kept.root.cid.toString()])
+  // The records remain, and protect the other blocks.
+  expect(await connector.pinStatus(pinWith(one.root.cid))).toBe('indirect')
 })
 
 it('finds a block that is missing far below, and has the pin fetched again', async () => {

@@ -14,6 +14,6 @@ it('a damaged record keeps everything below its root, and stops no listing', asy
   expect((await collect(records.all())).map(({ cid, maxDepth }) => [cid.toString(), maxDepth])).toEqual(
     [[1, 0], [2, -1], [3, -1]].map(([number = 0, depth]) => [testCid(number).toString(), depth])
   )
-  expect(await records.get(testCid(2))).toBe(-1)
-  expect([await records.delete(testCid(2)), await records.get(testCid(2))]).toEqual([true, undefined])
+  expect((await records.get(testCid(2))).maxDepth).toBe(-1)
+  expect([await records.delete(testCid(2)), (await records.get(testCid(2))).maxDepth]).toEqual([true, undefined])
 })

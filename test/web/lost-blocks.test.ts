@@ -1,16 +1,20 @@
 /** A tab whose blocks were evicted while its pins were not: what it says afterwards, and what it does. */
+import { openDB } from 'idb'
 import type { CID } from 'multiformats/cid'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { silentLogger } from '../../src/component.ts'
+import { blockKey } from '../../src/ipfs/block-storage.ts'
 import { HeliaConnector } from '../../src/ipfs/helia.ts'
 import { lostPinSearch } from '../../src/ipfs/lost-pins.ts'
 import { pinWith } from '../../src/pin/pin.ts'
 import { statelessTracker } from '../../src/tracker/stateless.ts'
+import { Copies } from '../../web/ipfs/copies.ts'
 import { kuboNetwork } from '../../web/ipfs/kubo-network.ts'
+import { TabConnector } from '../../web/ipfs/tab-connector.ts'
 import { deleteDatabase } from '../../web/store/database.ts'
 import { openIdbBlocks } from '../../web/store/idb-blocks.ts'
 import { openIdbStore } from '../../web/store/idb-store.ts'
-import { putAll, sampleDag } from '../contract/ipfs-connector.ts'
+import { collect, putAll, sampleDag } from '../contract/ipfs-connector.ts'
 import { TestPinset } from '../contract/tracker.ts'
 import { testPeer } from '../contract/values.ts'
 
@@ -77,3 +81,27 @@ it('tells the truth, and fetches again what it wants', async () => {
   }, { timeout: 10_000 })
   expect(await storage.get(everywhere.root.cid)).toEqual(everywhere.root.bytes)
 }, 30_000)
+
+it('marks a pin with a corrupt root as incomplete, and deletes none of its blocks to make room', async () => {
+  const name = `corrupt-${crypto.randomUUID()}`
+  const [storage, store] = [await openIdbBlocks(name), await openIdbStore(`${name}-pins`)]
+  const network = await kuboNetwork({ sources: () => [], logger: silentLogger })
+  const connector = new TabConnector({ storage, store, network, logger: silentLogger })
+  onTestFinished(() => connector.stop())
+  const { root, blocks } = await sampleDag('corrupt')
+  for (const block of blocks) await storage.put(block)
+  await connector.pin(pinWith(root.cid))
+  const database = await openDB(name)
+  await database.put('blocks', root.bytes.with(0, 0), `${blockKey(root.cid)}.${root.bytes.length}`)
+  database.close()
+
+  expect(await connector.blockGetLocal(root.cid)).toBeUndefined()
+  await vi.waitFor(async () => {
+    expect(await connector.pinStatus(pinWith(root.cid))).toBe('indirect')
+  }, { timeout: 10_000 })
+  vi.spyOn(network, 'fetch').mockRejectedValue(new Error('no peer has the block'))
+  const copies = new Copies()
+  copies.begin({ connector, isElsewhere: async () => false })
+  expect(await copies.makeWay()).toBe(false)
+  expect(await collect(storage.all())).toHaveLength(blocks.length - 1)
+})

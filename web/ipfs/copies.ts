@@ -4,6 +4,8 @@
  */
 import type { CID } from 'multiformats/cid'
 import { systemClock } from '../../src/component.ts'
+import { UnreadablePinError } from '../../src/ipfs/errors.ts'
+import { tidy } from '../../src/ipfs/tidy.ts'
 import { MadeRoom } from '../store/reserve.ts'
 import type { TabConnector } from './tab-connector.ts'
 
@@ -51,8 +53,11 @@ export class Copies {
       await connector.unpin(cid)
       if (++count === atOnce) break
     }
-    let removed = 0
-    for await (const { error } of connector.repoGc({ keepRecent: true })) if (error === '') removed++
+    const removed = await tidy(connector, {}).catch((error: unknown) => {
+      // The storage stays full. The connector has logged the pin, whose status shows the problem.
+      if (error instanceof UnreadablePinError) return 0
+      throw error
+    })
     if (removed > 0) this.#room.made()
     return removed > 0
   }

@@ -10,7 +10,7 @@ import * as raw from 'multiformats/codecs/raw'
 import { decode } from 'multiformats/hashes/digest'
 import type { ComponentLogger, Logger } from '../../src/component.ts'
 import { silentLogger } from '../../src/component.ts'
-import type { BlockStorage } from '../../src/ipfs/block-storage.ts'
+import type { BlockStorage, DamageHandler } from '../../src/ipfs/block-storage.ts'
 import { blockKey } from '../../src/ipfs/block-storage.ts'
 import { matchesCid } from '../../src/ipfs/block.ts'
 import { StorageFullError } from '../../src/ipfs/errors.ts'
@@ -105,6 +105,7 @@ class IdbBlocks implements IdbBlockStorage {
   readonly #log: Logger
   readonly #changes = new Groups<Change, Outcome>((changes) => this.#change(changes), writeLimit)
   readonly #reads = new Groups<string, Found>((keys) => this.#read(keys), readLimit)
+  #onDamage: DamageHandler = (remove) => remove()
   #used = 0
   #closing: Promise<void> | undefined
 
@@ -137,15 +138,21 @@ class IdbBlocks implements IdbBlockStorage {
     return used
   }
 
+  onDamage (handler: DamageHandler): void {
+    this.#onDamage = handler
+  }
+
   async get (cid: CID): Promise<Uint8Array | undefined> {
     this.#check()
     const key = blockKey(cid)
     const bytes = await this.#reads.add(key, 1)
     if (bytes === undefined) return undefined
     if (bytes !== unreadable && await matchesCid(cid, bytes)) return bytes
-    if (await this.#changes.add({ type: 'check', key, cid }, 0) === true) {
-      this.#log.warn('block %s was broken and has been removed', cid)
-    }
+    await this.#onDamage(async () => {
+      if (await this.#changes.add({ type: 'check', key, cid }, 0) === true) {
+        this.#log.warn('block %s was broken and has been removed', cid)
+      }
+    })
     return undefined
   }
 
