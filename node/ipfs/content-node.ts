@@ -14,6 +14,8 @@ import type { BlockStorage } from '../../src/ipfs/block-storage.ts'
 import type { ContentNetwork } from '../../src/ipfs/remote-blocks.ts'
 import type { ContentLink } from '../../src/ipfs/source-network.ts'
 import { SourceNetwork } from '../../src/ipfs/source-network.ts'
+import type { NameResolver } from '../../src/transport/dns-addresses.ts'
+import { isName, resolveNames } from '../../src/transport/dns-addresses.ts'
 import { leftoverTimers } from '../../src/transport/leftover-timers.ts'
 import { standInForAddon } from '../transport/webrtc-addon.ts'
 import { HeliaBlockstore } from './helia-blockstore.ts'
@@ -22,6 +24,8 @@ export interface ContentNodeComponents {
   readonly key: PrivateKey
   readonly storage: BlockStorage
   readonly logger: ComponentLogger
+  /** Resolves `/dnsaddr` addresses. @default the system's DNS */
+  readonly resolve?: NameResolver | undefined
 }
 
 export interface ContentNodeOptions {
@@ -33,11 +37,31 @@ export interface ContentNodeOptions {
 /** Of the private node: one for each kubo of a large cluster. */
 const maxConnections = 1000
 
-/** Addresses that this node's transports can dial. */
+/** Returns true for TCP and WebSocket addresses, with or without TLS, and for `/dnsaddr` names. */
 const isDialable = (address: Multiaddr): boolean => {
   const names = address.getComponents().map(({ name }) => name)
-  return names.includes('tcp') && !names.includes('p2p-circuit') && !names.includes('tls')
+  if (names.includes('p2p-circuit')) return false
+  return isName(address) || (names.includes('tcp') && (!names.includes('tls') || names.includes('ws')))
 }
+
+/** Resolves `/dnsaddr` names before each dial, because libp2p fails the whole dial if one of them does not resolve. */
+const withNames = (link: ContentLink, resolve: NameResolver | undefined): ContentLink => ({
+  ...link,
+  dial: async (addresses, { signal }) => {
+    const dial = async (targets: readonly Multiaddr[]): Promise<void> => {
+      if (targets.length === 0) throw new Error(`no TCP or WebSocket address found for ${addresses.join(', ')}`)
+      await link.dial(targets, { signal })
+    }
+    const [names, direct] = [addresses.filter(isName), addresses.filter((address) => !isName(address))]
+    if (names.length === 0) return await dial(direct)
+    // A slow DNS server must not delay the other addresses.
+    const resolving = resolveNames(names, resolve, { signal })
+    await Promise.any([resolving.then(async (found) => await dial(found.filter(isDialable))), dial(direct)])
+      .catch((error: unknown) => {
+        throw error instanceof AggregateError ? error.errors[0] : error
+      })
+  }
+})
 
 /** Starts with the first need. */
 export function contentNode (
@@ -57,7 +81,7 @@ export function contentNode (
       peerIdFromPrivateKey(key),
       network
     )
-    return link
+    return withNames(link, components.resolve)
   }
   return new SourceNetwork(
     { id: peerIdFromPrivateKey(key), logger, isDialable, open },
