@@ -1,21 +1,24 @@
 /**
- * Lists of pins as people have them: CIDs in a text, a table, the export of a pinning service. Finds the CIDs by
- * themselves, and the names beside them.
+ * Reads a list of pins: CIDs in text, a table, or the export of a pinning service. Every CID in the input is taken,
+ * ignored for a stated reason, or reported as unexplained. docs/pins.md describes the rules.
  */
-import { base58btc } from 'multiformats/bases/base58'
-import { CID } from 'multiformats/cid'
-import { errorText } from '../component.ts'
-import { textBytes } from '../pin/keys.ts'
-import { decodeCid } from './content-name.ts'
-import type { Row, Table } from './table.ts'
-import { readTable } from './table.ts'
+import type { PinRequest } from '../api/client/query.ts'
+import type { FoundCid } from './list/cids.ts'
+import { cidsIn, looksLikeCid, reasonWithoutCid } from './list/cids.ts'
+import { entriesIn } from './list/entries.ts'
+import type { Entry, Value } from './list/entry.ts'
+import { isCidKey, isDescriptive, isNameKey, isPeerKey, stateOf, storageKindOf } from './list/entry.ts'
+import { FieldChoice } from './list/field-choice.ts'
+import { countLines } from './list/table.ts'
 
 export interface ListedPin {
-  /** Line or entry of the list, from 1. */
+  /** The line of the entry, from 1. For JSON, the line on which the enclosing top-level value begins. */
   readonly number: number
   readonly cid: string
-  /** Empty where the list has none. */
+  /** Empty if the list has none. */
   readonly name: string
+  /** The pin's mode, and in a cluster's own JSON listing all other options. */
+  readonly options?: PinRequest | undefined
 }
 
 export interface RefusedRow {
@@ -24,186 +27,237 @@ export interface RefusedRow {
   readonly reason: string
 }
 
+export interface UnexplainedCid extends RefusedRow {
+  /** Set if choosing this field would take the CID. */
+  readonly field: string | undefined
+}
+
+const ignoreReasons = {
+  peer: 'peer ID or IPNS key',
+  shard: 'shard',
+  deal: 'Filecoin deal',
+  indirect: 'indirect',
+  unpinned: 'unpinned',
+  descriptive: 'in a name or metadata',
+  comment: 'commented out',
+  otherField: 'in a field that was not chosen'
+} as const
+type IgnoreReason = keyof typeof ignoreReasons
+
 export interface PinList {
-  readonly unit: Table['unit']
   /** Each CID once, in the order of the list. */
   readonly pins: readonly ListedPin[]
+  /** Entries with a damaged or missing CID, and syntax errors. Holds at most `maxRefused`. */
   readonly refused: readonly RefusedRow[]
-  /** How often a CID came that was there before. */
+  /** The number of refused entries, including those beyond `maxRefused`. */
+  readonly refusedCount: number
+  /** CIDs that were neither taken nor ignored. */
+  readonly unexplained: readonly UnexplainedCid[]
+  /** The number of distinct CIDs that were ignored, by reason. */
+  readonly ignored: ReadonlyArray<readonly [reason: string, count: number]>
+  /** The number of times that a CID was listed again. */
   readonly repeated: number
-  /** Where CIDs and names were found, as the list or its reader calls it: `column 2 (ipfs_pin_hash)`. */
+  /** The number of paths whose root was taken. */
+  readonly paths: number
+  /** The number of entries without a CID that precede the first CID. */
+  readonly leading: number
+  /** The fields from which CIDs and names were taken, such as `column 2 (ipfs_pin_hash)`. */
   readonly columns: { readonly cid: string | undefined, readonly name: string | undefined }
+  /** The fields from which CIDs were taken. */
+  readonly fields: readonly string[]
+  /** Requested fields that hold no CID. */
+  readonly unknownFields: readonly string[]
 }
 
-/** Rows that decide which column is which. */
-const sample = 200
-const cidHeader = /(?:^|[\s._-])(?:cid|hash|ipfs)$/i
-const nameHeader =
-  /^(?:(?:pin|metadata|meta|value)\.)?(?:(?:file|pin|datei|content)?[\s._-]*name|title|label|nom|nombre|nome|titel|titre|titulo|título|bezeichnung)$/i
-/** Numbers, dates, and the words that programs print beside a CID. */
-const noName =
-  /^(?:[\d\s.,:+/TZ-]*|recursive|direct|indirect|pinned|pinning|queued|failed|true|false|null|pin|[a-z]+\/[\w.+-]+)$/i
-/** Somebody meant a CID. */
-const looksLikeCid = /^(?:\/ip|ip[fn]s:|https?:|qm|baf|z[bd]|k[25]|f01)\S{20,}|^\S{40,}$/i
+export interface PinListOptions {
+  /** The fields to take CIDs from: column titles, column numbers or JSON keys. @default chosen automatically */
+  readonly fields?: readonly string[] | undefined
+  /** With `remove`, only one field is taken, and nothing that is open to doubt. @default 'add' */
+  readonly purpose?: 'add' | 'remove' | undefined
+}
 
-const usual = /^b[a-z2-7]{40,}$/
-const first = /^Qm[1-9A-HJ-NP-Za-km-z]{44}$/
+const maxRefused = 100_000
+const maxExcerpt = 200
+/** Terminal colors in captured program output. */
+const colorCode = /\p{Cc}(?<![\t\n])\[[\d;]{0,20}m/gu
+const direct: PinRequest = { mode: 'direct' }
 
-/**
- * The text of a CID as the pinset has it. CID objects cache their texts, which takes too much memory for a list of a
- * million.
- */
-function plainText (text: string): string {
-  if (usual.test(text)) {
-    CID.decode(textBytes(text))
-    return text
+interface Doubt {
+  readonly line: number
+  readonly field?: string | undefined
+  readonly reason: string
+}
+
+const describe = (fields: ReadonlySet<string>): string | undefined =>
+  fields.size === 0 ? undefined : [...fields].slice(0, 3).join(', ') + (fields.size > 3 ? ', …' : '')
+
+/** Records what becomes of each CID. */
+class Ledger {
+  readonly #choice: FieldChoice
+  readonly #isRemoval: boolean
+  readonly #pins = new Map<string, ListedPin>()
+  readonly #ignored = new Map<string, IgnoreReason>()
+  readonly #doubts = new Map<string, Doubt>()
+  /** Damaged CIDs that are reported with their entry. */
+  readonly #damaged = new Set<string>()
+  readonly #refused: RefusedRow[] = []
+  readonly #cidFields = new Set<string>()
+  readonly #nameFields = new Set<string>()
+  readonly #counts = { refusedCount: 0, repeated: 0, paths: 0, leading: 0 }
+  #hasSeenCid = false
+
+  constructor (choice: FieldChoice, isRemoval: boolean) {
+    this.#choice = choice
+    this.#isRemoval = isRemoval
   }
-  const bytes = first.test(text) ? base58btc.baseDecode(text) : new Uint8Array()
-  return bytes.length === 34 && bytes[0] === 0x12 && bytes[1] === 0x20 ? text : decodeCid(text).toString()
-}
 
-/** CIDs in a cell that may have other words beside them, and those words. */
-function cidsIn (cell: string): { readonly cids: readonly string[], readonly rest: string } {
-  const textOf = (text: string): string | undefined => {
-    try {
-      return plainText(text)
-    } catch {
-      return undefined
+  add (entry: Entry): void {
+    if (entry.error !== undefined) this.#refuse({ line: entry.line, values: [] }, entry.error)
+    const own = this.#choice.ownValues(entry)
+    const cids = entry.values.map((value) => [value, [...cidsIn(value.text)]] as const)
+    const hasOwnCid = cids.some(([value, found]) => found.length > 0 && own.has(value))
+    const state = entry.comment === 'yes' ? 'comment' : stateOf(entry)
+    const name = hasOwnCid ? nameOf(entry, own) : undefined
+    let hasCid = false
+    for (const [value, found] of cids) {
+      for (const each of found) {
+        hasCid = true
+        const reason = state !== undefined && state !== 'direct'
+          ? state
+          : this.#isRemoval && entry.isClusterPin === true && own.has(value)
+          ? undefined
+          : this.#reasonToIgnore(each, value, own.has(value), hasOwnCid)
+        if (reason !== undefined) this.#ignored.set(each.cid, this.#ignored.get(each.cid) ?? reason)
+        else if (own.has(value)) {
+          this.#take(each, value, entry, found.length === 1 ? name : undefined, state === 'direct')
+        } else this.#doubt(each, entry.line, value.field)
+      }
+    }
+    this.#hasSeenCid ||= hasOwnCid
+    const [first] = own
+    const isExpected = first === undefined ? !hasCid && this.#choice.hasCids(entry.group) : !hasOwnCid
+    if (!isExpected || entry.error !== undefined || (state !== undefined && state !== 'direct')) return
+    const { text = '', key = '', field = '' } = first ?? {}
+    const isDamaged = looksLikeCid(text) || (text !== '' && field !== 'text' && isCidKey(key))
+    // Titles and planned entries precede the first CID.
+    if (!this.#hasSeenCid && !isDamaged) this.#counts.leading++
+    else this.#refuse(entry, reasonWithoutCid(text))
+  }
+
+  #reasonToIgnore ({ kind }: FoundCid, value: Value, isOwn: boolean, hasOwnCid: boolean): IgnoreReason | undefined {
+    if (kind === 'peer' || kind === 'shard' || kind === 'deal') return kind
+    if (isOwn) return undefined
+    if (isPeerKey(value.key)) return 'peer'
+    if (!hasOwnCid) return this.#choice.isExplicit && value.byDefault !== undefined ? 'otherField' : undefined
+    return storageKindOf(value.key)
+      ?? (isDescriptive(value) ? 'descriptive' : this.#choice.isExplicit ? 'otherField' : undefined)
+  }
+
+  #take (found: FoundCid, { field }: Value, entry: Entry, label: Value | undefined, isDirect: boolean): void {
+    const { cid, kind, error } = found
+    if (error !== undefined) {
+      this.#damaged.add(cid)
+      return this.#refuse(entry, error)
+    }
+    if (kind === 'fragment' || (this.#isRemoval && (kind === 'path' || entry.comment === 'maybe'))) {
+      const reason = kind === 'content'
+        ? 'on a line that may be a comment'
+        : `part of a ${kind === 'path' ? 'path' : 'longer word'}`
+      if (!this.#doubts.has(cid)) this.#doubts.set(cid, { line: entry.line, reason })
+      return
+    }
+    this.#cidFields.add(field)
+    if (kind === 'path') this.#counts.paths++
+    const options = kind === 'path' ? undefined : entry.options ?? (isDirect ? direct : undefined)
+    const known = this.#pins.get(cid)
+    if (known !== undefined) {
+      if (kind !== 'path') this.#counts.repeated++
+      // A recursive pin includes a direct one.
+      if (known.options?.mode === 'direct' && options?.mode !== 'direct') this.#pins.set(cid, { ...known, options })
+      return
+    }
+    const name = kind === 'path' ? undefined : label
+    if (name !== undefined) this.#nameFields.add(name.field)
+    this.#pins.set(cid, { number: entry.line, cid, name: name?.text ?? '', options })
+  }
+
+  #doubt ({ cid, kind, error }: FoundCid, line: number, field: string): void {
+    if (this.#doubts.has(cid)) return
+    const isUsable = kind === 'content' || (kind === 'path' && !this.#isRemoval)
+    this.#doubts.set(cid, { line, field: isUsable ? field : undefined, reason: error ?? `in ${field}` })
+  }
+
+  #refuse ({ line, values }: Pick<Entry, 'line' | 'values'>, reason: string): void {
+    if (++this.#counts.refusedCount > maxRefused) return
+    const texts = values.slice(0, 20).map(({ text }) => text.slice(0, maxExcerpt)).filter((text) => text !== '')
+    this.#refused.push({ number: line, text: texts.join(' ').slice(0, maxExcerpt), reason })
+  }
+
+  /** Scans the raw input, independently of its format, for CIDs that the entries did not account for. */
+  #unexplained (text: string): UnexplainedCid[] {
+    const result = new Map<string, UnexplainedCid>()
+    const isSettled = (cid: string): boolean => this.#pins.has(cid) || this.#damaged.has(cid) || result.has(cid)
+    let [line, counted] = [1, 0]
+    for (const { cid, start, kind, error } of cidsIn(text)) {
+      if (isSettled(cid)) continue
+      const doubt = this.#doubts.get(cid)
+      if (doubt === undefined && this.#ignored.has(cid)) continue
+      if (doubt === undefined && (kind === 'peer' || kind === 'shard' || kind === 'deal')) {
+        this.#ignored.set(cid, kind)
+        continue
+      }
+      line += countLines(text.slice(counted, start))
+      counted = start
+      if (line < (doubt?.line ?? 0)) continue
+      const reason = doubt?.reason ?? error ?? 'outside any readable entry'
+      result.set(cid, { number: line, text: cid.slice(0, maxExcerpt), reason, field: doubt?.field })
+    }
+    // JSON escapes can hide a CID from the scan.
+    for (const [cid, { line: number, reason, field }] of this.#doubts) {
+      if (!isSettled(cid)) result.set(cid, { number, text: cid.slice(0, maxExcerpt), reason, field })
+    }
+    return [...result.values()]
+  }
+
+  close (text: string): PinList {
+    const unexplained = this.#unexplained(text)
+    const ignored = new Map<string, number>()
+    for (const [cid, reason] of this.#ignored) {
+      if (this.#pins.has(cid) || this.#doubts.has(cid)) continue
+      ignored.set(ignoreReasons[reason], (ignored.get(ignoreReasons[reason]) ?? 0) + 1)
+    }
+    const fields = [...this.#cidFields]
+    const isPlain = fields.every((field) => field === 'text' || field === 'items')
+    return {
+      ...this.#counts,
+      pins: [...this.#pins.values()],
+      refused: this.#refused,
+      unexplained,
+      ignored: [...ignored],
+      columns: isPlain
+        ? { cid: undefined, name: undefined }
+        : { cid: describe(this.#cidFields), name: describe(this.#nameFields) },
+      fields,
+      unknownFields: this.#choice.unknownFields()
     }
   }
-  const whole = looksLikeCid.test(cell) && !/\s/.test(cell) ? textOf(cell) : undefined
-  if (whole !== undefined) return { cids: [whole], rest: '' }
-  const cids: string[] = []
-  const rest: string[] = []
-  for (const word of cell.split(/\s+/)) {
-    const plain = word.replace(/^[("'<[]+|(?<![)"'>\],;:.])[)"'>\],;:.]+$/g, '')
-    const cid = looksLikeCid.test(plain) ? textOf(plain) : undefined
-    if (cid === undefined) rest.push(word)
-    else cids.push(cid)
-  }
-  return { cids, rest: rest.join(' ') }
 }
 
-/** The first column with the most of what is looked for; undefined where nothing is. */
-function bestOf (scores: readonly number[]): number | undefined {
-  const most = Math.max(0, ...scores)
-  return most === 0 ? undefined : scores.indexOf(most)
-}
-
-const widthOf = (rows: readonly Row[]): number => rows.reduce((most, { cells }) => Math.max(most, cells.length), 0)
-const columnsOf = (rows: readonly Row[]): readonly number[] =>
-  Array.from({ length: widthOf(rows) }, (_, column) => column)
-
-/** A column with another title than those of names may hold names all the same, in a language that is not among them. */
-const otherHeader = /(?:^|[\s._-])(?:id|requestid|key|user|type|status|date|time|created|size|region|service|owner)$/i
-
-/** `isKnown`: titles are those of a format, not what somebody wrote. */
-function nameColumn (
-  rows: readonly Row[],
-  header: readonly string[],
-  cidColumn: number,
-  isKnown: boolean
-): number | undefined {
-  const named = header.findIndex((text, column) => column !== cidColumn && nameHeader.test(text))
-  if (named >= 0) return named
-  const scores = columnsOf(rows).map((column) => {
-    const texts = rows.map(({ cells }) => cells[column] ?? '').filter((text) =>
-      text !== '' && !noName.test(text) && !looksLikeCid.test(text)
-    )
-    // One word in every row is no name.
-    return column === cidColumn || otherHeader.test(header[column] ?? '')
-        || (texts.length > 2 && new Set(texts).size === 1)
-      ? 0
-      : texts.length
-  })
-  return isKnown ? undefined : bestOf(scores)
-}
-
-interface Layout {
-  /** The first row with a CID. */
-  readonly begin: number
-  /** Columns; -1 and undefined where there is none. */
-  readonly cid: number
-  readonly name: number | undefined
-  /** CIDs stand beside each other: all of them are meant. */
-  readonly isList: boolean
-  readonly header: readonly string[]
-}
-
-function layoutOf (rows: readonly Row[], given: readonly string[] | undefined): Layout {
-  const sampled = rows.slice(0, sample)
-  const hits = columnsOf(sampled).map((column) =>
-    sampled.filter(({ cells }) => cidsIn(cells[column] ?? '').cids.length > 0).length
+/** Returns the value that names the pin. A top-level name precedes one in the metadata. */
+function nameOf ({ values }: Entry, own: ReadonlySet<Value>): Value | undefined {
+  const names = values.filter((value) =>
+    value.text !== '' && !own.has(value) && (value.isLabel === true || isNameKey(value.key))
   )
-  // Columns of other CIDs may stand beside the one that is meant.
-  const full = hits.map((count) => count > 0 && count * 2 >= Math.max(...hits))
-  const begin = rows.findIndex(({ cells }) =>
-    cells.some((cell, column) => full[column] === true && cidsIn(cell).cids.length > 0)
-  )
-  const header = given ?? (begin > 0 ? rows[begin - 1]?.cells ?? [] : [])
-  const marked = header.findIndex((title, column) => full[column] === true && cidHeader.test(title))
-  const cid = marked >= 0 ? marked : full.indexOf(true)
-  const isList = header.length === 0
-    && sampled.every(({ cells }) => cells.every((cell) => cell === '' || cidsIn(cell).cids.length > 0))
-  const name = cid < 0 || isList
-    ? undefined
-    : nameColumn(rows.slice(Math.max(0, begin)).slice(0, sample), header, cid, given !== undefined)
-  return { begin, cid, name, isList, header }
+  return names.find(({ key }) => !/^meta/i.test(key)) ?? names[0]
 }
 
-/** What stands beside a CID in its own cell, where that is a name. */
-const nameBeside = (rest: string): string =>
-  noName.test(rest) ? '' : rest.replace(/^(?:recursive|direct)\s+|^[-*•]\s*$/, '')
-
-export function readPinList (text: string): PinList {
-  const { unit, header: given, rows: all } = readTable(text)
-  const rows = all.filter(({ cells: [first = ''] }) => !first.startsWith('#'))
-  const layout = layoutOf(rows, given)
-  const pins = new Map<string, ListedPin>()
-  const refused: RefusedRow[] = []
-  let repeated = 0
-  rows.forEach(({ number, cells }, index) => {
-    const cell = cells[layout.cid] ?? ''
-    const found = (layout.isList ? cells : [cell]).map(cidsIn)
-    const cids = found.flatMap((each) => each.cids)
-    // Titles stand above the first CID.
-    if (cids.length === 0 && (index >= layout.begin || looksLikeCid.test(cell))) {
-      refused.push({
-        number,
-        text: cells.filter((each) => each !== '').join(' ').slice(0, 200),
-        reason: reasonOf(cell)
-      })
-    }
-    const name = cids.length > 1
-      ? ''
-      : layout.name === undefined
-      ? nameBeside(found[0]?.rest ?? '')
-      : cells[layout.name] ?? ''
-    for (const cid of cids) {
-      if (pins.has(cid)) repeated++
-      else pins.set(cid, { number, cid, name })
-    }
-  })
-  const titleOf = (column: number | undefined): string | undefined =>
-    column === undefined || column < 0
-      ? undefined
-      : `column ${column + 1}${(layout.header[column] ?? '') === '' ? '' : ` (${layout.header[column]})`}`
-  return {
-    unit,
-    pins: [...pins.values()],
-    refused,
-    repeated,
-    columns: { cid: layout.isList || widthOf(rows) < 2 ? undefined : titleOf(layout.cid), name: titleOf(layout.name) }
-  }
-}
-
-function reasonOf (cell: string): string {
-  if (looksLikeCid.test(cell)) {
-    try {
-      decodeCid(cell)
-    } catch (error) {
-      return errorText(error)
-    }
-  }
-  return 'there is no CID'
+/** Reads a list in time and memory proportional to its length. Problems are part of the result, and are not thrown. */
+export function readPinList (input: string, { fields = [], purpose = 'add' }: PinListOptions = {}): PinList {
+  // Concatenated files can have different line breaks, and a byte-order mark each.
+  const text = input.replaceAll(/\r\n?/g, '\n').replaceAll(/(?<=^|[\n\]}])\uFEFF/g, '').replaceAll(colorCode, '')
+  const isRemoval = purpose === 'remove'
+  // The entries are read twice, so that they need not all be held in memory.
+  const ledger = new Ledger(new FieldChoice(entriesIn(text), fields, isRemoval), isRemoval)
+  for (const entry of entriesIn(text)) ledger.add(entry)
+  return ledger.close(text)
 }

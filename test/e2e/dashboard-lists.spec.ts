@@ -38,6 +38,19 @@ test('a list is pasted or chosen, shown with what is refused, and pinned with it
   }, `${texts[0] ?? ''}\nhttps://ipfs.io/ipfs/${testCid(999).toString()}\n`)
   await page.getByRole('button', { name: 'Pin 2 CIDs' }).click()
   await expect(run).toContainText('1 pinned, 1 already pinned')
+
+  const [image, thumbnail] = [testCid(1000).toString(), testCid(1001).toString()]
+  await page.getByLabel('List of CIDs').setInputFiles({
+    name: 'nfts.csv',
+    mimeType: 'text/csv',
+    buffer: Buffer.from(`name,image,thumbnail\nFox,${image},${thumbnail}\n`)
+  })
+  await expect(list).toContainText('1 CID in this list will not be pinned')
+  await expect(list).toContainText(`line 2, in column 3 (thumbnail): ${thumbnail}`)
+  await expectAccessible(page)
+  await list.getByLabel('Pin column 3 (thumbnail)').check()
+  await page.getByRole('button', { name: 'Pin 2 CIDs' }).click()
+  await expect(run).toContainText('2 pinned')
   await page.goto(`${node.base}/webui/#/pins`)
   // The table draws the rows in sight only, and pins of one second stand in any order.
   await page.getByLabel('Search pins by name or CID').fill('photo 299')

@@ -36,7 +36,6 @@ import { decodeCid, readContentName } from '../../src/input/content-name.ts'
 import { readPeerId } from '../../src/input/peer-id.ts'
 import { readPinList } from '../../src/input/pin-list.ts'
 import { readSize } from '../../src/input/size.ts'
-import { readTable } from '../../src/input/table.ts'
 import { decodeText, parseJsonText } from '../../src/input/text.ts'
 import { linksOf } from '../../src/ipfs/block.ts'
 import * as kubo from '../../src/ipfs/kubo-answers.ts'
@@ -115,6 +114,8 @@ const pinLists: readonly string[] = [
   `${cid}\n${first}\n`,
   `"Datei";"CID"\r\n"a; b";"${cid}"\r\nc;${first}`,
   JSON.stringify({ count: 1, results: [{ requestid: 'r', pin: { cid, name: 'a' } }] }),
+  `- cid: ${cid}\n  name: a\n  shards:\n  - ${first}\n`,
+  `# a\n[b](https://ipfs.io/ipfs/${cid}/c) ${first}\n${first} recursive d`,
   JSON.stringify({ Keys: { [cid.toString()]: { Type: 'recursive' } } }),
   `${JSON.stringify({ cid, name: 'a' }, undefined, 1)}\n${JSON.stringify({ cid: first })}`
 ]
@@ -570,7 +571,7 @@ const texts: readonly Decoder[] = [
   kuboAnswer,
   ofText('peer-id', decodeError, [peer.toString(), peer.toCID().toString(), address], readPeerId, String),
   ofText('pin-list', [], pinLists, readPinList),
-  ofText('table', [], pinLists, readTable),
+  ofText('pin-list-removal', [], pinLists, (text) => readPinList(text, { purpose: 'remove' })),
   ofText('size', [], ['10GB', '1,5 TiB', '75 g'], readSize),
   ofText('duration', invalidValue, ['1h30m', '-1.5s', '3d4µs'], parseDuration),
   ofText(

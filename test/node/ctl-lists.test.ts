@@ -1,7 +1,9 @@
 /** `ipfs-cluster-ctl` with several CIDs, with lists, and with the pins of another service. */
+import { multiaddr } from '@multiformats/multiaddr'
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { readFileSync } from 'node:fs'
+import { mkdtemp, rm, truncate, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -15,7 +17,7 @@ import { createPinsvcApi } from '../../src/api/pinsvc/pinsvc.ts'
 import type { Api } from '../../src/api/service.ts'
 import { silentLogger } from '../../src/component.ts'
 import { MemoryCluster } from '../api/memory-cluster.ts'
-import { collect, testCid } from '../contract/values.ts'
+import { testCid, testPeer } from '../contract/values.ts'
 import { programPath, run } from '../processes.ts'
 
 const texts = Array.from({ length: 2500 }, (_, number) => testCid(number).toString())
@@ -162,10 +164,10 @@ describe('a list', () => {
     )
     const shown = await ctl('pin', 'add', '--from', file, '--dry-run')
     expect(shown).toEqual({
-      code: 0,
+      code: 1,
       stdout: '',
       stderr: expect.stringMatching(
-        /^line 302: invalid cid.*\n.*: 300 CIDs from column 2 \(cid\) with names from column 1 \(name\), 1 line refused\n$/
+        /^line 302: invalid cid.*\n.*: 300 CIDs from column 2 \(cid\) with names from column 1 \(name\), 1 line refused\n(?: {2}baf\w+ \| photo \d\n){5} {2}and 295 more\nerror : not everything would be pinned: 1 refused\n$/
       ) as string
     })
     expect(cluster.pinset.size).toBe(0)
@@ -241,6 +243,83 @@ describe('a list', () => {
     expect(cluster.pinset.size).toBe(1)
   })
 
+  const samples = join(import.meta.dirname, '../input/lists')
+  const expected = JSON.parse(readFileSync(join(samples, 'expected.json'), 'utf8')) as Record<
+    string,
+    { readonly cids: readonly string[], readonly names?: Record<string, readonly string[]>, readonly may_refuse?: true }
+  >
+  it.each(Object.entries(expected))(
+    'like %s loses no CID and pins no other',
+    async (file, { cids, names, may_refuse }) => {
+      const dry = await ctl('pin', 'add', '--from', join(samples, file), '--dry-run')
+      const { code, stderr } = await ctl('pin', 'add', '--from', join(samples, file))
+      const reported = may_refuse === true ? cids.filter((cid) => stderr.includes(cid)) : []
+      expect([...cluster.pinset.keys(), ...reported].sort()).toEqual(cids.toSorted())
+      expect([code, dry.code]).toEqual(reported.length === 0 ? [0, 0] : [1, 1])
+      for (const [cid, allowed] of Object.entries(names ?? {})) expect(allowed).toContain(cluster.pinset.get(cid)?.name)
+    }
+  )
+
+  it('with two CID columns is unpinned only by a chosen field', async () => {
+    const file = await list('two.csv', `image,thumb\n${one},${two}\n`)
+    expect((await ctl('pin', 'add', '--from', file, '--field', 'image', '--field', '2')).stdout).toBe('2 pinned\n')
+    for (const flags of [['--yes'], ['--dry-run'], ['-y', '--field', '1', '--field', '2'], ['-y', '--field', 'x']]) {
+      expect([(await ctl('pin', 'rm', '--from', file, ...flags)).code, cluster.pinset.size]).toEqual([1, 2])
+    }
+    expect((await ctl('pin', 'rm', '--from', file, '--yes')).stderr).toContain(`--field 'column 1' --field 'column 2'`)
+    expect((await ctl('pin', 'rm', '--from', file, '--yes', '--field', 'column 2')).code).toBe(0)
+    expect([...cluster.pinset.keys()]).toEqual([one])
+  })
+
+  it('from pin ls unpins only the listed pin, whatever its name', async () => {
+    await ctl('pin', 'add', two)
+    for (const name of [two, `old\n${two}`, `a | ${two}`, `a\r${two} recursive`]) {
+      await ctl('pin', 'add', '--name', name, one)
+      const file = await list('ls.txt', (await ctl('pin', 'ls', one)).stdout)
+      expect([(await ctl('pin', 'rm', '--from', file, '--yes')).code, ...cluster.pinset.keys()]).toEqual([0, two])
+    }
+  })
+
+  it('from pin ls as JSON restores all options, unless flags override them', async () => {
+    await cluster.pin(testCid(0), {
+      name: ` "${two}"\n`,
+      mode: 'direct',
+      replicationFactorMin: 1,
+      replicationFactorMax: 2,
+      shardSize: 1000,
+      expireAt: Date.parse('2100-01-01T00:00:00Z'),
+      metadata: { from: three, empty: '' },
+      origins: [multiaddr(`/dnsaddr/pins.example/p2p/${testPeer(3).toString()}`)]
+    })
+    const listing = async (): Promise<string> =>
+      (await ctl('--enc', 'json', 'pin', 'ls')).stdout.replace(/"timestamp": ".*"/, '"timestamp": null')
+    const before = await listing()
+    const file = await list('pins.json', before)
+    expect((await ctl('pin', 'rm', '--from', file, '--yes')).stdout).toBe('1 unpinned\n')
+    expect((await ctl('pin', 'add', '--from', file)).code).toBe(0)
+    expect(await listing()).toBe(before)
+    await ctl('pin', 'rm', one)
+    await ctl('pin', 'add', '--from', file, '--mode', 'recursive', '-r', '-1', '--metadata', 'a=b')
+    expect(cluster.pinset.get(one)).toMatchObject({
+      mode: 'recursive',
+      replicationFactorMax: -1,
+      metadata: { a: 'b', from: three }
+    })
+  })
+
+  it('of broken JSON is reported as such', async () => {
+    const { code, stderr } = await ctl('pin', 'add', '--from', await list('cut.json', `[\n"${one}"\n"${two}"]`))
+    expect([code, cluster.pinset.size]).toEqual([1, 0])
+    expect(stderr).toContain('cut.json is not valid JSON: syntax error at line 3 column 1')
+  })
+
+  it('is refused as soon as it exceeds the size limit', async () => {
+    // A sparse file that is too large to be read whole.
+    const file = await list('large.txt', '')
+    await truncate(file, 2 ** 33)
+    expect((await ctl('pin', 'add', '--from', file)).stderr).toContain('is larger than 128 MiB')
+  })
+
   it('is refused by its cause', async () => {
     expect((await ctl('pin', 'add', '--from', join(folder, 'none'))).stderr).toContain('no such file')
     expect((await ctl('pin', 'add', '--from', await list('empty.txt', 'nothing here\n'))).stderr).toContain(
@@ -279,6 +358,23 @@ describe('the pins of a service', () => {
       stdout: '2,500 pinned\n'
     })
     expect(cluster.pinset.get(two)).toMatchObject({ name: 'pin 1', metadata: { cid: two } })
+  })
+
+  it('are imported as far as possible, with exit code 1, if some are invalid or missing', async () => {
+    const results = [one, 'nonsense'].map((cid) => ({ requestid: cid, pin: { cid }, delegates: ['/ip4/x/p2p/y'] }))
+    const server = createServer((_, response) => response.end(JSON.stringify({ count: 5, results })))
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    onTestFinished(() => {
+      server.close()
+    })
+    const service = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+    for (const flags of [['--dry-run'], []]) {
+      expect(await ctl('pin', 'import', '--service', service, '--token', 'x', ...flags)).toMatchObject({
+        code: 1,
+        stderr: expect.stringContaining('1 invalid, the service counts 5 pins but listed 2') as string
+      })
+    }
+    expect([...cluster.pinset.keys()]).toEqual([one])
   })
 
   it('that nobody has are listed', async () => {
@@ -335,10 +431,10 @@ describe('the pins of a service', () => {
       },
       clock: { now: Date.now, sleep: async () => {} }
     }
-    expect(await collect(remotePins(options))).toEqual([{ cid: one, name: '', metadata: {}, origins: [] }])
+    expect((await remotePins(options)).pins).toEqual([{ cid: one, name: '', metadata: {}, origins: [] }])
     expect(pauses).toEqual([3000, 2000])
-    await expect(collect(remotePins(options))).rejects.toThrow('refuses this token')
+    await expect(remotePins(options)).rejects.toThrow('refuses this token')
     const withLogin = { ...options, service: 'http://ana:s3cret@127.0.0.1:1' }
-    await expect(collect(remotePins(withLogin))).rejects.toThrow('--service must hold no user or password')
+    await expect(remotePins(withLogin)).rejects.toThrow('--service must hold no user or password')
   })
 })

@@ -1,6 +1,7 @@
 /** A list of pins on its way into the pinset: it goes on while other views are shown. */
 import type { PinRequest } from '../../src/api/client.ts'
 import { absent, outcomes } from '../../src/api/client/many.ts'
+import { listedRequest } from '../../src/input/list/request.ts'
 import type { ListedPin } from '../../src/input/pin-list.ts'
 import { holdPage } from './leaving.ts'
 import { problemText } from './problem.ts'
@@ -84,9 +85,10 @@ export class PinRun {
     }
     tell('running')
     try {
-      const pinOne = async ({ cid, name }: ListedPin): Promise<boolean> => {
+      const pinOne = async ({ cid, name, options }: ListedPin): Promise<boolean> => {
         if (await client.pinGet(cid, { signal }).catch(absent) !== undefined) return false
-        await client.pin(cid, { ...this.#request, name: name === '' ? this.#request.name : name }, { signal })
+        const given = { ...this.#request, name: name === '' ? this.#request.name : name }
+        await client.pin(cid, listedRequest(options ?? {}, given), { signal })
         return true
       }
       for await (const outcome of outcomes(this.#pins, pinOne, signal)) {

@@ -1,8 +1,9 @@
 /** `ipfs-cluster-ctl pin add`. */
 import type { PinRequest } from '../../../src/api/client/query.ts'
+import { listedRequest } from '../../../src/input/list/request.ts'
 import { command, integer, text, UsageError } from './command.ts'
 import { parseTargets } from './ids.ts'
-import { checkListFlags, listFlags, pinMissing, readList } from './lists.ts'
+import { checkListFlags, failOn, listFlags, pinMissing, problemsOf, readList } from './lists.ts'
 import { factorsOf, pinFlags, pinRequest } from './pin-options.ts'
 import { printChanges, waitFlags } from './wait.ts'
 
@@ -12,13 +13,15 @@ export const pinAdd = command({
     `Makes the cluster keep a CID, or what a path or the address of a gateway leads to. Returns when the pin is part
 of the pinset; the peers then fetch the content. Prints where that stands; of several a line each.
 
---from takes a list. The column with the CIDs is found by itself, and so is one with names. What is pinned already
-stays as it is, so the same command goes on where it was stopped.`,
+--from reads a list, and detects the fields with the CIDs and the names. Each CID in the file is pinned, ignored for a
+stated reason, or reported with its line; then the exit code is 1. The JSON of \`pin ls\` keeps its pin options unless
+flags override them. Existing pins are not changed, so you can interrupt the command and run it again.`,
   examples: [
     ['pin add QmT78z…', 'keep it, as the cluster is configured'],
     ['pin add -r 2 --name photos QmT78z…', 'on two peers, with a name'],
     ['pin add --wait --wait-timeout 10m bafy…', 'return when it is held'],
     ['pin add --from photos.csv --dry-run', 'show which CIDs and names would be taken'],
+    ['pin add --from nfts.csv --field image --field 3', 'take the CIDs of two columns'],
     ['pin add /ipns/docs.example.org', 'what a name leads to now']
   ],
   flags: {
@@ -38,28 +41,24 @@ stays as it is, so the same command goes on where it was stopped.`,
     const request: PinRequest = {
       ...pinRequest(flags, Date.now()),
       ...factorsOf(flags.replication),
-      mode: flags.mode === 'direct' ? 'direct' : 'recursive'
+      mode: flags.mode === 'direct' || flags.mode === 'recursive' ? flags.mode : undefined
     }
     if (flags.from === '') {
       await printChanges(
         targets,
         'pinned',
-        async (target) => await client.pin(target, request, { signal }),
+        async (target) => await client.pin(target, { ...request, mode: request.mode ?? 'recursive' }, { signal }),
         context,
         flags
       )
       return
     }
-    const { pins, refused } = await readList(flags.from, context)
-    if (!flags.dryRun) {
-      await pinMissing(
-        pins.map(({ cid, name }) => ({
-          cid,
-          request: { ...request, name: request.name === '' ? name : request.name }
-        })),
-        refused.length,
-        context
-      )
-    }
+    const list = await readList('add', context)
+    if (flags.dryRun) return failOn(problemsOf(list), 'would be pinned')
+    await pinMissing(
+      list.pins.map(({ cid, name, options }) => ({ cid, request: listedRequest({ ...options, name }, request) })),
+      problemsOf(list),
+      context
+    )
   }
 })

@@ -1,15 +1,16 @@
 /** `ipfs-cluster-ctl pin import`. */
 import { asObject, asText } from '../../../src/api/json/json.ts'
 import { systemClock } from '../../../src/component.ts'
+import { printable } from '../../../src/printable.ts'
 import { proxiedFetch } from '../../http/proxied-fetch.ts'
 import type { CommandContext, Flags } from './command.ts'
 import { command, integer, text, toggle, UsageError } from './command.ts'
 import { formatCount } from './format/humanize.ts'
-import { pinMissing, plural } from './lists.ts'
+import { failOn, pinMissing, plural } from './lists.ts'
 import { PartlyFailedError } from './many.ts'
 import { factorsOf, pinFlags, pinRequest } from './pin-options.ts'
 import { isWatched, lineOf } from './progress.ts'
-import type { RemotePin } from './remote-pins.ts'
+import type { RemotePins } from './remote-pins.ts'
 import { remotePins } from './remote-pins.ts'
 
 const tokenVariable = 'PINNING_SERVICE_TOKEN'
@@ -17,9 +18,9 @@ const tokenVariable = 'PINNING_SERVICE_TOKEN'
 export const pinImport = command({
   usage: '',
   description:
-    `Takes over all pins of a remote Pinning Service, with their names and metadata. The peers fetch the content, from the
-service itself where it says how. Then lists what nobody had to give. What is pinned here already stays as it is, so
-the same command goes on where it was stopped.`,
+    `Imports all pins of a remote Pinning Service, with their names and metadata, and waits until the peers have fetched
+the content. The exit code is 1 if the service lists fewer pins than it counts, an entry is invalid, or content cannot
+be fetched. Existing pins are not changed, so you can interrupt the command and run it again.`,
   examples: [
     ['pin import --service https://api.pinata.cloud/psa --token eyJ… --dry-run', 'count what is there'],
     [`pin import --service https://pins.example.org`, `take it over; the token stands in $${tokenVariable}`],
@@ -46,46 +47,62 @@ the same command goes on where it was stopped.`,
         `error : --token is missing: the access token that the service gave you, here or in $${tokenVariable}`
       )
     }
-    const pins = await listed(flags.service, token, context)
+    const { pins, invalid, warnings, received, count } = await listed(flags.service, token, context)
+    for (const line of [...warnings, ...invalid]) tell(`${printable(line)}\n`)
     tell(`${flags.service}: ${plural(pins.length, 'CID')}\n`)
-    if (flags.dryRun || pins.length === 0) return
+    const problems = invalid.length === 0 ? [] : [`${formatCount(invalid.length)} invalid`]
+    if (received < count) {
+      problems.push(
+        `the service counts ${plural(count, 'pin')} but listed ${
+          formatCount(received)
+        }. Export the list from the service, and use \`pin add --from\``
+      )
+    }
+    if (flags.dryRun || pins.length === 0) return failOn(problems, flags.dryRun ? 'would be pinned' : 'was pinned')
     const request = { ...pinRequest({ ...flags, name: '' }, Date.now()), ...factorsOf(flags.replication) }
-    await pinMissing(
-      pins.map(({ cid, name, metadata, origins }) => ({ cid, request: { ...request, name, metadata, origins } })),
-      0,
-      context
-    )
+    let failure: PartlyFailedError | undefined
+    try {
+      await pinMissing(
+        pins.map(({ cid, name, metadata, origins }) => ({ cid, request: { ...request, name, metadata, origins } })),
+        problems,
+        context
+      )
+    } catch (error) {
+      if (!(error instanceof PartlyFailedError)) throw error
+      failure = error
+    }
+    // The content of the other pins is still needed before the old account is closed.
     if (flags.noWait) {
       tell(`the peers fetch the content now: \`${context.program} status --filter error\` lists what nobody has\n`)
-    } else await untilFetched(new Map(pins.map(({ cid, name }) => [cid, name])), context)
+    } else {
+      await untilFetched(new Map(pins.map(({ cid, name }) => [cid, name])), context).catch((error: unknown) => {
+        if (failure !== undefined) tell(`error : ${failure.message}\n`)
+        throw error
+      })
+    }
+    if (failure !== undefined) throw failure
   }
 })
 
-/** Of several pins of one CID the newest counts: it comes first. */
+/** Lists the pins of the service, and shows the progress on a terminal. */
 async function listed (
   service: string,
   token: string,
   { tell, signal }: Pick<CommandContext<Flags>, 'tell' | 'signal'>
-): Promise<readonly RemotePin[]> {
+): Promise<RemotePins> {
   const line = isWatched() ? lineOf(tell) : undefined
-  const pins = new Map<string, RemotePin>()
-  let [received, all] = [0, 0]
   const onPage = (some: number, total: number): void => {
-    ;[received, all] = [some, total]
     line?.update(`${formatCount(some)} of ${formatCount(total)} pins listed`)
   }
   const onPause = (reason: string, ms: number): void => {
     line?.clear()
     tell(`${reason}; going on in ${Math.ceil(ms / 1000)} s\n`)
   }
-  for await (const pin of remotePins({ service, token, signal, onPage, onPause, fetch: proxiedFetch })) {
-    if (!pins.has(pin.cid)) pins.set(pin.cid, pin)
+  try {
+    return await remotePins({ service, token, signal, onPage, onPause, fetch: proxiedFetch })
+  } finally {
+    line?.clear()
   }
-  line?.clear()
-  if (received < all) {
-    tell(`${service} says that it has ${formatCount(all)} pins, and listed ${formatCount(received)} of them\n`)
-  }
-  return [...pins.values()]
 }
 
 const interval = 3000
@@ -114,7 +131,9 @@ async function untilFetched (
     if (busy === 0) {
       line?.clear()
       for (const [cid, reason] of missing) {
-        await out.text(`${cid}${names.get(cid) === '' ? '' : ` | ${names.get(cid) ?? ''}`}: ${reason}\n`)
+        await out.text(
+          `${printable(`${cid}${names.get(cid) === '' ? '' : ` | ${names.get(cid) ?? ''}`}: ${reason}`)}\n`
+        )
       }
       if (missing.size > 0) {
         throw new PartlyFailedError(

@@ -1,15 +1,18 @@
 /**
- * Reads all pins of a remote Pinning Service, page by page, and as slowly as the service asks for.
+ * Reads the pins of a remote Pinning Service, and follows its rate limits.
  *
  * It uses no generated client. Those do not handle pages and rate limits, which are most of the work.
  */
+import { addressOfText } from '../../../src/address-text.ts'
 import type { Json, JsonObject } from '../../../src/api/json/json.ts'
-import { asInteger, asList, asObject, asText, parseJson } from '../../../src/api/json/json.ts'
 import { backoffTime } from '../../../src/backoff.ts'
 import type { Clock } from '../../../src/component.ts'
 import { errorText, systemClock } from '../../../src/component.ts'
 import { decodeCid } from '../../../src/input/content-name.ts'
+import { isObject } from '../../../src/input/field.ts'
 import { UsageError } from './command.ts'
+import type { Page, PageQuery } from './remote-pages.ts'
+import { createdOf, listAll } from './remote-pages.ts'
 
 export interface RemotePin {
   readonly cid: string
@@ -17,6 +20,18 @@ export interface RemotePin {
   readonly metadata: Readonly<Record<string, string>>
   /** Addresses of peers that should have it. */
   readonly origins: readonly string[]
+}
+
+export interface RemotePins {
+  /** Each CID once, newest first. Of several pins of one CID, the newest counts. */
+  readonly pins: readonly RemotePin[]
+  /** Describes each entry that cannot be imported. */
+  readonly invalid: readonly string[]
+  /** Describes each address that was left out of a pin. */
+  readonly warnings: readonly string[]
+  /** The number of entries that arrived, and the number that the service claims to have. */
+  readonly received: number
+  readonly count: number
 }
 
 export interface RemoteOptions {
@@ -32,8 +47,6 @@ export interface RemoteOptions {
   readonly clock?: Clock | undefined
 }
 
-/** The most that the specification allows. */
-const pageSize = 1000
 /** A failure that goes on so often is one. */
 const mostTries = 8
 const longestPause = 120_000
@@ -60,27 +73,62 @@ function pauseOf (headers: Headers, usual: number, now: number): number {
 const textsOf = (value: Json | undefined): readonly string[] =>
   Array.isArray(value) ? value.filter((item) => typeof item === 'string') : []
 
-function pinOf ({ pin: wanted, delegates }: JsonObject): RemotePin {
-  const pin = asObject(wanted, 'pin')
-  const metadata = Object.entries(asObject(pin['meta'] ?? {}, 'meta')).map(([key, value]) =>
+/** Returns the reason why the address cannot be an origin of a pin, if there is one. */
+function addressFault (text: string): string | undefined {
+  try {
+    // The REST API separates origins by commas.
+    if (!text.startsWith('/') || text.includes(',')) return 'it is not a multiaddr'
+    return addressOfText(text).getComponents().some(({ name }) => name === 'p2p') ? undefined : 'it has no peer ID'
+  } catch (error) {
+    return errorText(error)
+  }
+}
+
+/** Throws if the entry has no valid CID. */
+function pinOf ({ pin, delegates }: JsonObject, isUsable: (address: string) => boolean): RemotePin {
+  const { cid, name, meta, origins: given }: JsonObject = isObject(pin) ? pin : {}
+  if (typeof cid !== 'string') throw new Error('there is no CID')
+  const metadata = Object.entries(isObject(meta) ? meta : {}).map(([key, value]) =>
     [key, typeof value === 'string' ? value : JSON.stringify(value)] as const
   )
-  const origins = [...new Set([...textsOf(delegates), ...textsOf(pin['origins'])])].filter((address) =>
-    address.includes('/p2p/')
-  )
+  // The embedded store cannot dial UDP addresses, so those are dropped first.
+  const origins = [...new Set([...textsOf(delegates), ...textsOf(given)])].filter(isUsable)
+    .sort((a, b) => Number(a.includes('/udp/')) - Number(b.includes('/udp/')))
   return {
-    cid: decodeCid(asText(pin['cid'], 'cid')).toString(),
-    name: typeof pin['name'] === 'string' ? pin['name'] : '',
+    cid: decodeCid(cid).toString(),
+    name: typeof name === 'string' ? name : '',
     metadata: Object.fromEntries(metadata),
     origins: origins.slice(0, mostOrigins)
   }
 }
 
-/** One answer, after as many tries as it takes. */
-async function page (
+function parsed (text: string): JsonObject {
+  try {
+    const value = JSON.parse(text) as Json
+    return isObject(value) ? value : {}
+  } catch {
+    return {}
+  }
+}
+
+/** Returns the service's own error text with a leading colon, or an empty string. */
+function explanationIn (body: string, token: string): string {
+  const { error, message } = parsed(body)
+  const parts = textsOf(
+    isObject(error) ? [error['reason'], error['details'], error['message']] as Json : [error, message] as Json
+  )
+  const text = (parts.length > 0 ? parts.join(': ') : body.slice(0, 4096).replaceAll(/<[^<>]*>/g, ' '))
+    .replaceAll(/[\s\p{C}]+/gu, ' ').trim()
+  // Some services repeat the token. A short one could not be told from ordinary words.
+  return text === '' ? '' : `: ${(token.length < 8 ? text : text.replaceAll(token, '<token>')).slice(0, 300)}`
+}
+
+/** Fetches one page, with retries. Returns undefined if the service rejects a query that is optional. */
+async function fetchPage (
   url: URL,
+  isOptional: boolean,
   { token, signal, onPause, fetch, clock = systemClock }: RemoteOptions
-): Promise<JsonObject> {
+): Promise<Page | undefined> {
   for (let tries = 0;; tries++) {
     let reason: string
     let pause = backoffTime(tries + 1, 1000, longestPause)
@@ -89,23 +137,29 @@ async function page (
         signal,
         headers: { Authorization: `Bearer ${token}`, Accept: 'application/json' }
       })
-      const text = await response.text()
-      if (response.ok) return asObject(parseJson(text), url.pathname)
-      if (response.status === 401 || response.status === 403) {
-        throw new UsageError(`error : ${url.host} refuses this token (${response.status})`)
+      const { ok, status } = response
+      const body = await response.text()
+      const { count, results } = ok ? parsed(body) : {}
+      // Go encodes an empty list as null.
+      if (Array.isArray(results) || (results == null && count === 0)) {
+        return { count: Number(count ?? 0) || 0, results: (results ?? []) as readonly Json[] }
       }
-      if (response.status === 404) {
+      if (isOptional && status !== 429) return undefined
+      const explanation = explanationIn(body, token)
+      if (status === 401 || status === 403) {
+        throw new UsageError(`error : ${url.host} refuses this token (${status})${explanation}`)
+      }
+      if (ok || status === 404) {
         throw new UsageError(
-          `error : ${url.origin}${url.pathname} is no Pinning Service: give the address that its documentation names as endpoint`
+          `error : ${url.origin}${url.pathname} did not return a list of pins (${status}${explanation}). Use the Pinning Service API endpoint from the service's documentation`
         )
       }
-      if (response.status !== 429 && response.status < 500) {
-        throw new UsageError(`error : ${url.host} answered ${response.status}: ${text.slice(0, 300)}`)
-      }
-      reason = response.status === 429 ? 'asks to wait' : `answered ${response.status}`
+      if (status !== 429 && status < 500) throw new UsageError(`error : ${url.host} answered ${status}${explanation}`)
+      reason = `${status === 429 ? 'asks to wait' : `answered ${status}`}${explanation}`
       pause = pauseOf(response.headers, pause, clock.now())
     } catch (error) {
       if (signal.aborted || error instanceof UsageError) throw error
+      if (isOptional) return undefined
       reason = errorText(error instanceof Error && error.cause !== undefined ? error.cause : error)
     }
     if (tries + 1 >= mostTries) throw new UsageError(`error : ${url.host}: ${reason}`)
@@ -114,47 +168,47 @@ async function page (
   }
 }
 
-/** Every pin once, whatever its status there, because pins that the service never fetched are wanted, too. */
-export async function* remotePins (options: RemoteOptions): AsyncGenerator<RemotePin> {
-  let url: URL
-  try {
-    url = new URL(`${options.service.replace(/\/+$/, '').replace(/\/pins$/, '')}/pins`)
-  } catch (cause) {
-    throw new UsageError(
-      `error : --service: ${JSON.stringify(options.service)} is no address such as https://host/psa`,
-      { cause }
-    )
+function endpointOf (service: string): URL {
+  const url = URL.parse(`${service.replace(/\/+$/, '').replace(/\/pins$/, '')}/pins`)
+  if (url === null) {
+    throw new UsageError(`error : --service: ${JSON.stringify(service)} is no address such as https://host/psa`)
   }
   if (url.username !== '' || url.password !== '') {
     throw new UsageError('error : --service must hold no user or password: the service takes a --token')
   }
-  const seen = new Set<string>()
-  let all: number | undefined
-  let before: number | undefined
-  for (;;) {
+  return url
+}
+
+/** Lists the pins in every status, because those that the service never fetched are wanted too. */
+export async function remotePins (options: RemoteOptions): Promise<RemotePins> {
+  const url = endpointOf(options.service)
+  const { entries, count } = await listAll(async ({ limit, status, after, before, isOptional = false }: PageQuery) => {
     url.search = new URLSearchParams({
-      limit: String(pageSize),
-      status: 'queued,pinning,pinned,failed',
-      ...before === undefined ? {} : { before: new Date(before).toISOString() }
+      limit: String(limit),
+      status,
+      ...after === -Infinity ? {} : { after: new Date(after).toISOString() },
+      ...before === Infinity ? {} : { before: new Date(before).toISOString() }
     }).toString()
-    const { count, results } = await page(url, options)
-    const items = asList(results, 'results').map((item) => asObject(item, 'results'))
-    all ??= asInteger(count, 'count')
-    let fresh = 0
-    for (const item of items) {
-      const id = asText(item['requestid'], 'requestid')
-      if (seen.has(id)) continue
-      seen.add(id)
-      fresh++
-      yield pinOf(item)
-    }
-    options.onPage?.(seen.size, Math.max(all, seen.size))
-    const last = items.at(-1)
-    if (last === undefined || items.length >= asInteger(count, 'count')) return
-    const created = Date.parse(asText(last['created'], 'created'))
-    if (fresh === 0 && before !== undefined && before <= created) return
-    // More may have been made in the same ms as the last one: that ms is asked for again, unless it brought nothing
-    // new.
-    before = fresh === 0 ? created : created + 1
+    return await fetchPage(url, isOptional, options)
+  }, options.onPage)
+  const faults = new Map<string, string | undefined>()
+  const isUsable = (address: string): boolean => {
+    if (!faults.has(address)) faults.set(address, addressFault(address))
+    return faults.get(address) === undefined
   }
+  const pins = new Map<string, RemotePin>()
+  const invalid: string[] = []
+  for (const entry of entries.toSorted((a, b) => (createdOf(b) ?? 0) - (createdOf(a) ?? 0))) {
+    const fields = isObject(entry) ? entry : {}
+    try {
+      const pin = pinOf(fields, isUsable)
+      if (!pins.has(pin.cid)) pins.set(pin.cid, pin)
+    } catch (error) {
+      const { requestid = '', pin = entry } = fields
+      invalid.push(`request ${JSON.stringify(requestid)}: ${errorText(error)}: ${JSON.stringify(pin).slice(0, 300)}`)
+    }
+  }
+  const warnings = [...faults].filter(([, fault]) => fault !== undefined)
+    .map(([address, fault]) => `skipped the address ${JSON.stringify(address.slice(0, 300))}: ${fault ?? ''}`)
+  return { pins: [...pins.values()], invalid, warnings, received: entries.length, count }
 }

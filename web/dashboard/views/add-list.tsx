@@ -5,15 +5,21 @@ import type { PinList } from '../../../src/input/pin-list.ts'
 import type { PinRun, RunState } from '../pin-run.ts'
 import { pinRunOf } from '../pin-run.ts'
 import type { Session } from '../session.ts'
-import { Button, formatCount, Notice, plural, Progress, shorten } from '../ui/index.ts'
+import { Button, Checkbox, formatCount, Notice, plural, Progress, shorten } from '../ui/index.ts'
 
 export interface NamedList {
   readonly title: string
   readonly list: PinList
+  /** The fields with CIDs that the user can choose from. */
+  readonly choices: readonly string[]
+  /** Reads the same list again, with these fields. */
+  readonly choose: (fields: readonly string[]) => NamedList
 }
 
 /** Rows of a list of faults: more tell nobody more. */
 const mostRows = 50
+const sampleRows = 3
+const maxChoices = 8
 
 /** Bytes: a page stands still while it reads a list, with so much for some seconds. */
 const longest = 8 * 2 ** 20
@@ -30,7 +36,16 @@ export async function readList (title: string, content: string | Blob): Promise<
     )
   }
   const text = typeof content === 'string' ? content : decodeText(new Uint8Array(await content.arrayBuffer()), title)
-  return { title, list: readPinList(text) }
+  const list = readPinList(text)
+  const others = list.unexplained.flatMap(({ field }) => field ?? [])
+  const choices = others.length === 0 ? [] : [...new Set([...list.fields, ...others])].slice(0, maxChoices)
+  const choose = (fields: readonly string[]): NamedList => ({
+    title,
+    list: readPinList(text, { fields }),
+    choices,
+    choose
+  })
+  return { title, list, choices, choose }
 }
 
 function Rows ({ title, rows }: { readonly title: string, readonly rows: readonly string[] }): JSX.Element | null {
@@ -39,7 +54,7 @@ function Rows ({ title, rows }: { readonly title: string, readonly rows: readonl
     <details class="more" open={rows.length <= 5}>
       <summary>{title}</summary>
       <ul class="list-rows">
-        {rows.slice(0, mostRows).map((row) => <li key={row}>{row}</li>)}
+        {rows.slice(0, mostRows).map((row, index) => <li key={index}>{row}</li>)}
         {rows.length > mostRows && <li>And {formatCount(rows.length - mostRows)} more</li>}
       </ul>
     </details>
@@ -48,26 +63,66 @@ function Rows ({ title, rows }: { readonly title: string, readonly rows: readonl
 
 /** What a list holds, before anything is done with it. */
 export function ListSummary (
-  { named: { title, list }, onClear }: { readonly named: NamedList, readonly onClear: () => void }
+  { named: { title, list, choices, choose }, onChange }: {
+    readonly named: NamedList,
+    readonly onChange: (named: NamedList | undefined) => void
+  }
 ): JSX.Element {
-  const { pins, refused, repeated, columns, unit } = list
+  const { pins, refused, refusedCount, unexplained, ignored, repeated, paths, leading, columns, fields } = list
   const facts = [
     ...columns.cid === undefined ? [] : [`CIDs from ${columns.cid}`],
     ...columns.name === undefined ? [] : [`names from ${columns.name}`],
-    ...repeated === 0 ? [] : [plural(repeated, 'repetition')]
+    ...repeated === 0 ? [] : [plural(repeated, 'repetition')],
+    ...paths === 0 ? [] : [`${plural(paths, 'path')} taken as the root CID`],
+    ...leading === 0 ? [] : [`${plural(leading, 'leading line')} without a CID`],
+    ...ignored.map(([reason, count]) => `${formatCount(count)} ignored (${reason})`)
   ]
   return (
     <section class="list-summary" aria-label="List">
       <div class="uploads-head">
         <h3 class="num">{title}: {plural(pins.length, 'CID')}</h3>
-        <Button tone="quiet" icon="close" label="Leave out the list" onClick={onClear} />
+        <Button
+          tone="quiet"
+          icon="close"
+          label="Leave out the list"
+          onClick={() => {
+            onChange(undefined)
+          }}
+        />
       </div>
       {facts.length > 0 && <p class="muted">{facts.join(', ')}</p>}
+      {pins.length > 0 && (
+        <ul class="list-rows" aria-label="First pins">
+          {pins.slice(0, sampleRows).map(({ cid, name }) => (
+            <li key={cid}>
+              <span class="mono">{shorten(cid)}</span> <bdi>{name}</bdi>
+            </li>
+          ))}
+        </ul>
+      )}
+      {unexplained.length > 0 && (
+        <Notice tone="warning">
+          {plural(unexplained.length, 'CID')} in this list will not be pinned.
+          {choices.length > 0 && ' Choose the fields to pin.'}
+        </Notice>
+      )}
+      {choices.map((field) => (
+        <Checkbox
+          key={field}
+          label={`Pin ${field}`}
+          checked={fields.includes(field)}
+          onChange={(isChecked) => {
+            onChange(choose(isChecked ? [...fields, field] : fields.filter((other) => other !== field)))
+          }}
+        />
+      ))}
       <Rows
-        title={`${plural(refused.length, unit)} refused`}
-        rows={refused.map(({ number, reason, text }) =>
-          `${unit} ${number}: ${reason}${text === '' ? '' : ` (${text})`}`
-        )}
+        title={`${plural(refusedCount, 'line')} refused`}
+        rows={refused.map(({ number, reason, text }) => `line ${number}: ${reason}${text === '' ? '' : ` (${text})`}`)}
+      />
+      <Rows
+        title={`${plural(unexplained.length, 'CID')} not understood`}
+        rows={unexplained.map(({ number, reason, text }) => `line ${number}, ${reason}: ${text}`)}
       />
     </section>
   )

@@ -35,8 +35,9 @@ export function PinForm ({ session }: { readonly session: Session }): JSX.Elemen
     setTargetError(undefined)
     try {
       const read = await readList(title, content)
-      if (read.list.pins.length === 0) setTargetError(`There is no CID in ${title}`)
-      else setNamed(read)
+      const { pins, refused, unexplained, ignored } = read.list
+      if (pins.length + refused.length + unexplained.length + ignored.length > 0) setNamed(read)
+      else setTargetError(`There is no CID in ${title}`)
     } catch (error) {
       setTargetError(errorText(error))
     }
@@ -103,9 +104,7 @@ export function PinForm ({ session }: { readonly session: Session }): JSX.Elemen
             ? (
               <ListSummary
                 named={named}
-                onClear={() => {
-                  setNamed(undefined)
-                }}
+                onChange={setNamed}
               />
             )
             : (
@@ -134,7 +133,12 @@ export function PinForm ({ session }: { readonly session: Session }): JSX.Elemen
           />
           {failure !== undefined && <Failure what="Could not pin" error={failure} />}
           <div class="form-actions">
-            <Button type="submit" tone="primary" busy={busy || run.state?.kind === 'running'}>
+            <Button
+              type="submit"
+              tone="primary"
+              disabled={named?.list.pins.length === 0}
+              busy={busy || run.state?.kind === 'running'}
+            >
               {named === undefined ? 'Pin' : `Pin ${plural(named.list.pins.length, 'CID')}`}
             </Button>
             {named === undefined && (
@@ -152,7 +156,7 @@ export function PinForm ({ session }: { readonly session: Session }): JSX.Elemen
             ref={file}
             class="sr-only"
             type="file"
-            accept=".txt,.csv,.tsv,.json,.ndjson,.jsonl,text/*,application/json"
+            accept=".txt,.csv,.tsv,.json,.ndjson,.jsonl,.yaml,.yml,.md,text/*,application/json"
             tabIndex={-1}
             aria-label="List of CIDs"
             onChange={(event) => {

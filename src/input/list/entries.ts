@@ -1,0 +1,81 @@
+/** Splits a list into JSON values and other text, which may follow each other in any order, and yields their entries. */
+import { isObject } from '../field.ts'
+import { faultIn } from '../json-place.ts'
+import type { Entry } from './entry.ts'
+import { recordsIn } from './records.ts'
+import { countLines, tableEntries } from './table.ts'
+
+/** The start of a JSON object or array, as opposed to a Markdown link, a log prefix or a name in brackets. */
+const opener = String.raw`(?:\[\s{0,200}){0,32}(?:\{\s{0,200}(?:["'}]|\w{1,200}\s?:)|\[\s{0,200}(?:["\]]|null\b))`
+const jsonHere = new RegExp(String.raw`[\s,]*(?=${opener})`, 'y')
+const jsonOnLaterLine = new RegExp(String.raw`\n(?=${opener})`, 'g')
+
+/** Returns the offset after the value that begins at `start`, or the offset at which it is certainly broken. */
+function valueEnd (text: string, start: number): number {
+  let depth = 0
+  let isString = false
+  let previous = ''
+  for (let at = start; at < text.length; at++) {
+    const character = text.charAt(at)
+    if (character === '\n' && (isString || (text[at + 1] === '{' && !'[,:'.includes(previous)))) return at
+    if (isString) {
+      if (character === '\\') at++
+      else isString = character !== '"'
+    } else if (character === '"') isString = true
+    else if (character === '{' || character === '[') depth++
+    else if ((character === '}' || character === ']') && --depth === 0) return at + 1
+    if (character > ' ') previous = character
+  }
+  return text.length
+}
+
+function parsed (json: string): unknown {
+  try {
+    return JSON.parse(json) as unknown
+  } catch {
+    return undefined
+  }
+}
+
+/** Returns the offset after the match of `pattern` from `start`. */
+function matchEnd (pattern: RegExp, text: string, start: number): number | undefined {
+  pattern.lastIndex = start
+  return pattern.test(text) ? pattern.lastIndex : undefined
+}
+
+/** The rest of a line on which a table row or a sentence continues after brackets. */
+const moreText = /[ \t,;|]*[^\s,[\]{}]/y
+
+/** Yields the entries of a list whose line breaks are LF. */
+export function* entriesIn (text: string): Generator<Entry> {
+  let [line, lineStart] = [1, 0]
+  /** The text before this offset has been read. */
+  let done = 0
+  const advance = (to: number): void => {
+    const part = text.slice(done, to)
+    line += countLines(part)
+    if (part.includes('\n')) lineStart = done + part.lastIndexOf('\n') + 1
+    done = to
+  }
+  for (let at = 0; at < text.length;) {
+    const start = (at === done ? matchEnd(jsonHere, text, at) : undefined) ?? matchEnd(jsonOnLaterLine, text, at)
+    if (start === undefined) break
+    at = valueEnd(text, start)
+    const json = text.slice(start, at)
+    const value = parsed(json)
+    if (!json.includes('\n') && json.length < 40 && matchEnd(moreText, text, at) !== undefined) continue
+    if (/\w/.test(text.slice(done, start))) yield* tableEntries(text.slice(done, start), line)
+    advance(start)
+    if (value === undefined) {
+      const { place, isEnd } = faultIn(json, { line, column: start - lineStart + 1 })
+      const error = `not valid JSON: ${isEnd ? 'it ends too soon, at' : 'syntax error at'} ${place}`
+      yield { line, group: '', values: [], error }
+      // The rest of a broken value must not be read as a table. The final scan reports its CIDs.
+      at = matchEnd(jsonOnLaterLine, text, at) ?? text.length
+    } else if (isObject(value) && Boolean(value['error']) && !('cid' in value)) {
+      yield { line, group: '', values: [], error: `an error response instead of a list: ${json.slice(0, 200)}` }
+    } else yield* recordsIn(value, line)
+    advance(at)
+  }
+  yield* tableEntries(text.slice(done), line)
+}

@@ -1,0 +1,94 @@
+/** Reads single lines: the listings that kubo and cluster peers print, and free text. */
+import { cidsIn, hasCid, isCid } from './cids.ts'
+import type { Entry, Value } from './entry.ts'
+import { isNoName } from './entry.ts'
+
+const group = 'text'
+const cidValue = (text: string): Value => ({ field: 'text', key: 'cid', text })
+const nameValue = (text: string): Value => ({ field: 'name', key: 'name', text })
+
+/** The end of a line of `ipfs-cluster-ctl pin ls`. The name before it can contain anything, including `|` and CIDs. */
+const clusterTail =
+  /^ \| ([A-Z-]+?)(-DIRECT)? \| Repl\. Factor: [-\d]+ \| Allocations: \[([^\]|]*)\] \| [\w-]+(?: \| (?:Metadata|Exp|Added): [^|]*)*$/
+/** `ipfs pin ls`, `ipfs pin remote ls`, and `add` of kubo or a cluster peer. */
+const kuboLine =
+  /^(\w{8,200})[ \t]+(recursive|direct|(?<= )indirect|pinned|pinning|queued|failed)(?:[ \t]+(.*))?$|^added (\w{8,200})(?: (.*))?$/s
+/** The heading of a named pin, and the line of one peer, in `ipfs-cluster-ctl status`. */
+const statusHeading = /^(\w{8,200}) \| (.*):$/
+const statusLine = /^ {4}> .* \| Attempts: \d+ \| Priority: \w+$/
+
+/** Returns true for a line, or the last part of a line, of `ipfs-cluster-ctl pin ls`. */
+export const isClusterLine = (text: string): boolean => text.includes(' | Repl. Factor: ')
+
+function clusterValues (text: string): Pick<Entry, 'values'> | undefined {
+  const tail = text.lastIndexOf(' | ', text.lastIndexOf(' | Repl. Factor: ') - 1)
+  const head = text.indexOf(' | ')
+  const [, type, direct, peers = ''] = clusterTail.exec(text.slice(tail).trimEnd()) ?? []
+  if (type === undefined || head === tail) return undefined
+  return {
+    values: [
+      cidValue(text.slice(0, head)),
+      nameValue(text.slice(head + 3, tail)),
+      { field: 'type', key: 'type', text: type === 'PIN' && direct !== undefined ? 'direct' : type },
+      { field: 'allocations', key: 'allocations', text: peers }
+    ]
+  }
+}
+
+/** Returns the entry for a line in the output format of a known program. */
+export function listingEntry (text: string, line: number): Entry | undefined {
+  if (isClusterLine(text)) {
+    const read = clusterValues(text)
+    // Without a name column, this is the rest of a name that contained a line break.
+    return { line, group, isClusterPin: true, values: [{ ...cidValue(text), byDefault: 'never' }], ...read }
+  }
+  if (statusLine.test(text)) return { line, group: 'status', values: [{ field: 'peer', key: 'peer', text }] }
+  const [, pinned = '', title = ''] = statusHeading.exec(text) ?? []
+  if (isCid(pinned)) return { line, group, values: [cidValue(pinned), nameValue(title)] }
+  const [, listed, type = '', listedName, added, addedName] = kuboLine.exec(text.trim()) ?? []
+  const cid = listed ?? added
+  if (cid === undefined || !isCid(cid)) return undefined
+  const name = nameValue(listedName ?? addedName ?? '')
+  return { line, group, values: [cidValue(cid), name, { field: 'type', key: 'type', text: type }] }
+}
+
+/** Returns the words beside a CID as a name, without list markers and separators. */
+function labelOf (words: readonly string[]): string {
+  const text = words.join(' ')
+  if (text.length > 255 || /<\/?\w+[ >]|^<\w+$/.test(text)) return ''
+  const label = text.replace(/^(?:[-*•+:=>#|]+|\d+[.)])(?: |$)/, '').replace(/ ?(?::| [-=>–—]+)$/, '')
+  return isNoName(label) ? '' : label
+}
+
+const markdownLink = /\[([^[\]]{0,1000})\]\(([^()\s]{1,2000})\)/g
+
+/**
+ * Yields an entry for each CID in a line of free text. `isOnlyLine` means that no other line has CIDs, so several CIDs
+ * on this one are a list and not columns.
+ */
+export function* textEntries (text: string, line: number, isOnlyLine: boolean): Generator<Entry> {
+  const links: Array<readonly [target: string, name: string]> = []
+  const rest = text.replaceAll(markdownLink, (link, name: string, target: string) => {
+    if (!hasCid(target)) return link
+    links.push([target, name])
+    return ' '
+  })
+  const words = rest.split(/\s+/).filter((word) => word !== '')
+  const targets = words.filter(hasCid)
+  const others = words.filter((word) => !hasCid(word))
+  const isPlainList = links.length === 0 && !others.some((word) => /\p{L}/u.test(word))
+  const startsWithCid = targets.length > 0 && words[0] === targets[0]
+  const name = targets.length === 1 && links.length === 0 && [...cidsIn(rest)].length === 1 ? labelOf(others) : ''
+  let isFirst = true
+  for (const [target, label] of [...links, ...targets.map((word) => [word, name] as const)]) {
+    // After a leading CID and other words, a bare CID may be part of a name.
+    const mayBeName = !isFirst && startsWithCid && !isPlainList && !target.includes('/')
+    const isSingle = [...cidsIn(target)].length === 1
+    const isCertain = (isFirst && isSingle) || (isPlainList && isOnlyLine)
+    const value: Value = mayBeName
+      ? { field: 'rest', key: '', text: target, byDefault: 'never' }
+      : { ...cidValue(target), ...isCertain ? {} : { byDefault: 'add' } }
+    yield { line, group, values: [value, nameValue(label)] }
+    isFirst = false
+  }
+}

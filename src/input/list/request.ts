@@ -1,0 +1,19 @@
+/** Combines the options that a list gives for a pin with those that the user gives for the whole list. */
+import type { PinRequest } from '../../api/client/query.ts'
+
+const isSet = (value: unknown): boolean =>
+  Array.isArray(value) ? value.length > 0 : value !== undefined && value !== '' && value !== 0
+
+/** Returns the request for one pin. The user's options take precedence, and metadata is merged. */
+export function listedRequest (listed: PinRequest, given: PinRequest): PinRequest {
+  // The two factors must stay consistent, so they come from the same source.
+  const { replicationFactorMin, replicationFactorMax } =
+    isSet(given.replicationFactorMin) || isSet(given.replicationFactorMax) ? given : listed
+  return {
+    ...listed,
+    ...Object.fromEntries(Object.entries(given).filter(([, value]) => isSet(value))),
+    replicationFactorMin,
+    replicationFactorMax,
+    metadata: { ...listed.metadata, ...given.metadata }
+  }
+}
