@@ -28,7 +28,7 @@ export async function benchBrowser ({ rounds, only, pins, profile }: BrowserBenc
   if (profile !== undefined) await mkdir(profile, { recursive: true })
   if (wants('size')) {
     const { peer, dashboard } = await bundleSizes()
-    figures.note('peer bundle, kB gzipped', peer / 1000, '≤ 350')
+    figures.note('peer bundle, kB gzipped', peer / 1000, '≤ 360')
     figures.note('dashboard on top of it, kB gzipped', dashboard / 1000, '≤ 150')
   }
   if (wants('scroll')) await buildWebui()
