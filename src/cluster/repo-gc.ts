@@ -82,7 +82,7 @@ export async function* repoGcParts (
       for await (
         const report of peer.equals(self)
           ? repoGcHere(parts, { signal, force })
-          : rpc.stream(peer, 'Cluster.RepoGCLocal', [{}], { signal })
+          : rpc.stream(peer, 'Cluster.RepoGCLocal', [force === true ? { force } : {}], { signal })
       ) yield { ...report, peer }
     } catch (error) {
       if (isAuthorizationError(error)) continue

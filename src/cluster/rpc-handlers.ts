@@ -1,6 +1,6 @@
 /** What this peer does when others call it. Who may call is decided before. */
-import type { AbortOptions } from '../component.ts'
 import { InvalidValueError } from '../errors.ts'
+import type { BlockPutOptions } from '../ipfs/ipfs.ts'
 import type { NodeWithMeta } from '../rpc/methods.ts'
 import type { RpcHandlers } from '../rpc/rpc.ts'
 import { version } from '../version.ts'
@@ -36,8 +36,8 @@ export function rpcHandlers (parts: ServedParts): RpcHandlers {
     'Cluster.RecoverAllLocal': (_, call) => tracker.recoverAll(call),
     'Cluster.RecoverLocal': async (cid, call) => await status.recoverLocal(cid, call),
     'Cluster.RepoGCLocal': async function* (requests, call) {
-      for await (const _ of requests) {
-        yield* repoGcHere(parts.context, call)
+      for await (const { force } of requests) {
+        yield* repoGcHere(parts.context, { signal: call.signal, force })
         return
       }
     },
@@ -80,7 +80,7 @@ export function rpcHandlers (parts: ServedParts): RpcHandlers {
 async function putBlocks (
   { context: { connector }, background }: ServedParts,
   blocks: AsyncIterable<NodeWithMeta>,
-  options: AbortOptions
+  options: BlockPutOptions
 ): Promise<readonly never[]> {
   let stored = false
   for await (const cid of connector.blockPutStream(blocks, options)) {

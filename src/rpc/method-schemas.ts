@@ -4,8 +4,8 @@
  */
 import { DecodeError } from '../errors.ts'
 import { encodeReport, readReport, repoGc } from './gc-report.ts'
-import type { RpcMethodName, RpcMethods, RpcStreamName, RpcUnaryName } from './methods.ts'
-import { bool, cid, empty, encode, int, list, peerId, type Schema, str } from './msgpack.ts'
+import type { RepoGcRequest, RpcMethodName, RpcMethods, RpcStreamName, RpcUnaryName } from './methods.ts'
+import { bool, cid, empty, encode, int, list, optional, peerId, type Schema, str, struct } from './msgpack.ts'
 import { nodeWithMeta, peerInfo, pin, pinInfo, repoStat, serviceId, version } from './types.ts'
 import type { ValueReader } from './value-reader.ts'
 
@@ -43,6 +43,8 @@ const none: Schema<never> = {
   }
 }
 
+const repoGcRequest = struct<RepoGcRequest>('RepoGCRequest', { force: ['f', optional(bool)] })
+
 interface Sizes {
   readonly maxArgument?: number
   readonly maxReply?: number
@@ -74,7 +76,10 @@ export const methodSchemas: { readonly [M in RpcMethodName]: MethodSchema<M> } =
   'Cluster.Peers': method('stream', none, peerInfo),
   'Cluster.RecoverAllLocal': method('stream', none, pinInfo),
   'Cluster.RecoverLocal': method('unary', cid, pinInfo),
-  'Cluster.RepoGCLocal': { ...method('stream', empty, repoGc), inParts: { read: readReport, encode: encodeReport } },
+  'Cluster.RepoGCLocal': {
+    ...method('stream', repoGcRequest, repoGc),
+    inParts: { read: readReport, encode: encodeReport }
+  },
   'PinTracker.Status': method('unary', cid, pinInfo),
   'PinTracker.StatusAll': method('stream', int, pinInfo),
   'PinTracker.StatusMany': method('stream', cid, pinInfo),

@@ -10,6 +10,10 @@ import type { StatusFilter } from '../pin/status.ts'
 
 /** `struct{}` on the wire. */
 export type Empty = Record<string, never>
+/** `struct{}` for the Go implementation and for pinswarm 0.2.0, which both ignore `force`. */
+export interface RepoGcRequest {
+  readonly force?: boolean | undefined
+}
 /** A block on its way to an IPFS; `cumulativeSize` as the adder knows it. */
 export interface NodeWithMeta extends Block {
   readonly cumulativeSize: bigint
@@ -37,7 +41,7 @@ export interface RpcMethods {
   'Cluster.RecoverAllLocal': Stream<never, PinInfo>
   'Cluster.RecoverLocal': Unary<CID, PinInfo>
   /** One value on the wire; in parts for callers and handlers (`gc-report.ts`). */
-  'Cluster.RepoGCLocal': Stream<Empty, RepoGc>
+  'Cluster.RepoGCLocal': Stream<RepoGcRequest, RepoGc>
   'PinTracker.Status': Unary<CID, PinInfo>
   'PinTracker.StatusAll': Stream<StatusFilter, PinInfo>
   /** Ours: an answer for each CID, in order. */

@@ -187,6 +187,10 @@ describe.runIf(has('kubo'))(`garbage collection with kubo${needs('kubo')}`, () =
 
   const collections: Readonly<Record<string, readonly [collect: (peers: KuboPeers) => Promise<unknown>, string]>> = {
     'ctl ipfs gc --force': [({ ctl }) => ctl('ipfs', 'gc', '--local', '--force'), 'a forced garbage collection ran'],
+    'a forced collection that another peer requests': [
+      ({ other }) => other.repoGc({ force: true }),
+      'a forced garbage collection ran'
+    ],
     'repo/gc?force=true of the proxy': [({ peer }) => proxyGc(peer, '?force=true'), 'a forced garbage collection ran'],
     "kubo's own collection": [() => kubo.call('repo/gc'), "kubo's own garbage collection"]
   }
