@@ -4,7 +4,7 @@ import type { AbortOptions } from '../component.ts'
 import type { IpfsConnector, IpfsPinStatus } from '../ipfs/ipfs.ts'
 import { cidKey, keyToCid } from '../pin/keys.ts'
 
-const bits = { recursive: 1, direct: 2, indirect: 0, unpinned: 0 } as const satisfies Record<IpfsPinStatus, number>
+const bits = { recursive: 1, direct: 2, indirect: 4, unpinned: 0 } as const satisfies Record<IpfsPinStatus, number>
 const words = 4
 const tailLength = words * 4
 /** Keys of CIDs with a SHA-256: of version 0, and raw, dag-pb or dag-cbor of version 1. Most are, and need no decoding. */
@@ -40,9 +40,16 @@ export class IpfsPins {
 
   /** True when the pin with this key is held the way a pin of this depth wants it (partial depths count as recursive). */
   has (key: string, maxDepth: number): boolean {
-    const wanted = maxDepth === 0 ? bits.direct : bits.recursive
-    const kind = this.#stands(key) ? this.#kinds[this.#slot(this.#scratch)] : this.#odd.get(key)
-    return ((kind ?? 0) & wanted) !== 0
+    return (this.#kindOf(key) & (maxDepth === 0 ? bits.direct : bits.recursive)) !== 0
+  }
+
+  /** True when the IPFS has any record of the pin. The embedded store lists an incomplete pin as `indirect`. */
+  includes (key: string): boolean {
+    return this.#kindOf(key) !== 0
+  }
+
+  #kindOf (key: string): number {
+    return (this.#stands(key) ? this.#kinds[this.#slot(this.#scratch)] : this.#odd.get(key)) ?? 0
   }
 
   /** Fills the scratch words; false for keys that only stand for themselves. */

@@ -48,7 +48,7 @@ export class Leftovers {
     if (waiting === 0) this.#held = undefined
     const key = cidKey(cid)
     // Work that was cancelled may have pinned it after the listing.
-    return after === undefined && held !== undefined && !held.has(key, 0) && !held.has(key, -1)
+    return after === undefined && held !== undefined && !held.includes(key)
   }
 
   async #list (options: AbortOptions): Promise<void> {

@@ -9,6 +9,7 @@ import type { Clock } from '../../src/component.ts'
 import { systemClock } from '../../src/component.ts'
 import type { Block } from '../../src/ipfs/ipfs.ts'
 import { MemoryConnector } from '../../src/ipfs/memory.ts'
+import { cidKey } from '../../src/pin/keys.ts'
 import type { Pin } from '../../src/pin/pin.ts'
 import { pinWith } from '../../src/pin/pin.ts'
 import { trackerStatusBits } from '../../src/pin/status.ts'
@@ -361,6 +362,20 @@ describe('a peer with a storage budget', () => {
     for (const { cid } of parts.blocks) await parts.connector.pin(everywhere(cid))
     const { holds } = await open(parts, 300)
     await holds(first(parts.blocks, 3))
+  })
+
+  it('unpins an incomplete pin that is outside its share', async () => {
+    const parts = await network(2)
+    const [kept, incomplete] = first(parts.blocks, 2) as [CID, CID]
+    Object.assign(parts.connector, {
+      pinnedKeys: async function* () {
+        yield [[cidKey(incomplete), 'indirect']]
+      }
+    })
+    await (await open(parts, 100)).holds([kept])
+    await vi.waitFor(() => {
+      expect(parts.connector.calls).toContain(`unpin ${incomplete}`)
+    })
   })
 
   it('keeps what fits behind any number of pins that are larger than its budget', async () => {

@@ -333,7 +333,7 @@ class ShareKeeper implements Keeper {
       if (isOwed(pin)) {
         // The scan stopped before it reached this pin.
         if (missed >= misfits && this.#owesMore && !this.#fresh.has(key)) this.#parts.refuse(pin)
-      } else if (held.has(cidKey(pin.cid), pin.maxDepth)) this.#leave(pin.cid)
+      } else if (held.includes(cidKey(pin.cid))) this.#leave(pin.cid)
     }
     this.#parts.log.info('this peer keeps %d of %d bytes', this.#share.used, this.#share.budget)
   }
