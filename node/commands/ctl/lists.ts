@@ -202,7 +202,7 @@ export async function workThrough<I> (
       if ('error' in outcome) {
         count.failed++
         bar?.clear()
-        tell(`${titleOf(outcome.item)}: ${errorText(outcome.error)}\n`)
+        tell(`${printable(`${titleOf(outcome.item)}: ${errorText(outcome.error)}`)}\n`)
       } else if (outcome.value === undefined) count.before++
       else {
         count.done++
