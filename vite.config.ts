@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url'
 import { defineConfig } from 'vite'
-import { oneCopy } from './node/one-copy.ts'
-import { policyInPage } from './node/page-policy.ts'
+import { policyInPage } from './node/apis/csp.ts'
+import { oneCopy } from './node/build/bundle-patches.ts'
 
 // The dashboard as static files that work from any path: /webui of a peer, a web server, or IPFS.
 export default defineConfig({

@@ -5,26 +5,26 @@ import { rewardsRoutes } from '../src/api/routes/rewards.ts'
 import { openFormerPins } from '../src/cluster/former-pins.ts'
 import type { Peer } from '../src/cluster/peer.ts'
 import { createPeer } from '../src/cluster/peer.ts'
+import type { PeerTracing } from '../src/cluster/traced-components.ts'
 import type { AbortOptions, ComponentLogger, Startable } from '../src/component.ts'
 import { stopAll, systemClock } from '../src/component.ts'
 import type { Config } from '../src/config/config.ts'
 import type { IpfsConnector } from '../src/ipfs/ipfs.ts'
 import { newMeasures } from '../src/observations/measures.ts'
-import type { PeerTracing } from '../src/observations/traced-parts.ts'
 import type { Rewards } from '../src/rewards/rewards.ts'
-import type { Libp2pTransport } from '../src/transport/libp2p.ts'
+import type { Libp2pTransport } from '../src/transport/libp2p/libp2p.ts'
 import type { ApiHost } from './apis/http-api.ts'
+import { invitationByNames } from './apis/invitation.ts'
 import { openIpfsProxy } from './apis/ipfs-proxy.ts'
 import { openPinsvcApi } from './apis/pinsvc-api.ts'
 import { openRestApi } from './apis/rest-api.ts'
 import { assemble } from './assemble.ts'
-import type { Folder } from './folder.ts'
+import type { Folder } from './folder/folder.ts'
+import { isGoLevel, refuseForeign, setGoLevelAside } from './folder/foreign-store.ts'
+import type { Identity } from './folder/identity.ts'
+import { lockFolder } from './folder/lock.ts'
 import type { HttpServer } from './http/server.ts'
-import type { Identity } from './identity.ts'
-import { invitationByNames } from './invitation.ts'
-import { lockFolder } from './lock.ts'
 import { prepareRaft } from './raft/raft-member.ts'
-import { isGoLevel, refuseForeign, setGoLevelAside } from './store/foreign.ts'
 import { openLevelStore } from './store/level-store.ts'
 import { readPeerstore } from './transport/peerstore-file.ts'
 import { keepPeerstore } from './transport/peerstore-keeper.ts'
@@ -131,7 +131,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     }
     if (config.observations.metrics.enableStats) {
       // The library behind it is loaded only where it is used.
-      const { openMetricsEndpoint } = await import('./metrics-endpoint.ts')
+      const { openMetricsEndpoint } = await import('./observations/metrics-endpoint.ts')
       await run(openMetricsEndpoint({ cluster: peer, measures, logger }, config.observations.metrics))
     }
     abort.signal?.throwIfAborted()
@@ -172,8 +172,8 @@ async function openPeerTracing (
   const { cluster: { peername }, observations: { tracing } } = config()
   if (!tracing.enableTracing) return undefined
   const [{ openTracing }, { peerTracing }] = await Promise.all([
-    import('./tracing.ts'),
-    import('../src/observations/traced-parts.ts')
+    import('./observations/tracing.ts'),
+    import('../src/cluster/traced-components.ts')
   ])
   const { tracer, stop } = openTracing(tracing, { peername, clusterId: identity.peerId.toString(), logger })
   closing(stop)

@@ -1,5 +1,5 @@
 /** Named errors that cross rooms. Check by `name`. Texts are part of the REST and RPC contract. */
-import { listText } from './list-text.ts'
+import { listText } from './format-list.ts'
 
 /** A CID that is not in the pinset; the REST API maps this text to 404. */
 export class PinNotFoundError extends Error {

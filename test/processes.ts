@@ -7,7 +7,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { isPackageCurrent } from '../node/built.ts'
+import { isPackageCurrent } from '../node/build/up-to-date.ts'
 
 const root = join(import.meta.dirname, '..')
 /** Where the programs are, and how their names end: as they are installed where they are built, which start in half the time, else the sources. */

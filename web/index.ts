@@ -9,7 +9,7 @@ export {
   SleepingTabError,
   UnsupportedPageError
 } from './errors.ts'
-export { joinedBefore } from './places.ts'
+export { joinedBefore } from './profile/select-profile.ts'
 export { decodeJoinLink, encodeJoinFragment, InvalidJoinLinkError } from '../src/join/join-link.ts'
 export { ApiError, ClusterClient } from '../src/api/client.ts'
 export type { JoinLink, JoinRole } from '../src/join/join-link.ts'

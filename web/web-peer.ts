@@ -6,8 +6,8 @@ import type { UploadEntry } from '../src/api/multipart/writer.ts'
 import type { AbortOptions, ComponentLogger, Startable } from '../src/component.ts'
 import type { JoinLink } from '../src/join/join-link.ts'
 import type { PinOptions } from '../src/pin/pin.ts'
-import type { WebRtcOptions } from '../src/transport/webrtc.ts'
-import type { AddedHere } from './unshared.ts'
+import type { WebRtcOptions } from '../src/transport/webrtc/webrtc.ts'
+import type { AddedHere } from './ipfs/local-only.ts'
 
 export interface WebPeerOptions {
   /** A join link, its fragment, or what it says. @default what this profile joined before */

@@ -2,12 +2,12 @@
 import { readFile } from 'node:fs/promises'
 import { createSecureContext } from 'node:tls'
 import { errorText } from '../../src/component.ts'
-import type { HttpApiConfig } from '../../src/config/http-api.ts'
+import type { HttpApiConfig } from '../../src/config/sections/http-api.ts'
 import { InvalidConfigError } from '../../src/errors.ts'
 import { decodeText } from '../../src/input/text.ts'
-import { fileVersion } from '../files.ts'
-import type { Folder } from '../folder.ts'
+import type { Folder } from '../folder/folder.ts'
 import type { Certificate, TlsOptions } from '../http/server.ts'
+import { fileVersion } from '../system/files.ts'
 
 /** First byte of DER and PKCS #12, which browsers and Windows also export. PEM never begins with it. */
 const sequence = 0x30

@@ -8,9 +8,9 @@ import { rm } from 'node:fs/promises'
 import type { Logger } from '../../src/component.ts'
 import { errorText } from '../../src/component.ts'
 import type { Config } from '../../src/config/config.ts'
-import { readIfThere } from '../files.ts'
-import type { Folder } from '../folder.ts'
+import type { Folder } from '../folder/folder.ts'
 import type { HttpServer } from '../http/server.ts'
+import { readIfThere } from '../system/files.ts'
 
 const pathIn = (folder: Folder): string => folder.at('api')
 

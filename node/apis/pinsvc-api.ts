@@ -1,7 +1,7 @@
 /** The Pinning Service API of a running peer as `api.pinsvcapi` configures it. */
 import { createPinsvcApi, pinsvcProblem } from '../../src/api/pinsvc/pinsvc.ts'
 import type { Cluster } from '../../src/cluster/cluster.ts'
-import type { HttpApiConfig } from '../../src/config/http-api.ts'
+import type { HttpApiConfig } from '../../src/config/sections/http-api.ts'
 import type { HttpServer } from '../http/server.ts'
 import type { ApiHost } from './http-api.ts'
 import { openHttpApi } from './http-api.ts'

@@ -3,13 +3,13 @@ import { createApi } from '../../src/api/api.ts'
 import { openApiOf } from '../../src/api/openapi/document.ts'
 import type { Invitation, RestRoute } from '../../src/api/routes/route.ts'
 import type { Cluster } from '../../src/cluster/cluster.ts'
-import type { HttpApiConfig } from '../../src/config/http-api.ts'
+import type { HttpApiConfig } from '../../src/config/sections/http-api.ts'
+import { inviteToken, withInviteToken } from '../folder/invite-token.ts'
 import type { HttpServer } from '../http/server.ts'
-import { inviteToken, withInviteToken } from '../invite-token.ts'
-import { webUi, webUiFolder } from '../webui.ts'
 import type { ApiHost } from './http-api.ts'
 import { openHttpApi } from './http-api.ts'
 import { withApiFile } from './local-api.ts'
+import { webUi, webUiFolder } from './webui.ts'
 
 /** Not listening yet; `invitation` is what join links say. */
 export async function openRestApi (

@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { isatty } from 'node:tty'
-import { printableLines } from '../../src/printable.ts'
+import { printableLines } from '../../src/encoding/printable.ts'
 
 /** What runs in a container writes to its log, on a terminal, too. */
 const isContainer = (): boolean =>

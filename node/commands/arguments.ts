@@ -1,7 +1,7 @@
 /** Flags as the programs of Go take them: a long name after one dash or two, and switches with a value. */
 import type { Command } from 'commander'
+import { parseBool } from '../../src/encoding/go/bool.ts'
 import { InvalidValueError } from '../../src/errors.ts'
-import { parseBool } from '../../src/pin/go-bool.ts'
 
 /**
  * Names of all flags of a program and its commands, and whether they are switches. A short name may be both: `-f` is

@@ -36,8 +36,8 @@ async function findApi (path: string, environment: Environment): Promise<LocalAp
       .all([
         import('../../src/config/decode.ts'),
         import('../apis/local-api.ts'),
-        import('../setup.ts'),
-        import('../folder.ts'),
+        import('../folder/setup.ts'),
+        import('../folder/folder.ts'),
         import('./called.ts')
       ])
   const folder = folderAt(path || defaultFolder(environment))

@@ -8,8 +8,8 @@ import type { Duplex } from 'node:stream'
 import type { ConnectionOptions } from 'node:tls'
 import type { ClientRequest, ClientResponse, Transport } from '../../src/api/client/transport.ts'
 import { failingAs } from '../../src/api/client/transport.ts'
+import { anySignal } from '../../src/async/signals.ts'
 import { asError, errorText, longestTimer } from '../../src/component.ts'
-import { anySignal } from '../../src/signals.ts'
 import { drained, pairsOf } from './request.ts'
 
 // An `import` of `node:http` reads all its exports. One of them loads Node's fetch, which takes longer than everything

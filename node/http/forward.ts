@@ -7,8 +7,8 @@ import { Agent, request as httpRequest } from 'node:http'
 import { Agent as SecureAgent, request as httpsRequest } from 'node:https'
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
-import type { ApiRequest, HeaderList } from '../../src/api/response.ts'
-import { ApiResponse } from '../../src/api/response.ts'
+import type { ApiRequest, HeaderList } from '../../src/api/http/response.ts'
+import { ApiResponse } from '../../src/api/http/response.ts'
 import { pairsOf } from './request.ts'
 
 /** Where the other server listens: a host and a port, or a Unix socket. */

@@ -2,10 +2,10 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { STATUS_CODES } from 'node:http'
 import type { Duplex } from 'node:stream'
-import type { Problem } from '../../src/api/problem.ts'
-import type { ApiResponse } from '../../src/api/response.ts'
-import { failureWith } from '../../src/api/response.ts'
-import { codeOf } from '../files.ts'
+import type { Problem } from '../../src/api/http/problem.ts'
+import type { ApiResponse } from '../../src/api/http/response.ts'
+import { failureWith } from '../../src/api/http/response.ts'
+import { codeOf } from '../system/files.ts'
 
 /** Enough for the 1,000 CIDs of a Pinning Service query, also with 512-bit hashes. */
 const maxUrlBytes = 128 * 1024

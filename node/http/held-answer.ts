@@ -3,8 +3,8 @@
  * answer begins, and both sides would then wait for ever.
  */
 import { setImmediate as turn, setTimeout as sleep } from 'node:timers/promises'
-import type { ApiResponse, Body } from '../../src/api/response.ts'
-import { UploadAnswer, withBody } from '../../src/api/upload-answer.ts'
+import type { ApiResponse, Body } from '../../src/api/http/response.ts'
+import { UploadAnswer, withBody } from '../../src/api/http/upload-response.ts'
 import { Spool } from './spool.ts'
 import type { Upload } from './upload.ts'
 

@@ -2,8 +2,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Writable } from 'node:stream'
 import { setImmediate as turn } from 'node:timers/promises'
-import type { ApiRequest, ApiResponse, HeaderList } from '../../src/api/response.ts'
-import { hasStatusLine } from '../../src/api/stream.ts'
+import type { ApiRequest, ApiResponse, HeaderList } from '../../src/api/http/response.ts'
+import { hasStatusLine } from '../../src/api/http/stream.ts'
 import type { Turns } from './turns.ts'
 import { Upload } from './upload.ts'
 

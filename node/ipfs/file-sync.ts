@@ -1,8 +1,8 @@
 /** Syncs written files to the disk, many at once. Calls that come while one round runs share the next one. */
 import { open } from 'node:fs/promises'
-import { forEachConcurrently } from '../../src/concurrently.ts'
-import { codeOf } from '../files.ts'
-import { syncFolder } from '../sync-folder.ts'
+import { forEachConcurrently } from '../../src/async/concurrently.ts'
+import { codeOf } from '../system/files.ts'
+import { syncFolder } from '../system/fsync-directory.ts'
 
 /** Files synced at once. Node has few threads for this, and more would only block other work. */
 const together = 4

@@ -4,8 +4,8 @@
 import { NotFoundError } from '@libp2p/interface'
 import type { Blockstore, InputPair, Pair } from 'interface-blockstore'
 import type { CID } from 'multiformats/cid'
-import { concat } from '../../src/bytes.ts'
-import type { BlockStorage } from '../../src/ipfs/block-storage.ts'
+import { concat } from '../../src/encoding/bytes.ts'
+import type { BlockStorage } from '../../src/ipfs/embedded/block-storage.ts'
 
 export class HeliaBlockstore implements Blockstore {
   readonly #storage: BlockStorage

@@ -4,7 +4,7 @@ import type { PrivateKey } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { base64pad } from 'multiformats/bases/base64'
 import { InvalidValueError } from '../../src/errors.ts'
-import { readIfThere, writeWhole } from '../files.ts'
+import { readIfThere, writeWhole } from '../system/files.ts'
 
 /** Reads the key from a file as kubo and cluster write it (`id`, `private_key` in base64), or makes both. */
 export async function ipfsIdentity (path: string): Promise<PrivateKey> {

@@ -4,11 +4,11 @@
  */
 import type { Dispatcher } from 'undici'
 import { Pool } from 'undici'
-import { concat } from '../../src/bytes.ts'
+import { onAbort } from '../../src/async/signals.ts'
 import { asError } from '../../src/component.ts'
-import type { KuboAsk, KuboShortAnswer } from '../../src/ipfs/kubo-http.ts'
-import { headersOf, unixProtocol } from '../../src/ipfs/kubo-http.ts'
-import { onAbort } from '../../src/signals.ts'
+import { concat } from '../../src/encoding/bytes.ts'
+import type { KuboAsk, KuboShortAnswer } from '../../src/ipfs/kubo/http.ts'
+import { headersOf, unixProtocol } from '../../src/ipfs/kubo/http.ts'
 
 export interface KuboAsker {
   readonly ask: KuboAsk

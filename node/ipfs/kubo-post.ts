@@ -5,8 +5,8 @@
 import type { IncomingMessage } from 'node:http'
 import { Agent, request as httpRequest } from 'node:http'
 import { Agent as SecureAgent, request as httpsRequest } from 'node:https'
-import type { KuboAsk, KuboPost, KuboRequest } from '../../src/ipfs/kubo-http.ts'
-import { headersOf, unixProtocol } from '../../src/ipfs/kubo-http.ts'
+import type { KuboAsk, KuboPost, KuboRequest } from '../../src/ipfs/kubo/http.ts'
+import { headersOf, unixProtocol } from '../../src/ipfs/kubo/http.ts'
 import type { KuboAsker } from './kubo-ask.ts'
 
 export interface KuboPoster {

@@ -6,10 +6,10 @@ import { crc32 } from 'node:zlib'
 import type { Position } from '../../src/consensus/raft/core/messages.ts'
 import type { SnapshotData, SnapshotFiles } from '../../src/consensus/raft/storage.ts'
 import { StoreError } from '../../src/store/errors.ts'
-import { codeOf } from '../files.ts'
-import { handOver, makeFolder } from '../owner.ts'
 import { namesIn } from '../store/level-folder.ts'
-import { syncFolder } from '../sync-folder.ts'
+import { handOver, makeFolder } from '../system/chown.ts'
+import { codeOf } from '../system/files.ts'
+import { syncFolder } from '../system/fsync-directory.ts'
 
 const chunkBytes = 64 << 10
 const sumBytes = 4

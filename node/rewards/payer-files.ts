@@ -5,9 +5,9 @@ import { decodeText, parseJsonText } from '../../src/input/text.ts'
 import type { PayerFiles } from '../../src/rewards/epoch-ends.ts'
 import { RewardsError } from '../../src/rewards/errors.ts'
 import { readTerms } from '../../src/rewards/policy.ts'
-import { bytesIfThere, writeWhole } from '../files.ts'
-import type { Folder } from '../folder.ts'
-import { exists } from '../setup.ts'
+import type { Folder } from '../folder/folder.ts'
+import { exists } from '../folder/setup.ts'
+import { bytesIfThere, writeWhole } from '../system/files.ts'
 
 export const termsName = 'rewards.json'
 

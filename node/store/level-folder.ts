@@ -9,9 +9,9 @@
 import { readdir, rm, stat, statfs } from 'node:fs/promises'
 import { uptime } from 'node:os'
 import { join } from 'node:path'
-import { bootId } from '../boot.ts'
-import { codeOf, readIfThere, writeWhole } from '../files.ts'
-import { syncFolder } from '../sync-folder.ts'
+import { bootId } from '../system/boot-id.ts'
+import { codeOf, readIfThere, writeWhole } from '../system/files.ts'
+import { syncFolder } from '../system/fsync-directory.ts'
 import { damagedError, fullError } from './level-errors.ts'
 import { cutManifest } from './level-manifest.ts'
 

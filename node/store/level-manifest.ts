@@ -8,7 +8,7 @@
 import { varint } from 'multiformats'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { readIfThere } from '../files.ts'
+import { readIfThere } from '../system/files.ts'
 
 const blockLength = 32_768
 const headerLength = 7

@@ -5,8 +5,8 @@
  */
 import { readdir, rename, rm, rmdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { makeFolder } from '../owner.ts'
-import { syncFolder } from '../sync-folder.ts'
+import { makeFolder } from '../system/chown.ts'
+import { syncFolder } from '../system/fsync-directory.ts'
 import { namesIn } from './level-folder.ts'
 
 /** Being made; thrown away when that is cut off. */

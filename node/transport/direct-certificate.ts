@@ -6,8 +6,8 @@ import { base64url } from 'multiformats/bases/base64'
 import { create } from 'multiformats/hashes/digest'
 import type { KeyObject } from 'node:crypto'
 import { createHash, createPrivateKey, generateKeyPairSync, randomBytes, sign, X509Certificate } from 'node:crypto'
-import type { DirectCertificate } from '../../src/transport/webrtc.ts'
-import { readIfThere, writeWhole } from '../files.ts'
+import type { DirectCertificate } from '../../src/transport/webrtc/webrtc.ts'
+import { readIfThere, writeWhole } from '../system/files.ts'
 
 /** Reads the file, or makes it with a new certificate. */
 export async function directCertificate (path: string): Promise<DirectCertificate> {

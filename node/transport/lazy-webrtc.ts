@@ -17,8 +17,8 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Logger } from '../../src/component.ts'
 import { asError, errorText } from '../../src/component.ts'
 import { isWebRtc, isWebRtcDirect } from '../../src/transport/addresses.ts'
-import type { Libp2pParts } from '../../src/transport/libp2p.ts'
-import type { DirectCertificate, webRtcTransports } from '../../src/transport/webrtc.ts'
+import type { Libp2pParts } from '../../src/transport/libp2p/libp2p.ts'
+import type { DirectCertificate, webRtcTransports } from '../../src/transport/webrtc/webrtc.ts'
 import { lastingListener } from './lasting-listener.ts'
 import { addonFailure } from './webrtc-addon.ts'
 
@@ -138,7 +138,7 @@ export interface LazyWebRtcOptions {
 async function library (): Promise<{ readonly webRtcTransports: typeof webRtcTransports }> {
   const failure = await addonFailure()
   if (failure !== undefined) throw new Error(failure)
-  return await import('../../src/transport/webrtc.ts')
+  return await import('../../src/transport/webrtc/webrtc.ts')
 }
 
 /**

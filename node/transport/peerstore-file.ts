@@ -6,7 +6,7 @@ import { errorText } from '../../src/component.ts'
 import { decodeText } from '../../src/input/text.ts'
 import { isNamed, isRelayed, peerOf } from '../../src/transport/addresses.ts'
 import type { KnownPeer } from '../../src/transport/transport.ts'
-import { bytesIfThere, writeWhole } from '../files.ts'
+import { bytesIfThere, writeWhole } from '../system/files.ts'
 
 /** Most bytes of the file that are looked at. */
 const limit = 16_777_216

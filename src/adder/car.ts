@@ -1,7 +1,7 @@
 /** Reads a CAR (version 1) from a stream, with bounds, one block at a time. */
 import * as dagCbor from '@ipld/dag-cbor'
 import { CID } from 'multiformats/cid'
-import { concat } from '../bytes.ts'
+import { concat } from '../encoding/bytes.ts'
 import { DecodeError } from '../errors.ts'
 import { maxBlockSize } from '../ipfs/block.ts'
 import type { Block } from '../ipfs/ipfs.ts'

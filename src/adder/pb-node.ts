@@ -3,7 +3,7 @@
  * thousands of small nodes.
  */
 import type { CID } from 'multiformats/cid'
-import { compareBytes } from '../bytes.ts'
+import { compareBytes } from '../encoding/bytes.ts'
 
 export interface NodeLink {
   readonly name: Uint8Array

@@ -1,7 +1,7 @@
 /** A file of one chunk is one node. Most files are so small, and need no chunker, no layout and no importer. */
 import * as dagPb from '@ipld/dag-pb'
 import * as raw from 'multiformats/codecs/raw'
-import { concat } from '../bytes.ts'
+import { concat } from '../encoding/bytes.ts'
 import type { Linked } from './directory.ts'
 import type { FileImport } from './file-import.ts'
 import { encodeFile } from './pb-node.ts'

@@ -1,8 +1,8 @@
 /** Spreads pins over groups of peers. */
 import type { PeerId } from '@libp2p/interface'
+import { shuffled } from '../collections/shuffle.ts'
 import { InsufficientAllocationsError } from '../errors.ts'
 import type { Metric } from '../monitor/metric.ts'
-import { shuffled } from '../shuffle.ts'
 import type { AllocationRequest, Allocator } from './allocator.ts'
 import type { RankedPeer } from './partition.ts'
 import { sortByPartitions } from './partition.ts'

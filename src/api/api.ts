@@ -1,6 +1,8 @@
 /** The REST API of a peer. */
 import type { Cluster } from '../cluster/cluster.ts'
-import type { JsonObject } from './json/json.ts'
+import type { JsonObject } from '../encoding/go/json.ts'
+import { restScopes } from './auth/scopes.ts'
+import { clusterOf } from './auth/token-gate.ts'
 import type { OperationName } from './openapi/operations.ts'
 import { addRoutes } from './routes/add.ts'
 import { contentRoutes } from './routes/content.ts'
@@ -12,10 +14,8 @@ import { peerRoutes } from './routes/peers.ts'
 import { pinRoutes } from './routes/pins.ts'
 import type { Invitation } from './routes/route.ts'
 import type { RestRoute, Route, RouteContext } from './routes/route.ts'
-import { restScopes } from './scopes.ts'
 import type { Api, Pages, ServiceOptions } from './service.ts'
 import { createService } from './service.ts'
-import { clusterOf } from './token-gate.ts'
 
 export type { Api, Pages } from './service.ts'
 

@@ -1,5 +1,5 @@
+import { mapConcurrently } from '../async/concurrently.ts'
 import { errorText } from '../component.ts'
-import { mapConcurrently } from '../concurrently.ts'
 
 /**
  * Asks for several things at the same time; yields answers as they come. What failed is thrown after the rest has been

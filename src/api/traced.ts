@@ -1,11 +1,11 @@
 /** An API whose requests become spans, `host:path:METHOD` as Go names them: before login, after the access log. */
+import { onAbort } from '../async/signals.ts'
 import type { Span, Tracer } from '../observations/tracer.ts'
 import { insideSpan } from '../observations/tracer.ts'
-import { onAbort } from '../signals.ts'
-import type { ApiResponse } from './response.ts'
+import type { ApiResponse } from './http/response.ts'
+import { withBody } from './http/upload-response.ts'
 import type { Api } from './service.ts'
 import { splitUrl } from './service.ts'
-import { withBody } from './upload-answer.ts'
 
 /** Characters of a path or host that a span tells: neither has a limit of its own below that of the headers. */
 const maxName = 1024

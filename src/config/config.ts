@@ -1,17 +1,17 @@
 /** The whole configuration of a peer, and the one that a new peer begins with. */
-import type { ClusterConfig } from './cluster.ts'
-import { browserListen, clusterSchema } from './cluster.ts'
-import { crdtSchema } from './crdt.ts'
-import type { ReplacedEngine } from './datastore.ts'
-import { leveldbSchema } from './datastore.ts'
-import type { HeliaConfig } from './helia.ts'
-import { heliaSchema } from './helia.ts'
-import type { IpfsHttpConfig } from './ipfs-http.ts'
-import { ipfsHttpSchema } from './ipfs-http.ts'
-import type { RewardsConfig } from './rewards.ts'
-import { defaultsOf } from './schema.ts'
+import { defaultsOf } from './schema/schema.ts'
 import type { GroupName, GroupValues, Section } from './sections.ts'
 import { groups } from './sections.ts'
+import type { ClusterConfig } from './sections/cluster.ts'
+import { browserListen, clusterSchema } from './sections/cluster.ts'
+import { crdtSchema } from './sections/crdt.ts'
+import type { ReplacedEngine } from './sections/datastore.ts'
+import { leveldbSchema } from './sections/datastore.ts'
+import type { HeliaConfig } from './sections/helia.ts'
+import { heliaSchema } from './sections/helia.ts'
+import type { IpfsHttpConfig } from './sections/ipfs-http.ts'
+import { ipfsHttpSchema } from './sections/ipfs-http.ts'
+import type { RewardsConfig } from './sections/rewards.ts'
 
 export type IpfsConnectorConfig = { readonly kind: 'ipfshttp', readonly ipfshttp: IpfsHttpConfig } | {
   readonly kind: 'helia',

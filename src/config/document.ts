@@ -1,8 +1,8 @@
 /** Finding sections in a document as it is: names of groups in any case, `null` for what is missing. */
-import { isObject, spellingOf } from '../input/field.ts'
-import type { Findings } from './finding.ts'
+import { isObject, spellingOf } from '../encoding/object-fields.ts'
 import type { Json, JsonObject } from './json.ts'
-import { typeName } from './schema.ts'
+import type { Findings } from './schema/diagnostics.ts'
+import { typeName } from './schema/schema.ts'
 
 export const lookUp = (object: JsonObject, key: string): Json | undefined => {
   const name = spellingOf(object, key)

@@ -1,14 +1,14 @@
 /** From a configuration to the text of `service.json`. */
-import { clusterSchema } from './cluster.ts'
 import type { Config } from './config.ts'
-import { foreignEngines } from './datastore.ts'
 import { componentsIn, lookUp } from './document.ts'
 import type { Json, JsonObject } from './json.ts'
-import { rewardsSchema } from './rewards.ts'
-import type { Fields, Values } from './schema.ts'
+import type { Fields, Values } from './schema/schema.ts'
+import { encodeSection } from './schema/write-section.ts'
 import type { GroupName } from './sections.ts'
 import { allGroups, isKnown } from './sections.ts'
-import { encodeSection } from './write-section.ts'
+import { clusterSchema } from './sections/cluster.ts'
+import { foreignEngines } from './sections/datastore.ts'
+import { rewardsSchema } from './sections/rewards.ts'
 
 /** The values of the components that run, by their names. */
 function runningIn (config: Config, name: GroupName): ReadonlyMap<string, Values<Fields>> {

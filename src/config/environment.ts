@@ -1,16 +1,16 @@
 /** `CLUSTER_*` variables in place of what a document says. */
-import { isObject, spellingOf } from '../input/field.ts'
-import { clusterSchema } from './cluster.ts'
+import { isObject, spellingOf } from '../encoding/object-fields.ts'
 import type { Environment } from './config.ts'
 import { componentsIn } from './document.ts'
-import { Findings } from './finding.ts'
 import type { Json, JsonObject } from './json.ts'
-import { rewardsSchema } from './rewards.ts'
-import { defaultsOf } from './schema.ts'
-import { withEnvironment } from './section-variables.ts'
+import { Findings } from './schema/diagnostics.ts'
+import { defaultsOf } from './schema/schema.ts'
+import { withEnvironment } from './schema/section-variables.ts'
+import { encodeSection } from './schema/write-section.ts'
 import type { Group } from './sections.ts'
 import { allGroups, prefixOf, schemaOf } from './sections.ts'
-import { encodeSection } from './write-section.ts'
+import { clusterSchema } from './sections/cluster.ts'
+import { rewardsSchema } from './sections/rewards.ts'
 
 /** Components that run without their section are written out where a variable is about them. */
 function withImplied (document: JsonObject, environment: Environment): JsonObject {

@@ -1,13 +1,13 @@
 /** A configuration for a Go peer: what it would misread is taken out, or refused. */
+import { formatDuration, parseDuration } from '../encoding/go/duration.ts'
+import { isObject, spellingOf } from '../encoding/object-fields.ts'
 import { InvalidConfigError } from '../errors.ts'
-import { isObject, spellingOf } from '../input/field.ts'
-import { formatDuration, parseDuration } from '../pin/go-duration.ts'
 import type { Json, JsonObject } from './json.ts'
-import { durationKind } from './kinds.ts'
-import { rewardsSchema } from './rewards.ts'
-import type { Fields, Schema } from './schema.ts'
-import { isSchema, keyOf } from './schema.ts'
+import type { Fields, Schema } from './schema/schema.ts'
+import { isSchema, keyOf } from './schema/schema.ts'
+import { durationKind } from './schema/value-types.ts'
 import { sections } from './sections.ts'
+import { rewardsSchema } from './sections/rewards.ts'
 
 /** The object with this part of it replaced; null takes it out. */
 export function replaced (object: JsonObject, key: string, replace: (part: JsonObject) => Json): JsonObject {

@@ -1,12 +1,12 @@
 /** `service.json` of a peer that changes to another cluster. */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
-import { isObject, spellingOf } from '../input/field.ts'
+import { isObject, spellingOf } from '../encoding/object-fields.ts'
 import { replaced } from './for-go.ts'
 import type { Json, JsonObject } from './json.ts'
-import { raftSchema } from './raft.ts'
-import { defaultsOf } from './schema.ts'
-import { encodeSection } from './write-section.ts'
+import { defaultsOf } from './schema/schema.ts'
+import { encodeSection } from './schema/write-section.ts'
+import { raftSchema } from './sections/raft.ts'
 
 /** What the owner of a peer says. What he leaves out stays as before. */
 export interface Offer {

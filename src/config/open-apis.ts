@@ -2,7 +2,7 @@
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { isLoopback } from '../transport/addresses.ts'
 import type { Config } from './config.ts'
-import type { Findings } from './finding.ts'
+import type { Findings } from './schema/diagnostics.ts'
 
 const isExposed = (address: Multiaddr): boolean => address.getComponents()[0]?.name !== 'unix' && !isLoopback(address)
 

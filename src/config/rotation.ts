@@ -1,9 +1,9 @@
 /** Changing the cluster secret: configurations between the old secret and the new one. */
+import { spellingOf } from '../encoding/object-fields.ts'
 import { InvalidConfigError } from '../errors.ts'
-import { spellingOf } from '../input/field.ts'
-import { maxPreviousSecrets } from './cluster.ts'
 import { replaced } from './for-go.ts'
 import type { JsonObject } from './json.ts'
+import { maxPreviousSecrets } from './sections/cluster.ts'
 
 const textOf = (section: JsonObject, key: string): string => {
   const name = spellingOf(section, key)

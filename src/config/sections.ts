@@ -2,7 +2,10 @@
  * The list of all sections of `service.json`. A new component is one line in it; defaults, reading, writing and
  * variables follow.
  */
-import { clusterSchema } from './cluster.ts'
+import type { JsonObject } from './json.ts'
+import type { Fields, Schema, SchemaValues } from './schema/schema.ts'
+import { keyOf, variableOf } from './schema/schema.ts'
+import { clusterSchema } from './sections/cluster.ts'
 import {
   balancedSchema,
   diskSchema,
@@ -10,18 +13,15 @@ import {
   pubsubmonSchema,
   statelessSchema,
   tagsSchema
-} from './components.ts'
-import { crdtSchema } from './crdt.ts'
-import { foreignEngines, foreignSchema, leveldbSchema } from './datastore.ts'
-import { heliaSchema } from './helia.ts'
-import { pinsvcApiSchema, restApiSchema } from './http-api.ts'
-import { ipfsHttpSchema } from './ipfs-http.ts'
-import { ipfsProxySchema } from './ipfs-proxy.ts'
-import type { JsonObject } from './json.ts'
-import { metricsSchema, tracingSchema } from './observations.ts'
-import { raftSchema } from './raft.ts'
-import type { Fields, Schema, SchemaValues } from './schema.ts'
-import { keyOf, variableOf } from './schema.ts'
+} from './sections/components.ts'
+import { crdtSchema } from './sections/crdt.ts'
+import { foreignEngines, foreignSchema, leveldbSchema } from './sections/datastore.ts'
+import { heliaSchema } from './sections/helia.ts'
+import { pinsvcApiSchema, restApiSchema } from './sections/http-api.ts'
+import { ipfsHttpSchema } from './sections/ipfs-http.ts'
+import { ipfsProxySchema } from './sections/ipfs-proxy.ts'
+import { metricsSchema, tracingSchema } from './sections/observations.ts'
+import { raftSchema } from './sections/raft.ts'
 
 export interface Section {
   readonly schema: Schema<Fields>

@@ -1,14 +1,14 @@
 /** A configuration that lives at a URL: `{"source": "https://…"}`. */
-import { concat } from '../bytes.ts'
+import { withTimeout } from '../async/signals.ts'
 import type { AbortOptions } from '../component.ts'
 import { errorText, systemClock } from '../component.ts'
+import { withoutLogin } from '../encoding/basic-auth.ts'
+import { concat } from '../encoding/bytes.ts'
+import { isObject, spellingOf } from '../encoding/object-fields.ts'
 import { InvalidConfigError } from '../errors.ts'
-import { isObject, spellingOf } from '../input/field.ts'
 import { decodeText, parseJsonText } from '../input/text.ts'
-import { withoutLogin } from '../login-header.ts'
-import { withTimeout } from '../signals.ts'
 import type { Json, JsonObject } from './json.ts'
-import { typeName } from './schema.ts'
+import { typeName } from './schema/schema.ts'
 
 const maxBytes = 4 * 2 ** 20
 

@@ -1,9 +1,9 @@
 /** What of a changed configuration a running peer takes over, and what waits for its next start. */
-import { isObject } from '../input/field.ts'
+import { isObject } from '../encoding/object-fields.ts'
 import type { Config } from './config.ts'
 import { encodeConfig } from './encode.ts'
-import type { HttpApiConfig } from './http-api.ts'
 import type { Json } from './json.ts'
+import type { HttpApiConfig } from './sections/http-api.ts'
 
 export interface TakenOver {
   /** What the peer runs with now. */

@@ -1,11 +1,11 @@
 /** Announcements of heads. */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
 import type { CID } from 'multiformats/cid'
-import { cidOfBytes } from '../cid-bytes.ts'
 import { errorText } from '../component.ts'
+import { cidOfBytes } from '../encoding/cid-bytes.ts'
+import { countFields } from '../encoding/protobuf-fields.ts'
 import { DecodeError } from '../errors.ts'
 import { type CRDTBroadcast, CRDTBroadcastSchema, HeadSchema } from './crdt_pb.ts'
-import { countFields } from './fields.ts'
 import { maxBroadcastBytes, maxLinks } from './limits.ts'
 
 export const encodeBroadcast = (heads: readonly CID[]): Uint8Array =>

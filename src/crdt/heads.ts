@@ -1,6 +1,6 @@
 /** The roots of the DAG: merged blocks that no merged block links to. Pure. */
 import type { CID } from 'multiformats/cid'
-import { compareBytes } from '../bytes.ts'
+import { compareBytes } from '../encoding/bytes.ts'
 import type { DeltaBlock } from './block.ts'
 import { maxPriority } from './limits.ts'
 

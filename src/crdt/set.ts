@@ -1,5 +1,5 @@
 /** The add-wins set behind the pinset. Pure: it takes the state of a key and a change, and returns the new state. */
-import { compareBytes } from '../bytes.ts'
+import { compareBytes } from '../encoding/bytes.ts'
 import type { DeltaBlock } from './block.ts'
 
 /** An element that no tombstone has taken away. */

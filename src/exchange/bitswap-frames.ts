@@ -1,5 +1,5 @@
 /** Messages on a bitswap stream: each after its length as a varint. */
-import { concat } from '../bytes.ts'
+import { concat } from '../encoding/bytes.ts'
 import { DecodeError } from '../errors.ts'
 
 const maxLengthBytes = 4

@@ -1,14 +1,14 @@
 /** What goes to one peer. Wants are grouped, and answers are read from the store only when there is room for them. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
+import { TimeoutError, withTimeout } from '../async/signals.ts'
 import type { AbortOptions, Clock, Logger } from '../component.ts'
 import { errorText, timeSince } from '../component.ts'
-import { TimeoutError, withTimeout } from '../signals.ts'
+import type { LocalBlocks } from '../ipfs/block-exchange.ts'
 import type { ByteStream, Transport } from '../transport/transport.ts'
 import { frameMessage } from './bitswap-frames.ts'
 import type { BitswapMessage, BitswapProtocol, BlockEntry, WantEntry } from './bitswap-message.ts'
 import { bitswapProtocols, emptyMessage, encodeMessage, maxWants, prefixOf } from './bitswap-message.ts'
-import type { LocalBlocks } from './exchange.ts'
 
 /** Bytes of blocks after which a message is sent off. */
 const messageSize = 1_048_576

@@ -2,12 +2,12 @@
 import type { PeerId } from '@libp2p/interface'
 import { base64 } from 'multiformats/bases/base64'
 import type { CID } from 'multiformats/cid'
-import { backoffTime } from '../backoff.ts'
+import { backoffTime } from '../async/backoff.ts'
+import { onAbort, pauseFor } from '../async/signals.ts'
 import type { Clock } from '../component.ts'
 import { timeSince } from '../component.ts'
-import { onAbort, pauseFor } from '../signals.ts'
+import type { FetchOptions } from '../ipfs/block-exchange.ts'
 import type { BitswapPeer } from './bitswap-peer.ts'
-import type { FetchOptions } from './exchange.ts'
 
 export interface BitswapWantsOptions {
   readonly inFlight: number

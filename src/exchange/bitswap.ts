@@ -1,17 +1,17 @@
 /** The exchange of CRDT blocks between members, Go's included: `/ipfs/bitswap` without any routing. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
+import { onAbort } from '../async/signals.ts'
 import type { Clock, ComponentLogger, Logger } from '../component.ts'
 import { errorText, systemClock } from '../component.ts'
+import { HeldBytes } from '../encoding/receive-budget.ts'
 import { DecodeError } from '../errors.ts'
-import { HeldBytes } from '../held-bytes.ts'
-import { onAbort } from '../signals.ts'
+import type { BlockExchange, FetchOptions, LocalBlocks } from '../ipfs/block-exchange.ts'
 import type { ByteStream, Transport } from '../transport/transport.ts'
 import { readMessages } from './bitswap-frames.ts'
 import { type BitswapMessage, bitswapProtocols, decodeMessage, hashBlock, maxMessageSize } from './bitswap-message.ts'
 import { BitswapPeer } from './bitswap-peer.ts'
 import { BitswapWants } from './bitswap-wants.ts'
-import type { BlockExchange, FetchOptions, LocalBlocks } from './exchange.ts'
 
 export interface BitswapComponents {
   readonly transport: Pick<

@@ -1,8 +1,8 @@
 /** Frames of `/pinswarm/content/1.0.0`, the exchange of content between members of ours: docs/protocol.md. */
 import type { CID } from 'multiformats/cid'
-import { cidOfBytes } from '../cid-bytes.ts'
+import { cidOfBytes } from '../encoding/cid-bytes.ts'
+import { frame } from '../encoding/frames.ts'
 import { DecodeError } from '../errors.ts'
-import { frame } from '../frames.ts'
 import { maxBlockSize } from '../ipfs/block.ts'
 import { hashOf, hasLength } from '../ipfs/hashes.ts'
 

@@ -1,17 +1,17 @@
 /** Answers members that ask for blocks of the IPFS behind this peer. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
+import { Semaphore } from '../async/semaphore.ts'
+import { alarm, onAbort } from '../async/signals.ts'
 import type { Clock, Logger } from '../component.ts'
 import { asError } from '../component.ts'
+import { framesOf } from '../encoding/frames.ts'
 import { DecodeError } from '../errors.ts'
-import { framesOf } from '../frames.ts'
+import type { LocalBlocks } from '../ipfs/block-exchange.ts'
 import { maxBlockSize } from '../ipfs/block.ts'
-import { Semaphore } from '../semaphore.ts'
-import { alarm, onAbort } from '../signals.ts'
 import type { ByteStream } from '../transport/transport.ts'
 import type { ContentAnswer, ContentRequest, Want } from './content-frames.ts'
 import { decodeRequest, encodeAnswer, maxRequestLength } from './content-frames.ts'
-import type { LocalBlocks } from './exchange.ts'
 
 /** Blocks read ahead of the one that is being sent. */
 const readAhead = 4

@@ -1,18 +1,18 @@
 /** Asks one member for blocks over one stream: what is asked at the same time travels together, answers come in order. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
-import { Backoff } from '../backoff.ts'
+import { Backoff } from '../async/backoff.ts'
+import { onAbort, withTimeout } from '../async/signals.ts'
+import { TokenBucket } from '../async/token-bucket.ts'
 import type { Clock } from '../component.ts'
 import { asError } from '../component.ts'
-import { framesOf } from '../frames.ts'
+import { framesOf } from '../encoding/frames.ts'
+import type { FetchOptions } from '../ipfs/block-exchange.ts'
 import { matchesCid } from '../ipfs/block.ts'
 import { BlockMismatchError } from '../ipfs/errors.ts'
-import { onAbort, withTimeout } from '../signals.ts'
-import { TokenBucket } from '../token-bucket.ts'
 import type { ByteStream, Transport } from '../transport/transport.ts'
 import type { ContentAnswer, Want } from './content-frames.ts'
 import { contentProtocol, decodeAnswer, encodeRequest, maxAnswerLength, maxCids } from './content-frames.ts'
-import type { FetchOptions } from './exchange.ts'
 
 interface Question {
   readonly cid: CID

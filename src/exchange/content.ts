@@ -4,17 +4,17 @@
  */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
-import { backoffTime } from '../backoff.ts'
+import { backoffTime } from '../async/backoff.ts'
+import { withAnySignal } from '../async/signals.ts'
 import type { Clock, ComponentLogger, Logger } from '../component.ts'
 import { systemClock, timeSince } from '../component.ts'
+import type { BlockExchange, FetchOptions, LocalBlocks } from '../ipfs/block-exchange.ts'
 import { BlockMismatchError } from '../ipfs/errors.ts'
-import { withAnySignal } from '../signals.ts'
 import type { Transport } from '../transport/transport.ts'
 import type { ContentAnswer, Want } from './content-frames.ts'
 import { contentProtocol, isAskable } from './content-frames.ts'
 import { Rooms, serveContent } from './content-server.ts'
 import { ContentSession } from './content-session.ts'
-import type { BlockExchange, FetchOptions, LocalBlocks } from './exchange.ts'
 
 export interface ContentComponents {
   readonly transport: Transport

@@ -1,7 +1,7 @@
 /** Blocks of several sources that one exchange serves. Each replica of a peer adds its own. */
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../component.ts'
-import type { LocalBlocks } from './exchange.ts'
+import type { LocalBlocks } from '../ipfs/block-exchange.ts'
 
 export class ServedBlocks implements LocalBlocks {
   readonly #sources: LocalBlocks[] = []

@@ -5,8 +5,8 @@
 import { base58btc } from 'multiformats/bases/base58'
 import { decode } from 'multiformats/hashes/digest'
 import { errorText } from '../component.ts'
+import { decodeCid, foreignCharacter } from '../encoding/content-name.ts'
 import { DecodeError } from '../errors.ts'
-import { decodeCid, foreignCharacter } from './content-name.ts'
 
 const keyCodec = 0x72
 const identity = 0x00

@@ -1,5 +1,5 @@
 /** Text out of files: whatever an editor saved it as is read by its mark, or refused by name, and never garbled. */
-import { concat } from '../bytes.ts'
+import { concat } from '../encoding/bytes.ts'
 import { InvalidValueError } from '../errors.ts'
 import type { Place } from './json-place.ts'
 import { faultIn } from './json-place.ts'

@@ -1,6 +1,6 @@
 import type { CID } from 'multiformats/cid'
+import { abortWith } from '../async/signals.ts'
 import { longestTimer } from '../component.ts'
-import { abortWith } from '../signals.ts'
 import { PinTimeoutError } from './errors.ts'
 
 /**

@@ -5,7 +5,7 @@
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { base64url } from 'multiformats/bases/base64'
-import { addressOfText, peerIdOfText } from '../address-text.ts'
+import { addressOfText, peerIdOfText } from '../encoding/parse-address.ts'
 
 /** `member` may change the pinset where it is trusted; `reader` only follows. */
 export type JoinRole = 'member' | 'reader'

@@ -4,7 +4,7 @@
  * processes that run, both names go on being heard.
  */
 import type { PeerId } from '@libp2p/interface'
-import { LruMap } from '../lru-map.ts'
+import { LruMap } from '../collections/bounded-map.ts'
 
 interface Span {
   readonly first: number

@@ -1,6 +1,6 @@
 /** Metrics as they travel on the `monitor.metrics` topic. */
+import { decode, encode } from '../encoding/msgpack/msgpack.ts'
 import { DecodeError } from '../errors.ts'
-import { decode, encode } from '../rpc/msgpack.ts'
 import { metric as metricSchema } from '../rpc/types.ts'
 import type { Metric } from './metric.ts'
 

@@ -1,6 +1,6 @@
 /** The last metrics of every peer, bounded so that no member can fill our memory. */
 import type { PeerId } from '@libp2p/interface'
-import { compareBytes } from '../bytes.ts'
+import { compareBytes } from '../encoding/bytes.ts'
 import type { Metric } from './metric.ts'
 
 /** Limits on what others may make us keep. */

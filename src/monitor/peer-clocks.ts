@@ -5,7 +5,7 @@
  * member may set another interval. The interval follows from the expiries of successive pings.
  */
 import type { PeerId } from '@libp2p/interface'
-import { LruMap } from '../lru-map.ts'
+import { LruMap } from '../collections/bounded-map.ts'
 import type { Metric } from './metric.ts'
 
 /** The clock of one member. */

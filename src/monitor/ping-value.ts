@@ -1,10 +1,10 @@
 /** The JSON that a `ping` metric carries; absent fields are unknown. */
 import type { PeerId } from '@libp2p/interface'
-import { addressesAmong, peerIdOfText } from '../address-text.ts'
+import { nilList } from '../encoding/go/nil.ts'
+import { stringifyGo } from '../encoding/go/stringify.ts'
+import { isAmount, isObject } from '../encoding/object-fields.ts'
+import { addressesAmong, peerIdOfText } from '../encoding/parse-address.ts'
 import { DecodeError } from '../errors.ts'
-import { isAmount, isObject } from '../input/field.ts'
-import { stringifyGo } from '../pin/go-json.ts'
-import { nilList } from '../pin/nil.ts'
 import type { PingValue } from './metric.ts'
 
 const maxPingLength = 256 * 1024

@@ -2,7 +2,7 @@
 import type { PeerId } from '@libp2p/interface'
 import type { AbortOptions, Clock, ComponentLogger, Logger } from '../component.ts'
 import { errorText, every, silentLogger, systemClock, timeSince } from '../component.ts'
-import { limitedLog } from '../limited-log.ts'
+import { limitedLog } from '../observations/rate-limited-log.ts'
 import type { PubSubMessage, Transport } from '../transport/transport.ts'
 import { FailureDetector } from './failure-detector.ts'
 import { Instances } from './instances.ts'

@@ -2,7 +2,7 @@
 import type { PeerId } from '@libp2p/interface'
 import { blake2b } from '@noble/hashes/blake2.js'
 import type { CID } from 'multiformats/cid'
-import { peerIdToBytes } from './peer-ids.ts'
+import { peerIdToBytes } from '../encoding/peer-ids.ts'
 
 const hash = (bytes: Uint8Array): Uint8Array => blake2b(bytes, { dkLen: 32 })
 

@@ -1,8 +1,8 @@
 /** Names of pins in the pinset. */
 import { base32upper } from 'multiformats/bases/base32'
 import { CID } from 'multiformats/cid'
-import { cidOfBytes } from '../cid-bytes.ts'
 import { errorText } from '../component.ts'
+import { cidOfBytes } from '../encoding/cid-bytes.ts'
 import { DecodeError } from '../errors.ts'
 
 const maxKeyLength = 1024

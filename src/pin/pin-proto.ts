@@ -1,12 +1,12 @@
 /** The value of a pin in the pinset: protobuf, byte for byte as the Go peers write it. */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
 import type { CID } from 'multiformats/cid'
-import { cidOfBytes } from '../cid-bytes.ts'
 import { errorText } from '../component.ts'
+import { cidOfBytes } from '../encoding/cid-bytes.ts'
+import { nilList, nilMap } from '../encoding/go/nil.ts'
+import { maxTime } from '../encoding/go/time.ts'
+import { allocationsFromBytes, multiaddrFromBytes, peerIdToBytes } from '../encoding/peer-ids.ts'
 import { DecodeError } from '../errors.ts'
-import { maxTime } from './go-time.ts'
-import { nilList, nilMap } from './nil.ts'
-import { allocationsFromBytes, multiaddrFromBytes, peerIdToBytes } from './peer-ids.ts'
 import { modeOf, type Pin, pinTypes } from './pin.ts'
 import {
   MetadataSchema,

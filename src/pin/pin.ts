@@ -2,7 +2,7 @@
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
-import { nilList } from './nil.ts'
+import { nilList } from '../encoding/go/nil.ts'
 
 /** REST names. On RPC a bit flag, in protobuf its index: see `pinTypes`. */
 export type PinType = 'bad-type' | 'pin' | 'meta-pin' | 'clusterdag-pin' | 'shard-pin'

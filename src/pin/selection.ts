@@ -1,6 +1,6 @@
 /** Which pins a listing is about: what they say of themselves, and where in the order of keys it begins and ends. */
 import type { CID } from 'multiformats/cid'
-import { stringifyGo } from './go-json.ts'
+import { stringifyGo } from '../encoding/go/stringify.ts'
 import { spellings } from './names.ts'
 
 /** What a pin says of itself. */

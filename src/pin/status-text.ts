@@ -2,8 +2,8 @@
  * JSON texts of a pin's status, for listings of millions: what a pin says of itself is cut out of its stored line,
  * and what a peer says of it is put behind, without values in between.
  */
-import { stringifyGo } from './go-json.ts'
-import { formatGoTime } from './go-time.ts'
+import { stringifyGo } from '../encoding/go/stringify.ts'
+import { formatGoTime } from '../encoding/go/time.ts'
 import type { PinInfoShort, PinSummary } from './pin-info.ts'
 import { metadataToJson, type PinJson } from './pin-json.ts'
 

@@ -1,7 +1,7 @@
 /** Stored form of what a log says of a key, with the part that listings need. */
-import { concat } from '../bytes.ts'
+import { concat } from '../encoding/bytes.ts'
+import { readVarint, varintBytes } from '../encoding/varint.ts'
 import { DecodeError } from '../errors.ts'
-import { readVarint, varintBytes } from './varint.ts'
 import type { Part } from './view.ts'
 
 /** The current value of a key. In Raft it has no id, and its priority is the index in the log. */

@@ -5,8 +5,8 @@ import type { DeltaBlock } from '../crdt/block.ts'
 import type { Measures } from '../observations/measures.ts'
 import type { TracePlace, Tracer } from '../observations/tracer.ts'
 import { traced } from '../observations/tracer.ts'
-import type { Change, Operation } from './operations.ts'
-import type { Commit, StoredReplica } from './stored-replica.ts'
+import type { Change, Operation } from './store/operations.ts'
+import type { Commit, StoredReplica } from './store/stored-replica.ts'
 
 /** `crdt.batching`; off unless both size and age are above 0. */
 export interface BatchingOptions {

@@ -1,7 +1,7 @@
 /** What the parts of rewards share. */
 import type { PeerContext } from '../cluster/components.ts'
 import type { Store } from '../store/store.ts'
-import type { Ledger } from './ledger/ledger.ts'
+import type { Ledger } from './ledger.ts'
 import type { Community } from './ledger/records.ts'
 import type { RewardsClient } from './protocol.ts'
 

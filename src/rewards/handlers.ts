@@ -1,10 +1,10 @@
 /** What this peer answers on the protocol of rewards, and to whom. */
-import { Backoff } from '../backoff.ts'
+import { Backoff } from '../async/backoff.ts'
 import { trackerStatusBits } from '../pin/status.ts'
 import type { Auditor } from './audit/auditor.ts'
 import { troubledBits } from './audit/provers.ts'
+import type { Desk } from './claim-intake.ts'
 import type { RewardsContext } from './context.ts'
-import type { Desk } from './desk.ts'
 import { RewardsError } from './errors.ts'
 import { cidsInFrame, type Handlers } from './protocol.ts'
 import type { TreeStore } from './slices/tree-store.ts'

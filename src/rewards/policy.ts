@@ -2,9 +2,9 @@
 import { base64 } from 'multiformats/bases/base64'
 import type { CID } from 'multiformats/cid'
 import * as v from 'valibot'
+import { decodeCid } from '../encoding/content-name.ts'
+import { isObject } from '../encoding/object-fields.ts'
 import { DecodeError } from '../errors.ts'
-import { decodeCid } from '../input/content-name.ts'
-import { isObject } from '../input/field.ts'
 import { cidText, listOf, peerText, shaped, whole } from './shapes.ts'
 import { adapterNames } from './views.ts'
 

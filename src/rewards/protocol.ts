@@ -1,10 +1,10 @@
 /** `/pinswarm/rewards/1.0.0`: a stream has one request and its answers, each a frame of dag-cbor. */
 import * as dagCbor from '@ipld/dag-cbor'
 import * as v from 'valibot'
-import { peerIdOfText } from '../address-text.ts'
+import { onAbort, withTimeout } from '../async/signals.ts'
 import type { AbortOptions, Clock, Startable } from '../component.ts'
-import { frame, framesOf } from '../frames.ts'
-import { onAbort, withTimeout } from '../signals.ts'
+import { frame, framesOf } from '../encoding/frames.ts'
+import { peerIdOfText } from '../encoding/parse-address.ts'
 import type { ByteStream, Transport } from '../transport/transport.ts'
 import { RewardsError } from './errors.ts'
 import {

@@ -1,6 +1,6 @@
 /** Reads the ledger for people. */
+import { within } from '../async/signals.ts'
 import type { AbortOptions } from '../component.ts'
-import { within } from '../signals.ts'
 import { sum } from './amounts.ts'
 import type { Journal } from './audit/journal.ts'
 import type { RewardsContext } from './context.ts'

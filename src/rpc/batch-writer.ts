@@ -1,7 +1,7 @@
 /** Joins small values into larger writes, so that a listing of a million entries does not take a million packets. */
 import { Uint8ArrayList } from 'uint8arraylist'
-import { concat } from '../bytes.ts'
 import type { AbortOptions } from '../component.ts'
+import { concat } from '../encoding/bytes.ts'
 import type { ByteStream } from '../transport/transport.ts'
 
 const flushBytes = 16 * 1024

@@ -1,9 +1,9 @@
 /** Limits what each caller may have running at once. Further calls wait, and beyond another limit they are refused. */
 import type { PeerId } from '@libp2p/interface'
+import { Semaphore } from '../async/semaphore.ts'
+import { alarm } from '../async/signals.ts'
 import type { Clock } from '../component.ts'
-import { HeldBytes } from '../held-bytes.ts'
-import { Semaphore } from '../semaphore.ts'
-import { alarm } from '../signals.ts'
+import { HeldBytes } from '../encoding/receive-budget.ts'
 import type { RpcMethodName } from './methods.ts'
 
 /** Limits on what one caller, and all of them, can make this peer do and hold. */

@@ -1,19 +1,19 @@
 /** Calls other peers, one stream per call; calls to ourselves go straight to our handlers. */
 import type { PeerId } from '@libp2p/interface'
+import { anySignal, onAbort } from '../async/signals.ts'
 import { type AbortOptions, asError, type Clock, systemClock } from '../component.ts'
+import { decode, encodeAfter } from '../encoding/msgpack/msgpack.ts'
+import { ValueReader } from '../encoding/msgpack/value-reader.ts'
 import { DecodeError, RpcError } from '../errors.ts'
-import { anySignal, onAbort } from '../signals.ts'
 import type { ByteStream, Transport } from '../transport/transport.ts'
 import { finish } from './finish.ts'
 import { joinReport } from './gc-report.ts'
 import { callHeader, type InParts, type MethodSchema, methodSchemas } from './method-schemas.ts'
 import type { RpcCallName, RpcMethodName, RpcMethods, RpcStreamName, RpcUnaryName } from './methods.ts'
-import { decode, encodeAfter } from './msgpack.ts'
 import type { RpcClient, RpcHandlers, StreamHandler, UnaryHandler } from './rpc.ts'
 import { rpcProtocol } from './rpc.ts'
 import { type Arguments, Sending, unlessSilent } from './sending.ts'
 import { response } from './types.ts'
-import { ValueReader } from './value-reader.ts'
 
 const maxHeader = 256 * 1024
 /** How long a peer may take to close a stream whose reply is in, in ms. */

@@ -1,9 +1,9 @@
 /** The end of a call: both sides close the stream, and the wait for the other side is limited. */
+import { alarm } from '../async/signals.ts'
 import type { Clock } from '../component.ts'
 import { asError } from '../component.ts'
-import { alarm } from '../signals.ts'
+import type { ValueReader } from '../encoding/msgpack/value-reader.ts'
 import type { ByteStream } from '../transport/transport.ts'
-import type { ValueReader } from './value-reader.ts'
 
 /**
  * Resets the stream when `work` makes no progress for `ms`. Time begins anew with each call of what it gets. It begins

@@ -3,12 +3,23 @@
  * be many millions, so it is written and read in parts. Each part is a report with some of the keys, and the last one
  * has the error.
  */
-import { concat } from '../bytes.ts'
 import type { RepoGc } from '../cluster/types.ts'
+import { concat } from '../encoding/bytes.ts'
+import {
+  cid,
+  decode,
+  encode,
+  encodeParts,
+  list,
+  optional,
+  peerId,
+  type Schema,
+  str,
+  struct
+} from '../encoding/msgpack/msgpack.ts'
+import type { ValueReader } from '../encoding/msgpack/value-reader.ts'
 import { DecodeError } from '../errors.ts'
 import type { RepoGcKey } from '../ipfs/ipfs.ts'
-import { cid, decode, encode, encodeParts, list, optional, peerId, type Schema, str, struct } from './msgpack.ts'
-import type { ValueReader } from './value-reader.ts'
 
 const gcKey: Schema<RepoGcKey> = struct<RepoGcKey>('IPFSRepoGC', { key: ['k', optional(cid)], error: ['e', str] })
 const reportWith = <Keys>(keys: Schema<Keys>) =>

@@ -2,12 +2,24 @@
  * How each method's arguments and replies look on the wire, and how large they may be. Covers every method of
  * RpcMethods.
  */
+import {
+  bool,
+  cid,
+  empty,
+  encode,
+  int,
+  list,
+  optional,
+  peerId,
+  type Schema,
+  str,
+  struct
+} from '../encoding/msgpack/msgpack.ts'
+import type { ValueReader } from '../encoding/msgpack/value-reader.ts'
 import { DecodeError } from '../errors.ts'
 import { encodeReport, readReport, repoGc } from './gc-report.ts'
 import type { RepoGcRequest, RpcMethodName, RpcMethods, RpcStreamName, RpcUnaryName } from './methods.ts'
-import { bool, cid, empty, encode, int, list, optional, peerId, type Schema, str, struct } from './msgpack.ts'
 import { nodeWithMeta, peerInfo, pin, pinInfo, repoStat, serviceId, version } from './types.ts'
-import type { ValueReader } from './value-reader.ts'
 
 /** One method on the wire. */
 export interface MethodSchema<M extends RpcMethodName> {

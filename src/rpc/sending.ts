@@ -1,11 +1,11 @@
 /** The caller's side of a stream call: it sends the arguments, and gives up on a peer that neither reads nor answers. */
 import { asError, type Clock } from '../component.ts'
+import { encodeParts } from '../encoding/msgpack/msgpack.ts'
 import type { ByteStream } from '../transport/transport.ts'
 import { BatchWriter } from './batch-writer.ts'
 import { orReset } from './finish.ts'
 import { callHeader, type MethodSchema, methodSchemas } from './method-schemas.ts'
 import type { RpcMethods, RpcStreamName } from './methods.ts'
-import { encodeParts } from './msgpack.ts'
 
 export type Arguments<M extends RpcStreamName> =
   | Iterable<RpcMethods[M]['argument']>

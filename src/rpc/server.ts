@@ -2,12 +2,14 @@
  * Serves `/ipfscluster/1.0/rpc`. Each call has its own stream, and the caller's rights are checked before its arguments
  * are read.
  */
+import { onAbort } from '../async/signals.ts'
 import { type Clock, type ComponentLogger, errorText, type Logger, systemClock } from '../component.ts'
 import type { Trust } from '../consensus/consensus.ts'
+import { decode, encode, encodeAfter } from '../encoding/msgpack/msgpack.ts'
+import { ValueReader } from '../encoding/msgpack/value-reader.ts'
 import { RpcError } from '../errors.ts'
 import type { SpanOptions, Tracer } from '../observations/tracer.ts'
 import { traced, tracedEach } from '../observations/tracer.ts'
-import { onAbort } from '../signals.ts'
 import type { ByteStream, Transport } from '../transport/transport.ts'
 import { BatchWriter } from './batch-writer.ts'
 import { type Caller, type CallerLimits, Callers, type Lent, type Place } from './callers.ts'
@@ -21,11 +23,9 @@ import {
   type RpcStreamName,
   type RpcUnaryName
 } from './methods.ts'
-import { decode, encode, encodeAfter } from './msgpack.ts'
 import type { CallContext, RpcHandlers, StreamHandler, UnaryHandler } from './rpc.ts'
 import { rpcProtocol } from './rpc.ts'
 import { response, type ServiceId, serviceId } from './types.ts'
-import { ValueReader } from './value-reader.ts'
 
 const maxServiceId = 1024
 const maxNames = 256

@@ -1,11 +1,5 @@
 /** Schemas of every type that travels on RPC and the metrics topic. */
 import type { PeerInfo } from '../cluster/types.ts'
-import type { IpfsId, RepoStat } from '../ipfs/ipfs.ts'
-import type { Metric } from '../monitor/metric.ts'
-import type { PinInfo } from '../pin/pin-info.ts'
-import { type Pin, type PinMode, type PinType, pinTypeFlag, pinTypes } from '../pin/pin.ts'
-import { statusFromBits, type TrackerStatus, trackerStatusBits } from '../pin/status.ts'
-import type { NodeWithMeta } from './methods.ts'
 import {
   bool,
   bytes,
@@ -26,7 +20,13 @@ import {
   time,
   uint,
   uint64
-} from './msgpack.ts'
+} from '../encoding/msgpack/msgpack.ts'
+import type { IpfsId, RepoStat } from '../ipfs/ipfs.ts'
+import type { Metric } from '../monitor/metric.ts'
+import type { PinInfo } from '../pin/pin-info.ts'
+import { type Pin, type PinMode, type PinType, pinTypeFlag, pinTypes } from '../pin/pin.ts'
+import { statusFromBits, type TrackerStatus, trackerStatusBits } from '../pin/status.ts'
+import type { NodeWithMeta } from './methods.ts'
 
 /** One bit on the wire; anything unknown reads as `bad-type`. */
 const pinType: Schema<PinType> = {

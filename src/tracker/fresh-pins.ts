@@ -1,6 +1,6 @@
 /** CIDs of pins that came a moment ago, the newest first; the oldest make way when there are too many. */
 import type { CID } from 'multiformats/cid'
-import { LruMap } from '../lru-map.ts'
+import { LruMap } from '../collections/bounded-map.ts'
 
 export class FreshPins {
   readonly #limit: number

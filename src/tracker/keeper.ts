@@ -11,7 +11,7 @@ import { isAllocatedTo } from '../pin/pin.ts'
 import type { TrackerStatus } from '../pin/status.ts'
 import type { PinsetReader } from '../pinset/pinset.ts'
 import type { Store } from '../store/store.ts'
-import type { RoomMaker } from './room-maker.ts'
+import type { RoomMaker } from './space-reclaimer.ts'
 import type { PinProgress } from './tracker.ts'
 
 /** `remote`: others keep it, and what is here of it goes away. */

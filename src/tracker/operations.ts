@@ -3,10 +3,10 @@
  * pins are read from the pinset.
  */
 import { CID } from 'multiformats/cid'
+import { onAbort } from '../async/signals.ts'
 import { cidKey, textBytes } from '../pin/keys.ts'
 import type { Pin } from '../pin/pin.ts'
 import type { TrackerStatus } from '../pin/status.ts'
-import { onAbort } from '../signals.ts'
 import type { OperationState, OperationType } from './operation.ts'
 import { Operation, statusOf } from './operation.ts'
 import { WaitingOperations } from './waiting.ts'

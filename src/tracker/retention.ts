@@ -3,7 +3,7 @@
  * offline may return with the only copy. If it unpinned that at once, the next garbage collection would delete it.
  */
 import { CID } from 'multiformats/cid'
-import { backoffTime } from '../backoff.ts'
+import { backoffTime } from '../async/backoff.ts'
 import type { AbortOptions, Clock, Logger } from '../component.ts'
 import { errorText } from '../component.ts'
 import type { IpfsConnector } from '../ipfs/ipfs.ts'

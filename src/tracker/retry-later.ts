@@ -1,6 +1,6 @@
 /** A bounded set of failed pins, each with the time of its next attempt. The pause grows with every failure. */
 import type { CID } from 'multiformats/cid'
-import { backoffTime } from '../backoff.ts'
+import { backoffTime } from '../async/backoff.ts'
 import type { Clock } from '../component.ts'
 import type { Pin } from '../pin/pin.ts'
 

@@ -11,14 +11,14 @@ import type { IpfsConnector } from '../ipfs/ipfs.ts'
 import type { Pin } from '../pin/pin.ts'
 import { isAllocatedTo, isEverywhere, pinWith } from '../pin/pin.ts'
 import type { PinsetReader } from '../pinset/pinset.ts'
-import { gather, JointPins } from './joint-pins.ts'
 import type { Keeper } from './keeper.ts'
 import { Leftovers } from './leftovers.ts'
 import type { Operation, OperationState, OperationType } from './operation.ts'
 import type { Operations } from './operations.ts'
+import { gather, JointPins } from './pin-batcher.ts'
 import type { Reports } from './reports.ts'
 import { RetainedError, type Retention } from './retention.ts'
-import type { RoomMaker } from './room-maker.ts'
+import type { RoomMaker } from './space-reclaimer.ts'
 
 export interface WorkersParts {
   readonly peerId: PeerId

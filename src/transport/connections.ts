@@ -3,9 +3,9 @@
  */
 import type { Connection, PeerId } from '@libp2p/interface'
 import type { Libp2p } from 'libp2p'
+import { withTimeout } from '../async/signals.ts'
 import type { Clock } from '../component.ts'
 import { timeSince } from '../component.ts'
-import { withTimeout } from '../signals.ts'
 import { ipOf, isWebRtc } from './addresses.ts'
 
 export interface WaterMarks {

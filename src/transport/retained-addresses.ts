@@ -4,7 +4,7 @@
  */
 import type { Libp2p, PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
-import { LruMap } from '../lru-map.ts'
+import { LruMap } from '../collections/bounded-map.ts'
 import { isLocal, isNamed, isRelayed, withoutPeer } from './addresses.ts'
 
 const maxPeers = 1000

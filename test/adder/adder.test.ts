@@ -4,9 +4,9 @@ import type { AddEntry, AddOptions } from '../../src/adder/adder.ts'
 import { createAdder } from '../../src/adder/unixfs.ts'
 import { silentLogger } from '../../src/component.ts'
 import { FewerCopiesError } from '../../src/errors.ts'
-import { MemoryConnector } from '../../src/ipfs/memory.ts'
 import { defaultPinOptions } from '../../src/pin/pin.ts'
 import { collect, each } from '../contract/ipfs-connector.ts'
+import { MemoryConnector } from '../doubles/memory-connector.ts'
 import rest from '../vectors/rest/rest-api.json' with { type: 'json' }
 import { alpha, beta, bigFile, FakeCluster, file, folder, gamma, recorded, shown, utf8 } from './fake-cluster.ts'
 

@@ -5,12 +5,12 @@ import { sha256 } from 'multiformats/hashes/sha2'
 import type { Added, AddEntry, AddOptions } from '../../src/adder/adder.ts'
 import { createAdder } from '../../src/adder/unixfs.ts'
 import { silentLogger } from '../../src/component.ts'
-import { MemoryConnector } from '../../src/ipfs/memory.ts'
 import type { Pin, PinOptions } from '../../src/pin/pin.ts'
 import { defaultPinOptions } from '../../src/pin/pin.ts'
 import type { NodeWithMeta } from '../../src/rpc/methods.ts'
 import type { RpcClient } from '../../src/rpc/rpc.ts'
 import { collect, each } from '../contract/ipfs-connector.ts'
+import { MemoryConnector } from '../doubles/memory-connector.ts'
 import rest from '../vectors/rest/rest-api.json' with { type: 'json' }
 
 export const alpha = peerIdFromString('12D3KooWFykm5gndKjXgNgAF2shsNfKvoDhEunPQF2XeWSkQrX4H')

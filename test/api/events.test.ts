@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest'
 import { createApi } from '../../src/api/api.ts'
 import type { ApiEvent, EventsRequest } from '../../src/api/client.ts'
 import { ClusterClient, localTransport } from '../../src/api/client.ts'
-import { encodeComment, encodeSentEvent, sentEvents } from '../../src/api/sent-events.ts'
+import { encodeComment, encodeSentEvent, sentEvents } from '../../src/api/http/sse.ts'
 import { ManualClock } from '../contract/values.ts'
 import { alpha, beta, MemoryCluster } from './memory-cluster.ts'
 

@@ -10,12 +10,12 @@ import {
   graphToJson,
   repoGcFromJson
 } from '../../src/api/json/cluster.ts'
-import type { Json } from '../../src/api/json/json.ts'
-import { encodeJson, parseJson } from '../../src/api/json/json.ts'
 import { alertFromJson, alertToJson, metricFromJson, metricToJson } from '../../src/api/json/metric.ts'
 import { peerInfoFromJson, peerInfoToJson } from '../../src/api/json/peer.ts'
 import { globalPinInfoFromJson, globalPinInfoToJson } from '../../src/api/json/status.ts'
-import { stringifyGo } from '../../src/pin/go-json.ts'
+import type { Json } from '../../src/encoding/go/json.ts'
+import { encodeJson, parseJson } from '../../src/encoding/go/json.ts'
+import { stringifyGo } from '../../src/encoding/go/stringify.ts'
 import recorded from '../vectors/rest/rest-api.json' with { type: 'json' }
 import { MemoryCluster } from './memory-cluster.ts'
 

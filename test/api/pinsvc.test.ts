@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { CID } from 'multiformats/cid'
 import { expect, test } from 'vitest'
-import { loginWith } from '../../src/api/auth.ts'
+import { loginWith } from '../../src/api/auth/auth.ts'
 import { createPinsvcApi } from '../../src/api/pinsvc/pinsvc.ts'
 import { pinsvcRoutes } from '../../src/api/pinsvc/routes.ts'
 import type { ServiceOptions } from '../../src/api/service.ts'

@@ -2,11 +2,11 @@
 import fc from 'fast-check'
 import { CID } from 'multiformats/cid'
 import { describe, expect, test } from 'vitest'
+import type { ApiRequest } from '../../src/api/http/response.ts'
+import { ApiResponse } from '../../src/api/http/response.ts'
 import type { ProxyOptions } from '../../src/api/proxy/proxy.ts'
 import { createProxy } from '../../src/api/proxy/proxy.ts'
 import { parseTarget } from '../../src/api/proxy/target.ts'
-import type { ApiRequest } from '../../src/api/response.ts'
-import { ApiResponse } from '../../src/api/response.ts'
 import recorded from '../vectors/rest/ipfs-proxy.json' with { type: 'json' }
 import { leaveOncePinned, MemoryCluster } from './memory-cluster.ts'
 

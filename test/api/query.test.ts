@@ -1,6 +1,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { pinQuery, selectionQuery } from '../../src/api/client/query.ts'
+import { parseRange } from '../../src/api/http/range.ts'
 import {
   choice,
   cidParameter,
@@ -12,7 +13,6 @@ import {
   pinTypesFilter,
   statusFilter
 } from '../../src/api/query.ts'
-import { parseRange } from '../../src/api/range.ts'
 import { alpha, beta } from './memory-cluster.ts'
 
 const now = Date.parse('2026-11-22T20:00:00Z')

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
-import { encodeJson } from '../../src/api/json/json.ts'
+import { withPulse } from '../../src/api/http/keep-alive.ts'
 import type { GcPart } from '../../src/api/json/repo-gc.ts'
 import { repoGcText } from '../../src/api/json/repo-gc.ts'
-import { withPulse } from '../../src/api/pulse.ts'
+import { encodeJson } from '../../src/encoding/go/json.ts'
 import { collect, ManualClock } from '../contract/values.ts'
 
 const parts: readonly GcPart[] = [

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import type { Api } from '../../src/api/api.ts'
 import { createApi } from '../../src/api/api.ts'
-import type { ApiResponse } from '../../src/api/response.ts'
+import type { ApiResponse } from '../../src/api/http/response.ts'
 import recorded from '../vectors/rest/rest-api.json' with { type: 'json' }
 import { MemoryCluster } from './memory-cluster.ts'
 

@@ -3,7 +3,7 @@
  * Peers are processes of their own, tabs are profiles of their own, everything on this machine's loopback.
  */
 import { mkdir } from 'node:fs/promises'
-import { buildWebui } from '../../node/build-webui.ts'
+import { buildWebui } from '../../node/build/build-webui.ts'
 import { benchContent, benchTabs } from './browser/content.ts'
 import { Figures } from './browser/figures.ts'
 import { benchMember } from './browser/member.ts'

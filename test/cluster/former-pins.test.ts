@@ -3,11 +3,11 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import type { FormerChoice } from '../../src/cluster/former-pins.ts'
 import { addFormerPins, chooseForFormer, formerPins, openFormerPins } from '../../src/cluster/former-pins.ts'
 import { silentLogger } from '../../src/component.ts'
-import { MemoryConnector } from '../../src/ipfs/memory.ts'
 import type { Pin } from '../../src/pin/pin.ts'
 import { pinWith } from '../../src/pin/pin.ts'
 import { MemoryStore } from '../../src/store/memory.ts'
 import { collect, testCid, testPeer } from '../contract/values.ts'
+import { MemoryConnector } from '../doubles/memory-connector.ts'
 import { TestCluster } from './test-cluster.ts'
 
 async function* iterate (pins: readonly Pin[]): AsyncGenerator<Pin> {

@@ -2,12 +2,12 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { Config } from '../../src/config/config.ts'
 import { defaultConfig } from '../../src/config/config.ts'
-import { isSynced } from '../../src/config/datastore.ts'
 import { decodeConfig, readConfig } from '../../src/config/decode.ts'
 import { configText, encodeConfig } from '../../src/config/encode.ts'
 import { applyEnvironment } from '../../src/config/environment.ts'
-import { findingText } from '../../src/config/finding.ts'
 import type { Json, JsonObject } from '../../src/config/json.ts'
+import { findingText } from '../../src/config/schema/diagnostics.ts'
+import { isSynced } from '../../src/config/sections/datastore.ts'
 import goCrdt from '../vectors/ctl/service-crdt.json' with { type: 'json' }
 import goRaft from '../vectors/ctl/service-raft.json' with { type: 'json' }
 

@@ -6,10 +6,10 @@ import { decodeConfig } from '../../src/config/decode.ts'
 import { encodeConfig } from '../../src/config/encode.ts'
 import { applyEnvironment } from '../../src/config/environment.ts'
 import type { Json, JsonObject } from '../../src/config/json.ts'
-import type { Field, Fields, Schema } from '../../src/config/schema.ts'
-import { keyOf } from '../../src/config/schema.ts'
+import type { Field, Fields, Schema } from '../../src/config/schema/schema.ts'
+import { keyOf } from '../../src/config/schema/schema.ts'
 import { sections } from '../../src/config/sections.ts'
-import { formatDuration } from '../../src/pin/go-duration.ts'
+import { formatDuration } from '../../src/encoding/go/duration.ts'
 
 interface Key {
   readonly path: readonly string[]

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { configForGo } from '../../src/config/for-go.ts'
-import type { Fields, Schema } from '../../src/config/schema.ts'
-import { isSchema, keyOf } from '../../src/config/schema.ts'
+import type { Fields, Schema } from '../../src/config/schema/schema.ts'
+import { isSchema, keyOf } from '../../src/config/schema/schema.ts'
 import { sections } from '../../src/config/sections.ts'
 import goCrdt from '../vectors/ctl/service-crdt.json' with { type: 'json' }
 import goRaft from '../vectors/ctl/service-raft.json' with { type: 'json' }

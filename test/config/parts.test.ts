@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { sizeKind } from '../../src/config/kinds.ts'
+import { sizeKind } from '../../src/config/schema/value-types.ts'
 import { fetchSource, parseDocument, sourceOf } from '../../src/config/source.ts'
 
 test('sizes', () => {

@@ -3,14 +3,14 @@ import type { Clock } from '../../src/component.ts'
 import { silentLogger, systemClock } from '../../src/component.ts'
 import type { CrdtConsensus, CrdtConsensusOptions } from '../../src/consensus/crdt/crdt-consensus.ts'
 import { createCrdtConsensus } from '../../src/consensus/crdt/crdt-consensus.ts'
-import { createMemoryExchange, type MemoryExchange } from '../../src/exchange/memory.ts'
 import type { Metric } from '../../src/monitor/metric.ts'
 import { MemoryStore } from '../../src/store/memory.ts'
 import type { Store } from '../../src/store/store.ts'
-import { createMemoryNetwork, type MemoryNetwork, type MemoryNetworkOptions } from '../../src/transport/memory.ts'
 import type { Transport } from '../../src/transport/transport.ts'
 import type { ConsensusMember } from '../contract/consensus.ts'
 import { testPeer } from '../contract/values.ts'
+import { createMemoryExchange, type MemoryExchange } from '../doubles/memory-exchange.ts'
+import { createMemoryNetwork, type MemoryNetwork, type MemoryNetworkOptions } from '../doubles/memory-network.ts'
 
 export interface CrdtMember extends ConsensusMember {
   readonly consensus: CrdtConsensus

@@ -1,11 +1,11 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { stopAll } from '../../src/component.ts'
 import { decodeBlock, type DeltaBlock } from '../../src/crdt/block.ts'
-import { seededRandom } from '../../src/transport/random.ts'
 import { linesOf, testPin } from '../contract/consensus.ts'
 import { ManualClock, settle, testCid, testPeer } from '../contract/values.ts'
 import { Model } from '../crdt/model.ts'
 import { below, pick } from '../crdt/random-dag.ts'
+import { seededRandom } from '../doubles/random.ts'
 import type { CrdtCluster, CrdtMember } from './crdt-peers.ts'
 import { type CrdtClusterOptions, openCrdtCluster } from './crdt-peers.ts'
 

@@ -2,7 +2,7 @@
 import fc from 'fast-check'
 import { CID } from 'multiformats/cid'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import type { BlockStorage } from '../../src/ipfs/block-storage.ts'
+import type { BlockStorage } from '../../src/ipfs/embedded/block-storage.ts'
 import type { Block } from '../../src/ipfs/ipfs.ts'
 import { numberedBlock } from './numbered-block.ts'
 import { collect } from './values.ts'

@@ -2,7 +2,7 @@
 import addFormats from 'ajv-formats'
 import type { ValidateFunction } from 'ajv/dist/2020.js'
 import { Ajv2020 } from 'ajv/dist/2020.js'
-import { statusLineType } from '../../src/api/stream.ts'
+import { statusLineType } from '../../src/api/http/stream.ts'
 
 interface Media {
   readonly schema?: object

@@ -3,8 +3,8 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { Alert, Metric } from '../../src/monitor/metric.ts'
 import type { Monitor } from '../../src/monitor/monitor.ts'
 import { encodePingValue } from '../../src/monitor/ping-value.ts'
-import { createMemoryNetwork } from '../../src/transport/memory.ts'
 import type { Transport } from '../../src/transport/transport.ts'
+import { createMemoryNetwork } from '../doubles/memory-network.ts'
 import { ManualClock, testMetric, testPeer } from './values.ts'
 
 export interface MonitorSettings {

@@ -1,7 +1,7 @@
 /** Requests made of `/openapi.json`: such as it describes, and such as nobody should send. */
 import type { Arbitrary } from 'fast-check'
 import fc from 'fast-check'
-import { statusLineType } from '../../src/api/stream.ts'
+import { statusLineType } from '../../src/api/http/stream.ts'
 import { alpha, beta } from '../api/memory-cluster.ts'
 import type { DescribedOperation, DescribedParameter, OpenApi } from './described-answers.ts'
 import type { Question } from './rest-api-cases.ts'

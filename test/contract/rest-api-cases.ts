@@ -2,7 +2,7 @@
 import { multiaddr } from '@multiformats/multiaddr'
 import { CID } from 'multiformats/cid'
 import type { ApiOptions } from '../../src/api/api.ts'
-import { statusLineType } from '../../src/api/stream.ts'
+import { statusLineType } from '../../src/api/http/stream.ts'
 import type { Candidates } from '../../src/errors.ts'
 import type { MemoryCluster } from '../api/memory-cluster.ts'
 import { alpha, beta } from '../api/memory-cluster.ts'

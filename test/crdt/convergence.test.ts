@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import type { DeltaBlock } from '../../src/crdt/block.ts'
 import { unknownKey } from '../../src/crdt/set.ts'
-import { seededRandom } from '../../src/transport/random.ts'
+import { seededRandom } from '../doubles/random.ts'
 import { GoRules } from './go-rules.ts'
 import { hex, Model } from './model.ts'
 import { below, honestHistory, keyOf, pick, shuffled, valueOf, wildHistory } from './random-dag.ts'

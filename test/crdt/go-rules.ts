@@ -1,6 +1,6 @@
 /** The merge rules of Go's CRDT, written down literally: slow, and what the real core is measured by. */
-import { compareBytes } from '../../src/bytes.ts'
 import type { DeltaBlock } from '../../src/crdt/block.ts'
+import { compareBytes } from '../../src/encoding/bytes.ts'
 import { hex } from './model.ts'
 
 export class GoRules {

@@ -1,10 +1,10 @@
 /** The next version of Go's CRDT adds a name of the DAG to deltas (field 4) and heads (field 2): members of both versions share a pinset. */
 import * as dagPb from '@ipld/dag-pb'
 import { expect, it } from 'vitest'
-import { concat } from '../../src/bytes.ts'
 import { silentLogger } from '../../src/component.ts'
 import { decodeBlock, encodeBlock, encodeDelta, readBlock } from '../../src/crdt/block.ts'
 import { decodeBroadcast } from '../../src/crdt/broadcast.ts'
+import { concat } from '../../src/encoding/bytes.ts'
 import { MemoryStore } from '../../src/store/memory.ts'
 import { collect, testCid } from '../contract/values.ts'
 import { PinReplica } from '../replica/pin-replica.ts'

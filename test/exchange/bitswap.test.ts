@@ -14,11 +14,11 @@ import {
 import { BitswapPeer } from '../../src/exchange/bitswap-peer.ts'
 import { BitswapWants } from '../../src/exchange/bitswap-wants.ts'
 import { bitswapExchange } from '../../src/exchange/bitswap.ts'
-import type { LocalBlocks } from '../../src/exchange/exchange.ts'
-import { createMemoryNetwork, type MemoryNetworkOptions } from '../../src/transport/memory.ts'
+import type { LocalBlocks } from '../../src/ipfs/block-exchange.ts'
 import type { ByteStream, Transport } from '../../src/transport/transport.ts'
 import { exchangeContract, newBlock } from '../contract/exchange.ts'
 import { ManualClock, testCid, testPeer } from '../contract/values.ts'
+import { createMemoryNetwork, type MemoryNetworkOptions } from '../doubles/memory-network.ts'
 
 async function connected (count: number, options: MemoryNetworkOptions = {}) {
   const network = createMemoryNetwork(options)

@@ -2,6 +2,7 @@ import fc from 'fast-check'
 import { CID } from 'multiformats/cid'
 import * as digest from 'multiformats/hashes/digest'
 import { expect, it } from 'vitest'
+import { framesOf } from '../../src/encoding/frames.ts'
 import type { ContentAnswer, Want } from '../../src/exchange/content-frames.ts'
 import {
   decodeAnswer,
@@ -12,7 +13,6 @@ import {
   maxCids,
   maxRequestLength
 } from '../../src/exchange/content-frames.ts'
-import { framesOf } from '../../src/frames.ts'
 import { collect, each, rawBlock } from '../contract/ipfs-connector.ts'
 
 const aCid = fc.uint8Array({ minLength: 32, maxLength: 32 }).map((bytes) =>

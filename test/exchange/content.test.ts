@@ -10,11 +10,11 @@ import { Rooms, serveContent } from '../../src/exchange/content-server.ts'
 import type { ContentOptions } from '../../src/exchange/content.ts'
 import { ContentExchange } from '../../src/exchange/content.ts'
 import type { Block } from '../../src/ipfs/ipfs.ts'
-import { MemoryConnector } from '../../src/ipfs/memory.ts'
-import { createMemoryNetwork } from '../../src/transport/memory.ts'
 import type { ByteStream, Transport } from '../../src/transport/transport.ts'
 import { each, rawBlock } from '../contract/ipfs-connector.ts'
 import { ManualClock, testCid, testPeer } from '../contract/values.ts'
+import { MemoryConnector } from '../doubles/memory-connector.ts'
+import { createMemoryNetwork } from '../doubles/memory-network.ts'
 
 interface Member {
   readonly transport: Transport

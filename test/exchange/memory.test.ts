@@ -3,9 +3,9 @@ import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { CID } from 'multiformats/cid'
 import { sha256 } from 'multiformats/hashes/sha2'
 import { expect, it } from 'vitest'
-import { createMemoryExchange } from '../../src/exchange/memory.ts'
-import { createMemoryNetwork } from '../../src/transport/memory.ts'
 import { exchangeContract } from '../contract/exchange.ts'
+import { createMemoryExchange } from '../doubles/memory-exchange.ts'
+import { createMemoryNetwork } from '../doubles/memory-network.ts'
 
 exchangeContract('memory', async (count, blocks) => {
   const network = createMemoryNetwork()

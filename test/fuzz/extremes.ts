@@ -1,5 +1,5 @@
 /** Valid inputs with one number at the end of a range, or beyond it. Random changes need millions of tries for these. */
-import { concat } from '../../src/bytes.ts'
+import { concat } from '../../src/encoding/bytes.ts'
 
 /** JSON reads 1e999 as Infinity. A Date ends below 1e16. */
 const texts = ['1e999', '-1e999', '1e300', '1e16', '-1', '0.5'].map((text) => new TextEncoder().encode(text))

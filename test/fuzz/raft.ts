@@ -1,17 +1,17 @@
 /** What members of a Raft cluster send each other. */
 import { fromHex } from 'multiformats/bytes'
-import { decodeSnapshot, readCommand } from '../../src/consensus/raft/commands.ts'
 import type { Response } from '../../src/consensus/raft/core/messages.ts'
-import { type Change, changesSchema } from '../../src/consensus/raft/forward-frames.ts'
-import type { Frame } from '../../src/consensus/raft/frames.ts'
+import { decodeSnapshot, readCommand } from '../../src/consensus/raft/wire/commands.ts'
+import { type Change, changesSchema } from '../../src/consensus/raft/wire/forward-frames.ts'
+import type { Frame } from '../../src/consensus/raft/wire/frames.ts'
 import {
   decodeRequest,
   decodeResponse,
   encodeRequest,
   encodeResponse,
   kindOf
-} from '../../src/consensus/raft/frames.ts'
-import { decode, encode } from '../../src/rpc/msgpack.ts'
+} from '../../src/consensus/raft/wire/frames.ts'
+import { decode, encode } from '../../src/encoding/msgpack/msgpack.ts'
 import raft from '../vectors/wire/raft.json' with { type: 'json' }
 import { type Decoder, pieces, readAll } from './decoder.ts'
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
-import { addressOfText, encodableAddress, peerIdOfText } from '../../src/address-text.ts'
-import { multiaddrKind } from '../../src/config/kinds.ts'
-import { decodeCid, readContentName } from '../../src/input/content-name.ts'
+import { multiaddrKind } from '../../src/config/schema/value-types.ts'
+import { decodeCid, readContentName } from '../../src/encoding/content-name.ts'
+import { addressOfText, encodableAddress, peerIdOfText } from '../../src/encoding/parse-address.ts'
 import { readPeerId } from '../../src/input/peer-id.ts'
-import { parsePath } from '../../src/ipfs/resolve.ts'
+import { parsePath } from '../../src/ipfs/dag/resolve.ts'
 import { pinFromJson } from '../../src/pin/pin-json.ts'
 
 const v0 = 'QmYwAPJzv5CZsnA625s3Xf2nemtYgPpHdWEz79ojWnPbdG'

@@ -1,7 +1,7 @@
 /** The endpoint of a Go peer beside ours: what a dashboard made for Go finds here. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import type { Family } from '../node/metrics-text.ts'
-import { clusterValues, scrape } from '../node/metrics-text.ts'
+import type { Family } from '../node/observations/metrics-text.ts'
+import { clusterValues, scrape } from '../node/observations/metrics-text.ts'
 import { has, needs } from '../prerequisites.ts'
 import { createPeerProcess, freePort } from '../processes.ts'
 import { createGoPeer, createKubo, goCtl, newSecret } from './programs.ts'

@@ -4,7 +4,7 @@ import { toHex } from 'multiformats/bytes'
 import { CID } from 'multiformats/cid'
 import { sha1 } from 'multiformats/hashes/sha1'
 import { sha256 } from 'multiformats/hashes/sha2'
-import { concat } from '../../src/bytes.ts'
+import { concat } from '../../src/encoding/bytes.ts'
 import type { Block } from '../../src/ipfs/ipfs.ts'
 
 export const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text)

@@ -1,8 +1,8 @@
 import { peerIdFromString } from '@libp2p/peer-id'
 import { expect, it } from 'vitest'
-import { MemoryConnector } from '../../src/ipfs/memory.ts'
 import { pinWith } from '../../src/pin/pin.ts'
 import { ipfsConnectorContract, rawBlock, sampleDag } from '../contract/ipfs-connector.ts'
+import { MemoryConnector } from '../doubles/memory-connector.ts'
 
 const id = peerIdFromString('12D3KooWFykm5gndKjXgNgAF2shsNfKvoDhEunPQF2XeWSkQrX4H')
 

@@ -5,8 +5,8 @@ import { encodeMetric } from '../../src/monitor/metric-codec.ts'
 import { MetricStore } from '../../src/monitor/metric-store.ts'
 import type { Metric } from '../../src/monitor/metric.ts'
 import { metricsTopic, pubsubMonitor } from '../../src/monitor/pubsub-monitor.ts'
-import { createMemoryNetwork } from '../../src/transport/memory.ts'
 import { ManualClock, testMetric, testPeer } from '../contract/values.ts'
+import { createMemoryNetwork } from '../doubles/memory-network.ts'
 
 const second = 1_000_000_000n
 const hour = 3_600_000

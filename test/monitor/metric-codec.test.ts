@@ -2,10 +2,10 @@ import { publicKeyFromProtobuf } from '@libp2p/crypto/keys'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { fromHex, toHex } from 'multiformats/bytes'
 import { describe, expect, it } from 'vitest'
+import { peerIdFromBytes } from '../../src/encoding/peer-ids.ts'
 import { decodeMetric, encodeMetric } from '../../src/monitor/metric-codec.ts'
 import { decodePingValue, encodePingValue } from '../../src/monitor/ping-value.ts'
-import { peerIdFromBytes } from '../../src/pin/peer-ids.ts'
-import { messageId } from '../../src/transport/message-id.ts'
+import { messageId } from '../../src/transport/libp2p/message-id.ts'
 import live from '../vectors/wire/live-capture.json' with { type: 'json' }
 import vectors from '../vectors/wire/pubsub.json' with { type: 'json' }
 

@@ -3,9 +3,9 @@ import { describe, expect, it, onTestFinished } from 'vitest'
 import { encodeMetric } from '../../src/monitor/metric-codec.ts'
 import { MetricStore } from '../../src/monitor/metric-store.ts'
 import { metricsTopic, pubsubMonitor } from '../../src/monitor/pubsub-monitor.ts'
-import { createMemoryNetwork } from '../../src/transport/memory.ts'
 import { monitorContract } from '../contract/monitor.ts'
 import { ManualClock, testMetric, testPeer } from '../contract/values.ts'
+import { createMemoryNetwork } from '../doubles/memory-network.ts'
 
 monitorContract('pubsub', (components) => pubsubMonitor(components))
 

@@ -12,7 +12,7 @@ import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import { multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
-import { connectionProtector } from '../../src/transport/protector.ts'
+import { connectionProtector } from '../../src/transport/pnet/protector.ts'
 
 const node = await createLibp2p({
   addresses: { listen: ['/ip4/0.0.0.0/tcp/9096'] },

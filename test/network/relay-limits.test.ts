@@ -8,8 +8,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { TestContext } from 'vitest'
 import { expect, it } from 'vitest'
 import { silentLogger, startAll, stopAll } from '../../src/component.ts'
-import { createLibp2pTransport } from '../../src/transport/libp2p.ts'
-import { newHiddenMember, secret } from '../node/network.ts'
+import { createLibp2pTransport } from '../../src/transport/libp2p/libp2p.ts'
+import { newHiddenMember, secret } from '../node/transport/network.ts'
 import { eventually } from './schedule.ts'
 
 type Limits = NonNullable<NonNullable<Parameters<typeof circuitRelayServer>[0]>['reservations']>

@@ -2,7 +2,7 @@
 import { availableParallelism } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { vi } from 'vitest'
-import { Semaphore } from '../../src/semaphore.ts'
+import { Semaphore } from '../../src/async/semaphore.ts'
 
 const soak = process.env['NETWORK_SOAK_MINUTES']
 /** How long every cluster runs in a soak test. Undefined in an ordinary run. */

@@ -1,7 +1,7 @@
 /** Peers in memory, and two ends of RPC, that trace. */
 import { onTestFinished } from 'vitest'
+import { peerTracing } from '../../src/cluster/traced-components.ts'
 import { silentLogger } from '../../src/component.ts'
-import { peerTracing } from '../../src/observations/traced-parts.ts'
 import type { Tracer } from '../../src/observations/tracer.ts'
 import type { RpcHandlers } from '../../src/rpc/rpc.ts'
 import { serveRpc } from '../../src/rpc/server.ts'

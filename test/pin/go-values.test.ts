@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { formatDuration, parseDuration } from '../../src/pin/go-duration.ts'
-import { formatGoTime, isZeroTime, maxTime, parseGoTime, zeroTime } from '../../src/pin/go-time.ts'
+import { formatDuration, parseDuration } from '../../src/encoding/go/duration.ts'
+import { formatGoTime, isZeroTime, maxTime, parseGoTime, zeroTime } from '../../src/encoding/go/time.ts'
 
 describe('Go time', () => {
   it('prints', () => {

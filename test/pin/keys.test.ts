@@ -4,9 +4,9 @@ import { toHex } from 'multiformats/bytes'
 import { CID } from 'multiformats/cid'
 import { describe, expect, it } from 'vitest'
 import { multihashKey } from '../../src/crdt/names.ts'
+import { peerIdFromBytes, peerIdToBytes } from '../../src/encoding/peer-ids.ts'
 import { closestAmong, distance } from '../../src/pin/distance.ts'
 import { cidKey, keyToCid } from '../../src/pin/keys.ts'
-import { peerIdFromBytes, peerIdToBytes } from '../../src/pin/peer-ids.ts'
 import vectors from '../vectors/wire/keys.json' with { type: 'json' }
 
 describe('keys', () => {

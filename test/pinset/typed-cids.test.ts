@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { silentLogger } from '../../src/component.ts'
 import { openOfflineCrdtState } from '../../src/consensus/crdt/offline.ts'
-import { plainCid } from '../../src/input/content-name.ts'
+import { plainCid } from '../../src/encoding/content-name.ts'
 import { cidKey } from '../../src/pin/keys.ts'
 import { pinFromJson } from '../../src/pin/pin-json.ts'
 import { encodePin } from '../../src/pin/pin-proto.ts'

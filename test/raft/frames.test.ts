@@ -1,10 +1,9 @@
 import fc from 'fast-check'
 import { fromHex, toHex } from 'multiformats/bytes'
 import { expect, it } from 'vitest'
-import { concat } from '../../src/bytes.ts'
-import { decodeSnapshot, encodeSnapshot, makeCommand, readCommand } from '../../src/consensus/raft/commands.ts'
 import type { EntryContent } from '../../src/consensus/raft/core/messages.ts'
-import type { Frame } from '../../src/consensus/raft/frames.ts'
+import { decodeSnapshot, encodeSnapshot, makeCommand, readCommand } from '../../src/consensus/raft/wire/commands.ts'
+import type { Frame } from '../../src/consensus/raft/wire/frames.ts'
 import {
   decodeRequest,
   decodeResponse,
@@ -13,9 +12,10 @@ import {
   kindOf,
   raftProtocol,
   votersSchema
-} from '../../src/consensus/raft/frames.ts'
-import { Reader } from '../../src/rpc/msgpack-reader.ts'
-import { decode, encode } from '../../src/rpc/msgpack.ts'
+} from '../../src/consensus/raft/wire/frames.ts'
+import { concat } from '../../src/encoding/bytes.ts'
+import { decode, encode } from '../../src/encoding/msgpack/msgpack.ts'
+import { Reader } from '../../src/encoding/msgpack/reader.ts'
 import { testPin } from '../contract/consensus.ts'
 import { collect, testPeers } from '../contract/values.ts'
 import { pieces } from '../fuzz/decoder.ts'

@@ -1,7 +1,7 @@
 /** Clients pin, unpin and read a few CIDs at all members of a cluster under faults, and note what they see. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { seededRandom } from '../../src/transport/random.ts'
 import { testCid } from '../contract/values.ts'
+import { seededRandom } from '../doubles/random.ts'
 import { isLinearizable, type Operation } from './linearizability.ts'
 import { faults, type RaftProcess, type RaftProcesses } from './processes.ts'
 

@@ -4,13 +4,13 @@ import { silentLogger } from '../../src/component.ts'
 import type { DeltaBlock } from '../../src/crdt/block.ts'
 import type { View } from '../../src/records/view.ts'
 import type { Rules } from '../../src/replica/rules.ts'
-import { StoredReplica } from '../../src/replica/stored-replica.ts'
+import { StoredReplica } from '../../src/replica/store/stored-replica.ts'
 import { MemoryStore } from '../../src/store/memory.ts'
 import { prefixRange } from '../../src/store/store.ts'
-import { seededRandom } from '../../src/transport/random.ts'
 import { collect } from '../contract/values.ts'
 import { Model } from '../crdt/model.ts'
 import { below, pick, shuffled } from '../crdt/random-dag.ts'
+import { seededRandom } from '../doubles/random.ts'
 
 interface Note {
   readonly text: string

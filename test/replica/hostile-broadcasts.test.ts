@@ -1,8 +1,8 @@
 /** A trusted member whose announcements and requests are none; the others go on. */
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { stopAll } from '../../src/component.ts'
-import { frame } from '../../src/frames.ts'
-import { syncProtocol } from '../../src/replica/sync-frames.ts'
+import { frame } from '../../src/encoding/frames.ts'
+import { syncProtocol } from '../../src/replica/bulk/frames.ts'
 import type { CrdtMember } from '../consensus/crdt-peers.ts'
 import { openCrdtCluster } from '../consensus/crdt-peers.ts'
 import { linesOf, testPin } from '../contract/consensus.ts'

@@ -7,7 +7,7 @@ import type { CrdtConsensus, CrdtConsensusOptions } from '../../src/consensus/cr
 import { createCrdtConsensus } from '../../src/consensus/crdt/crdt-consensus.ts'
 import type { DeltaBlock } from '../../src/crdt/block.ts'
 import { decodeBroadcast, encodeBroadcast } from '../../src/crdt/broadcast.ts'
-import type { FetchOptions } from '../../src/exchange/exchange.ts'
+import type { FetchOptions } from '../../src/ipfs/block-exchange.ts'
 import type { Measures } from '../../src/observations/measures.ts'
 import { newMeasures } from '../../src/observations/measures.ts'
 import { MemoryStore } from '../../src/store/memory.ts'

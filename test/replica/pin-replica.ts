@@ -4,8 +4,8 @@ import { pinRules } from '../../src/consensus/crdt/pin-rules.ts'
 import type { Pin } from '../../src/pin/pin.ts'
 import { pinView } from '../../src/pinset/pin-view.ts'
 import { StoredPinset } from '../../src/pinset/stored-pinset.ts'
-import type { Operation } from '../../src/replica/operations.ts'
-import { StoredReplica, type StoredReplicaOptions } from '../../src/replica/stored-replica.ts'
+import type { Operation } from '../../src/replica/store/operations.ts'
+import { StoredReplica, type StoredReplicaOptions } from '../../src/replica/store/stored-replica.ts'
 import type { Store } from '../../src/store/store.ts'
 
 export type PinOperation = Operation<Pin>

@@ -11,9 +11,9 @@ import { readItem, readParts } from '../../src/records/read.ts'
 import type { View } from '../../src/records/view.ts'
 import { Replica } from '../../src/replica/replica.ts'
 import { MemoryStore } from '../../src/store/memory.ts'
-import { createMemoryNetwork, type MemoryNetwork } from '../../src/transport/memory.ts'
 import { linesOf, testPin } from '../contract/consensus.ts'
 import { collect, testPeer } from '../contract/values.ts'
+import { createMemoryNetwork, type MemoryNetwork } from '../doubles/memory-network.ts'
 
 interface Entry {
   readonly author: string

@@ -8,8 +8,8 @@ import { createRpcClient } from '../../src/rpc/client.ts'
 import type { RpcClient, RpcHandlers } from '../../src/rpc/rpc.ts'
 import { rpcProtocol } from '../../src/rpc/rpc.ts'
 import { type RpcServerOptions, serveRpc } from '../../src/rpc/server.ts'
-import { createMemoryNetwork, type MemoryNetworkOptions } from '../../src/transport/memory.ts'
 import type { ByteStream, Transport } from '../../src/transport/transport.ts'
+import { createMemoryNetwork, type MemoryNetworkOptions } from '../doubles/memory-network.ts'
 
 export interface Pair {
   readonly caller: Transport

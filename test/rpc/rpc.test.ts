@@ -1,7 +1,7 @@
 import { fromHex, toHex } from 'multiformats/bytes'
 import { CID } from 'multiformats/cid'
 import { describe, expect, it, vi } from 'vitest'
-import { Channel } from '../../src/adder/channel.ts'
+import { Channel } from '../../src/async/bounded-queue.ts'
 import { silentLogger } from '../../src/component.ts'
 import type { PinInfo } from '../../src/pin/pin-info.ts'
 import { createRpcClient } from '../../src/rpc/client.ts'

@@ -2,12 +2,12 @@ import fc from 'fast-check'
 import type { CID } from 'multiformats/cid'
 import { expect, it, vi } from 'vitest'
 import type { AbortOptions } from '../../src/component.ts'
-import { MemoryConnector } from '../../src/ipfs/memory.ts'
 import { pinWith } from '../../src/pin/pin.ts'
 import { parseStatusFilter } from '../../src/pin/status.ts'
 import { statelessTracker } from '../../src/tracker/stateless.ts'
 import { TestPinset } from '../contract/tracker.ts'
 import { collect, ManualClock, settle, testCid, testPeer } from '../contract/values.ts'
+import { MemoryConnector } from '../doubles/memory-connector.ts'
 
 type Step = { readonly kind: 'pin' | 'direct' | 'elsewhere' | 'unpin' | 'lose', readonly number: number } | {
   readonly kind: 'break' | 'mend' | 'wait'

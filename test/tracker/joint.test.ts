@@ -5,15 +5,15 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { AbortOptions } from '../../src/component.ts'
 import { silentLogger } from '../../src/component.ts'
 import { PinTimeoutError } from '../../src/ipfs/errors.ts'
-import type { KuboRequest } from '../../src/ipfs/kubo-http.ts'
-import { KuboConnector } from '../../src/ipfs/kubo.ts'
-import { MemoryConnector } from '../../src/ipfs/memory.ts'
+import type { KuboRequest } from '../../src/ipfs/kubo/http.ts'
+import { KuboConnector } from '../../src/ipfs/kubo/kubo.ts'
 import type { Pin } from '../../src/pin/pin.ts'
 import { pinWith } from '../../src/pin/pin.ts'
 import { parseStatusFilter } from '../../src/pin/status.ts'
 import { statelessTracker } from '../../src/tracker/stateless.ts'
 import { TestPinset } from '../contract/tracker.ts'
 import { collect, ManualClock, testCid, testPeer } from '../contract/values.ts'
+import { MemoryConnector } from '../doubles/memory-connector.ts'
 
 class JointConnector extends MemoryConnector {
   /** Content that is not here. */

@@ -3,7 +3,6 @@ import type { PeerId } from '@libp2p/interface'
 import fc from 'fast-check'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { StorageFullError } from '../../src/ipfs/errors.ts'
-import { MemoryConnector } from '../../src/ipfs/memory.ts'
 import type { Pin } from '../../src/pin/pin.ts'
 import { pinWith } from '../../src/pin/pin.ts'
 import { parseStatusFilter } from '../../src/pin/status.ts'
@@ -16,6 +15,7 @@ import type { PinTracker } from '../../src/tracker/tracker.ts'
 import { nodeBlock, rawBlock } from '../contract/ipfs-connector.ts'
 import { TestPinset } from '../contract/tracker.ts'
 import { collect, ManualClock, settle, testCid, testPeer } from '../contract/values.ts'
+import { MemoryConnector } from '../doubles/memory-connector.ts'
 
 const self = testPeer(1)
 const everywhere = (number: number, change: Partial<Pin> = {}): Pin => ({

@@ -4,7 +4,6 @@ import { CID } from 'multiformats/cid'
 import * as Digest from 'multiformats/hashes/digest'
 import { describe, expect, it } from 'vitest'
 import { silentLogger } from '../../src/component.ts'
-import { MemoryConnector } from '../../src/ipfs/memory.ts'
 import { cidKey } from '../../src/pin/keys.ts'
 import { pinWith } from '../../src/pin/pin.ts'
 import { IpfsPins } from '../../src/tracker/ipfs-pins.ts'
@@ -14,6 +13,7 @@ import { Operation } from '../../src/tracker/operation.ts'
 import { Operations } from '../../src/tracker/operations.ts'
 import { WaitingOperations } from '../../src/tracker/waiting.ts'
 import { ManualClock, testCid } from '../contract/values.ts'
+import { MemoryConnector } from '../doubles/memory-connector.ts'
 
 it('leftovers are found by one listing for many operations, and by the next in time although the clock is put back', async () => {
   const [clock, connector] = [new ManualClock(), new MemoryConnector()]

@@ -1,15 +1,15 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { silentLogger } from '../../src/component.ts'
 import { ContentExchange } from '../../src/exchange/content.ts'
-import { MemoryBlockStorage } from '../../src/ipfs/block-storage.ts'
-import { HeliaConnector } from '../../src/ipfs/helia.ts'
+import { MemoryBlockStorage } from '../../src/ipfs/embedded/block-storage.ts'
+import { HeliaConnector } from '../../src/ipfs/embedded/helia.ts'
 import { pinWith } from '../../src/pin/pin.ts'
 import { MemoryStore } from '../../src/store/memory.ts'
 import { statelessTracker } from '../../src/tracker/stateless.ts'
-import { createMemoryNetwork } from '../../src/transport/memory.ts'
 import { rawBlock } from '../contract/ipfs-connector.ts'
 import { TestPinset } from '../contract/tracker.ts'
 import { ManualClock, testPeer } from '../contract/values.ts'
+import { createMemoryNetwork } from '../doubles/memory-network.ts'
 
 it('a light peer on a slow line keeps a block that takes longer than its patience', async () => {
   const block = await rawBlock('x'.repeat(80_000))

@@ -1,6 +1,5 @@
 import type { CID } from 'multiformats/cid'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { MemoryConnector } from '../../src/ipfs/memory.ts'
 import { cidKey } from '../../src/pin/keys.ts'
 import type { Pin } from '../../src/pin/pin.ts'
 import { pinWith } from '../../src/pin/pin.ts'
@@ -8,6 +7,7 @@ import { parseStatusFilter } from '../../src/pin/status.ts'
 import { statelessTracker } from '../../src/tracker/stateless.ts'
 import { TestPinset, trackerContract } from '../contract/tracker.ts'
 import { collect, ManualClock, testCid, testPeer } from '../contract/values.ts'
+import { MemoryConnector } from '../doubles/memory-connector.ts'
 
 const identity = () => ({ peerName: 'one', ipfsId: testPeer(101), ipfsAddresses: [] })
 

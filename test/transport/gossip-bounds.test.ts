@@ -6,8 +6,8 @@ import {
   boundSeenCache,
   type MessageCache,
   type SeenCache
-} from '../../src/transport/gossip-caches.ts'
-import { Intake } from '../../src/transport/gossip-intake.ts'
+} from '../../src/transport/libp2p/patches/gossip-caches.ts'
+import { Intake } from '../../src/transport/libp2p/patches/gossip-intake.ts'
 
 const megabyte = 1_048_576
 

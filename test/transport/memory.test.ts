@@ -2,10 +2,10 @@ import { generateKeyPair } from '@libp2p/crypto/keys'
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { expect, it } from 'vitest'
-import { createMemoryNetwork, type MemoryNetworkOptions } from '../../src/transport/memory.ts'
-import { seededRandom } from '../../src/transport/random.ts'
 import type { Transport } from '../../src/transport/transport.ts'
 import { transportContract } from '../contract/transport.ts'
+import { createMemoryNetwork, type MemoryNetworkOptions } from '../doubles/memory-network.ts'
+import { seededRandom } from '../doubles/random.ts'
 
 const newPeerId = async (): Promise<PeerId> => peerIdFromPrivateKey(await generateKeyPair('Ed25519'))
 

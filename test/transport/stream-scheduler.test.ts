@@ -7,8 +7,8 @@ import { multiaddr } from '@multiformats/multiaddr'
 import type { Uint8ArrayList } from 'uint8arraylist'
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest'
 import { BandwidthCounter } from '../../src/transport/bandwidth.ts'
-import { Libp2pByteStream } from '../../src/transport/libp2p-stream.ts'
-import { muxer } from '../../src/transport/muxer.ts'
+import { muxer } from '../../src/transport/libp2p/patches/yamux-window.ts'
+import { Libp2pByteStream } from '../../src/transport/libp2p/stream.ts'
 import { ManualClock, testPeer } from '../contract/values.ts'
 
 let clock = new ManualClock(0)

@@ -1,13 +1,13 @@
 /** What the dashboard does to pins, with the way back. */
 import type { PinRequest } from '../../src/api/client.ts'
-import { mapConcurrently } from '../../src/concurrently.ts'
+import { mapConcurrently } from '../../src/async/concurrently.ts'
 import type { Pin } from '../../src/pin/pin.ts'
+import { plural, shorten } from './format.ts'
+import { pinListOf } from './pin-list/pin-list.ts'
 import { problemText } from './problem.ts'
-import type { Session } from './session.ts'
+import type { Session } from './session/session.ts'
 import { confirm } from './ui/dialog.tsx'
-import { plural, shorten } from './ui/format.ts'
 import { toast } from './ui/toast.tsx'
-import { pinListOf } from './views/pins/pin-list.ts'
 
 const atOnce = 8
 

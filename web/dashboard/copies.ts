@@ -4,7 +4,7 @@
  */
 import type { PinInfoShort } from '../../src/pin/pin-info.ts'
 import type { TrackerStatus } from '../../src/pin/status.ts'
-import type { Members } from './members.ts'
+import type { Members } from './session/members.ts'
 import type { Tone } from './ui/status.tsx'
 
 export interface Tally {

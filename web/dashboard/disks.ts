@@ -1,8 +1,8 @@
 /** Servers that have no room, or hardly any: pins fail there until somebody acts. Tabs do without, and say so themselves. */
 import type { StorageState } from '../../src/cluster/types.ts'
 import type { Metric } from '../../src/monitor/metric.ts'
-import type { Member } from './members.ts'
-import { formatBytes } from './ui/format.ts'
+import { formatBytes } from './format.ts'
+import type { Member } from './session/members.ts'
 
 export interface FullDisk {
   readonly name: string

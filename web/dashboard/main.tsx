@@ -1,7 +1,7 @@
 /** The page. */
 import { render } from 'preact'
 import { App } from './app.tsx'
-import { takeJoinLink, takeToken } from './start.ts'
+import { takeJoinLink, takeToken } from './session/start.ts'
 import { applyTheme, storedTheme } from './theme.ts'
 import './styles/index.css'
 

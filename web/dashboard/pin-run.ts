@@ -3,9 +3,9 @@ import type { PinRequest } from '../../src/api/client.ts'
 import { absent, outcomes } from '../../src/api/client/many.ts'
 import { listedRequest } from '../../src/input/list/request.ts'
 import type { ListedPin } from '../../src/input/pin-list.ts'
-import { holdPage } from './leaving.ts'
 import { problemText } from './problem.ts'
-import type { Session } from './session.ts'
+import type { Session } from './session/session.ts'
+import { holdPage } from './uploads/before-unload.ts'
 
 export interface FailedPin {
   readonly cid: string

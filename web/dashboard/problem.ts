@@ -1,6 +1,6 @@
 /** Errors in the words of who uses the page, with the way out. Peers speak to operators: of contexts, blocks and logs. */
 import { errorText } from '../../src/component.ts'
-import { plural } from './ui/format.ts'
+import { plural } from './format.ts'
 
 /** The HTTP status behind a failed call; 0 where there was no answer. */
 export const answerCode = (error: unknown): number =>

@@ -4,8 +4,8 @@
  */
 import type { CID } from 'multiformats/cid'
 import { systemClock } from '../../src/component.ts'
+import { tidy } from '../../src/ipfs/embedded/evict.ts'
 import { UnreadablePinError } from '../../src/ipfs/errors.ts'
-import { tidy } from '../../src/ipfs/tidy.ts'
 import { MadeRoom } from '../store/reserve.ts'
 import type { TabConnector } from './tab-connector.ts'
 

@@ -6,9 +6,9 @@ import { generateKeyPair } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { ComponentLogger } from '../../src/component.ts'
-import type { LocalBlocks } from '../../src/exchange/exchange.ts'
-import type { ContentNetwork } from '../../src/ipfs/remote-blocks.ts'
-import { SourceNetwork } from '../../src/ipfs/source-network.ts'
+import type { LocalBlocks } from '../../src/ipfs/block-exchange.ts'
+import type { ContentNetwork } from '../../src/ipfs/embedded/remote-blocks.ts'
+import { SourceNetwork } from '../../src/ipfs/embedded/source-network.ts'
 import { isLoopback } from '../../src/transport/addresses.ts'
 
 export interface KuboNetworkOptions {

@@ -1,11 +1,11 @@
 /** The IPFS of a tab. It knows what was added here, which has priority over copies of what others pinned. */
 import type { CID } from 'multiformats/cid'
+import { LruMap } from '../../src/collections/bounded-map.ts'
 import type { AbortOptions } from '../../src/component.ts'
-import { blockKey } from '../../src/ipfs/block-storage.ts'
-import type { HeliaComponents } from '../../src/ipfs/helia.ts'
-import { HeliaConnector } from '../../src/ipfs/helia.ts'
+import { blockKey } from '../../src/ipfs/embedded/block-storage.ts'
+import type { HeliaComponents } from '../../src/ipfs/embedded/helia.ts'
+import { HeliaConnector } from '../../src/ipfs/embedded/helia.ts'
 import type { Block, PinProgressOptions } from '../../src/ipfs/ipfs.ts'
-import { LruMap } from '../../src/lru-map.ts'
 import type { Pin } from '../../src/pin/pin.ts'
 import type { Store } from '../../src/store/store.ts'
 

@@ -1,8 +1,8 @@
 /** In every other tab: sends calls to the tab that runs the peer. */
 import type { ClientRequest, ClientResponse, Transport } from '../../src/api/client/transport.ts'
-import type { HeaderList } from '../../src/api/response.ts'
-import { toStream } from '../../src/api/response.ts'
-import { onAbort } from '../../src/signals.ts'
+import type { HeaderList } from '../../src/api/http/response.ts'
+import { toStream } from '../../src/api/http/response.ts'
+import { onAbort } from '../../src/async/signals.ts'
 import { LeaderGoneError } from '../errors.ts'
 import type { TabChannel } from './channel.ts'
 import type { TabMessage } from './messages.ts'

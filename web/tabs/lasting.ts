@@ -3,8 +3,8 @@
  * where they stopped.
  */
 import type { ClientRequest, ClientResponse, Transport } from '../../src/api/client/transport.ts'
-import type { HeaderList } from '../../src/api/response.ts'
-import { encodeSentEvent } from '../../src/api/sent-events.ts'
+import type { HeaderList } from '../../src/api/http/response.ts'
+import { encodeSentEvent } from '../../src/api/http/sse.ts'
 import { LeaderGoneError } from '../errors.ts'
 import { plainBody } from './client.ts'
 

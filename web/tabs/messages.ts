@@ -2,7 +2,7 @@
  * Messages between the tabs of one profile, over a BroadcastChannel. All of them are checked when they arrive, because
  * any script of the origin may write there.
  */
-import type { HeaderList } from '../../src/api/response.ts'
+import type { HeaderList } from '../../src/api/http/response.ts'
 
 /** Most bytes of one chunk, and chunks under way without being read. */
 export const maxChunk = 256 * 1024

@@ -2,9 +2,9 @@
 import { webSockets } from '@libp2p/websockets'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
-import type { Libp2pParts } from '../../src/transport/libp2p.ts'
-import type { WebRtcOptions } from '../../src/transport/webrtc.ts'
-import { webRtcTransports } from '../../src/transport/webrtc.ts'
+import type { Libp2pParts } from '../../src/transport/libp2p/libp2p.ts'
+import type { WebRtcOptions } from '../../src/transport/webrtc/webrtc.ts'
+import { webRtcTransports } from '../../src/transport/webrtc/webrtc.ts'
 
 /** Workers have no WebRTC: with it configured they would announce addresses that nobody can dial. */
 const hasWebRtc = typeof RTCPeerConnection !== 'undefined'

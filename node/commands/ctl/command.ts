@@ -5,7 +5,7 @@
  * and `=false` after a boolean. And every run of the program loads this, so it must start at once.
  */
 import type { JsonClient } from '../../../src/api/client/json-client.ts'
-import { parseBool } from '../../../src/pin/go-bool.ts'
+import { parseBool } from '../../../src/encoding/go/bool.ts'
 import type { Output } from './output.ts'
 
 /** Wrong use of the program: told on stderr, exit 1. */

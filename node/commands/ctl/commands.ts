@@ -17,84 +17,92 @@ export const groups: Readonly<Record<string, string>> = {
 }
 
 export const commands: readonly CommandEntry[] = [
-  { name: 'id', summary: 'Show the peer that answers', load: async () => (await import('./id.ts')).id },
-  { name: 'peers ls', summary: 'List the members', load: async () => (await import('./peers-ls.ts')).peersLs },
-  { name: 'peers rm', summary: 'Remove a member', load: async () => (await import('./peers-rm.ts')).peersRm },
-  { name: 'add', summary: 'Add files and directories and pin them', load: async () => (await import('./add.ts')).add },
+  { name: 'id', summary: 'Show the peer that answers', load: async () => (await import('./commands/id.ts')).id },
+  { name: 'peers ls', summary: 'List the members', load: async () => (await import('./commands/peers-ls.ts')).peersLs },
+  { name: 'peers rm', summary: 'Remove a member', load: async () => (await import('./commands/peers-rm.ts')).peersRm },
+  {
+    name: 'add',
+    summary: 'Add files and directories and pin them',
+    load: async () => (await import('./commands/add.ts')).add
+  },
   {
     name: 'get',
     summary: 'Write files and directories of the cluster to disk',
-    load: async () => (await import('./get.ts')).get
+    load: async () => (await import('./commands/get.ts')).get
   },
-  { name: 'cat', summary: 'Print a file of the cluster', load: async () => (await import('./cat.ts')).cat },
-  { name: 'pin add', summary: 'Pin a CID or path', load: async () => (await import('./pin-add.ts')).pinAdd },
-  { name: 'pin rm', summary: 'Unpin a CID or path', load: async () => (await import('./pin-rm.ts')).pinRm },
+  { name: 'cat', summary: 'Print a file of the cluster', load: async () => (await import('./commands/cat.ts')).cat },
+  { name: 'pin add', summary: 'Pin a CID or path', load: async () => (await import('./commands/pin-add.ts')).pinAdd },
+  { name: 'pin rm', summary: 'Unpin a CID or path', load: async () => (await import('./commands/pin-rm.ts')).pinRm },
   {
     name: 'pin import',
     summary: 'Take over the pins of a pinning service',
-    load: async () => (await import('./pin-import.ts')).pinImport
+    load: async () => (await import('./commands/pin-import.ts')).pinImport
   },
   {
     name: 'pin update',
     summary: 'Pin new content in the place of a pin',
-    load: async () => (await import('./pin-update.ts')).pinUpdate
+    load: async () => (await import('./commands/pin-update.ts')).pinUpdate
   },
-  { name: 'pin ls', summary: 'List the pinset', load: async () => (await import('./pin-ls.ts')).pinLs },
+  { name: 'pin ls', summary: 'List the pinset', load: async () => (await import('./commands/pin-ls.ts')).pinLs },
   {
     name: 'status',
     summary: 'Show how far each peer is with its pins',
-    load: async () => (await import('./status.ts')).status
+    load: async () => (await import('./commands/status.ts')).status
   },
-  { name: 'recover', summary: 'Try again what is in error', load: async () => (await import('./recover.ts')).recover },
+  {
+    name: 'recover',
+    summary: 'Try again what is in error',
+    load: async () => (await import('./commands/recover.ts')).recover
+  },
   {
     name: 'version',
     summary: 'Show the version of the peer',
-    load: async () => (await import('./version.ts')).version
+    load: async () => (await import('./commands/version.ts')).version
   },
   {
     name: 'health graph',
     summary: 'Draw who sees whom, for Graphviz',
-    load: async () => (await import('./health-graph.ts')).healthGraph
+    load: async () => (await import('./commands/health-graph.ts')).healthGraph
   },
   {
     name: 'health metrics',
     summary: 'List metrics, or the values of one',
-    load: async () => (await import('./health-metrics.ts')).healthMetrics
+    load: async () => (await import('./commands/health-metrics.ts')).healthMetrics
   },
   {
     name: 'health alerts',
     summary: 'List peers whose metrics ran out',
-    load: async () => (await import('./health-alerts.ts')).healthAlerts
+    load: async () => (await import('./commands/health-alerts.ts')).healthAlerts
   },
   {
     name: 'health bandwidth',
     summary: 'Show traffic by protocol',
-    load: async () => (await import('./health-bandwidth.ts')).healthBandwidth
+    load: async () => (await import('./commands/health-bandwidth.ts')).healthBandwidth
   },
   {
     name: 'health retained',
     summary: 'List or release copies of moved pins',
-    load: async () => (await import('./health-retained.ts')).healthRetained
+    load: async () => (await import('./commands/health-retained.ts')).healthRetained
   },
   {
     name: 'health sync',
     summary: 'Show how far the pinset has come',
-    load: async () => (await import('./health-sync.ts')).healthSync
+    load: async () => (await import('./commands/health-sync.ts')).healthSync
   },
   {
     name: 'health raft',
     summary: 'Show the leader, and the log of each voter',
-    load: async () => (await import('./health-raft.ts')).healthRaft
+    load: async () => (await import('./commands/health-raft.ts')).healthRaft
   },
   {
     name: 'ipfs gc',
     summary: 'Collect garbage on every IPFS',
-    load: async () => (await import('./ipfs-gc.ts')).ipfsGc
+    load: async () => (await import('./commands/ipfs-gc.ts')).ipfsGc
   },
   {
     name: 'ipfs verify',
     summary: 'Find and mend pins that an IPFS lost',
-    load: async () => (await import('./ipfs-verify.ts')).ipfsVerify
+    load: async () => (await import('./commands/ipfs-verify.ts')).ipfsVerify
   },
   {
     name: 'rewards status',
@@ -130,7 +138,7 @@ export const commands: readonly CommandEntry[] = [
   {
     name: 'completion',
     summary: 'Print the completion of this program for a shell',
-    load: async () => (await import('./completion.ts')).completion
+    load: async () => (await import('./commands/completion.ts')).completion
   }
 ]
 

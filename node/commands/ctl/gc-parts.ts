@@ -1,9 +1,9 @@
 /** Reads the report of a garbage collection as it arrives. It is one JSON value, and may list millions of keys. */
 import { JSONParser } from '@streamparser/json'
-import type { JsonObject } from '../../../src/api/json/json.ts'
-import { asText } from '../../../src/api/json/json.ts'
 import type { GcPart } from '../../../src/api/json/repo-gc.ts'
 import { errorText } from '../../../src/component.ts'
+import type { JsonObject } from '../../../src/encoding/go/json.ts'
+import { asText } from '../../../src/encoding/go/json.ts'
 import { DecodeError } from '../../../src/errors.ts'
 
 /** Parts of one peer follow each other; the first one has no keys, and an error comes last. */

@@ -1,6 +1,6 @@
 /** Identifiers in arguments, checked before anything is asked. */
 import { errorText } from '../../../src/component.ts'
-import { contentPathOf, decodeCid, readContentName } from '../../../src/input/content-name.ts'
+import { contentPathOf, decodeCid, readContentName } from '../../../src/encoding/content-name.ts'
 import { readPeerId } from '../../../src/input/peer-id.ts'
 import { UsageError } from './command.ts'
 

@@ -1,7 +1,7 @@
 /** The same done for several: what failed is told and counted. */
 import { outcomes } from '../../../src/api/client/many.ts'
-import type { Json } from '../../../src/api/json/json.ts'
 import { errorText } from '../../../src/component.ts'
+import type { Json } from '../../../src/encoding/go/json.ts'
 import type { CommandContext, Flags } from './command.ts'
 
 /** Some of many failed; each was told. */

@@ -1,7 +1,7 @@
 /** What a command prints: text for people, or JSON exactly as the reference prints it. */
-import type { Json } from '../../../src/api/json/json.ts'
-import { encodeJson } from '../../../src/api/json/json.ts'
-import { printable, printableLines } from '../../../src/printable.ts'
+import type { Json } from '../../../src/encoding/go/json.ts'
+import { encodeJson } from '../../../src/encoding/go/json.ts'
+import { printable, printableLines } from '../../../src/encoding/printable.ts'
 
 export type Encoding = 'text' | 'json'
 export type Write = (bytes: Uint8Array) => Promise<void>

@@ -2,8 +2,8 @@
 import type { JsonClient } from '../../../src/api/client/json-client.ts'
 import type { ApiError } from '../../../src/api/errors.ts'
 import { errorText } from '../../../src/component.ts'
+import { printable } from '../../../src/encoding/printable.ts'
 import type { Candidates } from '../../../src/errors.ts'
-import { printable } from '../../../src/printable.ts'
 import { version } from '../../../src/version.ts'
 import type { LocalApi } from '../../apis/local-api.ts'
 import type { Flags, Values } from './command.ts'
@@ -50,7 +50,7 @@ async function clientOf (
 ): Promise<JsonClient> {
   const [{ JsonClient }, { isScopedToken }, { nodeTransport }, { parseHosts, urlOf }] = await Promise.all([
     import('../../../src/api/client/json-client.ts'),
-    import('../../../src/api/tokens.ts'),
+    import('../../../src/api/auth/tokens.ts'),
     import('../../http/client-transport.ts'),
     import('./endpoints.ts')
   ])

@@ -1,6 +1,6 @@
 /** Progress bars on a terminal's stderr. */
-import type { JsonObject } from '../../../src/api/json/json.ts'
-import { asObject, asText } from '../../../src/api/json/json.ts'
+import type { JsonObject } from '../../../src/encoding/go/json.ts'
+import { asObject, asText } from '../../../src/encoding/go/json.ts'
 import { formatCount, humanBytes } from './format/humanize.ts'
 
 const interval = 100

@@ -15,8 +15,8 @@ import {
 } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import type { UploadEntry } from '../../../src/api/multipart/writer.ts'
-import { bytesOfName, nameOfBytes } from '../../../src/name-bytes.ts'
-import { codeOf } from '../../files.ts'
+import { bytesOfName, nameOfBytes } from '../../../src/encoding/file-names.ts'
+import { codeOf } from '../../system/files.ts'
 import { UsageError } from './command.ts'
 
 export interface WalkOptions {

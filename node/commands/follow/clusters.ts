@@ -2,8 +2,8 @@
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { errorText } from '../../../src/component.ts'
-import { codeOf } from '../../files.ts'
-import { exists } from '../../setup.ts'
+import { exists } from '../../folder/setup.ts'
+import { codeOf } from '../../system/files.ts'
 import { FollowError, programName } from './context.ts'
 
 const firstStart = `

@@ -2,8 +2,8 @@
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import type { Environment } from '../../../src/config/config.ts'
-import type { Folder } from '../../folder.ts'
-import { folderAt } from '../../folder.ts'
+import type { Folder } from '../../folder/folder.ts'
+import { folderAt } from '../../folder/folder.ts'
 import type { ProcessContext } from '../service/program.ts'
 
 export interface FollowContext extends ProcessContext {

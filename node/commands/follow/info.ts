@@ -1,9 +1,9 @@
 /** `ipfs-cluster-follow <name> info`. */
 import { errorText, silentLogger } from '../../../src/component.ts'
 import { sourceOf } from '../../../src/config/source.ts'
-import { withoutLogin } from '../../../src/login-header.ts'
-import { readDocument } from '../../folder.ts'
-import { exists } from '../../setup.ts'
+import { withoutLogin } from '../../../src/encoding/basic-auth.ts'
+import { readDocument } from '../../folder/folder.ts'
+import { exists } from '../../folder/setup.ts'
 import { followerClient } from './client.ts'
 import type { FollowContext } from './context.ts'
 import { FollowError, notInitialized } from './context.ts'

@@ -1,6 +1,6 @@
 /** `ipfs-cluster-follow <name> init <URL>`: where the configuration is, and an identity. */
 import { errorText } from '../../../src/component.ts'
-import { exists, setUpFromSource } from '../../setup.ts'
+import { exists, setUpFromSource } from '../../folder/setup.ts'
 import type { FollowContext } from './context.ts'
 import { FollowError, programName } from './context.ts'
 import type { SettingFlags } from './settings.ts'

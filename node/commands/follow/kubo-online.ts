@@ -1,7 +1,7 @@
 /** Whether a kubo answers. */
 import { silentLogger } from '../../../src/component.ts'
-import type { IpfsHttpConfig } from '../../../src/config/ipfs-http.ts'
-import { KuboConnector } from '../../../src/ipfs/kubo.ts'
+import type { IpfsHttpConfig } from '../../../src/config/sections/ipfs-http.ts'
+import { KuboConnector } from '../../../src/ipfs/kubo/kubo.ts'
 import { newMeasures } from '../../../src/observations/measures.ts'
 import { nodeKuboPost } from '../../ipfs/kubo-post.ts'
 

@@ -3,17 +3,17 @@
  * `{"source": "https://…", "follow": {"ipfs": "helia", "max_storage": "75GB"}}`.
  * Go's program reads only `source`, and ignores the rest.
  */
-import { field } from '../../../src/config/fields.ts'
 import type { JsonObject } from '../../../src/config/json.ts'
-import { oneOf, sizeKind } from '../../../src/config/kinds.ts'
-import { decodeSection } from '../../../src/config/read-section.ts'
-import type { SchemaValues } from '../../../src/config/schema.ts'
-import { schema } from '../../../src/config/schema.ts'
-import { encodeSection } from '../../../src/config/write-section.ts'
+import { field } from '../../../src/config/schema/fields.ts'
+import { decodeSection } from '../../../src/config/schema/read-section.ts'
+import type { SchemaValues } from '../../../src/config/schema/schema.ts'
+import { schema } from '../../../src/config/schema/schema.ts'
+import { oneOf, sizeKind } from '../../../src/config/schema/value-types.ts'
+import { encodeSection } from '../../../src/config/schema/write-section.ts'
+import { lowerFields } from '../../../src/encoding/object-fields.ts'
 import { InvalidConfigError } from '../../../src/errors.ts'
-import { lowerFields } from '../../../src/input/field.ts'
 import { lacksUnit } from '../../../src/input/size.ts'
-import { confirm } from '../service/prompt.ts'
+import { confirm } from '../prompt.ts'
 import type { FollowContext } from './context.ts'
 import { FollowError } from './context.ts'
 

@@ -1,11 +1,11 @@
 /** `ipfs-cluster-service config check`: all that a start would refuse or warn about, without a start. */
-import type { Finding } from '../../../src/config/finding.ts'
-import { Findings } from '../../../src/config/finding.ts'
+import type { Finding } from '../../../src/config/schema/diagnostics.ts'
+import { Findings } from '../../../src/config/schema/diagnostics.ts'
 import { sourceOf } from '../../../src/config/source.ts'
-import { withoutLogin } from '../../../src/login-header.ts'
-import { printable } from '../../../src/printable.ts'
-import { inspectFolder } from '../../folder.ts'
-import { inspectStart } from '../../inspect-start.ts'
+import { withoutLogin } from '../../../src/encoding/basic-auth.ts'
+import { printable } from '../../../src/encoding/printable.ts'
+import { inspectFolder } from '../../folder/folder.ts'
+import { inspectStart } from '../../preflight.ts'
 import type { ServiceContext } from './context.ts'
 import { CommandError } from './context.ts'
 

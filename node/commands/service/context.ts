@@ -2,8 +2,8 @@
 import type { Readable } from 'node:stream'
 import { errorText } from '../../../src/component.ts'
 import type { Environment } from '../../../src/config/config.ts'
-import type { Folder } from '../../folder.ts'
-import type { NodeLogger } from '../../logger.ts'
+import type { Folder } from '../../folder/folder.ts'
+import type { NodeLogger } from '../../observations/logger.ts'
 
 export interface Streams {
   readonly stdin: Readable

@@ -1,5 +1,5 @@
 /** `ipfs-cluster-service daemon`: runs the peer of a folder. */
-import { parsePeers } from '../../setup.ts'
+import { parsePeers } from '../../folder/setup.ts'
 import { called } from '../called.ts'
 import type { ServiceContext } from './context.ts'
 import { doing } from './context.ts'

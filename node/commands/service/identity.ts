@@ -1,11 +1,11 @@
 /** `ipfs-cluster-service identity new`: a copied folder becomes a peer of its own. */
 import { rename } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Folder } from '../../folder.ts'
-import { loadFolder } from '../../folder.ts'
-import { createIdentity, saveIdentity } from '../../identity.ts'
-import { lockFolder } from '../../lock.ts'
-import { exists } from '../../setup.ts'
+import type { Folder } from '../../folder/folder.ts'
+import { loadFolder } from '../../folder/folder.ts'
+import { createIdentity, saveIdentity } from '../../folder/identity.ts'
+import { lockFolder } from '../../folder/lock.ts'
+import { exists } from '../../folder/setup.ts'
 import type { ServiceContext } from './context.ts'
 import { CommandError, doing } from './context.ts'
 

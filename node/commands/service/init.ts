@@ -1,11 +1,11 @@
 /** `ipfs-cluster-service init [source URL]`: a new configuration, identity and peerstore. */
-import { createFolder } from '../../folder.ts'
-import { lockFolder } from '../../lock.ts'
-import type { SetupOptions } from '../../setup.ts'
-import { exists, parsePeers, setUpFolder, setUpFromSource } from '../../setup.ts'
+import { createFolder } from '../../folder/folder.ts'
+import { lockFolder } from '../../folder/lock.ts'
+import type { SetupOptions } from '../../folder/setup.ts'
+import { exists, parsePeers, setUpFolder, setUpFromSource } from '../../folder/setup.ts'
+import { confirm, nextLine } from '../prompt.ts'
 import type { ServiceContext } from './context.ts'
 import { CommandError, doing } from './context.ts'
-import { confirm, nextLine } from './prompt.ts'
 
 export interface InitFlags {
   readonly consensus: string

@@ -2,7 +2,7 @@
 import { Command, CommanderError } from 'commander'
 import { errorText } from '../../../src/component.ts'
 import { version } from '../../../src/version.ts'
-import { loggerFromEnvironment } from '../../logger.ts'
+import { loggerFromEnvironment } from '../../observations/logger.ts'
 import { plainFlags, quiet } from '../arguments.ts'
 import type { ConfigCheckFlags } from './config-check.ts'
 import type { ConfigExportFlags } from './config-export.ts'
@@ -23,13 +23,13 @@ import {
   tokenHelp
 } from './help.ts'
 import type { InitFlags } from './init.ts'
-import { inviteOptions } from './invite-options.ts'
-import type { InviteFlags } from './invite.ts'
-import { joinOptions } from './join-options.ts'
-import type { JoinFlags } from './join.ts'
+import { inviteOptions } from './join/invite-options.ts'
+import type { InviteFlags } from './join/invite.ts'
+import { joinOptions } from './join/join-options.ts'
+import type { JoinFlags } from './join/join.ts'
 import type { RewardsInitFlags } from './rewards-init.ts'
 import type { RotateFlags } from './secret.ts'
-import type { ImportFlags } from './state-import.ts'
+import type { ImportFlags } from './state/import.ts'
 import type { CreateFlags } from './token.ts'
 
 export type ProcessContext = Pick<
@@ -66,7 +66,7 @@ export function serviceProgram (streams: ProcessContext): Command {
       'setting the log level',
       () => loggerFromEnvironment({ loglevel, debug: flags.debug }, environment)
     )
-    const { defaultFolder, folderAt } = await import('../../folder.ts')
+    const { defaultFolder, folderAt } = await import('../../folder/folder.ts')
     return { ...streams, logger, folder: folderAt(flags.config ?? defaultFolder(environment)) }
   }
   program
@@ -110,10 +110,10 @@ export function serviceProgram (streams: ProcessContext): Command {
     })
   inviteOptions(program.command('invite'))
     .action(async (flags: InviteFlags) => {
-      await (await import('./invite.ts')).invite(await context(), flags)
+      await (await import('./join/invite.ts')).invite(await context(), flags)
     })
   joinOptions(program.command('join')).action(async (invitation: string | undefined, flags: JoinFlags) => {
-    await (await import('./join.ts')).join(await context(), invitation, flags)
+    await (await import('./join/join.ts')).join(await context(), invitation, flags)
   })
   const state = program.command('state').description('the pinset of this peer; its daemon must be stopped')
   state.command('export').description('write the pinset, one JSON object a line').option(
@@ -121,7 +121,7 @@ export function serviceProgram (streams: ProcessContext): Command {
     'where to (default: stdout)'
   )
     .action(async (flags: { readonly file?: string }) => {
-      await (await import('./state-export.ts')).stateExport(await context(), flags.file)
+      await (await import('./state/export.ts')).stateExport(await context(), flags.file)
     })
   state.command('import').description('replace the pinset by an export').argument(
     '[file]',
@@ -132,44 +132,44 @@ export function serviceProgram (streams: ProcessContext): Command {
     .option('--rmax, --replication-max <n>', 'replication factor max of every pin')
     .option('--allocs, --allocations <peers>', 'allocations of every pin: peer IDs, separated by commas')
     .action(async (file: string | undefined, flags: ImportFlags) => {
-      await (await import('./state-import.ts')).stateImport(await context(), file, flags)
+      await (await import('./state/import.ts')).stateImport(await context(), file, flags)
     })
   state.command('cleanup').description('remove the pinset').option('-f, --force', 'do not ask')
     .action(async (flags: { readonly force?: boolean }) => {
-      await (await import('./state-cleanup.ts')).stateCleanup(await context(), flags.force === true)
+      await (await import('./state/cleanup.ts')).stateCleanup(await context(), flags.force === true)
     })
   state.command('raft').description('the Raft log behind the pinset')
     .command('info').description('print the term and index of the last entry, the number of pins, and the voters')
     .action(async () => {
-      await (await import('./state-raft.ts')).raftInfo(await context())
+      await (await import('./state/raft.ts')).raftInfo(await context())
     })
   const crdt = state.command('crdt').description('the CRDT state behind the pinset: what it is, and mending it')
   crdt.command('info').description('print heads, height and whether blocks are missing').addHelpText('after', infoHelp)
     .action(async () => {
-      await (await import('./state-crdt.ts')).crdtInfo(await context())
+      await (await import('./state/crdt.ts')).crdtInfo(await context())
     })
   crdt.command('dot').description('write the DAG of changes as a Graphviz file').option(
     '-f, --file <path>',
     'where to (default: stdout)'
   ).addHelpText('after', dotHelp)
     .action(async (flags: { readonly file?: string }) => {
-      await (await import('./state-crdt.ts')).crdtDot(await context(), flags.file)
+      await (await import('./state/crdt.ts')).crdtDot(await context(), flags.file)
     })
   crdt.command('mark-dirty').description('have the next start look for missing blocks').addHelpText(
     'after',
     markDirtyHelp
   )
     .action(async () => {
-      await (await import('./state-crdt.ts')).crdtMark(await context(), true)
+      await (await import('./state/crdt.ts')).crdtMark(await context(), true)
     })
   crdt.command('mark-clean').description('take that mark away').addHelpText('after', markCleanHelp)
     .action(async () => {
-      await (await import('./state-crdt.ts')).crdtMark(await context(), false)
+      await (await import('./state/crdt.ts')).crdtMark(await context(), false)
     })
   crdt.command('repair').description('mend a damaged store: keep what is readable, make the pinset anew of its blocks')
     .addHelpText('after', repairHelp)
     .action(async () => {
-      await (await import('./state-crdt.ts')).crdtRepair(await context())
+      await (await import('./state/crdt.ts')).crdtRepair(await context())
     })
   const secret = program.command('secret').description(
     'change the cluster secret, member by member, while the cluster runs'

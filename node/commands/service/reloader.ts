@@ -3,9 +3,9 @@ import type { PeerId } from '@libp2p/interface'
 import type { AbortOptions, Logger, Startable } from '../../../src/component.ts'
 import { every, systemClock } from '../../../src/component.ts'
 import type { Config, Environment } from '../../../src/config/config.ts'
-import { fileVersion } from '../../files.ts'
-import type { Loaded } from '../../folder.ts'
+import type { Loaded } from '../../folder/folder.ts'
 import type { NodePeer } from '../../peer.ts'
+import { fileVersion } from '../../system/files.ts'
 
 export interface ReloaderParts {
   readonly peer: Pick<NodePeer, 'config' | 'reconfigure'>

@@ -5,12 +5,12 @@ import { withPayer, withTrusted } from '../../../src/config/joined.ts'
 import { sourceOf } from '../../../src/config/source.ts'
 import { readAmount } from '../../../src/rewards/amounts.ts'
 import { readTerms } from '../../../src/rewards/policy.ts'
-import { writeWhole } from '../../files.ts'
-import { loadFolder, readDocument } from '../../folder.ts'
+import { loadFolder, readDocument } from '../../folder/folder.ts'
+import { exists } from '../../folder/setup.ts'
 import { termsName } from '../../rewards/payer-files.ts'
-import { exists } from '../../setup.ts'
+import { writeWhole } from '../../system/files.ts'
 import { doing, type ServiceContext } from './context.ts'
-import { decoded } from './membership.ts'
+import { decoded } from './join/membership.ts'
 
 export interface RewardsInitFlags {
   readonly rate: string

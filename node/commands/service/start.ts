@@ -4,24 +4,24 @@ import { existsSync } from 'node:fs'
 import { join as joinPath } from 'node:path'
 import { errorText, systemClock } from '../../../src/component.ts'
 import type { Config } from '../../../src/config/config.ts'
-import { printable } from '../../../src/printable.ts'
+import { printable } from '../../../src/encoding/printable.ts'
 import { version } from '../../../src/version.ts'
-import { defaultFolder, folderAt, inspectFolder } from '../../folder.ts'
-import { inviteToken } from '../../invite-token.ts'
-import { loggerFromEnvironment, valueOf } from '../../logger.ts'
+import { webUiFolder } from '../../apis/webui.ts'
+import { defaultFolder, folderAt, inspectFolder } from '../../folder/folder.ts'
+import { inviteToken } from '../../folder/invite-token.ts'
+import { exists, parsePeers, setUpFolder } from '../../folder/setup.ts'
+import { loggerFromEnvironment, valueOf } from '../../observations/logger.ts'
 import type { NodePeer } from '../../peer.ts'
-import { exists, parsePeers, setUpFolder } from '../../setup.ts'
-import { webUiFolder } from '../../webui.ts'
 import { called, quoted } from '../called.ts'
 import { commands, groups } from '../ctl/commands.ts'
 import type { ServiceContext } from './context.ts'
 import { CommandError, doing } from './context.ts'
 import { takeFreePorts } from './free-ports.ts'
-import { inviteOptions } from './invite-options.ts'
-import type { InviteFlags } from './invite.ts'
-import { joinOptions } from './join-options.ts'
-import { reportJoin, unreachedText } from './join-report.ts'
-import type { JoinFlags } from './join.ts'
+import { inviteOptions } from './join/invite-options.ts'
+import type { InviteFlags } from './join/invite.ts'
+import { joinOptions } from './join/join-options.ts'
+import { reportJoin, unreachedText } from './join/join-report.ts'
+import type { JoinFlags } from './join/join.ts'
 import type { ProcessContext } from './program.ts'
 import { dashboardUrl, urlOf } from './urls.ts'
 
@@ -128,7 +128,7 @@ async function joinAndStart (
   invitation: string | undefined,
   flags: StartFlags & JoinFlags
 ): Promise<void> {
-  const winners = await (await import('./join.ts')).join(context, invitation, flags)
+  const winners = await (await import('./join/join.ts')).join(context, invitation, flags)
   if (winners.length > 0) {
     throw new CommandError(
       'starting cluster',
@@ -226,7 +226,7 @@ export async function runStart (args: readonly string[], streams: ProcessContext
     })
   listClientCommands(program)
   inviteOptions(program.command('invite')).action(async (flags: InviteFlags) => {
-    await (await import('./invite.ts')).invite(await context(), flags)
+    await (await import('./join/invite.ts')).invite(await context(), flags)
   })
   joinOptions(program.command('join')).action(async (invitation: string | undefined, flags: JoinFlags) => {
     await joinAndStart(await context(), invitation, { ...program.opts<StartFlags>(), ...flags })

@@ -1,10 +1,10 @@
 /** Reads answers: JSON values, lines, failures. */
+import type { Json, JsonObject } from '../../encoding/go/json.ts'
+import { asInteger, asList, asObject, asText, parseJson } from '../../encoding/go/json.ts'
 import type { Candidates } from '../../errors.ts'
 import { DecodeError } from '../../errors.ts'
 import { ApiError } from '../errors.ts'
-import type { Json, JsonObject } from '../json/json.ts'
-import { asInteger, asList, asObject, asText, parseJson } from '../json/json.ts'
-import { hasStatusLine } from '../stream.ts'
+import { hasStatusLine } from '../http/stream.ts'
 import type { ClientResponse } from './transport.ts'
 
 const maxLine = 64 * 2 ** 20

@@ -1,11 +1,11 @@
 /** What a client reads back: files, directories, symlinks. */
-import { concat } from '../../bytes.ts'
 import type { AbortOptions } from '../../component.ts'
-import type { FileMetadata } from '../../ipfs/unixfs-node.ts'
-import { nameOfBytes } from '../../name-bytes.ts'
+import { concat } from '../../encoding/bytes.ts'
+import { nameOfBytes } from '../../encoding/file-names.ts'
+import type { Json } from '../../encoding/go/json.ts'
+import { asBigInt, asObject, asText } from '../../encoding/go/json.ts'
+import type { FileMetadata } from '../../ipfs/dag/unixfs-node.ts'
 import { ApiError } from '../errors.ts'
-import type { Json } from '../json/json.ts'
-import { asBigInt, asObject, asText } from '../json/json.ts'
 import { checked, linesOf } from './answers.ts'
 import type { ClientResponse } from './transport.ts'
 

@@ -1,6 +1,6 @@
 /** Many calls to one API. */
-import type { Outcome } from '../../concurrently.ts'
-import { mapConcurrently } from '../../concurrently.ts'
+import type { Outcome } from '../../async/concurrently.ts'
+import { mapConcurrently } from '../../async/concurrently.ts'
 
 /** A server writes what comes together at once. */
 const atOnce = 64

@@ -1,7 +1,7 @@
 /** Query strings of requests, from options. */
 import type { AddOptions } from '../../adder/adder.ts'
+import { formatGoTime } from '../../encoding/go/time.ts'
 import type { JoinRole } from '../../join/join-link.ts'
-import { formatGoTime } from '../../pin/go-time.ts'
 import type { ApiEvent } from '../events.ts'
 
 /** Anything whose text is the identifier: a CID, a PeerId, a Multiaddr, or the text itself. */

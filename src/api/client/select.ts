@@ -1,9 +1,9 @@
 /** Filters and pages the answers of a server that cannot do so: Go's. It lists in any order. */
+import type { Json, JsonObject } from '../../encoding/go/json.ts'
+import { asObject, asText } from '../../encoding/go/json.ts'
 import { textKey } from '../../pin/keys.ts'
 import { meets } from '../../pin/selection.ts'
-import type { Json, JsonObject } from '../json/json.ts'
-import { asObject, asText } from '../json/json.ts'
-import { ownerKey } from '../tokens.ts'
+import { ownerKey } from '../auth/tokens.ts'
 import type { SelectionRequest } from './query.ts'
 
 interface Line {

@@ -1,7 +1,7 @@
 /** How requests of a client reach a peer: by fetch, inside the same process, or as a program brings along. */
 import type { Api } from '../api.ts'
-import type { ApiResponse, HeaderList } from '../response.ts'
-import { toStream } from '../response.ts'
+import type { ApiResponse, HeaderList } from '../http/response.ts'
+import { toStream } from '../http/response.ts'
 
 export interface ClientRequest {
   readonly method: 'GET' | 'POST' | 'DELETE'

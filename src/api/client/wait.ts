@@ -1,8 +1,8 @@
 /** Waiting until enough peers report a status. */
 import type { AbortOptions, Clock } from '../../component.ts'
 import { systemClock } from '../../component.ts'
-import type { JsonObject } from '../json/json.ts'
-import { asObject, asText } from '../json/json.ts'
+import type { JsonObject } from '../../encoding/go/json.ts'
+import { asObject, asText } from '../../encoding/go/json.ts'
 
 export interface WaitOptions extends AbortOptions {
   /** How many peers must get there; 0 = all that are to. @default 0 */

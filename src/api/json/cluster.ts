@@ -2,13 +2,22 @@
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { Added } from '../../adder/adder.ts'
-import { base58 } from '../../base58.ts'
 import type { ConnectGraph, Lacking, RepoGc } from '../../cluster/types.ts'
+import { base58 } from '../../encoding/base58.ts'
+import type { Json, JsonObject } from '../../encoding/go/json.ts'
+import {
+  asBigInt,
+  asBoolean,
+  asInteger,
+  asList,
+  asNumber,
+  asObject,
+  asText,
+  encodeJson
+} from '../../encoding/go/json.ts'
 import type { RepoGcKey } from '../../ipfs/ipfs.ts'
 import type { Bandwidth } from '../../transport/transport.ts'
 import { cidOf, entriesOf, idsToJson, mapToJson, optionalCidOf, peerIdOf, peerIdsOf } from './ids.ts'
-import type { Json, JsonObject } from './json.ts'
-import { asBigInt, asBoolean, asInteger, asList, asNumber, asObject, asText, encodeJson } from './json.ts'
 
 const links = (map: ReadonlyMap<string, readonly PeerId[]>): JsonObject => mapToJson(map, idsToJson)
 

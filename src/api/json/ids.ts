@@ -3,11 +3,11 @@ import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
-import { peerIdOfText } from '../../address-text.ts'
+import { decodeCid } from '../../encoding/content-name.ts'
+import type { Json, JsonObject } from '../../encoding/go/json.ts'
+import { asList, asObject, asText } from '../../encoding/go/json.ts'
+import { peerIdOfText } from '../../encoding/parse-address.ts'
 import { DecodeError, InvalidValueError } from '../../errors.ts'
-import { decodeCid } from '../../input/content-name.ts'
-import type { Json, JsonObject } from './json.ts'
-import { asList, asObject, asText } from './json.ts'
 
 /** Never the empty text: Go's decoder refuses it, so an unknown ID is left out. */
 export const optionalId = (id: PeerId | undefined): string | undefined => id?.toString()

@@ -1,10 +1,10 @@
 /** The answer of `GET /invite`. */
 import type { Multiaddr } from '@multiformats/multiaddr'
+import type { Json } from '../../encoding/go/json.ts'
+import { asBoolean, asObject, asText } from '../../encoding/go/json.ts'
 import { DecodeError } from '../../errors.ts'
 import type { JoinRole } from '../../join/join-link.ts'
 import { addressesOf } from './ids.ts'
-import type { Json } from './json.ts'
-import { asBoolean, asObject, asText } from './json.ts'
 
 /** A join link as a peer made it. */
 export interface Invite {

@@ -1,9 +1,9 @@
 /** Members, silent ones included, as JSON. */
 import type { Member } from '../../cluster/types.ts'
+import type { Json, JsonObject } from '../../encoding/go/json.ts'
+import { asInteger, asObject, asText } from '../../encoding/go/json.ts'
 import { DecodeError } from '../../errors.ts'
 import { peerIdOf } from './ids.ts'
-import type { Json, JsonObject } from './json.ts'
-import { asInteger, asObject, asText } from './json.ts'
 
 /** `last_seen`, in unix ms, is left out where it was never heard. */
 export const memberToJson = ({ id, name, kind, state, lastSeen }: Member): JsonObject => ({

@@ -1,8 +1,8 @@
 /** Metric and Alert: int64 nanoseconds stay exact. */
+import type { Json, JsonObject } from '../../encoding/go/json.ts'
+import { asBigInt, asBoolean, asObject, asText } from '../../encoding/go/json.ts'
 import type { Alert, Metric } from '../../monitor/metric.ts'
 import { peerIdOf } from './ids.ts'
-import type { Json, JsonObject } from './json.ts'
-import { asBigInt, asBoolean, asObject, asText } from './json.ts'
 import { formatTime, timeOf } from './time.ts'
 
 export const metricToJson = (metric: Metric): JsonObject => ({

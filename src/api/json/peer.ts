@@ -1,9 +1,9 @@
 /** PeerInfo and Version. */
 import type { PeerInfo } from '../../cluster/types.ts'
+import type { Json, JsonObject } from '../../encoding/go/json.ts'
+import { asObject, asText } from '../../encoding/go/json.ts'
 import type { IpfsId } from '../../ipfs/ipfs.ts'
 import { addressesOf, addressesToJson, idsToJson, optionalId, optionalPeerIdOf, peerIdOf, peerIdsOf } from './ids.ts'
-import type { Json, JsonObject } from './json.ts'
-import { asObject, asText } from './json.ts'
 
 const ipfsToJson = (ipfs: IpfsId | undefined): JsonObject => ({
   id: optionalId(ipfs?.id),

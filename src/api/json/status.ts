@@ -1,4 +1,6 @@
 /** GlobalPinInfo: the answer of every status and recover call. */
+import type { Json, JsonObject } from '../../encoding/go/json.ts'
+import { asBoolean, asInteger, asObject, asText } from '../../encoding/go/json.ts'
 import type { GlobalPinInfo, PinInfoShort, PinSummary } from '../../pin/pin-info.ts'
 import { shortToJson } from '../../pin/status-text.ts'
 import type { TrackerStatus } from '../../pin/status.ts'
@@ -13,8 +15,6 @@ import {
   optionalPeerIdOf,
   peerIdsOf
 } from './ids.ts'
-import type { Json, JsonObject } from './json.ts'
-import { asBoolean, asInteger, asObject, asText } from './json.ts'
 import { formatTime, timeOf } from './time.ts'
 
 /** Null when there is none, as the reference writes it. */

@@ -1,7 +1,7 @@
 /** Times inside JSON: RFC 3339; Go's zero time and null mean unset. */
-import { formatGoTime, isZeroTime, parseGoTime } from '../../pin/go-time.ts'
-import type { Json } from './json.ts'
-import { asText } from './json.ts'
+import type { Json } from '../../encoding/go/json.ts'
+import { asText } from '../../encoding/go/json.ts'
+import { formatGoTime, isZeroTime, parseGoTime } from '../../encoding/go/time.ts'
 
 export { formatGoTime as formatTime }
 

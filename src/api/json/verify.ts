@@ -2,10 +2,10 @@
  * What a verification finds, as lines: `{"cid","name","status","missing","corrupt","mended","error"}` for each pin, and
  * `{"progress":{…}}` between them.
  */
-import type { VerifyProgress, VerifyStep } from '../../cluster/verify.ts'
+import type { VerifyProgress, VerifyStep } from '../../cluster/ipfs/verify.ts'
+import type { Json, JsonObject } from '../../encoding/go/json.ts'
+import { asBoolean, asInteger, asObject, asText } from '../../encoding/go/json.ts'
 import { cidOf } from './ids.ts'
-import type { Json, JsonObject } from './json.ts'
-import { asBoolean, asInteger, asObject, asText } from './json.ts'
 import { statusOf } from './status.ts'
 
 export const verifyStepToJson = (step: VerifyStep): JsonObject => {

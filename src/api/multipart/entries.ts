@@ -1,8 +1,8 @@
 /** What the parts of an upload add. */
 import type { AddEntry } from '../../adder/adder.ts'
-import { concat } from '../../bytes.ts'
+import { concat } from '../../encoding/bytes.ts'
+import { nameOfBytes, percentDecode } from '../../encoding/file-names.ts'
 import { DecodeError } from '../../errors.ts'
-import { nameOfBytes, percentDecode } from '../../name-bytes.ts'
 import type { Part } from './parser.ts'
 
 const maxTargetBytes = 4096

@@ -6,8 +6,8 @@
  * whole parts. `multipasta` 0.2.8 loses the end of a body whose closing `--` is cut by a chunk, and drops part names
  * that are plain UTF-8.
  */
+import { nameOfBytes } from '../../encoding/file-names.ts'
 import { DecodeError } from '../../errors.ts'
-import { nameOfBytes } from '../../name-bytes.ts'
 
 const maxHeaderBytes = 16_384
 const maxPreambleBytes = 65_536

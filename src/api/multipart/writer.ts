@@ -1,6 +1,6 @@
 /** Writes an upload as `multipart/form-data`. Content may be a Blob, bytes, or a stream. */
-import { concat } from '../../bytes.ts'
-import { bytesOfName, percentEncode } from '../../name-bytes.ts'
+import { concat } from '../../encoding/bytes.ts'
+import { bytesOfName, percentEncode } from '../../encoding/file-names.ts'
 
 export type Content = Blob | Uint8Array | AsyncIterable<Uint8Array>
 

@@ -1,8 +1,8 @@
 /** The OpenAPI 3.1 description of the REST API, made of the same table that serves it. */
+import type { JsonObject } from '../../encoding/go/json.ts'
 import { ownVersion } from '../../version.ts'
 import type { Endpoint } from '../api.ts'
-import type { JsonObject } from '../json/json.ts'
-import { statusLineType } from '../stream.ts'
+import { statusLineType } from '../http/stream.ts'
 import type { Answer, Parameter } from './operation.ts'
 import { jsonOf } from './operation.ts'
 import type { OperationName } from './operations.ts'

@@ -1,5 +1,5 @@
 /** How a route is described beside its handler: what OpenAPI 3.1 says of it, in few words. */
-import { statusLineType } from '../stream.ts'
+import { statusLineType } from '../http/stream.ts'
 import type { Schema } from './schema.ts'
 import type { ValueName } from './values.ts'
 import { ref } from './values.ts'

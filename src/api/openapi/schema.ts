@@ -1,5 +1,5 @@
 /** JSON Schema (2020-12, the dialect of OpenAPI 3.1) in few words. */
-import type { JsonObject } from '../json/json.ts'
+import type { JsonObject } from '../../encoding/go/json.ts'
 
 export type Schema = JsonObject
 

@@ -3,7 +3,7 @@
  * fraction. So two pins of one second have the same order on every peer and in every answer, and a client can continue
  * after either of them.
  */
-import { formatGoTime, parseGoTime } from '../../pin/go-time.ts'
+import { formatGoTime, parseGoTime } from '../../encoding/go/time.ts'
 
 const fractionLength = 9
 const secondsLength = '0000-00-00T00:00:00'.length

@@ -1,6 +1,6 @@
 /** Whom to connect to so that a new pin is fetched soon. */
 import type { Cluster } from '../../cluster/cluster.ts'
-import { ipfsAddressesIn } from '../../cluster/ipfs-sources.ts'
+import { ipfsAddressesIn } from '../../cluster/ipfs/ipfs-sources.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { isEverywhere } from '../../pin/pin.ts'
 

@@ -1,12 +1,12 @@
 /** The Pinning Service API of a peer, which `ipfs pin remote` speaks. */
 import type { Cluster } from '../../cluster/cluster.ts'
+import { encodeJson } from '../../encoding/go/json.ts'
 import { candidatesText } from '../../errors.ts'
-import { encodeJson } from '../json/json.ts'
-import type { Problem } from '../problem.ts'
-import { jsonText } from '../response.ts'
+import { clusterOf } from '../auth/token-gate.ts'
+import type { Problem } from '../http/problem.ts'
+import { jsonText } from '../http/response.ts'
 import type { Api, ServiceOptions } from '../service.ts'
 import { createService } from '../service.ts'
-import { clusterOf } from '../token-gate.ts'
 import { pinsvcRoutes } from './routes.ts'
 
 export const pinsvcProblem: Problem = (status, reason, headers = [], candidates) =>

@@ -1,9 +1,9 @@
 /** PinStatus: what the Pinning Service API says of a pin. */
+import type { Json, JsonObject } from '../../encoding/go/json.ts'
+import { asList, asObject, asText } from '../../encoding/go/json.ts'
 import type { StatusFilter } from '../../pin/status.ts'
 import { parseStatusFilter } from '../../pin/status.ts'
 import { entriesOf } from '../json/ids.ts'
-import type { Json, JsonObject } from '../json/json.ts'
-import { asList, asObject, asText } from '../json/json.ts'
 import { metadataOf, metadataToJson } from '../json/status.ts'
 import { createdOf } from './created.ts'
 

@@ -1,10 +1,10 @@
 /** Answers in the form of kubo's RPC API. */
 import { errorText } from '../../component.ts'
-import type { Json } from '../json/json.ts'
-import { encodeJson } from '../json/json.ts'
-import type { HeaderList } from '../response.ts'
-import { ApiResponse } from '../response.ts'
-import { UploadAnswer } from '../upload-answer.ts'
+import type { Json } from '../../encoding/go/json.ts'
+import { encodeJson } from '../../encoding/go/json.ts'
+import type { HeaderList } from '../http/response.ts'
+import { ApiResponse } from '../http/response.ts'
+import { UploadAnswer } from '../http/upload-response.ts'
 
 export const kuboJson = (value: Json, status = 200): ApiResponse => new ApiResponse({ status, body: encodeJson(value) })
 export const kuboError = (message: string, status = 500): ApiResponse =>

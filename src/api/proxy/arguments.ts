@@ -1,7 +1,7 @@
 /** What a command is about: its arguments, in the query and in the body. */
 import type { CID } from 'multiformats/cid'
-import { concat } from '../../bytes.ts'
 import { errorText } from '../../component.ts'
+import { concat } from '../../encoding/bytes.ts'
 import { boundaryOf, parseMultipart } from '../multipart/parser.ts'
 import { KuboApiError } from './answers.ts'
 import type { ProxyContext } from './context.ts'

@@ -2,7 +2,7 @@
 import type { CID } from 'multiformats/cid'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { AbortOptions, Clock, Logger } from '../../component.ts'
-import type { ApiRequest, ApiResponse } from '../response.ts'
+import type { ApiRequest, ApiResponse } from '../http/response.ts'
 
 /** Answers what is not the cluster's: a kubo that it is sent to, or the embedded store. Rejects where nobody answers. */
 export type Forward = (request: ApiRequest) => Promise<ApiResponse>

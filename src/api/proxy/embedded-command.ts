@@ -1,7 +1,7 @@
 /** What a command of an embedded IPFS is given. */
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { IpfsConnector } from '../../ipfs/ipfs.ts'
-import type { ApiRequest, ApiResponse } from '../response.ts'
+import type { ApiRequest, ApiResponse } from '../http/response.ts'
 
 export interface EmbeddedContext {
   readonly cluster: Pick<Cluster, 'content'>

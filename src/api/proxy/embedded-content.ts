@@ -1,9 +1,9 @@
 /** `cat`, `ls` and `resolve` of an embedded store. */
 import { errorText } from '../../component.ts'
-import type { JsonObject } from '../json/json.ts'
-import { encodeJson } from '../json/json.ts'
-import type { HeaderList } from '../response.ts'
-import { ApiResponse } from '../response.ts'
+import type { JsonObject } from '../../encoding/go/json.ts'
+import { encodeJson } from '../../encoding/go/json.ts'
+import type { HeaderList } from '../http/response.ts'
+import { ApiResponse } from '../http/response.ts'
 import { KuboApiError, kuboJson } from './answers.ts'
 import type { EmbeddedCommand, EmbeddedContext } from './embedded-command.ts'
 import { parseTarget } from './target.ts'

@@ -1,8 +1,8 @@
 /** Headers that answers of the cluster take over from kubo, so that browsers and clients see one API. */
+import { withTimeout } from '../../async/signals.ts'
 import type { Clock, Logger } from '../../component.ts'
 import { errorText, timeSince } from '../../component.ts'
-import { withTimeout } from '../../signals.ts'
-import type { ApiRequest, ApiResponse, HeaderList } from '../response.ts'
+import type { ApiRequest, ApiResponse, HeaderList } from '../http/response.ts'
 import type { Forward } from './context.ts'
 
 export interface HeaderOptions {

@@ -3,8 +3,8 @@
  * unless its CORS headers allow their origin. The same must hold for the commands that the cluster answers. Programs
  * are always let in.
  */
-import type { ApiRequest } from '../response.ts'
-import { ApiResponse } from '../response.ts'
+import type { ApiRequest } from '../http/response.ts'
+import { ApiResponse } from '../http/response.ts'
 
 /** Names that no stranger's DNS can point here. */
 const isOwnName = (host: string): boolean => /^(localhost|\d{1,3}(\.\d{1,3}){3}|\[[0-9a-f:.]+\])(:\d+)?$/i.test(host)

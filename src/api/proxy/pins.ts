@@ -1,7 +1,7 @@
 /** `pin/add`, `pin/rm` and `pin/update` on the pinset. */
 import type { CID } from 'multiformats/cid'
 import type { Pin, PinOptions } from '../../pin/pin.ts'
-import type { ApiResponse } from '../response.ts'
+import type { ApiResponse } from '../http/response.ts'
 import { KuboApiError, kuboError, kuboJson } from './answers.ts'
 import { resolved, target, targets } from './arguments.ts'
 import type { ProxyContext, ProxyHandler } from './context.ts'

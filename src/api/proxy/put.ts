@@ -1,12 +1,12 @@
 /** `block/put` and `dag/put` with `pin=true`: the IPFS stores, the cluster pins. */
 import type { CID } from 'multiformats/cid'
 import { errorText } from '../../component.ts'
-import { decodeCid } from '../../input/content-name.ts'
-import { lineChunks } from '../../ipfs/kubo-http.ts'
-import type { Json, JsonObject } from '../json/json.ts'
-import { asBigInt, asObject, asText, encodeJson, parseJson } from '../json/json.ts'
-import type { Body } from '../response.ts'
-import { ApiResponse } from '../response.ts'
+import { decodeCid } from '../../encoding/content-name.ts'
+import type { Json, JsonObject } from '../../encoding/go/json.ts'
+import { asBigInt, asObject, asText, encodeJson, parseJson } from '../../encoding/go/json.ts'
+import { lineChunks } from '../../ipfs/kubo/http.ts'
+import type { Body } from '../http/response.ts'
+import { ApiResponse } from '../http/response.ts'
 import { kuboLines } from './answers.ts'
 import type { ProxyContext, ProxyHandler } from './context.ts'
 

@@ -1,7 +1,7 @@
 /** `repo/stat` and `repo/gc` of the whole cluster. */
+import { encodeJson } from '../../encoding/go/json.ts'
 import type { RepoGcKey } from '../../ipfs/ipfs.ts'
 import { gcPartsOf } from '../gc-parts.ts'
-import { encodeJson } from '../json/json.ts'
 import { kuboJson, kuboLines } from './answers.ts'
 import type { ProxyHandler } from './context.ts'
 

@@ -1,7 +1,7 @@
 /** Arguments that name content: a CID, or a path that the IPFS has to resolve. */
 import type { CID } from 'multiformats/cid'
 import { errorText } from '../../component.ts'
-import { contentPathOf, decodeCid, readContentName } from '../../input/content-name.ts'
+import { contentPathOf, decodeCid, readContentName } from '../../encoding/content-name.ts'
 import { KuboApiError } from './answers.ts'
 
 export type Target = { readonly cid: CID } | { readonly path: string }

@@ -2,12 +2,12 @@
 import * as dagCbor from '@ipld/dag-cbor'
 import { varint } from 'multiformats'
 import type { CID } from 'multiformats/cid'
-import { concat } from '../../bytes.ts'
 import type { AbortOptions } from '../../component.ts'
+import { concat } from '../../encoding/bytes.ts'
 import { inlineBlock, linksOf } from '../../ipfs/block.ts'
+import type { BlockGet } from '../../ipfs/dag/resolve.ts'
+import { resolvePath } from '../../ipfs/dag/resolve.ts'
 import type { Block } from '../../ipfs/ipfs.ts'
-import type { BlockGet } from '../../ipfs/resolve.ts'
-import { resolvePath } from '../../ipfs/resolve.ts'
 import { ApiError, badRequest } from '../errors.ts'
 
 interface CarFormat {

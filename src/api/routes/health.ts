@@ -1,15 +1,15 @@
 /** Health, metrics, collection of garbage. */
 import { ApiError } from '../errors.ts'
 import { gcPartsOf } from '../gc-parts.ts'
+import { withPulse } from '../http/keep-alive.ts'
+import { ApiResponse, json, jsonType, noContent } from '../http/response.ts'
+import { linesOf, listing } from '../http/stream.ts'
 import { bandwidthToJson, graphToJson } from '../json/cluster.ts'
 import { storageToJson, syncToJson } from '../json/events.ts'
 import { alertToJson, metricToJson } from '../json/metric.ts'
 import { gcPartsToJson, repoGcText } from '../json/repo-gc.ts'
 import { verifyStepToJson } from '../json/verify.ts'
-import { withPulse } from '../pulse.ts'
 import { cidParameter, flag, isLocal } from '../query.ts'
-import { ApiResponse, json, jsonType, noContent } from '../response.ts'
-import { linesOf, listing } from '../stream.ts'
 import type { Handler, RestRoute } from './route.ts'
 
 /** It may take hours and list millions of blocks: the answer begins at once and is written while blocks go. */

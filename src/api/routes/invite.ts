@@ -1,6 +1,6 @@
 /** How a browser joins. */
 import { ApiError } from '../errors.ts'
-import { invite } from '../invitation.ts'
+import { invite } from './invitation.ts'
 import type { RestRoute } from './route.ts'
 
 export const inviteRoutes: readonly RestRoute[] = [

@@ -1,6 +1,6 @@
 /** `GET /openapi.json`: what this API is. It asks for the same login as the routes that it tells of. */
 import { ApiError } from '../errors.ts'
-import { json } from '../response.ts'
+import { json } from '../http/response.ts'
 import type { RestRoute } from './route.ts'
 
 export const openApiRoutes: readonly RestRoute[] = [

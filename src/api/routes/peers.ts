@@ -1,14 +1,14 @@
 /** Identity and members. */
+import type { Json } from '../../encoding/go/json.ts'
+import { asObject, parseJson } from '../../encoding/go/json.ts'
 import { ApiError, badRequest } from '../errors.ts'
+import type { ApiRequest } from '../http/response.ts'
+import { json, noContent } from '../http/response.ts'
+import { linesOf, listing } from '../http/stream.ts'
 import { peerIdOf } from '../json/ids.ts'
-import type { Json } from '../json/json.ts'
-import { asObject, parseJson } from '../json/json.ts'
 import { memberToJson } from '../json/member.ts'
 import { peerInfoToJson } from '../json/peer.ts'
 import { flag, peerParameter } from '../query.ts'
-import type { ApiRequest } from '../response.ts'
-import { json, noContent } from '../response.ts'
-import { linesOf, listing } from '../stream.ts'
 import type { Handler, RestRoute } from './route.ts'
 
 const maxBody = 65_536

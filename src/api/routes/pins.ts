@@ -1,12 +1,14 @@
 /** The pinset and the status of what is in it. */
 import type { CID } from 'multiformats/cid'
 import { errorText } from '../../component.ts'
-import { decodeCid } from '../../input/content-name.ts'
-import { stringifyGo } from '../../pin/go-json.ts'
+import { decodeCid } from '../../encoding/content-name.ts'
+import { stringifyGo } from '../../encoding/go/stringify.ts'
 import type { GlobalPinInfo } from '../../pin/pin-info.ts'
 import { pinToJson } from '../../pin/pin-json.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { badRequest } from '../errors.ts'
+import { ApiResponse, json, jsonText, jsonType } from '../http/response.ts'
+import { chunksOf, joinLines, linesOf, listing, textChunksOf } from '../http/stream.ts'
 import { globalPinInfoToJson } from '../json/status.ts'
 import { merged } from '../merge.ts'
 import {
@@ -18,8 +20,6 @@ import {
   pinTypesFilter,
   statusFilter
 } from '../query.ts'
-import { ApiResponse, json, jsonText, jsonType } from '../response.ts'
-import { chunksOf, joinLines, linesOf, listing, textChunksOf } from '../stream.ts'
 import type { Handler, RestRoute, RouteContext } from './route.ts'
 
 const concurrentStatus = 16

@@ -1,8 +1,8 @@
 /** What only a peer with Raft answers. Tabs do not carry it. */
 import type { Consensus } from '../../consensus/consensus.ts'
 import { ApiError } from '../errors.ts'
+import { json, noContent } from '../http/response.ts'
 import { raftToJson } from '../json/raft.ts'
-import { json, noContent } from '../response.ts'
 import type { RestRoute } from './route.ts'
 
 const noRaft = (): ApiError => new ApiError(404, 'this peer has CRDT consensus, which has no leader and no log')

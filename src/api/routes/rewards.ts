@@ -1,12 +1,12 @@
 /** What only a peer with rewards answers. Tabs do not carry it. */
 import { errorText } from '../../component.ts'
+import type { Json } from '../../encoding/go/json.ts'
 import { readPeerId } from '../../input/peer-id.ts'
 import { RewardsError } from '../../rewards/errors.ts'
 import type { Rewards } from '../../rewards/rewards.ts'
 import { fileFormats } from '../../rewards/views.ts'
 import { ApiError, badRequest } from '../errors.ts'
-import type { Json } from '../json/json.ts'
-import { json } from '../response.ts'
+import { json } from '../http/response.ts'
 import type { Handler, RestRoute, RouteContext } from './route.ts'
 
 const off =

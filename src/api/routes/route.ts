@@ -2,13 +2,13 @@
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { Clock } from '../../component.ts'
 
+import type { JsonObject } from '../../encoding/go/json.ts'
 import type { JoinLink } from '../../join/join-link.ts'
-import type { JsonObject } from '../json/json.ts'
+import type { Scope } from '../auth/scopes.ts'
+import type { TokenGate } from '../auth/token-gate.ts'
+import type { Grant } from '../auth/tokens.ts'
+import type { ApiRequest, ApiResponse } from '../http/response.ts'
 import type { OperationName } from '../openapi/operations.ts'
-import type { ApiRequest, ApiResponse } from '../response.ts'
-import type { Scope } from '../scopes.ts'
-import type { TokenGate } from '../token-gate.ts'
-import type { Grant } from '../tokens.ts'
 
 /** What a peer tells newcomers; its addresses as they are now. An empty secret: the cluster has none. */
 export interface Invitation extends Omit<JoinLink, 'role' | 'secret'> {

@@ -1,6 +1,6 @@
 /** The peerset of CRDT mode: everybody with a valid metric, and ourselves. */
 import type { PeerId } from '@libp2p/interface'
-import { compareBytes } from '../../bytes.ts'
+import { compareBytes } from '../../encoding/bytes.ts'
 import type { Monitor } from '../../monitor/monitor.ts'
 import type { Peerset } from '../consensus.ts'
 

@@ -5,14 +5,14 @@
  */
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
+import { within } from '../../async/signals.ts'
+import { TokenBucket } from '../../async/token-bucket.ts'
+import { shuffled } from '../../collections/shuffle.ts'
 import type { AbortOptions, Startable } from '../../component.ts'
 import { errorText, timeSince } from '../../component.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { pinWith } from '../../pin/pin.ts'
 import { answerTimeout } from '../../rpc/rpc.ts'
-import { shuffled } from '../../shuffle.ts'
-import { within } from '../../signals.ts'
-import { TokenBucket } from '../../token-bucket.ts'
 import { isOwnVersion } from '../../version.ts'
 import type { ConsensusPeer } from '../consensus.ts'
 

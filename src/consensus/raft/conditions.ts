@@ -1,6 +1,6 @@
 /** Waits for facts that somebody else brings about. */
+import { onAbort } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
-import { onAbort } from '../../signals.ts'
 
 export class Conditions {
   readonly #waiting = new Set<() => void>()

@@ -2,8 +2,8 @@
 import { errorText } from '../../component.ts'
 import { MembershipError, NotTakenError } from './errors.ts'
 import type { RaftNode } from './node.ts'
-import type { RaftHandlers } from './server.ts'
 import type { Voter } from './voter.ts'
+import type { RaftHandlers } from './wire/server.ts'
 
 export function raftHandlers (voter: Voter, onHeard: () => void): RaftHandlers {
   const node = (): RaftNode => {

@@ -7,7 +7,7 @@
 import { StoreError } from '../../store/errors.ts'
 import { prefixRange, type Store, type StoreOperation } from '../../store/store.ts'
 import type { DurableState, Entry } from './core/messages.ts'
-import { entryOf, fieldsOf } from './frames.ts'
+import { entryOf, fieldsOf } from './wire/frames.ts'
 
 const format = 1
 const stateKey = '/state'

@@ -1,11 +1,9 @@
 /** Runs the algorithm on a real clock, disk and network, until it is stopped or its disk fails. */
+import { abortWith, onAbort } from '../../async/signals.ts'
 import type { AbortOptions, Clock, Logger } from '../../component.ts'
 import { errorText } from '../../component.ts'
-import { abortWith, onAbort } from '../../signals.ts'
 import { StoreError } from '../../store/errors.ts'
 import type { PinsetHooks } from '../consensus.ts'
-import type { RaftClient } from './client.ts'
-import { decodeSnapshot, encodeSnapshot } from './commands.ts'
 import type { Conditions } from './conditions.ts'
 import type { Call, DurableState, Request, Response, SnapshotRequest } from './core/messages.ts'
 import { isImport } from './core/messages.ts'
@@ -16,6 +14,8 @@ import type { RaftOptions } from './options.ts'
 import type { StateMachine } from './state-machine.ts'
 import type { SnapshotFiles } from './storage.ts'
 import type { StoredRaft } from './stored-raft.ts'
+import type { RaftClient } from './wire/client.ts'
+import { decodeSnapshot, encodeSnapshot } from './wire/commands.ts'
 
 /** The log is in memory. With so many new entries a snapshot does not wait for its interval. */
 const crowdedLog = 250_000

@@ -3,12 +3,12 @@ import type { Logger } from '../../component.ts'
 import type { Pin } from '../../pin/pin.ts'
 import type { PinsetReader } from '../../pinset/pinset.ts'
 import { StoredPinset } from '../../pinset/stored-pinset.ts'
-import { type Command, makeCommand } from './commands.ts'
 import { RaftLog } from './core/log.ts'
 import { foundingState, importPosition, joiningState, type Position } from './core/messages.ts'
 import type { LoadedLog } from './log-store.ts'
 import type { RaftStorage } from './storage.ts'
 import { openStoredRaft } from './stored-raft.ts'
+import { type Command, makeCommand } from './wire/commands.ts'
 
 const pinsInBatch = 1000
 

@@ -1,10 +1,10 @@
 /** Keeps the way to the other voters open, and notices when this peer has been removed. */
-import { peerIdOfText } from '../../address-text.ts'
+import { within } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
-import { within } from '../../signals.ts'
+import { peerIdOfText } from '../../encoding/parse-address.ts'
 import { peerOf } from '../../transport/addresses.ts'
+import type { EntranceParts } from './bootstrap.ts'
 import { majorityOf } from './core/messages.ts'
-import type { EntranceParts } from './entrance.ts'
 import { exportFirst, joinAnew, LostLogError, MembershipError, recoveryGuide, RemovedError } from './errors.ts'
 import { pollVoters, survey } from './survey.ts'
 

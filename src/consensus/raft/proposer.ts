@@ -1,16 +1,16 @@
 /** What a leader does for those who ask it. Each method rejects with NotTakenError where this node does not lead. */
 import { equals } from 'multiformats/bytes'
+import { Mutex } from '../../async/mutex.ts'
 import { errorText } from '../../component.ts'
-import { Mutex } from '../../mutex.ts'
 import { encodePin } from '../../pin/pin-proto.ts'
 import { pinOf } from '../../pinset/pin-view.ts'
 import type { Leader } from './core/leader.ts'
 import type { Position } from './core/messages.ts'
 import { MembershipError, NotTakenError, OutcomeUnknownError } from './errors.ts'
-import type { Change } from './forward-frames.ts'
-import { maxVoters } from './frames.ts'
 import type { RaftNode } from './node.ts'
 import type { StateMachine } from './state-machine.ts'
+import type { Change } from './wire/forward-frames.ts'
+import { maxVoters } from './wire/frames.ts'
 
 export class Proposer {
   readonly #node: RaftNode

@@ -1,17 +1,17 @@
 /** Brings changes and reads to the leader, be it this peer, another one of ours, or one of Go's. */
 import type { PeerId } from '@libp2p/interface'
-import { peerIdOfText } from '../../address-text.ts'
+import { raceSignal, TimeoutError, withTimeout } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
+import { peerIdOfText } from '../../encoding/parse-address.ts'
 import type { RpcClient } from '../../rpc/rpc.ts'
-import { raceSignal, TimeoutError, withTimeout } from '../../signals.ts'
-import { isUnspoken } from './client.ts'
 import type { Position } from './core/messages.ts'
 import { NoLeaderError, NotTakenError, OutcomeUnknownError } from './errors.ts'
-import { type Change, maxForwarded } from './forward-frames.ts'
 import type { NodeParts, RaftNode } from './node.ts'
 import { stillWanted } from './proposer.ts'
 import type { Running, Voter } from './voter.ts'
+import { isUnspoken } from './wire/client.ts'
+import { type Change, maxForwarded } from './wire/forward-frames.ts'
 
 /** Bytes from which on a group of forwarded changes takes no more. */
 const maxGroupBytes = 1 << 20

@@ -1,6 +1,7 @@
 /** The pinset that the committed entries make, in the same records as with the CRDT. One call at a time. */
 import type { AbortOptions, Logger } from '../../component.ts'
 import { errorText } from '../../component.ts'
+import { decode, encode, struct, uint } from '../../encoding/msgpack/msgpack.ts'
 import { keyToCid } from '../../pin/keys.ts'
 import { asStored } from '../../pin/pin-json.ts'
 import type { Pin } from '../../pin/pin.ts'
@@ -9,13 +10,12 @@ import { recordEffects } from '../../records/effects.ts'
 import { recordLayout } from '../../records/layout.ts'
 import { decodeRecord, readRecord } from '../../records/record.ts'
 import type { Records } from '../../records/records.ts'
-import { decode, encode, struct, uint } from '../../rpc/msgpack.ts'
 import { prefixRange, type Store, type StoreOperation } from '../../store/store.ts'
 import type { PinsetHooks } from '../consensus.ts'
-import { decodeSnapshot, encodeSnapshot, readCommand, type SnapshotItem } from './commands.ts'
 import type { RaftLog } from './core/log.ts'
 import type { Entry, Position } from './core/messages.ts'
 import type { SnapshotFiles } from './storage.ts'
+import { decodeSnapshot, encodeSnapshot, readCommand, type SnapshotItem } from './wire/commands.ts'
 
 export const raftLayout = recordLayout('/r')
 const progressKey = '/r/progress'

@@ -1,10 +1,10 @@
 /** How far this peer and the other voters have come. */
+import { within } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
 import type { LogProgress } from '../../records/progress.ts'
-import { within } from '../../signals.ts'
 import type { RaftStatus, RaftVoter } from '../consensus.ts'
+import type { EntranceParts } from './bootstrap.ts'
 import { majorityOf } from './core/messages.ts'
-import type { EntranceParts } from './entrance.ts'
 import { MembershipError } from './errors.ts'
 import type { Voter } from './voter.ts'
 

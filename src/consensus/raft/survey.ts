@@ -1,17 +1,17 @@
 /** Asks other peers which Raft cluster they are in. */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
-import { peerIdOfText } from '../../address-text.ts'
+import { within } from '../../async/signals.ts'
 import type { AbortOptions, Clock } from '../../component.ts'
 import { errorText } from '../../component.ts'
+import { peerIdOfText } from '../../encoding/parse-address.ts'
 import type { RpcClient } from '../../rpc/rpc.ts'
-import { within } from '../../signals.ts'
 import type { Transport } from '../../transport/transport.ts'
-import { isUnspoken, type RaftClient } from './client.ts'
 import type { RaftLog } from './core/log.ts'
 import { majorityOf } from './core/messages.ts'
 import { joinAnew, MembershipError } from './errors.ts'
 import type { RaftOptions } from './options.ts'
+import { isUnspoken, type RaftClient } from './wire/client.ts'
 
 export interface SurveyParts {
   readonly transport: Transport

@@ -1,5 +1,5 @@
 /** Raft meets the same trouble ten times a second. The log tells of each once a minute. */
-import { Backoff } from '../../backoff.ts'
+import { Backoff } from '../../async/backoff.ts'
 import type { Clock, Logger } from '../../component.ts'
 
 const pause = 60_000

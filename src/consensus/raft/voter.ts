@@ -1,7 +1,7 @@
 /** This peer's own part in a Raft cluster: its data, and the node that runs on it. */
-import { backoffTime } from '../../backoff.ts'
+import { backoffTime } from '../../async/backoff.ts'
+import { pauseFor } from '../../async/signals.ts'
 import { errorText } from '../../component.ts'
-import { pauseFor } from '../../signals.ts'
 import { StoreError } from '../../store/errors.ts'
 import type { DurableState } from './core/messages.ts'
 import { exportFirst, joinAnew, MembershipError, recoveryGuide } from './errors.ts'

@@ -1,7 +1,7 @@
 /** Finds the CIDs in arbitrary text, including damaged ones. */
 import type { CID } from 'multiformats/cid'
 import { errorText } from '../../component.ts'
-import { decodeCid } from '../content-name.ts'
+import { decodeCid } from '../../encoding/content-name.ts'
 
 export interface FoundCid {
   /** The canonical string of the CID, or the original text if it is damaged. */

@@ -1,5 +1,5 @@
 /** Splits a list into JSON values and other text, which may follow each other in any order, and yields their entries. */
-import { isObject } from '../field.ts'
+import { isObject } from '../../encoding/object-fields.ts'
 import { faultIn } from '../json-place.ts'
 import type { Entry } from './entry.ts'
 import { recordsIn } from './records.ts'

@@ -1,8 +1,8 @@
 /** An auditor's day: in each slot one question for each of its peers, at a random moment. */
-import { peerIdOfText } from '../../address-text.ts'
+import { Mutex } from '../../async/mutex.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
-import { Mutex } from '../../mutex.ts'
+import { peerIdOfText } from '../../encoding/parse-address.ts'
 import type { RewardsContext } from '../context.ts'
 import { beginOf, epochAt, type Policy } from '../policy.ts'
 import { auditorsOf, peersByOperator } from '../settle/settlement.ts'

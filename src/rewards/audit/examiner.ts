@@ -1,22 +1,22 @@
 /** One audit of one peer: what it says it holds, one question, and the same question again if need be. */
 import { CID } from 'multiformats/cid'
-import { peerIdOfText } from '../../address-text.ts'
+import { forEachConcurrently } from '../../async/concurrently.ts'
+import { within } from '../../async/signals.ts'
+import { shuffled } from '../../collections/shuffle.ts'
 import type { AbortOptions } from '../../component.ts'
 import { timeSince } from '../../component.ts'
-import { forEachConcurrently } from '../../concurrently.ts'
-import { dagSize } from '../../ipfs/dag-size.ts'
+import { peerIdOfText } from '../../encoding/parse-address.ts'
+import { dagSize } from '../../ipfs/dag/dag-size.ts'
 import { isAllocatedTo } from '../../pin/pin.ts'
-import { shuffled } from '../../shuffle.ts'
-import { within } from '../../signals.ts'
 import type { RewardsContext } from '../context.ts'
 import type { Finding } from '../ledger/records.ts'
 import type { Policy } from '../policy.ts'
 import { asSentence } from '../shapes.ts'
 import type { AuditJson } from '../views.ts'
 import type { Catalog, Holdings, PaidPin } from './catalog.ts'
+import { type Question, Questions, type Subject } from './challenge-generator.ts'
 import { drawPin, heldBy, type Holder, type Share, sharesOf, totalOf } from './paid-bytes.ts'
 import type { Prover, Provers } from './provers.ts'
-import { type Question, Questions, type Subject } from './questions.ts'
 
 /** Pins that may turn out to be gone, or false, in one audit. */
 const maxDraws = 16

@@ -2,7 +2,7 @@
 import * as dagPb from '@ipld/dag-pb'
 import type { CID } from 'multiformats/cid'
 import { inlineBlock } from '../../ipfs/block.ts'
-import { dagSize } from '../../ipfs/dag-size.ts'
+import { dagSize } from '../../ipfs/dag/dag-size.ts'
 import type { Block } from '../../ipfs/ipfs.ts'
 
 /** No honest holder could answer for a longer way in time. */

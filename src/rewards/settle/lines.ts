@@ -1,5 +1,5 @@
 /** A report for people: a line for each peer, with what it earned and why. */
-import { listText } from '../../list-text.ts'
+import { listText } from '../../format-list.ts'
 import { amountText, apportion, sum } from '../amounts.ts'
 import type { LineJson } from '../views.ts'
 import type { Report } from './report.ts'

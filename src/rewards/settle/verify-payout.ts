@@ -1,6 +1,6 @@
 /** Checks a payout file without a peer. */
 import * as v from 'valibot'
-import { isObject } from '../../input/field.ts'
+import { isObject } from '../../encoding/object-fields.ts'
 import { RewardsError } from '../errors.ts'
 import { hashText, peerText, shaped, whole } from '../shapes.ts'
 import { verifyBundle } from './outcome.ts'

@@ -1,9 +1,9 @@
 /** Nothing ties the root of a tree to its CID. So it counts by who signed it, and auditors look for real blocks in it. */
 import { equals } from 'multiformats/bytes'
-import { peerIdOfText } from '../../address-text.ts'
+import { within } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
+import { peerIdOfText } from '../../encoding/parse-address.ts'
 import type { Block } from '../../ipfs/ipfs.ts'
-import { within } from '../../signals.ts'
 import { callTimeout, type RewardsContext } from '../context.ts'
 import { isInTree, pieceCount, pieceOf, pieceSize, type Tree } from './tree.ts'
 

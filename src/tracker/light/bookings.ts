@@ -2,7 +2,7 @@
  * Reserves room for copies that are being made. Several that grow together would use it up, and none would be complete.
  */
 import type { CID } from 'multiformats/cid'
-import { dagSize } from '../../ipfs/dag-size.ts'
+import { dagSize } from '../../ipfs/dag/dag-size.ts'
 
 /** It would not fit, as its root says. */
 export class TooLargeError extends Error {

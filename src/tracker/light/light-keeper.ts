@@ -6,6 +6,8 @@
  * are remembered.
  */
 import { CID } from 'multiformats/cid'
+import { abortWith, pauseFor } from '../../async/signals.ts'
+import { Wakeable } from '../../async/wakeable-sleep.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText, timeSince } from '../../component.ts'
 import { isStorageFull } from '../../ipfs/errors.ts'
@@ -14,14 +16,12 @@ import { ProgressWatch } from '../../ipfs/progress-watch.ts'
 import { cidKey } from '../../pin/keys.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { isEverywhere, pinWith } from '../../pin/pin.ts'
-import { abortWith, pauseFor } from '../../signals.ts'
 import { FreshPins } from '../fresh-pins.ts'
 import { IpfsPins } from '../ipfs-pins.ts'
 import type { Keeper, KeeperParts, Task } from '../keeper.ts'
 import { taskOf } from '../keeper.ts'
 import { RetryLater } from '../retry-later.ts'
-import type { RoomMaker } from '../room-maker.ts'
-import { Wakeable } from '../wakeable.ts'
+import type { RoomMaker } from '../space-reclaimer.ts'
 import { Bookings, TooLargeError } from './bookings.ts'
 
 /** This peer is light: others do not count on it. Times in ms. */

@@ -3,19 +3,19 @@
  * content. Of a pin that does not fit it reads only the root, and nothing when the budget is used up.
  */
 import { CID } from 'multiformats/cid'
+import { pauseFor, withTimeout } from '../../async/signals.ts'
+import { Wakeable } from '../../async/wakeable-sleep.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText, timeSince } from '../../component.ts'
-import { dagSize } from '../../ipfs/dag-size.ts'
+import { dagSize } from '../../ipfs/dag/dag-size.ts'
 import { cidKey } from '../../pin/keys.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { isAllocatedTo, isEverywhere, pinWith } from '../../pin/pin.ts'
-import { pauseFor, withTimeout } from '../../signals.ts'
 import { FreshPins } from '../fresh-pins.ts'
 import { listIpfs } from '../ipfs-pins.ts'
 import type { Keeper, KeeperParts, Task } from '../keeper.ts'
 import { taskOf } from '../keeper.ts'
 import { RetryLater } from '../retry-later.ts'
-import { Wakeable } from '../wakeable.ts'
 import { StorageShare } from './storage-share.ts'
 
 /** Pins in the order of ranks that are held at a time, and looked at at the same time. */

@@ -6,11 +6,11 @@
 import type { PeerId } from '@libp2p/interface'
 import { blake2b } from '@noble/hashes/blake2.js'
 import { CID } from 'multiformats/cid'
-import { peerIdToBytes } from '../../pin/peer-ids.ts'
+import type { Ranked } from '../../collections/priority-queue.ts'
+import { PriorityQueue } from '../../collections/priority-queue.ts'
+import { peerIdToBytes } from '../../encoding/peer-ids.ts'
 import type { Store, StoreOperation } from '../../store/store.ts'
 import { prefixRange } from '../../store/store.ts'
-import type { Ranked } from './priority-queue.ts'
-import { PriorityQueue } from './priority-queue.ts'
 
 const prefix = '/storage-share/'
 const encoder = new TextEncoder()

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { build } from 'vite'
-import { oneCopy } from '../../../node/one-copy.ts'
+import { oneCopy } from '../../../node/build/bundle-patches.ts'
 
 const root = join(import.meta.dirname, '../../..')
 

@@ -4,8 +4,8 @@ import type { CID } from 'multiformats/cid'
 import type { Clock } from '../../../src/component.ts'
 import type { AbortOptions } from '../../../src/component.ts'
 import type { PinProgressOptions } from '../../../src/ipfs/ipfs.ts'
-import { MemoryConnector, type MemoryOperation } from '../../../src/ipfs/memory.ts'
 import type { Pin } from '../../../src/pin/pin.ts'
+import { MemoryConnector, type MemoryOperation } from '../../doubles/memory-connector.ts'
 
 export type IpfsFault = 'none' | 'hangs' | 'slow' | 'fails' | 'lies'
 

@@ -1,6 +1,6 @@
 /** What a seed makes of the cluster: its size, its settings and the weather it begins with. */
 import type { CrdtConsensusOptions } from '../../../src/consensus/crdt/crdt-consensus.ts'
-import { seededRandom } from '../../../src/transport/random.ts'
+import { seededRandom } from '../../doubles/random.ts'
 
 /** Draws of one seed. */
 export class Dice {

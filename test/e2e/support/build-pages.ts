@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { build } from 'vite'
-import { buildWebui } from '../../../node/build-webui.ts'
+import { buildWebui } from '../../../node/build/build-webui.ts'
 
 const root = join(import.meta.dirname, '../../..')
 

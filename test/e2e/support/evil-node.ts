@@ -7,7 +7,7 @@ import { webRTCDirect } from '@libp2p/webrtc'
 import { webSockets } from '@libp2p/websockets'
 import { yamux } from '@libp2p/yamux'
 import { createLibp2p } from 'libp2p'
-import { freeUdpPort } from '../../node/network.ts'
+import { freeUdpPort } from '../../node/transport/network.ts'
 
 const say = (line: object): void => {
   process.stdout.write(`${JSON.stringify(line)}\n`)

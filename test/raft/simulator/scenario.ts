@@ -1,6 +1,6 @@
 /** One seed: a minute in the life of a cluster. Faults end after 48 seconds, and then all must agree again. */
 import { defaultRaftSettings } from '../../../src/consensus/raft/core/settings.ts'
-import { seededRandom } from '../../../src/transport/random.ts'
+import { seededRandom } from '../../doubles/random.ts'
 import { names, SimulatedCluster } from './cluster.ts'
 import { Violation } from './safety.ts'
 import { calm, World } from './world.ts'

@@ -3,7 +3,7 @@ import type { PeerId } from '@libp2p/interface'
 import { expect, it } from 'vitest'
 import type { Metric } from '../../../src/monitor/metric.ts'
 import { fullDisks, fullText } from '../../../web/dashboard/disks.ts'
-import type { Member } from '../../../web/dashboard/members.ts'
+import type { Member } from '../../../web/dashboard/session/members.ts'
 import { alpha, beta } from '../../api/memory-cluster.ts'
 
 const free = (peer: PeerId, value: string): Metric => ({

@@ -1,9 +1,9 @@
 /** Filters and order of the list, against the plain way to do it. */
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import type { Criteria } from '../../../web/dashboard/views/pins/pin-order.ts'
-import { allPins, orderOf } from '../../../web/dashboard/views/pins/pin-order.ts'
-import { PinTable } from '../../../web/dashboard/views/pins/pin-table.ts'
+import type { Criteria } from '../../../web/dashboard/pin-list/pin-order.ts'
+import { allPins, orderOf } from '../../../web/dashboard/pin-list/pin-order.ts'
+import { PinTable } from '../../../web/dashboard/pin-list/pin-table.ts'
 
 const signal = new AbortController().signal
 const tableOf = (names: readonly string[]): PinTable => {

@@ -1,7 +1,7 @@
 /** The pinset as columns: lines of any shape are read or left out, and counts stay right. */
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { PinTable, rowOf } from '../../../web/dashboard/views/pins/pin-table.ts'
+import { PinTable, rowOf } from '../../../web/dashboard/pin-list/pin-table.ts'
 
 const self = '12D3KooWSelf'
 const line = {

@@ -1,7 +1,7 @@
 /** Who runs the peer, where tabs fall asleep: real locks and channels, a peer that only says its name. */
 import { expect, it, onTestFinished } from 'vitest'
 import type { ClientRequest } from '../../../src/api/client/transport.ts'
-import { ApiResponse } from '../../../src/api/response.ts'
+import { ApiResponse } from '../../../src/api/http/response.ts'
 import { silentLogger } from '../../../src/component.ts'
 import { SleepingTabError } from '../../../web/errors.ts'
 import type { ChannelLike } from '../../../web/tabs/channel.ts'

@@ -1,8 +1,8 @@
 /** Hooks that views share. */
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
-import type { Members } from '../members.ts'
-import { membersOf } from '../members.ts'
-import type { EventType, Live, LiveState, Session } from '../session.ts'
+import type { Members } from '../session/members.ts'
+import { membersOf } from '../session/members.ts'
+import type { EventType, Live, LiveState, Session } from '../session/session.ts'
 
 /** The state of the stream, as it changes. */
 export function useLiveState (live: Live): LiveState {

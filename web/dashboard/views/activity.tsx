@@ -3,8 +3,10 @@ import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import '../styles/activity.css'
 import type { SyncState } from '../../../src/cluster/types.ts'
+import { pinListOf } from '../pin-list/pin-list.ts'
+import { allPins } from '../pin-list/pin-order.ts'
 import { hrefOf } from '../route.ts'
-import type { Session } from '../session.ts'
+import type { Session } from '../session/session.ts'
 import {
   Badge,
   Button,
@@ -28,8 +30,6 @@ import {
 import { shownAlerts } from './activity/log.ts'
 import type { Transfer } from './activity/use-log.ts'
 import { useLog } from './activity/use-log.ts'
-import { pinListOf } from './pins/pin-list.ts'
-import { allPins } from './pins/pin-order.ts'
 import { StoragePanel } from './storage.tsx'
 
 /** The state as it was asked for, and then as events tell it. */

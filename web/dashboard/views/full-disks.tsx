@@ -3,9 +3,9 @@ import type { JSX } from 'preact'
 import { useEffect } from 'preact/hooks'
 import type { FullDisk } from '../disks.ts'
 import { fullDisks, fullText } from '../disks.ts'
-import { membersOf } from '../members.ts'
 import { hrefOf } from '../route.ts'
-import type { Session } from '../session.ts'
+import { membersOf } from '../session/members.ts'
+import type { Session } from '../session/session.ts'
 import { Icon, LinkButton, useLoaded } from '../ui/index.ts'
 
 /** Room is a metric, which has no event, in ms. */

@@ -5,7 +5,7 @@ import encodeQR from 'qr'
 import '../styles/invite.css'
 import type { JoinRole } from '../../../src/join/join-link.ts'
 import { encodeJoinFragment } from '../../../src/join/join-link.ts'
-import type { Session } from '../session.ts'
+import type { Session } from '../session/session.ts'
 import {
   Checkbox,
   Choice,

@@ -5,8 +5,8 @@ import { RaftPanel, useRaft } from './network/raft.tsx'
 import '../styles/peers.css'
 import type { PeerInfo } from '../../../src/cluster/types.ts'
 import { meaningOf } from '../problem.ts'
-import { mayChange } from '../rights.ts'
-import type { Session } from '../session.ts'
+import { mayChange } from '../session/permissions.ts'
+import type { Session } from '../session/session.ts'
 import type { Column } from '../ui/index.ts'
 import {
   Badge,

@@ -4,7 +4,7 @@ import { useEffect, useState } from 'preact/hooks'
 import type { WebPeer } from '../../web-peer.ts'
 import { meaningOf } from '../problem.ts'
 import { hrefOf } from '../route.ts'
-import type { Session } from '../session.ts'
+import type { Session } from '../session/session.ts'
 import { useTheme } from '../theme.ts'
 import {
   Button,

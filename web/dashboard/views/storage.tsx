@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { StorageState } from '../../../src/cluster/types.ts'
-import type { Session } from '../session.ts'
+import type { Session } from '../session/session.ts'
 import { Badge, Button, ErrorState, Facts, formatBytes, Loading, Meter, Panel, toast, useLoaded } from '../ui/index.ts'
 
 const kinds: Readonly<Record<StorageState['kind'], string>> = {

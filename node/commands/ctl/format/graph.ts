@@ -1,6 +1,6 @@
 /** The connectivity graph in Graphviz's language. */
-import type { JsonObject } from '../../../../src/api/json/json.ts'
-import { asList, asObject, asText } from '../../../../src/api/json/json.ts'
+import type { JsonObject } from '../../../../src/encoding/go/json.ts'
+import { asList, asObject, asText } from '../../../../src/encoding/go/json.ts'
 
 /** `12*kQrX4H` */
 const shortId = (id: string): string => id.length < 6 ? id : `${id.slice(0, 2)}*${id.slice(-6)}`

@@ -1,9 +1,9 @@
 /** Text of metrics, alerts, bandwidth, progress and garbage collection. */
-import type { Json, JsonObject } from '../../../../src/api/json/json.ts'
-import { asBigInt, asBoolean, asInteger, asNumber, asObject, asText } from '../../../../src/api/json/json.ts'
 import type { GcPart } from '../../../../src/api/json/repo-gc.ts'
+import type { Json, JsonObject } from '../../../../src/encoding/go/json.ts'
+import { asBigInt, asBoolean, asInteger, asNumber, asObject, asText } from '../../../../src/encoding/go/json.ts'
+import { printable } from '../../../../src/encoding/printable.ts'
 import { troubles } from '../../../../src/monitor/metric.ts'
-import { printable } from '../../../../src/printable.ts'
 import { humanBytes, humanTime } from './humanize.ts'
 
 const expiryOf = (metric: JsonObject): number => Number(asBigInt(metric['expire'], 'expire') / 1_000_000n)

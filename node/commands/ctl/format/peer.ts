@@ -1,6 +1,6 @@
 /** Text of `id` and `peers ls`. */
-import type { Json, JsonObject } from '../../../../src/api/json/json.ts'
-import { asList, asObject, asText } from '../../../../src/api/json/json.ts'
+import type { Json, JsonObject } from '../../../../src/encoding/go/json.ts'
+import { asList, asObject, asText } from '../../../../src/encoding/go/json.ts'
 
 const texts = (value: Json | undefined, at: string): readonly string[] =>
   asList(value, at).map((item) => asText(item, at)).toSorted()

@@ -1,6 +1,6 @@
 /** Text of pins and of their status. */
-import type { Json, JsonObject } from '../../../../src/api/json/json.ts'
-import { asInteger, asList, asObject, asText } from '../../../../src/api/json/json.ts'
+import type { Json, JsonObject } from '../../../../src/encoding/go/json.ts'
+import { asInteger, asList, asObject, asText } from '../../../../src/encoding/go/json.ts'
 
 const zero = '0001-01-01T00:00:00Z'
 const isUnset = (time: string): boolean => time === '' || time === zero || time.startsWith('1970-01-01T00:00:00Z')

@@ -1,5 +1,5 @@
 /** What is said of uploads, and of content that is read back. */
-import { carType, directoryType, rawType, symlinkType } from '../../media-types.ts'
+import { carType, directoryType, rawType, symlinkType } from '../../http/media-types.ts'
 import type { Operation } from '../operation.ts'
 import { inHeader, inQuery, streamOf } from '../operation.ts'
 import { addParameters, pinOptionParameters } from '../parameters.ts'

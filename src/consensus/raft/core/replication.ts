@@ -1,5 +1,5 @@
 /** How a leader brings its log to one follower. */
-import { backoffTime } from '../../../backoff.ts'
+import { backoffTime } from '../../../async/backoff.ts'
 import type { RaftLog } from './log.ts'
 import type { Call, Request, Response } from './messages.ts'
 import { origin } from './messages.ts'

@@ -1,8 +1,8 @@
 /** The log of this visit: it fills while the page is open, whatever view is shown. */
 import { useEffect, useState } from 'preact/hooks'
 import type { PinProgress } from '../../../../src/tracker/tracker.ts'
-import { membersOf } from '../../members.ts'
-import type { Session } from '../../session.ts'
+import { membersOf } from '../../session/members.ts'
+import type { Session } from '../../session/session.ts'
 import type { LogLine } from './log.ts'
 import { EventLog, lineOf } from './log.ts'
 

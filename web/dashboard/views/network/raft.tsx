@@ -2,8 +2,8 @@
 import type { JSX } from 'preact'
 import { useEffect } from 'preact/hooks'
 import { type RaftJson, raftSummary, type RaftVoterJson } from '../../../../src/api/json/raft.ts'
-import { unlessAbsent } from '../../absent.ts'
-import type { Session } from '../../session.ts'
+import { unlessAbsent } from '../../session/optional-route.ts'
+import type { Session } from '../../session/session.ts'
 import type { Column } from '../../ui/index.ts'
 import { Badge, formatCount, Notice, Panel, shorten, Table, useLiveState, useLoaded } from '../../ui/index.ts'
 

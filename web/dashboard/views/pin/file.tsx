@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { problemText } from '../../problem.ts'
-import type { Session } from '../../session.ts'
+import type { Session } from '../../session/session.ts'
 import { Button, formatBytes, LinkButton, Notice, Progress, toastError } from '../../ui/index.ts'
 import type { Media } from './media.ts'
 import { fileNameOf, mediaOf, previewLimit, previewsByItself } from './media.ts'

@@ -6,9 +6,9 @@ import { isEverywhere } from '../../../../src/pin/pin.ts'
 import type { PinProgress } from '../../../../src/tracker/tracker.ts'
 import type { Tally } from '../../copies.ts'
 import { kindOf, tallyOf, wantedOf } from '../../copies.ts'
-import type { Members } from '../../members.ts'
 import { meaningOf } from '../../problem.ts'
-import type { Session } from '../../session.ts'
+import type { Members } from '../../session/members.ts'
+import type { Session } from '../../session/session.ts'
 import type { Column, Loaded } from '../../ui/index.ts'
 import {
   Badge,

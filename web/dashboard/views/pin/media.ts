@@ -1,5 +1,5 @@
 /** What a file is, by its first bytes and its name: for a preview, and for a name that says it. */
-import { contentTypeOf } from '../../../../src/api/media-types.ts'
+import { contentTypeOf } from '../../../../src/api/http/media-types.ts'
 
 export interface Media {
   readonly kind: 'image' | 'text' | 'audio' | 'video'

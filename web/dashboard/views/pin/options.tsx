@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks'
 import type { Pin } from '../../../../src/pin/pin.ts'
 import { isEverywhere } from '../../../../src/pin/pin.ts'
 import { requestOf, titleOf } from '../../actions.ts'
-import type { Session } from '../../session.ts'
+import type { Session } from '../../session/session.ts'
 import {
   Button,
   Dialog,

@@ -1,11 +1,11 @@
 /** Search and filters above the list. */
 import type { RefObject } from 'preact'
 import type { JSX } from 'preact'
+import type { PinList } from '../../pin-list/pin-list.ts'
+import type { StatusChoice, TypeChoice } from '../../pin-list/pin-order.ts'
 import { Button } from '../../ui/button.tsx'
 import { Select } from '../../ui/field.tsx'
 import { Icon } from '../../ui/icons.tsx'
-import type { PinList } from './pin-list.ts'
-import type { StatusChoice, TypeChoice } from './pin-order.ts'
 
 const statuses: ReadonlyArray<readonly [StatusChoice, string]> = [
   ['any', 'Any status'],

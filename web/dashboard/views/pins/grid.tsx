@@ -1,10 +1,10 @@
 /** The grid of pins: the frame, the head and the keys; its rows are drawn by `RowPool`. */
 import type { JSX } from 'preact'
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks'
+import type { PinList } from '../../pin-list/pin-list.ts'
+import type { SortKey } from '../../pin-list/pin-order.ts'
 import { navigate } from '../../route.ts'
 import { Icon } from '../../ui/icons.tsx'
-import type { PinList } from './pin-list.ts'
-import type { SortKey } from './pin-order.ts'
 import { RowPool } from './row-pool.ts'
 
 const prefix = 'pin'

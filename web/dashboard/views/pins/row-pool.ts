@@ -1,7 +1,7 @@
 /**
  * Virtual rows: a few elements are moved and reused. They use the DOM directly, because scrolling must not drop frames.
  */
-import type { PinList } from './pin-list.ts'
+import type { PinList } from '../../pin-list/pin-list.ts'
 import { RowSlot } from './row-slot.ts'
 import { rowText } from './row-text.ts'
 

@@ -1,9 +1,9 @@
 /** What a row says. */
 import type { Tally } from '../../copies.ts'
 import { conditionOf, wantedOf } from '../../copies.ts'
-import { formatAge, formatBytes, shorten } from '../../ui/format.ts'
+import { formatAge, formatBytes, shorten } from '../../format.ts'
+import type { PinList } from '../../pin-list/pin-list.ts'
 import type { Tone } from '../../ui/status.tsx'
-import type { PinList } from './pin-list.ts'
 
 export interface RowText {
   readonly cid: string

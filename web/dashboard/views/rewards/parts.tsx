@@ -3,7 +3,7 @@ import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { type EpochHeadJson, type LineJson, money, type OverviewJson } from '../../../../src/rewards/views.ts'
 import { hrefOf } from '../../route.ts'
-import type { Session } from '../../session.ts'
+import type { Session } from '../../session/session.ts'
 import type { Column, Loaded } from '../../ui/index.ts'
 import { Badge, Button, ErrorState, formatBytes, Loading, shorten, toastError, useLoaded } from '../../ui/index.ts'
 

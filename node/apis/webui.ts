@@ -1,0 +1,83 @@
+/**
+ * `/webui`: the dashboard as static files. Everybody who reaches the API may load the pages, which hold nothing of the
+ * cluster. Their calls need the login that the API asks for.
+ */
+import { createHash } from 'node:crypto'
+import { existsSync } from 'node:fs'
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { Pages } from '../../src/api/api.ts'
+import { contentTypeOf } from '../../src/api/http/media-types.ts'
+import type { HeaderList } from '../../src/api/http/response.ts'
+import { ApiResponse } from '../../src/api/http/response.ts'
+import { packageFolder } from '../package-folder.ts'
+import { pagePolicy } from './csp.ts'
+
+const common: HeaderList = [
+  ['Content-Security-Policy', `${pagePolicy}; frame-ancestors 'none'`],
+  ['X-Content-Type-Options', 'nosniff'],
+  ['Referrer-Policy', 'no-referrer']
+]
+const notBuilt =
+  'The dashboard is not built: run `npm run build:webui` in the clone of pinswarm, then load this page again.\n'
+/** Names with a hash of their content in them, as the build gives them. */
+const isHashed = (path: string): boolean => /^assets\/.+-[\w-]{8}\.\w+$/.test(path)
+
+/** Where the built dashboard is: in `dist` of this package, in a clone and where it is installed. */
+export const webUiFolder = (from?: string): string => join(packageFolder(from), 'dist', 'webui')
+
+const plain = (status: number, text: string, headers: HeaderList = []): ApiResponse =>
+  new ApiResponse({
+    status,
+    headers: [['Content-Type', 'text/plain; charset=utf-8'], ...common, ...headers],
+    body: text
+  })
+
+const toDashboard = (): ApiResponse => new ApiResponse({ status: 307, headers: [['Location', '/webui/'], ...common] })
+
+/**
+ * The path below the folder; undefined where it is none: no file of the dashboard begins with a dot or needs an escape.
+ */
+function fileOf (path: string): string | undefined {
+  if (path === '') return 'index.html'
+  return path.split('/').every((segment) => /^[\w-][\w.-]*$/.test(segment)) ? path : undefined
+}
+
+async function contentOf (folder: string, file: string): Promise<Uint8Array | undefined> {
+  try {
+    return await readFile(join(folder, file))
+  } catch (error) {
+    if (
+      error instanceof Error && 'code' in error
+      && ['ENOENT', 'EISDIR', 'ENOTDIR', 'ENAMETOOLONG'].includes(String(error.code))
+    ) return undefined
+    throw error
+  }
+}
+
+/** Serves the files of a folder below `/webui/`. They are read as they are asked for: a new build shows at once. */
+export const webUi = (folder: string): Pages => async ({ method, headers }, path) => {
+  // Other clients still get the API's 404 for `/`, as from the Go implementation.
+  if (path === '/' && method === 'GET' && headers.get('accept')?.includes('text/html') === true) return toDashboard()
+  if (path !== '/webui' && !path.startsWith('/webui/')) return undefined
+  if (method !== 'GET' && method !== 'HEAD') return plain(405, 'the dashboard is only read\n', [['Allow', 'GET, HEAD']])
+  if (path === '/webui') return toDashboard()
+  const file = fileOf(path.slice('/webui/'.length))
+  const content = file === undefined ? undefined : await contentOf(folder, file)
+  if (file === undefined || content === undefined) {
+    return plain(404, existsSync(join(folder, 'index.html')) ? 'the dashboard has no such file\n' : notBuilt)
+  }
+  const etag = `"${createHash('sha256').update(content).digest('base64url').slice(0, 22)}"`
+  const caching: HeaderList = [
+    ['ETag', etag],
+    ['Cache-Control', isHashed(file) ? 'public, max-age=31536000, immutable' : 'no-cache']
+  ]
+  if (headers.get('if-none-match')?.split(',').some((known) => known.trim().replace(/^W\//, '') === etag) === true) {
+    return new ApiResponse({ status: 304, headers: [...common, ...caching] })
+  }
+  return new ApiResponse({
+    status: 200,
+    headers: [['Content-Type', contentTypeOf(file)], ...common, ...caching],
+    body: content
+  })
+}

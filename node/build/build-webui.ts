@@ -1,0 +1,25 @@
+/**
+ * Builds the dashboard into dist/webui, where it is missing or older than its sources. Runs before `npm start` in a
+ * clone, and for tests.
+ */
+import { join } from 'node:path'
+import { build } from 'vite'
+import { isCurrent } from './up-to-date.ts'
+
+const root = join(import.meta.dirname, '../..')
+
+/** True where something was built. */
+export async function buildWebui (): Promise<boolean> {
+  if (
+    await isCurrent(
+      join(root, 'dist/webui/index.html'),
+      ['web', 'src', 'package-lock.json'].map((path) => join(root, path))
+    )
+  ) return false
+  await build({ configFile: join(root, 'vite.config.ts'), logLevel: 'error' })
+  return true
+}
+
+if (import.meta.main) {
+  if (await buildWebui()) process.stderr.write('The dashboard was built.\n')
+}

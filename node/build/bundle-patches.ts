@@ -1,0 +1,150 @@
+/**
+ * Keeps bundles small. They get one copy of each version of a package, however often npm has installed it, and leave
+ * out parts of libraries that nobody calls.
+ */
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { Plugin } from 'vite'
+
+/** Folder, name and the rest of a path below the innermost `node_modules`. */
+const located = /^(.*\/node_modules\/((?:@[^/]+\/)?[^/]+))(\/.*)$/
+
+/** What gossipsub calls for scores: all weights are zero here, as in Go, so that every score is 0. */
+export const scoreCalls: readonly string[] = [
+  'start',
+  'stop',
+  'dumpPeerScoreStats',
+  'messageFirstSeenTimestampMs',
+  'addPenalty',
+  'addPeer',
+  'addIP',
+  'removePeer',
+  'graft',
+  'prune',
+  'validateMessage',
+  'deliverMessage',
+  'rejectInvalidMessage',
+  'rejectMessage',
+  'duplicateMessage'
+]
+
+/**
+ * Parts of files that are left out because nobody needs them: metrics (5 kB gzipped), scoring (3 kB), and the checks of
+ * its parameters (1 kB).
+ */
+const ends = [
+  {
+    file: '/@libp2p/gossipsub/dist/src/score/peer-score.js',
+    begin: 'import ',
+    instead: `export class PeerScore { score () { return 0 } }
+for (const name of ${JSON.stringify(scoreCalls)}) PeerScore.prototype[name] = () => {}`
+  },
+  {
+    file: '/@libp2p/gossipsub/dist/src/metrics.js',
+    begin: 'export function getMetrics(',
+    instead: 'export const getMetrics = () => null'
+  },
+  {
+    file: '/@libp2p/gossipsub/dist/src/score/scoreMetrics.js',
+    begin: 'export function computeAllPeersScoreWeights(',
+    instead: 'export const computeAllPeersScoreWeights = () => null'
+  },
+  {
+    file: '/@libp2p/gossipsub/dist/src/score/peer-score-params.js',
+    begin: 'export function validatePeerScoreParams(',
+    instead: 'export const validatePeerScoreParams = () => {}'
+  }
+]
+
+/** Files are imported by `addAll` alone; the other commands are 8 kB, gzipped. */
+const unixfs = {
+  file: '/@helia/unixfs/dist/src/unixfs.js',
+  unused: /^\.\/commands\/(cat|chmod|cp|ls|mkdir|rm|stat|touch)\.js$/
+}
+/** Directories are ours. */
+const fileImporter = { file: '/ipfs-unixfs-importer/dist/src/index.js', unused: './tree-builder.js' }
+const leftOut = '\0left-out:'
+
+/** Short forms and iterators that it adds to databases: the stores use IndexedDB itself once it is open. */
+const idbExtras = { file: '/idb/build/index.js', begin: 'const readMethods = ', end: 'export {' }
+/** Its place in tabs. */
+const dagJson = { name: '@ipld/dag-json', instead: join(import.meta.dirname, '../../web/ipfs/dag-json.ts') }
+
+/** They only define things, which their manifests do not say: what nobody uses of them is left out. */
+const pure: ReadonlySet<string> = new Set(['@dnsquery/dns-packet', '@leichtgewicht/ip-codec', 'utf8-codec'])
+
+/** An enum or namespace as TypeScript writes it; bundlers keep it whether or not anybody uses it. */
+const namespaces = /^export (?:var|let) (\w+);\n\(function \(\1\) \{\n([\s\S]*?)\n\}\)\(\1 \|\| \(\1 = \{\}\)\);$/gm
+
+/** The same as calls that may be left out. One that is added to in a second place stays as it is. */
+const optional = (code: string): string =>
+  code.replaceAll(
+    namespaces,
+    (whole, name: string, body: string) =>
+      code.split(`(${name} || (${name} = {}))`).length > 2
+        ? whole
+        : `export var ${name} = /* @__PURE__ */ (function (${name}) {\n${body}\nreturn ${name};\n})({});`
+  )
+
+/** How messages of libp2p are read field by field, which nobody does: 4 kB, gzipped. */
+const fieldReaders = /^( +)\}, function\* \(reader, length, prefix, opts = \{\}\) \{\n[\s\S]*?\n\1\}\);/gm
+
+/** Trace-level log statements of libp2p, which no option of pinswarm enables. */
+const traceLogs = /^ +(?:\w+\.)*log\??\.trace\(.*\);$/gm
+
+export function oneCopy (): Plugin {
+  const versions = new Map<string, Promise<string>>()
+  /** By name and version: the folder that stands for all. */
+  const chosen = new Map<string, string>()
+  const versionOf = async (folder: string): Promise<string> => {
+    const known = versions.get(folder)
+      ?? readFile(`${folder}/package.json`, 'utf8').then((text) =>
+        (JSON.parse(text) as { readonly version: string }).version
+      )
+    versions.set(folder, known)
+    return await known
+  }
+  return {
+    name: 'one-copy',
+    enforce: 'pre',
+    async resolveId (source, importer, options) {
+      if (importer?.endsWith(fileImporter.file) === true && source === fileImporter.unused) {
+        return `${leftOut}defaultTreeBuilder`
+      }
+      const [, command] = importer?.endsWith(unixfs.file) === true ? unixfs.unused.exec(source) ?? [] : []
+      if (command !== undefined) return leftOut + command
+      if (source === dagJson.name) return dagJson.instead
+      if (importer === undefined || /^[./\0]/.test(source)) return null
+      const found = await this.resolve(source, importer, { ...options, skipSelf: true })
+      const [, folder, name, rest] = located.exec(found?.id ?? '') ?? []
+      if (found === null || folder === undefined || name === undefined || rest === undefined) return found
+      const key = `${name}@${await versionOf(folder)}`
+      const first = chosen.get(key) ?? folder
+      chosen.set(key, first)
+      return { ...found, id: first + rest, ...pure.has(name) ? { moduleSideEffects: false } : {} }
+    },
+    load (id) {
+      if (!id.startsWith(leftOut)) return null
+      const name = id.slice(leftOut.length)
+      return `export const ${name} = function () { throw new Error('${name} is left out of this bundle') }`
+    },
+    transform (code, id) {
+      if (id.endsWith(idbExtras.file)) {
+        const [from, to] = [code.indexOf(idbExtras.begin), code.lastIndexOf(idbExtras.end)]
+        if (from < 0 || to < from) throw new Error(`${id} has changed: its extras cannot be left out`)
+        return { code: code.slice(0, from) + code.slice(to), map: null }
+      }
+      const end = ends.find(({ file }) => id.endsWith(file))
+      if (end === undefined) {
+        const lean = /\/node_modules\/@?libp2p\//.test(id)
+          ? code.replaceAll(fieldReaders, '$1});').replaceAll(traceLogs, ';')
+          : code
+        const changed = id.includes('/node_modules/') ? optional(lean) : lean
+        return changed === code ? null : { code: changed, map: null }
+      }
+      const at = code.indexOf(end.begin)
+      if (at < 0) throw new Error(`${id} has changed: its end cannot be left out`)
+      return { code: `${code.slice(0, at)}${end.instead}\n`, map: null }
+    }
+  }
+}

@@ -1,0 +1,40 @@
+/** `ipfs-cluster-ctl get`. */
+import { lstat } from 'node:fs/promises'
+import { join } from 'node:path'
+import { printable } from '../../../../src/encoding/printable.ts'
+import { command, text } from '../command.ts'
+import { download } from '../download.ts'
+import { parseTarget } from '../ids.ts'
+import { searchTimeout, timeoutOf } from './cat.ts'
+
+/** The last name of a path; never a way out of the folder. */
+function nameOf (target: string): string {
+  const name = target.split('/').findLast((segment) => segment !== '') ?? ''
+  return name === '.' || name === '..' ? '_' : name
+}
+
+const isFolder = async (path: string): Promise<boolean> =>
+  await lstat(path).then((found) => found.isDirectory(), () => false)
+
+export const get = command({
+  usage: '<CID|path>',
+  description:
+    'Writes a file or a whole directory of the cluster to disk, under its CID or its name. Files appear when they are complete. Names and link targets keep their bytes, and a stored mode and modification time are restored. An entry never replaces another one: if two names are the same on this file system, one entry is skipped and reported, and the exit code is 1.',
+  examples: [
+    ['get QmZ5Ya… -o photos', 'a directory as ./photos'],
+    ['get QmZ5Ya…/2024/cat.jpg', 'one file of it as ./cat.jpg']
+  ],
+  flags: { output: text('path', 'where to write it; inside, if that is a folder', 'o'), searchTimeout },
+  run: async ({ client, args, flags, signal, tell }) => {
+    const target = parseTarget(args[0] ?? '')
+    const wanted = flags.output === '' ? '.' : flags.output
+    const path = await isFolder(wanted) ? join(wanted, nameOf(target)) : wanted
+    const skipped = await download(client, target, path, { signal, timeout: timeoutOf(flags) })
+    for (const entry of skipped) tell(`skipped ${entry.source}: the name ${printable(entry.path)} is taken\n`)
+    if (skipped.length > 0) {
+      throw new Error(
+        `entries skipped because of a name conflict: ${skipped.length}. Download each with: get <CID> -o <path>`
+      )
+    }
+  }
+})

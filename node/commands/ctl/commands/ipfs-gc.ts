@@ -1,0 +1,39 @@
+/** `ipfs-cluster-ctl ipfs gc`. */
+import type { GcPart } from '../../../../src/api/json/repo-gc.ts'
+import { repoGcText } from '../../../../src/api/json/repo-gc.ts'
+import { command, toggle } from '../command.ts'
+import { formatRepoGc } from '../format/health.ts'
+import { jsonIndent } from '../output.ts'
+
+export const ipfsGc = command({
+  usage: '',
+  description:
+    `Deletes unpinned blocks from the IPFS of every peer, one peer at a time, and lists them. Large repositories take a long time.
+A peer with kubo first waits up to 60 s for adds in progress. If they do not finish, it refuses and names them. New adds wait for the collection.
+Kubo's own collection (ipfs repo gc, --enable-gc) does not wait for adds. Exit code 1: a peer refused or failed.`,
+  examples: [['ipfs gc', 'everywhere'], ['ipfs gc --local', 'only behind the peer that answers']],
+  flags: {
+    local: toggle('only the IPFS of the peer that answers'),
+    force: toggle('do not wait for adds in progress; their content may be lost')
+  },
+  run: async ({ client, flags, out, signal }) => {
+    const { gcPartsOf } = await import('../gc-parts.ts')
+    const failed = new Set<string>()
+    const parts = async function* (): AsyncGenerator<GcPart> {
+      for await (
+        const part of gcPartsOf(await client.repoGcBytes({ local: flags.local, force: flags.force, signal }))
+      ) {
+        if (part.error !== '' || part.keys.some(({ error }) => error !== undefined && error !== '')) {
+          failed.add(part.peer)
+        }
+        yield part
+      }
+    }
+    for await (const text of out.encoding === 'json' ? repoGcText(parts(), jsonIndent) : formatRepoGc(parts())) {
+      await out.text(text)
+    }
+    if (failed.size > 0) {
+      throw new Error(`garbage collection did not complete on ${[...failed].join(', ')}: the report has the reasons`)
+    }
+  }
+})

@@ -1,0 +1,87 @@
+/** `ipfs-cluster-ctl ipfs verify`. */
+import type { JsonObject } from '../../../../src/encoding/go/json.ts'
+import { asBigInt, asBoolean, asInteger, asObject, asText } from '../../../../src/encoding/go/json.ts'
+import { command, toggle } from '../command.ts'
+import { humanBytes } from '../format/humanize.ts'
+import { isWatched } from '../progress.ts'
+
+/** Pins are left that are not as they should be. */
+class DamageError extends Error {
+  override name = 'DamageError'
+}
+
+/** Between two lines of progress where nobody looks on, in ms. */
+const interval = 60_000
+const clearLine = '\r\u001b[K'
+const count = (step: JsonObject, name: string): number => asInteger(step[name], name)
+const plural = (number: number, word: string): string => `${number} ${word}${number === 1 ? '' : 's'}`
+
+export function formatCheck (pin: JsonObject): string {
+  const [name, error] = [asText(pin['name'], 'name'), asText(pin['error'], 'error')]
+  const missing = pin['missing'] === undefined ? undefined : count(pin, 'missing')
+  const corrupt = pin['corrupt'] === undefined ? 0 : count(pin, 'corrupt')
+  // For a CID that is not pinned, the status is the whole reason. Otherwise the disk may be failing.
+  const hasReason = ['pinned', 'pin_error'].includes(asText(pin['status'], 'status')) && corrupt === 0
+  const reason = hasReason && pin['mended'] === undefined && error !== '' ? [error] : []
+  return [
+    asText(pin['cid'], 'cid'),
+    ...name === '' ? [] : [name],
+    asText(pin['status'], 'status').toUpperCase(),
+    ...corrupt === 0 ? [] : [`${plural(corrupt, 'block')} corrupt`],
+    ...missing === undefined || (missing === 0 && corrupt > 0)
+      ? []
+      : [missing === 0 ? 'all content is here' : `at least ${plural(missing, 'block')} missing`],
+    ...reason,
+    ...pin['mended'] === undefined ? [] : [asBoolean(pin['mended'], 'mended') ? 'mended' : `NOT MENDED: ${error}`]
+  ].join(' | ') + '\n'
+}
+
+const progressText = (progress: JsonObject): string =>
+  `${count(progress, 'checked')} of ${plural(count(progress, 'pins'), 'pin')} checked, ${
+    count(progress, 'damaged')
+  } damaged, ${count(progress, 'mended')} mended, ${humanBytes(asBigInt(progress['bytes'], 'bytes'))} read`
+
+export const ipfsVerify = command({
+  usage: '',
+  description:
+    `Checks that the IPFS of the contacted peer holds every pin allocated to it, and lists lost and damaged pins.
+--full also reads and hashes every block of pinned content. With kubo, a damaged pin gets the status PIN_ERROR. Nothing is fetched without --repair.
+--repair restores lost pins, fetches missing blocks and replaces corrupt ones with a copy from another peer. It never removes a pin. Content that no peer
+has is listed as NOT MENDED. To replace a block, kubo (0.39 or later) scans its whole repository and deletes all corrupt blocks in it.
+Exit code 4: damage remains.`,
+  examples: [
+    ['ipfs verify', 'pins that the IPFS lost'],
+    ['ipfs verify --repair', 'and get them back'],
+    ['ipfs verify --full', 'also missing and corrupt blocks of pinned content'],
+    ['--host /ip4/10.0.0.5/tcp/9094 ipfs verify', 'of another peer']
+  ],
+  flags: { full: toggle('read and hash the content of every pin'), repair: toggle('restore lost pins and bad blocks') },
+  run: async ({ client, flags, out, signal, tell }) => {
+    const isLive = isWatched()
+    let last: JsonObject = {}
+    let toldAt = Date.now()
+    for await (const step of client.verify({ ...flags, signal })) {
+      if (step['progress'] === undefined) {
+        if (isLive) tell(clearLine)
+        await out.value(step, formatCheck)
+        continue
+      }
+      last = asObject(step['progress'], 'progress')
+      if (isLive) tell(clearLine + progressText(last))
+      else if (Date.now() - toldAt > interval) {
+        tell(`${progressText(last)}\n`)
+        toldAt = Date.now()
+      }
+    }
+    if (isLive) tell(clearLine)
+    await out.value(last, (progress) => `${progressText(progress)}\n`)
+    const left = count(last, 'damaged') - count(last, 'mended')
+    if (left > 0) {
+      throw new DamageError(
+        flags.repair
+          ? `${plural(left, 'pin')} could not be mended`
+          : `${plural(left, 'pin')} to mend: run it with --repair`
+      )
+    }
+  }
+})

@@ -1,0 +1,152 @@
+/** `ipfs-cluster-ctl pin import`. */
+import { systemClock } from '../../../../src/component.ts'
+import { asObject, asText } from '../../../../src/encoding/go/json.ts'
+import { printable } from '../../../../src/encoding/printable.ts'
+import { proxiedFetch } from '../../../http/proxied-fetch.ts'
+import type { CommandContext, Flags } from '../command.ts'
+import { command, integer, text, toggle, UsageError } from '../command.ts'
+import { formatCount } from '../format/humanize.ts'
+import { failOn, pinMissing, plural } from '../lists/lists.ts'
+import type { RemotePins } from '../lists/remote-pins.ts'
+import { remotePins } from '../lists/remote-pins.ts'
+import { PartlyFailedError } from '../many.ts'
+import { factorsOf, pinFlags, pinRequest } from '../pin-options.ts'
+import { isWatched, lineOf } from '../progress.ts'
+
+const tokenVariable = 'PINNING_SERVICE_TOKEN'
+
+export const pinImport = command({
+  usage: '',
+  description:
+    `Imports all pins of a remote Pinning Service, with their names and metadata, and waits until the peers have fetched
+the content. The exit code is 1 if the service lists fewer pins than it counts, an entry is invalid, or content cannot
+be fetched. Existing pins are not changed, so you can interrupt the command and run it again.`,
+  examples: [
+    ['pin import --service https://api.pinata.cloud/psa --token eyJ… --dry-run', 'count what is there'],
+    [`pin import --service https://pins.example.org`, `take it over; the token stands in $${tokenVariable}`],
+    ['pin import --service https://pins.example.org --no-wait', 'return when all is in the pinset']
+  ],
+  flags: {
+    service: text('URL', 'where the service is: the endpoint that its documentation names'),
+    token: text('token', `the access token that it gave you ($${tokenVariable})`),
+    dryRun: toggle('only count what the service has'),
+    noWait: toggle('do not wait until the content is here'),
+    replication: integer('peers that must hold each: sets --replication-min and --replication-max', 'r'),
+    replicationMin: pinFlags.replicationMin,
+    replicationMax: pinFlags.replicationMax,
+    expireIn: pinFlags.expireIn
+  },
+  run: async (context) => {
+    const { flags, tell } = context
+    const token = flags.token === '' ? process.env[tokenVariable] ?? '' : flags.token
+    if (flags.service === '') {
+      throw new UsageError('error : --service is missing: the address of the service that has the pins')
+    }
+    if (token === '') {
+      throw new UsageError(
+        `error : --token is missing: the access token that the service gave you, here or in $${tokenVariable}`
+      )
+    }
+    const { pins, invalid, warnings, received, count } = await listed(flags.service, token, context)
+    for (const line of [...warnings, ...invalid]) tell(`${printable(line)}\n`)
+    tell(`${flags.service}: ${plural(pins.length, 'CID')}\n`)
+    const problems = invalid.length === 0 ? [] : [`${formatCount(invalid.length)} invalid`]
+    if (received < count) {
+      problems.push(
+        `the service counts ${plural(count, 'pin')} but listed ${
+          formatCount(received)
+        }. Export the list from the service, and use \`pin add --from\``
+      )
+    }
+    if (flags.dryRun || pins.length === 0) return failOn(problems, flags.dryRun ? 'would be pinned' : 'was pinned')
+    const request = { ...pinRequest({ ...flags, name: '' }, Date.now()), ...factorsOf(flags.replication) }
+    let failure: PartlyFailedError | undefined
+    try {
+      await pinMissing(
+        pins.map(({ cid, name, metadata, origins }) => ({ cid, request: { ...request, name, metadata, origins } })),
+        problems,
+        context
+      )
+    } catch (error) {
+      if (!(error instanceof PartlyFailedError)) throw error
+      failure = error
+    }
+    // The content of the other pins is still needed before the old account is closed.
+    if (flags.noWait) {
+      tell(`the peers fetch the content now: \`${context.program} status --filter error\` lists what nobody has\n`)
+    } else {
+      await untilFetched(new Map(pins.map(({ cid, name }) => [cid, name])), context).catch((error: unknown) => {
+        if (failure !== undefined) tell(`error : ${failure.message}\n`)
+        throw error
+      })
+    }
+    if (failure !== undefined) throw failure
+  }
+})
+
+/** Lists the pins of the service, and shows the progress on a terminal. */
+async function listed (
+  service: string,
+  token: string,
+  { tell, signal }: Pick<CommandContext<Flags>, 'tell' | 'signal'>
+): Promise<RemotePins> {
+  const line = isWatched() ? lineOf(tell) : undefined
+  const onPage = (some: number, total: number): void => {
+    line?.update(`${formatCount(some)} of ${formatCount(total)} pins listed`)
+  }
+  const onPause = (reason: string, ms: number): void => {
+    line?.clear()
+    tell(`${reason}; going on in ${Math.ceil(ms / 1000)} s\n`)
+  }
+  try {
+    return await remotePins({ service, token, signal, onPage, onPause, fetch: proxiedFetch })
+  } finally {
+    line?.clear()
+  }
+}
+
+const interval = 3000
+
+/** Waits until no peer fetches any of them any more; throws PartlyFailedError where nobody had one. */
+async function untilFetched (
+  names: ReadonlyMap<string, string>,
+  { client, out, tell, signal, program }: Omit<CommandContext<Flags>, 'args' | 'flags'>
+): Promise<void> {
+  const line = isWatched() ? lineOf(tell) : undefined
+  for (;;) {
+    const missing = new Map<string, string>()
+    let busy = 0
+    for await (const status of client.statusAll({ filter: 'queued,pinning,error', signal })) {
+      const cid = asText(status['cid'], 'cid')
+      if (!names.has(cid)) continue
+      const infos = Object.values(asObject(status['peer_map'] ?? {}, 'peer_map')).map((info) =>
+        asObject(info, 'peer_map')
+      )
+      if (infos.some((info) => info['status'] === 'pinning' || info['status'] === 'pin_queued')) busy++
+      // One copy is enough for the others to fetch it from.
+      else if (!infos.some((info) => info['status'] === 'pinned')) {
+        missing.set(cid, infos.map((info) => asText(info['error'], 'error')).find((error) => error !== '') ?? '')
+      }
+    }
+    if (busy === 0) {
+      line?.clear()
+      for (const [cid, reason] of missing) {
+        await out.text(
+          `${printable(`${cid}${names.get(cid) === '' ? '' : ` | ${names.get(cid) ?? ''}`}: ${reason}`)}\n`
+        )
+      }
+      if (missing.size > 0) {
+        throw new PartlyFailedError(
+          `nobody had ${plural(missing.size, 'CID')} to give. \`${program} recover\` tries again`
+        )
+      }
+      return
+    }
+    line?.update(
+      `${formatCount(names.size - busy - missing.size)} of ${formatCount(names.size)} are here, ${
+        formatCount(missing.size)
+      } nobody has so far. Ctrl-C ends the waiting, not the pinning`
+    )
+    await systemClock.sleep(interval, { signal })
+  }
+}

@@ -1,0 +1,63 @@
+/** `ipfs-cluster-ctl pin rm`. */
+import { absent } from '../../../../src/api/client/many.ts'
+import { command, toggle, UsageError } from '../command.ts'
+import { parseTargets } from '../ids.ts'
+import {
+  checkListFlags,
+  failOn,
+  isWanted,
+  listFlags,
+  plural,
+  problemsOf,
+  readList,
+  workThrough
+} from '../lists/lists.ts'
+import { printChanges, waitFlags } from '../wait.ts'
+
+export const pinRm = command({
+  usage: '<CID|path>…',
+  description:
+    `Takes CIDs out of the pinset. Every peer unpins them; its IPFS frees the space at its next garbage collection.
+
+--from reads a list as \`pin add\` does, but takes the CIDs of one field only. If the list has other CIDs that are not
+understood, nothing is unpinned: choose the field with --field.`,
+  examples: [
+    ['pin rm QmT78z…', 'the cluster need not keep it any more'],
+    ['pin rm --wait QmT78z…', 'return when no peer has it pinned'],
+    ['pin rm --from old.txt', 'all that stand in a list, after one question']
+  ],
+  flags: { ...listFlags, yes: toggle('with --from: do not ask', 'y'), ...waitFlags },
+  run: async (context) => {
+    const { client, args, flags, signal } = context
+    checkListFlags(context)
+    if (flags.from === '') {
+      await printChanges(
+        parseTargets(args),
+        'unpinned',
+        async (target) => await client.unpin(target, { signal }),
+        context,
+        flags
+      )
+      return
+    }
+    if (flags.field.length > 1) throw new UsageError('error : pin rm takes one --field: run it once for each field')
+    const list = await readList('remove', context)
+    const { pins, unexplained } = list
+    if (unexplained.length > 0) {
+      throw new UsageError(
+        `error : nothing was unpinned: ${
+          plural(unexplained.length, 'CID')
+        } not understood. Choose a --field, or edit the list`
+      )
+    }
+    if (flags.dryRun) return failOn(problemsOf(list), 'would be unpinned')
+    if (!flags.yes && !await isWanted(`Unpin ${plural(pins.length, 'CID')}?`, context)) return
+    await workThrough({
+      items: pins,
+      problems: problemsOf(list),
+      titleOf: ({ cid }) => cid,
+      words: ['unpinned', 'not in the pinset'],
+      change: async ({ cid }) => await client.unpin(cid, { signal }).catch(absent)
+    }, context)
+  }
+})

@@ -1,0 +1,221 @@
+/**
+ * Lists of pins for `pin add`, `pin rm` and `pin import`. They are read from a file, shown, and worked through. The
+ * same command run again continues where the last one stopped.
+ */
+import { createReadStream } from 'node:fs'
+import { addAbortSignal } from 'node:stream'
+import { absent, outcomes } from '../../../../src/api/client/many.ts'
+import type { PinRequest } from '../../../../src/api/client/query.ts'
+import { raceSignal } from '../../../../src/async/signals.ts'
+import { errorText } from '../../../../src/component.ts'
+import type { Json } from '../../../../src/encoding/go/json.ts'
+import { printable } from '../../../../src/encoding/printable.ts'
+import type { PinList } from '../../../../src/input/pin-list.ts'
+import { isYes, nextLine } from '../../prompt.ts'
+import type { CommandContext, Flags } from '../command.ts'
+import { dashed, repeated, text, toggle, UsageError } from '../command.ts'
+import { formatCount } from '../format/humanize.ts'
+import { PartlyFailedError } from '../many.ts'
+import { countBar, isWatched } from '../progress.ts'
+
+export const listFlags = {
+  from: text('file', 'read the CIDs from this file (- = standard input): text, a table, or the export of a service'),
+  field: repeated('name', 'with --from: take the CIDs from this column (title or number) or JSON field'),
+  dryRun: toggle('with --from: show what was found and change nothing; the exit code is that of the real run')
+} as const
+
+/** About two million CIDs. */
+const maxBytes = 128 * 2 ** 20
+const sampleRows = 5
+
+type Talk = Pick<CommandContext<Flags>, 'tell' | 'signal'>
+
+/** Reads a file or standard input, and stops as soon as it exceeds `maxBytes`. */
+async function readBytes (file: string, name: string, signal: AbortSignal): Promise<Uint8Array> {
+  const chunks: Uint8Array[] = []
+  let length = 0
+  try {
+    const stream = file === '-' ? process.stdin : createReadStream(file, { highWaterMark: 2 ** 20 })
+    for await (const chunk of addAbortSignal(signal, stream) as AsyncIterable<Uint8Array>) {
+      length += chunk.length
+      if (length > maxBytes) throw new Error(`${name} is larger than ${maxBytes / 2 ** 20} MiB: split it into parts`)
+      chunks.push(chunk)
+    }
+  } catch (cause) {
+    signal.throwIfAborted()
+    throw new UsageError(`error : ${errorText(cause)}`, { cause })
+  }
+  return Buffer.concat(chunks)
+}
+
+export const plural = (count: number, what: string): string => `${formatCount(count)} ${what}${count === 1 ? '' : 's'}`
+
+/** Returns the counted phrases whose count is not zero. */
+const counted = (...parts: ReadonlyArray<readonly [count: number, phrase: string]>): string[] =>
+  parts.filter(([count]) => count > 0).map(([, phrase]) => phrase)
+
+/** Describes what the list leaves undone, for the final error. Empty if the whole list was understood. */
+export const problemsOf = ({ refusedCount, unexplained }: PinList): readonly string[] =>
+  counted(
+    [refusedCount, `${formatCount(refusedCount)} refused`],
+    [unexplained.length, `${plural(unexplained.length, 'CID')} not understood`]
+  )
+
+function report (list: PinList, name: string, isRemoval: boolean, tell: Talk['tell']): void {
+  const { columns, pins, refused, refusedCount, unexplained, ignored, repeated, paths, leading } = list
+  for (const { number, text: row, reason } of refused) {
+    tell(`line ${number}: ${printable(`${reason}${row === '' ? '' : `: ${row}`}`)}\n`)
+  }
+  for (const { number, text: cid, reason } of unexplained) {
+    tell(`line ${number}: not understood (${printable(reason)}): ${cid}\n`)
+  }
+  const taken = [
+    plural(pins.length, 'CID'),
+    ...columns.cid === undefined ? [] : [`from ${columns.cid}`],
+    ...columns.name === undefined ? [] : [`with names from ${columns.name}`]
+  ].join(' ')
+  const facts = counted(
+    [repeated, plural(repeated, 'repetition')],
+    [paths, `${plural(paths, 'path')} taken as the root CID`],
+    [leading, `${plural(leading, 'leading line')} without a CID`],
+    ...ignored.map(([reason, count]) => [count, `${formatCount(count)} ignored (${reason})`] as const),
+    [refusedCount, `${plural(refusedCount, 'line')} refused`],
+    [unexplained.length, `${plural(unexplained.length, 'CID')} not understood`]
+  )
+  tell(`${printable(`${name}: ${[taken, ...facts].join(', ')}`)}\n`)
+  const others = unexplained.flatMap(({ field }) => field ?? [])
+  if (others.length === 0) return
+  const choices = [...new Set([...list.fields, ...others])].slice(0, 8)
+    .map((field) => `--field '${field.replace(/^column (\d+) .*/s, 'column $1').replaceAll("'", `'\\''`)}'`)
+  tell(`choose ${isRemoval ? 'one field' : 'one or more fields'}: ${printable(choices.join(' '))}\n`)
+}
+
+/** Reads the list of `--from`, and reports what became of its CIDs. Throws UsageError if it has none to use. */
+export async function readList (
+  purpose: 'add' | 'remove',
+  { flags: { from, field: fields, dryRun }, tell, signal }: CommandContext<typeof listFlags>
+): Promise<PinList> {
+  const [{ decodeText }, { readPinList }] = await Promise.all([
+    import('../../../../src/input/text.ts'),
+    import('../../../../src/input/pin-list.ts')
+  ])
+  const name = from === '-' ? 'standard input' : from
+  const list = readPinList(decodeText(await readBytes(from, name, signal), name), { fields, purpose })
+  const [unknown] = list.unknownFields
+  if (unknown !== undefined) {
+    throw new UsageError(
+      `error : ${name} has no CIDs in a field ${JSON.stringify(unknown)}: run without --field to see its fields`
+    )
+  }
+  report(list, name, purpose === 'remove', tell)
+  if (list.pins.length === 0) {
+    const syntax = list.refused.find(({ reason }) => reason.startsWith('not valid JSON'))?.reason
+    const none = list.unexplained.length + list.ignored.length === 0 ? 'there is no CID in' : 'no CID was taken from'
+    throw new UsageError(`error : ${syntax === undefined ? `${none} ${name}` : `${name} is ${syntax}`}`)
+  }
+  if (dryRun) {
+    const rows = list.pins.slice(0, sampleRows).map((pin) => printable(`${pin.cid} | ${pin.name}`).trimEnd())
+    const more = list.pins.length - rows.length
+    tell([...rows, ...counted([more, `and ${formatCount(more)} more`])].map((row) => `  ${row}\n`).join(''))
+  }
+  return list
+}
+
+/** Throws PartlyFailedError if there are problems. `done` is `pinned`, `would be pinned` or the like. */
+export function failOn (problems: readonly string[], done: string): void {
+  if (problems.length > 0) throw new PartlyFailedError(`not everything ${done}: ${problems.join(', ')}`)
+}
+
+/**
+ * Throws UsageError for arguments and flags that have no meaning for a list, and for flags of lists where there is
+ * none. `--dry-run` would otherwise change pins.
+ */
+export function checkListFlags ({ args, flags }: Pick<CommandContext<Flags>, 'args' | 'flags'>): void {
+  if (flags['from'] === '') {
+    if (flags['dryRun'] === true) throw new UsageError('error : --dry-run is for lists: give --from')
+    if (String(flags['field']) !== '') throw new UsageError('error : --field is for lists: give --from')
+    return
+  }
+  const given = ['wait', 'noStatus'].find((key) => flags[key] === true)
+  if (given !== undefined) throw new UsageError(`error : --${dashed(given)} does not go with --from`)
+  if (args.length > 0) throw new UsageError('error : --from and CIDs do not go together: put them into the list')
+}
+
+/** Asks on the terminal. Where there is none, nobody can answer. */
+export async function isWanted (question: string, { tell, signal }: Talk): Promise<boolean> {
+  if (!process.stdin.isTTY || !process.stderr.isTTY) {
+    throw new UsageError('error : there is no terminal to ask on: give --yes')
+  }
+  tell(`${question} [y/N] `)
+  return isYes(await raceSignal(nextLine(process), signal) ?? '')
+}
+
+export interface WantedPin {
+  readonly cid: string
+  readonly request: PinRequest
+}
+
+/** Pins what is not pinned, and leaves the rest as it is. */
+export async function pinMissing (
+  pins: readonly WantedPin[],
+  problems: readonly string[],
+  context: Pick<CommandContext<Flags>, 'client' | 'out' | 'tell' | 'signal'>
+): Promise<void> {
+  const { client, signal } = context
+  await workThrough({
+    items: pins,
+    problems,
+    titleOf: ({ cid }) => cid,
+    words: ['pinned', 'already pinned'],
+    change: async ({ cid, request }) =>
+      await client.allocation(cid, { signal }).catch(absent) === undefined
+        ? await client.pin(cid, request, { signal })
+        : undefined
+  }, context)
+}
+
+/** What became of one of them: printed as JSON where that is wanted. `undefined`: nothing was to be done. */
+export type Change<I> = (item: I) => Promise<Json | undefined>
+
+export interface Work<I> {
+  readonly items: readonly I[]
+  readonly change: Change<I>
+  /** Of an item, for errors. */
+  readonly titleOf: (item: I) => string
+  /** `pinned`, and what is said of those that were so before. */
+  readonly words: readonly [done: string, before: string]
+  /** What was already left undone when the items were read. */
+  readonly problems: readonly string[]
+}
+
+/** Works through all of them. The last line counts; throws PartlyFailedError where something failed or was refused. */
+export async function workThrough<I> (
+  { items, change, titleOf, words: [done, before], problems }: Work<I>,
+  { out, tell, signal }: Pick<CommandContext<Flags>, 'out' | 'tell' | 'signal'>
+): Promise<void> {
+  const bar = isWatched() ? countBar(items.length, tell) : undefined
+  const count = { done: 0, before: 0, failed: 0 }
+  const sum = (): string =>
+    `${formatCount(count.done)} ${done}${count.before === 0 ? '' : `, ${formatCount(count.before)} ${before}`}`
+  try {
+    for await (const outcome of outcomes(items, change, signal)) {
+      if ('error' in outcome) {
+        count.failed++
+        bar?.clear()
+        tell(`${printable(`${titleOf(outcome.item)}: ${errorText(outcome.error)}`)}\n`)
+      } else if (outcome.value === undefined) count.before++
+      else {
+        count.done++
+        if (out.encoding === 'json') await out.value(outcome.value, String)
+      }
+      bar?.update(count.done + count.before + count.failed)
+    }
+  } catch (error) {
+    bar?.clear()
+    tell(`${sum()}, of ${formatCount(items.length)}. The same command goes on from there.\n`)
+    throw error
+  }
+  bar?.clear()
+  if (out.encoding === 'text') await out.text(`${sum()}\n`)
+  failOn([...counted([count.failed, `${formatCount(count.failed)} failed`]), ...problems], `was ${done}`)
+}

@@ -1,0 +1,139 @@
+/**
+ * Pages through `GET /pins` of a Pinning Service without assuming an order.
+ *
+ * The API has no cursor, and services differ: results may be unsorted, timestamps may have whole seconds, `before` and
+ * `after` may be inclusive, and `limit` may be capped. So a query is complete only if it returns as many results as it
+ * counts. Otherwise it is repeated with a higher limit, then split by time, and finally split by status.
+ */
+import type { Json } from '../../../../src/encoding/go/json.ts'
+import { isObject } from '../../../../src/encoding/object-fields.ts'
+
+export interface Page {
+  readonly count: number
+  readonly results: readonly Json[]
+}
+
+export interface PageQuery {
+  readonly limit: number
+  readonly status: string
+  /** Unix ms, or infinite for no bound. */
+  readonly after: number
+  readonly before: number
+  /** The query may exceed the specification, so a rejection is not an error. */
+  readonly isOptional?: boolean
+}
+
+/** Resolves to undefined if the service rejects an optional query. */
+export type FetchPage = (query: PageQuery) => Promise<Page | undefined>
+
+/** The largest limit that the specification allows, and the largest that is tried. */
+const pageSize = 1000
+const maxLimit = 50_000
+const statuses = ['queued', 'pinning', 'pinned', 'failed']
+const everything: PageQuery = { limit: pageSize, status: statuses.join(','), after: -Infinity, before: Infinity }
+const farFuture = Date.parse('2200-01-01T00:00:00Z')
+
+/** Returns the creation time of an entry in unix ms, if it has a plausible one. */
+export function createdOf (entry: Json): number | undefined {
+  const time = isObject(entry) && typeof entry['created'] === 'string' ? Date.parse(entry['created']) : Number.NaN
+  return time > 0 && time < farFuture ? time : undefined
+}
+
+/** Identifies an entry across pages. Its status and delegates can change between them. */
+function keyOf (entry: Json): string {
+  if (!isObject(entry)) return JSON.stringify(entry)
+  return JSON.stringify([entry['requestid'], entry['created'], isObject(entry['pin']) ? entry['pin']['cid'] : ''])
+}
+
+/**
+ * Splits the range at a creation time from `page`. The halves overlap by `step` ms, so that they cover the range
+ * whether its bounds are inclusive or not. Returns undefined if the range is too narrow.
+ */
+function split (query: PageQuery, { results }: Page, step: number): readonly [PageQuery, PageQuery] | undefined {
+  const { after, before } = query
+  const times = results.flatMap((entry) => createdOf(entry) ?? [])
+  if (times.length === 0 || before - after < 3 * step) return undefined
+  // If the page is sorted, the newer half is this page again.
+  const isNewestFirst = times.every((time, index) => time <= (times[index - 1] ?? Infinity))
+  const chosen = (isNewestFirst ? times.at(-1) : times.toSorted((a, b) => a - b)[times.length >> 1]) ?? 0
+  // Within two seconds, the reported times may be coarser than those by which the service filters.
+  const wanted = before - after <= 2000 ? Math.floor((after + before) / 2) : chosen
+  const pivot = Math.min(Math.max(wanted, after + step), before - 2 * step)
+  return [{ ...query, before: pivot + step }, { ...query, after: pivot }]
+}
+
+class Listing {
+  readonly entries = new Map<string, Json>()
+  /** The count of the first response. */
+  count = 0
+  readonly #fetch: FetchPage
+  readonly #onPage: ((received: number, count: number) => void) | undefined
+  #longestPage = 0
+  #canRaiseLimit = true
+
+  constructor (fetch: FetchPage, onPage: ((received: number, count: number) => void) | undefined) {
+    this.#fetch = fetch
+    this.#onPage = onPage
+  }
+
+  async request (query: PageQuery): Promise<Page> {
+    const page = await this.#fetch(query) ?? { count: 0, results: [] }
+    if (query === everything) this.count = page.count
+    for (const entry of page.results) this.entries.set(keyOf(entry), entry)
+    this.#longestPage = Math.max(this.#longestPage, page.results.length)
+    this.#onPage?.(this.entries.size, Math.max(this.count, this.entries.size))
+    return page
+  }
+
+  #isComplete ({ limit }: PageQuery, { count, results: { length } }: Page): boolean {
+    // A full page is not trusted, because `count` may be missing or may count only this page.
+    if (length === 0 || (length >= count && length < limit)) return true
+    // A short page was not cut off. Some services count one too many, or count all pins regardless of the filter.
+    return length < this.#longestPage && (count === length + 1 || count === this.count)
+  }
+
+  /** Fetches the entries of `query` that `page`, its first response, left out. */
+  async complete (query: PageQuery, page: Page, finestStep = 1000): Promise<void> {
+    if (this.#isComplete(query, page)) return
+    if (this.#canRaiseLimit && page.count >= pageSize && page.count < maxLimit) {
+      const raised = { ...query, limit: Math.min(maxLimit, page.count + pageSize), isOptional: true }
+      const large = await this.request(raised)
+      if (large.results.length >= Math.max(large.count, page.count) && large.results.length > pageSize) return
+      this.#canRaiseLimit = large.results.length > pageSize
+    }
+    const hasWholeSeconds = page.results.every((entry) => (createdOf(entry) ?? 0) % 1000 === 0)
+    const step = hasWholeSeconds && query.before - query.after >= 3000 ? finestStep : 1
+    const halves = split(query, page, step)
+    if (halves !== undefined) {
+      const known = this.entries.size
+      const [older, newer] = halves
+      const [olderPage, newerPage] = [await this.request(older), await this.request(newer)]
+      const isSame = ({ count, results }: Page): boolean =>
+        count === page.count && results.length === page.results.length
+      if (this.entries.size > known || !isSame(olderPage) || !isSame(newerPage)) {
+        await this.complete(newer, newerPage, finestStep)
+        return await this.complete(older, olderPage, finestStep)
+      }
+      // Either all entries lie in the overlap, or the service ignores the bounds.
+      if (step > 1) return await this.complete({ ...query, after: newer.after - 1, before: older.before + 1 }, page, 1)
+    }
+    if (page.count <= page.results.length) return
+    for (const status of statuses) await this.request({ ...query, status, isOptional: true })
+  }
+}
+
+/** Returns every entry that the service reveals, and the number of entries that it claims to have. */
+export async function listAll (
+  fetch: FetchPage,
+  onPage?: (received: number, count: number) => void
+): Promise<{ readonly entries: readonly Json[], readonly count: number }> {
+  const listing = new Listing(fetch, onPage)
+  await listing.complete(everything, await listing.request(everything))
+  const entries = [...listing.entries.values()]
+  if (entries.length > 0 && listing.count === entries.length + 1) {
+    // If the service also counts one pin in a range that must be empty, the surplus is not a pin.
+    const empty = await fetch({ ...everything, after: farFuture, isOptional: true })
+    if (empty?.count === 1 && empty.results.length === 0) return { entries, count: entries.length }
+  }
+  return { entries, count: listing.count }
+}

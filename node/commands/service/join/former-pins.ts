@@ -1,0 +1,77 @@
+/**
+ * The pinset that a peer leaves behind when it joins another cluster. It is written to a file, and its pins are kept
+ * until the user decides about them.
+ */
+import { join } from 'node:path'
+import type { FormerChoice } from '../../../../src/cluster/former-pins.ts'
+import { addFormerPins, chooseForFormer, formerPins } from '../../../../src/cluster/former-pins.ts'
+import type { Config } from '../../../../src/config/config.ts'
+import type { OfflineCrdtState } from '../../../../src/consensus/crdt/offline.ts'
+import { openOfflineCrdtState } from '../../../../src/consensus/crdt/offline.ts'
+import type { Store } from '../../../../src/store/store.ts'
+import { openLevelStore } from '../../../store/level-store.ts'
+import type { ServiceContext } from '../context.ts'
+import { doing } from '../context.ts'
+import { writeOut } from '../output.ts'
+import { pinsetText } from '../state/export.ts'
+
+/** Runs `use` on a store of the folder, whose lock is held. */
+export async function withStore<T> (
+  { folder }: ServiceContext,
+  path: string,
+  use: (store: Store) => Promise<T>
+): Promise<T> {
+  const store = await doing('opening the datastore', async () => await openLevelStore(folder.at(path)))
+  try {
+    return await use(store)
+  } finally {
+    await store.close()
+  }
+}
+
+const stateIn = async (
+  { logger }: ServiceContext,
+  store: Store,
+  { consensus: { crdt } }: Config
+): Promise<OfflineCrdtState> =>
+  await doing(
+    'reading the state',
+    async () => await openOfflineCrdtState({ store, logger }, { namespace: crdt.datastoreNamespace })
+  )
+
+export const countPins = async (context: ServiceContext, config: Config): Promise<number> =>
+  await withStore(
+    context,
+    config.datastore.leveldb.folder,
+    async (store) => (await stateIn(context, store, config)).info().pins
+  )
+
+/**
+ * Writes the pinset to `pins.json` in `aside`, and its pins into the new store at `place`. Adds the pins of earlier
+ * clusters that nobody has decided about. Resolves with their number.
+ */
+export async function leaveBehind (
+  context: ServiceContext,
+  config: Config,
+  { aside, place, choice }: {
+    readonly aside: string,
+    readonly place: string,
+    readonly choice: FormerChoice | undefined
+  }
+): Promise<number> {
+  return await withStore(
+    context,
+    config.datastore.leveldb.folder,
+    async (store) =>
+      await withStore(context, place, async (next) => {
+        const state = await stateIn(context, store, config)
+        await writeOut(context, join(aside, 'pins.json'), 'the pinset', pinsetText(state.pinset))
+        const count = await doing(
+          'keeping the pins',
+          async () => await addFormerPins(next, formerPins(store)) + await addFormerPins(next, state.pinset.pins())
+        )
+        if (choice !== undefined) await chooseForFormer(next, choice)
+        return count
+      })
+  )
+}

@@ -1,0 +1,292 @@
+/**
+ * `invite`: tells how another peer or a browser joins this cluster. It is the only command that
+ * prints the secret.
+ */
+import type { PeerId } from '@libp2p/interface'
+import { multiaddr } from '@multiformats/multiaddr'
+import { networkInterfaces } from 'node:os'
+import type { Config } from '../../../../src/config/config.ts'
+import { noRaftFollowers } from '../../../../src/config/sections/raft.ts'
+import { reachRank } from '../../../../src/join/browser-addresses.ts'
+import { noTabsInRaft } from '../../../../src/join/join-link.ts'
+import { isLocal as isPrivate } from '../../../../src/transport/addresses.ts'
+import { invitationOf } from '../../../apis/invitation.ts'
+import { loadFolder } from '../../../folder/folder.ts'
+import { called, quoted } from '../../called.ts'
+import type { ServiceContext } from '../context.ts'
+import { CommandError, doing } from '../context.ts'
+import { invitationText } from './invitation-text.ts'
+import type { Interfaces, JoinLinks, LinkOptions } from './join-links.ts'
+import { configuredAddresses, expand, joinLinks, runningAddresses } from './join-links.ts'
+
+export interface InviteFlags {
+  readonly role: string
+  readonly secret: boolean
+  readonly url?: string
+}
+
+/**
+ * Returns the addresses for an invitation: the announced addresses, or else the listen addresses. Public addresses come
+ * first, and TCP before WebSocket.
+ */
+function joinAddresses (config: Config, peerId: string, interfaces: Interfaces): readonly string[] {
+  const { announceMultiaddress, listenMultiaddress } = config.cluster
+  const usable = (announceMultiaddress.length > 0
+    ? announceMultiaddress
+    : listenMultiaddress.flatMap((address) => expand(address, interfaces)).toSorted((a, b) =>
+      reachRank(a) - reachRank(b)
+    ))
+    .map(String).filter((address) => !address.includes('/udp/') && !/\/tcp\/0(\/|$)/.test(address))
+  return usable.toSorted((a, b) => Number(a.includes('/ws')) - Number(b.includes('/ws'))).map((address) =>
+    `${address.replace(/\/p2p\/[^/]+$/, '')}/p2p/${peerId}`
+  )
+}
+
+/** Addresses in one invitation: it stays short enough to be copied. */
+const maxInvited = 4
+/**
+ * Longest invitation, in characters, that is printed to be copied. Longer ones go into a file: shells take 128 KiB at
+ * most, and terminals cut pasted text much earlier.
+ */
+const maxCopied = 16_384
+const file = 'invitation.txt'
+const toBePaid = 'To be paid for storage, add: --max-storage 500GB --pay-to <scheme:address>'
+
+/** Bytes that the largest QR code holds. */
+const maxCode = 2953
+
+interface PeerInvitation {
+  /** Best first. */
+  readonly addresses: readonly [string, ...string[]]
+  /** The argument of `join`. */
+  readonly whole: string
+}
+
+/** Throws CommandError if the peer has no address to put into it. */
+export function peerInvitation (
+  config: Config,
+  self: PeerId,
+  interfaces: Interfaces,
+  { role, withSecret }: LinkOptions
+): PeerInvitation {
+  const [address, ...others] = joinAddresses(config, self.toString(), interfaces)
+  if (address === undefined) {
+    throw new CommandError(
+      'making the invitation',
+      'this peer has no fixed TCP address: set cluster.listen_multiaddress or cluster.announce_multiaddress'
+    )
+  }
+  const { secret, ...link } = invitationOf(config, self, [])
+  const whole = invitationText({
+    ...link,
+    addresses: [address, ...others].slice(0, maxInvited).map((each) => multiaddr(each)),
+    role,
+    secret: withSecret ? secret : undefined
+  })
+  return { addresses: [address, ...others], whole }
+}
+
+/** How another peer joins; `SECRET` stands where the secret is not to be printed. */
+function forPeers (
+  config: Config,
+  { addresses: [address, ...others], whole }: PeerInvitation,
+  { role, withSecret }: LinkOptions
+): readonly string[] {
+  const { clusterName, trustedPeers } = config.consensus.crdt
+  const environment = [
+    `CLUSTER_SECRET=${withSecret ? config.cluster.secret : 'SECRET'}`,
+    ...clusterName === 'ipfs-cluster' ? [] : [`CLUSTER_CRDT_CLUSTERNAME=${quoted(clusterName)}`],
+    ...role === 'reader' ? ['CLUSTER_FOLLOWERMODE=true'] : []
+  ].join(' ')
+  const isLong = whole.length > maxCopied
+  const text = isLong ? `- < ${file}` : whole
+  const byInvitation = [
+    ...isLong
+      ? [
+        `It names ${trustedPeers.length} trusted peers, and is too long to be copied: write all of this into a file, and take that along.`,
+        `  ipfs-cluster-service invite > ${file}`,
+        ''
+      ]
+      : [],
+    withSecret
+      ? 'Whoever has this text can join the cluster: pass it on as you would a password.'
+      : 'The cluster secret goes another way: `join` asks for it, and it belongs in place of SECRET.',
+    '',
+    'On another machine, which is a member from then on. Where pinswarm is installed, then start its peer:',
+    `  ipfs-cluster-service join ${text}`,
+    'In a clone of pinswarm after `npm ci`, which also starts it:',
+    `  npm start -- join ${text}`,
+    'On this machine, as a second peer with a folder of its own:',
+    `  IPFS_CLUSTER_PATH=~/.ipfs-cluster-2 ${called.start} join ${text}`,
+    ...config.rewards === undefined ? [] : [toBePaid],
+    ''
+  ]
+  if (config.consensus.raft !== undefined) {
+    return [
+      ...byInvitation,
+      'By the environment instead, also with the programs of Go:',
+      `  ${environment} ipfs-cluster-service init --consensus raft && ipfs-cluster-service daemon --bootstrap ${address}`,
+      '',
+      'The newcomer votes: from then on more than half of all members must run.',
+      `There is no join link, since ${noTabsInRaft}.`
+    ]
+  }
+  return [
+    ...byInvitation,
+    'By the environment instead, which a machine without a configuration remembers, and one that has a secret of its own does not:',
+    '',
+    'On another machine, in a clone of pinswarm after `npm ci`:',
+    `  ${environment} npm start -- --bootstrap ${address}`,
+    'On another machine, where pinswarm is installed:',
+    `  ${environment} ipfs-cluster-service init --ipfs helia && ipfs-cluster-service daemon --bootstrap ${address}`,
+    'On this machine, as a second peer with a folder and ports of its own:',
+    `  IPFS_CLUSTER_PATH=~/.ipfs-cluster-2 ${environment} npm start -- --randomports --bootstrap ${address}`,
+    ...others.length === 0 ? [] : ['', 'Other addresses of this peer:', ...others.map((other) => `  ${other}`)],
+    ...trustedPeers === '*'
+      ? []
+      : [
+        '',
+        'This cluster trusts named peers only (consensus.crdt.trusted_peers): the newcomer can read and replicate; add its peer ID there to let it pin.'
+      ],
+    ...isLong ? ['', 'The invitation:', `  join=${whole}`] : []
+  ]
+}
+
+/** How a browser joins. `qrCode`: undefined for a text that none can hold. */
+function forBrowsers (
+  { urls, short, isLocal }: JoinLinks,
+  { role }: LinkOptions,
+  isRunning: boolean,
+  qrCode: (text: string) => string | undefined
+): readonly string[] {
+  if (short === undefined) {
+    return [
+      '',
+      'No join link for browsers: this peer needs a listener for them, such as /ip4/0.0.0.0/tcp/9098/ws in cluster.listen_multiaddress,',
+      'and a dashboard that opens on localhost or https: the API on a TCP port (api.restapi), or one elsewhere (--url).'
+    ]
+  }
+  return [
+    '',
+    `In a browser, as a ${role}${isRunning ? '' : ' (start this peer first)'}:`,
+    ...(short.length > maxCopied ? urls.slice(0, 1) : urls).map((each) => `  ${each}`),
+    '',
+    qrCode(short)?.trimEnd() ?? 'It names so many trusted peers that no QR code can hold it.',
+    ...isLocal
+      ? [
+        '',
+        'These links work on this machine only: browsers want localhost or https, and a way to this peer. See --help for other devices.'
+      ]
+      : [],
+    ...role === 'reader'
+      ? [
+        '',
+        "A reader's link is a wish: only consensus.crdt.trusted_peers of the other peers decides whose changes count."
+      ]
+      : [],
+    ...isRunning
+      ? []
+      : [
+        '',
+        'Asked for while the peer runs, the link also has its webrtc-direct address, which pages on https reach without a domain.'
+      ]
+  ]
+}
+
+/** The terminal's version of `forPeers`: one command. */
+function commandSummary (
+  config: Config,
+  { addresses, whole }: PeerInvitation,
+  { withSecret }: LinkOptions
+): readonly string[] {
+  if (whole.length > maxCopied) {
+    return [
+      'The invitation names too many trusted peers to be copied from a terminal.',
+      `Run this command again with \`> ${file}\`, and on the other machine:`,
+      '',
+      `  pinswarm join - < ${file}`
+    ]
+  }
+  return [
+    withSecret
+      ? 'This invitation contains the cluster secret. Share it like a password.'
+      : 'This invitation has no cluster secret. Send the secret separately.',
+    '',
+    'On another machine:',
+    '',
+    `  pinswarm join ${whole}`,
+    ...[
+      config.rewards !== undefined && toBePaid,
+      addresses.every((address) => isPrivate(multiaddr(address)))
+      && 'This peer has only private addresses. For machines outside its network, set\ncluster.announce_multiaddress to its public address, and invite again.',
+      config.consensus.raft !== undefined
+        ? 'The new peer votes: more than half of all members must keep running.'
+        : config.consensus.crdt.trustedPeers !== '*'
+          && 'To let the new peer pin, add its ID to consensus.crdt.trusted_peers.'
+    ].flatMap((note) => note === false ? [] : ['', note])
+  ]
+}
+
+/** The terminal's version of `forBrowsers`: one link, with a QR code only if a phone can open it. */
+function linkSummary (
+  { short, isLocal }: JoinLinks,
+  isRunning: boolean,
+  qrCode: (text: string) => string | undefined
+): readonly string[] {
+  if (short === undefined || short.length > maxCopied) return []
+  const port = /^http:\/\/127\.0\.0\.1:(\d+)\//.exec(short)?.[1]
+  const code = isLocal ? undefined : qrCode(short)
+  return [
+    '',
+    `In a browser${isLocal ? ' on this machine' : ''}${isRunning ? '' : ' (start this peer first)'}:`,
+    '',
+    `  ${short}`,
+    ...code === undefined ? [] : ['', code.trimEnd()],
+    ...isLocal ? [''] : [],
+    ...port === undefined ? [] : [`From your own computer, first run: ssh -L ${port}:127.0.0.1:${port} USER@THIS-HOST`],
+    ...isLocal ? ['For a phone, see invite --help.'] : []
+  ]
+}
+
+export async function invite (context: ServiceContext, flags: InviteFlags): Promise<void> {
+  const { role } = flags
+  if (role !== 'member' && role !== 'reader') {
+    throw new CommandError('making the invitation', `--role: ${JSON.stringify(role)} is neither member nor reader`)
+  }
+  if (flags.url !== undefined && !/^https?:\/\/[^\s]+$/.test(flags.url)) {
+    throw new CommandError('making the invitation', `--url: ${JSON.stringify(flags.url)} is no http or https URL`)
+  }
+  const { config, identity } = await doing(
+    'loading configurations',
+    async () => await loadFolder(context.folder, context.environment, context.logger.forComponent('config'))
+  )
+  if (config.cluster.secret === '') {
+    throw new CommandError('making the invitation', 'cluster.secret is empty: anybody who reaches this peer is let in')
+  }
+  const isRaft = config.consensus.raft !== undefined
+  if (isRaft && role === 'reader') throw new CommandError('making the invitation', noRaftFollowers)
+  const options: LinkOptions = { role, withSecret: flags.secret, url: flags.url }
+  const interfaces = networkInterfaces()
+  const isBrief = context.outIsTerminal === true
+  const peers = (isBrief ? commandSummary : forPeers)(
+    config,
+    peerInvitation(config, identity.peerId, interfaces, options),
+    options
+  )
+  if (isRaft) return context.out([...peers, ''].join('\n'))
+  const running = await runningAddresses(context.folder, config, identity.peerId)
+  const links = joinLinks(
+    config,
+    identity.peerId,
+    running ?? await configuredAddresses(config, identity.peerId, interfaces),
+    interfaces,
+    options
+  )
+  const { default: encodeQR } = await import('qr')
+  const qrCode = (text: string): string | undefined =>
+    text.length > maxCode ? undefined : encodeQR(text, 'ascii', { ecc: 'low', border: 2 })
+  const browsers = isBrief && links.short !== undefined
+    ? linkSummary(links, running !== undefined, qrCode)
+    : forBrowsers(links, options, running !== undefined, qrCode)
+  context.out([...peers, ...browsers, ''].join('\n'))
+}

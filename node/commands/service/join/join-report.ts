@@ -1,0 +1,74 @@
+/** Reports whether a peer that `pinswarm join` has started reaches its cluster. */
+import type { Multiaddr } from '@multiformats/multiaddr'
+import type { Cluster } from '../../../../src/cluster/cluster.ts'
+import type { AbortOptions, Clock } from '../../../../src/component.ts'
+import { isLocal, withoutPeer } from '../../../../src/transport/addresses.ts'
+
+/** Time in ms to wait for a connection before reporting that no peer was reached. */
+const patience = 20_000
+/** Time in ms between two counts of the members. */
+const interval = 1000
+
+export interface JoinReportOptions {
+  /** The addresses of the invitation. */
+  readonly addresses: readonly Multiaddr[]
+  /** Returns the running peer, or undefined until it is ready. A Raft peer is ready once a member has admitted it. */
+  readonly cluster: () => Pick<Cluster, 'peerId' | 'peers'> | undefined
+  readonly clock: Clock
+  readonly tell: (text: string) => void
+}
+
+interface Responses {
+  readonly count: number
+  /** Why other members did not respond, for example because they have another secret. */
+  readonly errors: readonly string[]
+}
+
+async function responses (cluster: ReturnType<JoinReportOptions['cluster']>, abort: AbortOptions): Promise<Responses> {
+  let count = 0
+  const errors: string[] = []
+  for await (const { id, error } of cluster?.peers(abort) ?? []) {
+    if (error !== '') errors.push(`${id.toString()}: ${error}`)
+    else if (!id.equals(cluster?.peerId)) count++
+  }
+  return { count, errors }
+}
+
+/** Lists the addresses that were tried, and what to check. */
+export const unreachedText = ({ addresses, cluster }: JoinReportOptions, errors: readonly string[] = []): string =>
+  [
+    cluster() === undefined
+      ? 'This peer is not ready. Unless the log gives another cause, no peer was reached. Addresses tried:'
+      : 'No peer was reached. Addresses tried:',
+    ...addresses.map((address) => `  ${withoutPeer(address)}`),
+    ...errors.length === 0 ? [] : ['Errors:', ...errors.map((error) => `  ${error}`)],
+    'Check that:',
+    '  - the inviting peer is running, and its firewall or router lets these TCP ports in',
+    ...addresses.every(isLocal)
+      ? [
+        '  - both machines are in one network, because these addresses are private. Otherwise, set',
+        '    cluster.announce_multiaddress of the inviting peer to its public address, and invite again'
+      ]
+      : [],
+    '  - the cluster secret is correct, and has not changed since the invitation was made',
+    ''
+  ].join('\n')
+
+/** Resolves when it has reported a connection. Rejects when the signal aborts. */
+export async function reportJoin (options: JoinReportOptions, abort: AbortOptions = {}): Promise<void> {
+  const { cluster, clock, tell } = options
+  let warnAt = clock.now() + patience
+  // The other members become known shortly after the first one, so a count is reported once it has stopped growing.
+  for (let previous = 0;;) {
+    await clock.sleep(interval, abort)
+    const { count, errors } = await responses(cluster(), abort)
+    if (count > 0 && count <= previous) return tell(`Connected to ${count} ${count === 1 ? 'peer' : 'peers'}.\n`)
+    previous = count
+    if (count === 0 && clock.now() >= warnAt) {
+      warnAt = Infinity
+      // A Raft peer that is not admitted gives up after `wait_for_leader_timeout`.
+      const outlook = cluster() === undefined ? '' : 'This peer keeps trying. Ctrl-C stops it.\n'
+      tell(unreachedText(options, errors) + outlook)
+    }
+  }
+}

@@ -1,0 +1,288 @@
+/** `ipfs-cluster-service join`: the peer of a folder becomes a member of another cluster, and stays one. */
+import { copyFile, mkdir } from 'node:fs/promises'
+import { join as joinPath } from 'node:path'
+import type { FormerChoice } from '../../../../src/cluster/former-pins.ts'
+import { chooseForFormer, formerPins } from '../../../../src/cluster/former-pins.ts'
+import type { Config } from '../../../../src/config/config.ts'
+import { configText } from '../../../../src/config/encode.ts'
+import { applyEnvironment } from '../../../../src/config/environment.ts'
+import { joined, type Offer } from '../../../../src/config/joined.ts'
+import type { JsonObject } from '../../../../src/config/json.ts'
+import { sourceOf } from '../../../../src/config/source.ts'
+import { readRaftInfo } from '../../../../src/consensus/raft/offline.ts'
+import type { Folder } from '../../../folder/folder.ts'
+import { readDocument } from '../../../folder/folder.ts'
+import { refuseForeign } from '../../../folder/foreign-store.ts'
+import { FolderLockedError, lockFolder } from '../../../folder/lock.ts'
+import { exists, setUpFolder } from '../../../folder/setup.ts'
+import { RaftFolder } from '../../../raft/raft-folder.ts'
+import { hasStore } from '../../../store/replace-store.ts'
+import { writeWhole } from '../../../system/files.ts'
+import { called } from '../../called.ts'
+import { confirm, Input } from '../../prompt.ts'
+import type { ServiceContext } from '../context.ts'
+import { CommandError, doing } from '../context.ts'
+import { takeFreePorts } from '../free-ports.ts'
+import { askSecret } from '../init.ts'
+import { countPins, leaveBehind, withStore } from './former-pins.ts'
+import type { Invited } from './invitation-text.ts'
+import { readInvitation } from './invitation-text.ts'
+import { changesText, decoded, isMemberAlready, membershipOf, winners } from './membership.ts'
+import { type OfferFlags, readOffer } from './reward-options.ts'
+
+export interface JoinFlags extends OfferFlags {
+  readonly yes?: boolean
+  readonly keepPins?: boolean
+  readonly dropPins?: boolean
+  readonly clusterName?: string
+  readonly ipfs?: string
+}
+
+const joining = 'joining'
+const fail = (reason: string): never => {
+  throw new CommandError(joining, reason)
+}
+const nextStart = {
+  keep: 'The next start takes the former pins into the new cluster',
+  drop: 'The next start gives up the content of the former pins'
+} as const satisfies Record<FormerChoice, string>
+
+function choiceOf ({ keepPins, dropPins }: JoinFlags): FormerChoice | undefined {
+  if (keepPins === true && dropPins === true) fail('--keep-pins and --drop-pins exclude each other')
+  return keepPins === true ? 'keep' : dropPins === true ? 'drop' : undefined
+}
+
+/** Runs `use` under the lock of a peer that does not run. */
+async function whileStopped<T> ({ folder }: ServiceContext, use: () => Promise<T>): Promise<T> {
+  const lock = await lockFolder(folder.path).catch((error: unknown) => {
+    if (error instanceof FolderLockedError && error.cause === undefined) {
+      fail(`the peer of ${folder.path} is running: stop it first. ${error.message}`)
+    }
+    throw new CommandError('obtaining execution lock', error)
+  })
+  try {
+    return await use()
+  } finally {
+    await lock.release()
+  }
+}
+
+async function ownDocument ({ folder }: ServiceContext): Promise<JsonObject> {
+  const document = await doing('loading configurations', async () => await readDocument(folder))
+  if (await doing('loading configurations', () => sourceOf(document)) !== undefined) {
+    fail('service.json only says where the configuration is (source): change it there')
+  }
+  return document
+}
+
+/** A name beside this one that nothing has yet: `leveldb-2`. */
+async function freeName (folder: Folder, name: string, first: number): Promise<string> {
+  for (let number = first;; number++) if (!await exists(folder.at(`${name}-${number}`))) return `${name}-${number}`
+}
+
+const peerstoreOf = (folder: Folder, { cluster: { peerstoreFile } }: Config): string =>
+  folder.at(peerstoreFile === '' ? 'peerstore' : peerstoreFile)
+
+/** Ms after which no further line comes of what was pasted. */
+const pasteGap = 300
+/** Characters of a line after which terminals of Linux take no more. */
+const maxTyped = 4095
+/** Characters up to which each further line is looked at with those before it. */
+const maxBroken = 65_536
+
+/** An invitation may be broken into lines, or have others around it: they are taken until they hold one. */
+async function invitationIn (stdin: ServiceContext['stdin']): Promise<string> {
+  const within = 'isTTY' in stdin && stdin.isTTY === true ? pasteGap : undefined
+  let text = ''
+  for (let line = await Input.of(stdin).line(); line !== undefined; line = await Input.of(stdin).line(within)) {
+    if (within !== undefined && line.length >= maxTyped) {
+      fail(
+        `a terminal takes ${maxTyped} characters in a line, and the invitation is longer: give it behind \`join\`, or in a file: join < invitation.txt`
+      )
+    }
+    text += `${line}\n`
+    if (text.length > maxBroken) continue
+    try {
+      readInvitation(text)
+      break
+    } catch { /* the next line may say more */ }
+  }
+  return text
+}
+
+async function askInvitation (context: ServiceContext, text: string | undefined): Promise<Invited> {
+  if (text === undefined) context.out('Invitation (what `invite` prints at a member, or the address of one): ')
+  const given = text === undefined || text === '-' ? await invitationIn(context.stdin) : text
+  if (given.trim() === '') fail('there is no invitation. A member prints one: pinswarm invite')
+  return await doing(joining, () => readInvitation(given))
+}
+
+/** Only decides what becomes of the pins of the cluster before. */
+async function decide (context: ServiceContext, choice: FormerChoice): Promise<void> {
+  const { folder, environment } = context
+  await whileStopped(context, async () => {
+    const { datastore: { leveldb } } = await doing(
+      'loading configurations',
+      async () => decoded(applyEnvironment(await readDocument(folder), environment))
+    )
+    const none =
+      'there are no pins of a former cluster here. To join a cluster give an invitation, or - to read it from stdin'
+    if (!await hasStore(folder.at(leveldb.folder))) fail(none)
+    await withStore(context, leveldb.folder, async (store) => {
+      if ((await formerPins(store).next()).done === true) fail(none)
+      await chooseForFormer(store, choice)
+    })
+  })
+  context.tell(`${nextStart[choice]}, once it has heard another member.\n`)
+}
+
+/** Keeps what a peer had: copies, and the pinset where `place` is for another one. */
+async function setAside (
+  context: ServiceContext,
+  config: Config,
+  place: string | undefined,
+  choice: FormerChoice | undefined
+): Promise<void> {
+  const { folder, tell } = context
+  const aside = folder.at(await freeName(folder, 'before-join', 1))
+  const peerstore = peerstoreOf(folder, config)
+  await doing('keeping a copy', async () => {
+    await mkdir(aside, { mode: 0o700 })
+    await copyFile(folder.config, joinPath(aside, 'service.json'))
+    if (await exists(peerstore)) await copyFile(peerstore, joinPath(aside, 'peerstore'))
+  })
+  const pins = place === undefined ? 0 : await leaveBehind(context, config, { aside, place, choice })
+  tell(`A copy of what is replaced is in ${aside}.\n`)
+  if (pins === 0) return
+  tell(
+    choice !== undefined
+      ? `${nextStart[choice]}.\n`
+      : `The content of the former pins stays pinned here until you decide, while the peer is stopped:
+  ${called.service} join --keep-pins    takes them into the new cluster
+  ${called.service} join --drop-pins    gives them up\n`
+  )
+}
+
+/**
+ * Replaces the membership of a peer that does not run. The configuration is written last, and changes secret and pinset
+ * at once.
+ */
+async function replace (
+  context: ServiceContext,
+  invited: Invited & Offer,
+  secret: string,
+  flags: JoinFlags
+): Promise<void> {
+  const { folder, environment, tell } = context
+  const choice = choiceOf(flags)
+  const document = await ownDocument(context)
+  const config = await doing('loading configurations', () => decoded(applyEnvironment(document, environment)))
+  const next = membershipOf(invited, secret, config, flags.clusterName)
+  const { folder: former } = config.datastore.leveldb
+  await doing(joining, async () => {
+    await refuseForeign(folder, config)
+  })
+  const isLeaving = !isMemberAlready(config, next) && await hasStore(folder.at(former))
+  if (isLeaving && (environment['CLUSTER_LEVELDB_FOLDER'] ?? '') !== '') {
+    fail('CLUSTER_LEVELDB_FOLDER is set, so the old pinset would go into the new cluster: unset it first')
+  }
+  const place = isLeaving ? await freeName(folder, 'leveldb', 2) : undefined
+  const changed = joined(document, next, place)
+  if (configText(changed) === configText(document)) {
+    return tell(`This peer is a member of ${next.clusterName} already. Nothing was changed.\n`)
+  }
+  const { raft = config.consensus.raft } = (await doing(joining, () => decoded(changed))).consensus
+  const raftLog = context.logger.forComponent('raft')
+  const storage = raft && new RaftFolder(folder, raft, raftLog)
+  if (storage !== undefined && await storage.hasData()) {
+    const count = await storage.isGos() ? '' : ` (pins: ${(await readRaftInfo(storage, raftLog)).pinCount})`
+    fail(
+      `this peer has the log of a Raft cluster${count}, which may count on its vote. Before joining, remove it there with \`peers rm\`, or save its pins with \`${called.service} state export\` and then run \`${called.service} state cleanup\``
+    )
+  }
+  tell(changesText(config, next, isLeaving ? await countPins(context, config) : undefined, choice))
+  if (flags.yes !== true && await confirm(context, 'A copy is kept.') !== true) {
+    fail('nothing was changed: answer y, or use --yes')
+  }
+  await setAside(context, config, place, choice)
+  await save(context, changed, config)
+}
+
+async function save ({ folder, tell, logger }: ServiceContext, document: JsonObject, config: Config): Promise<void> {
+  const { cluster: { peerAddresses }, rewards, consensus: { crdt, raft } } = decoded(document)
+  await doing('saving configuration', async () => {
+    if (raft !== undefined) await new RaftFolder(folder, raft, logger.forComponent('raft')).setStanding('invited')
+    await writeWhole(folder.config, configText(document), 0o600)
+    await writeWhole(
+      peerstoreOf(folder, config),
+      peerAddresses.map((address) => `${address.toString()}\n`).join(''),
+      0o644
+    )
+  })
+  tell(`Joined ${crdt.clusterName}. ${folder.config} remembers it, and the peer connects when it starts.\n`)
+  if (rewards?.payTo === '') tell('This cluster pays for storage. To be paid, join again with --pay-to.\n')
+  else if (rewards !== undefined) tell('Once the peer runs, `ipfs-cluster-ctl rewards` shows what it earns.\n')
+}
+
+/** A folder without a configuration: nothing is replaced, and nobody asked. */
+async function begin (
+  context: ServiceContext,
+  invited: Invited & Offer,
+  secret: string,
+  { ipfs, clusterName }: JoinFlags
+): Promise<void> {
+  const { folder, environment, logger } = context
+  await doing(
+    'saving configuration',
+    async () =>
+      await setUpFolder(folder, {
+        ipfs: ipfs === 'kubo' ? 'ipfshttp' : 'helia',
+        environment,
+        warn: (message) => {
+          logger.forComponent('config').warn(message)
+        }
+      })
+  )
+  await takeFreePorts(context)
+  await whileStopped(context, async () => {
+    const document = await ownDocument(context)
+    const config = decoded(document)
+    await save(context, joined(document, membershipOf(invited, secret, config, clusterName)), config)
+  })
+}
+
+/** Resolves with the variables, if any, that keep the next start out of the cluster. */
+export async function join (
+  context: ServiceContext,
+  text: string | undefined,
+  flags: JoinFlags
+): Promise<readonly string[]> {
+  const { folder, environment, tell } = context
+  const choice = choiceOf(flags)
+  if (flags.ipfs !== 'kubo' && flags.ipfs !== 'helia') fail("--ipfs must be 'kubo' or 'helia'")
+  if (text === undefined && choice !== undefined) {
+    await decide(context, choice)
+    return []
+  }
+  const isNew = !await exists(folder.config)
+  // Before anything is asked.
+  if (!isNew) await whileStopped(context, async () => await ownDocument(context))
+  const link = await askInvitation(context, text)
+  const invited = { ...link, ...await doing(joining, () => readOffer(flags, link.payer)) }
+  const secret = invited.secret ?? await askSecret(context)
+  if (isNew) await begin(context, invited, secret, flags)
+  else {
+    await whileStopped(context, async () => {
+      await replace(context, invited, secret, flags)
+    })
+  }
+  const names = winners(await readDocument(folder), environment)
+  if (names.length > 0) {
+    tell(
+      `Set in the environment, and stronger than service.json at the next start: ${
+        names.join(', ')
+      }. Unset this, also where a service or a compose file sets it.\n`
+    )
+  }
+  return names
+}

@@ -1,0 +1,94 @@
+/** What `join` changes in the configuration of a peer, and what it says of it. Writes nothing. */
+import type { FormerChoice } from '../../../../src/cluster/former-pins.ts'
+import type { Config, Environment } from '../../../../src/config/config.ts'
+import { decodeConfig } from '../../../../src/config/decode.ts'
+import { applyEnvironment } from '../../../../src/config/environment.ts'
+import type { Membership, Offer } from '../../../../src/config/joined.ts'
+import type { JsonObject } from '../../../../src/config/json.ts'
+import { defaultPeerName } from '../../../folder/folder.ts'
+import { peerIdOf } from '../../../folder/setup.ts'
+import type { Invited } from './invitation-text.ts'
+
+/** The configuration that a document makes; what it warns of is told at the start. */
+export const decoded = (document: JsonObject): Config =>
+  decodeConfig(document, { peername: defaultPeerName(), warn: () => {} })
+
+/**
+ * The membership that an invitation gives to the peer with this configuration. Addresses typed by hand say neither the
+ * cluster's name nor whom to trust.
+ */
+export function membershipOf (
+  invited: Invited & Offer,
+  secret: string,
+  { cluster, rewards, consensus: { crdt, raft } }: Config,
+  clusterName: string | undefined
+): Membership {
+  return {
+    secret,
+    addresses: invited.addresses,
+    clusterName: clusterName ?? invited.clusterName ?? 'ipfs-cluster',
+    // Whom the former cluster trusted is nobody here.
+    trustedPeers: invited.trustedPeers
+      ?? (crdt.trustedPeers === '*' ? '*' : invited.addresses.flatMap((address) => peerIdOf(address) ?? [])),
+    isReader: invited.role === undefined ? undefined : invited.role === 'reader',
+    isRaft: invited.role === undefined ? raft !== undefined : invited.isRaft === true,
+    allowLightPeers: invited.allowLightPeers,
+    payer: invited.payer ?? (isSame(cluster.secret, secret) ? rewards?.payer : undefined),
+    payTo: invited.payTo,
+    maxStorage: invited.maxStorage
+  }
+}
+
+const isSame = (one: string, other: string): boolean => one.toLowerCase() === other.toLowerCase()
+
+export const isMemberAlready = (
+  { cluster, consensus: { crdt, raft } }: Config,
+  { secret, clusterName, isRaft = false }: Membership
+): boolean => isSame(cluster.secret, secret) && isRaft === (raft !== undefined) && crdt.clusterName === clusterName
+
+const change = (key: string, from: string, to: string): readonly string[] =>
+  from === to ? [] : [`  ${key}: ${from === '' ? '(none)' : from} -> ${to}`]
+const fates = {
+  keep: 'they go along into the new cluster',
+  drop: 'their content is given up here'
+} as const satisfies Record<FormerChoice, string>
+
+/** What the user is asked about. `pins`: those of a pinset that does not go along. */
+export function changesText (
+  { cluster, rewards, pinTracker, consensus: { crdt, raft } }: Config,
+  next: Membership,
+  pins: number | undefined,
+  choice: FormerChoice | undefined
+): string {
+  const fate = choice === undefined ? 'their content stays pinned here until you decide' : fates[choice]
+  return [
+    `Joining ${next.clusterName} replaces:`,
+    ...isSame(cluster.secret, next.secret) ? [] : ['  cluster.secret'],
+    ...change('consensus', raft === undefined ? 'crdt' : 'raft', next.isRaft === true ? 'raft' : 'crdt'),
+    ...change('consensus.crdt.cluster_name', crdt.clusterName, next.clusterName),
+    ...change('consensus.crdt.trusted_peers', String(crdt.trustedPeers), String(next.trustedPeers)),
+    ...change('cluster.peer_addresses', cluster.peerAddresses.join(' '), next.addresses.join(' ')),
+    ...change('rewards.payer', rewards?.payer ?? '(none)', next.payer ?? '(none)'),
+    ...next.payTo === undefined ? [] : change('rewards.pay_to', rewards?.payTo ?? '', next.payTo),
+    ...next.maxStorage === undefined
+      ? []
+      : change('max_storage', String(pinTracker.stateless.maxStorage), String(next.maxStorage)),
+    ...pins === undefined ? [] : [`  the pinset. Pins in it: ${pins}; they are written to a file, and ${fate}`],
+    ''
+  ].join('\n')
+}
+
+/** Where members of one cluster must agree. */
+const agreed: ReadonlyArray<readonly [variable: string, value: (config: Config) => string]> = [
+  ['CLUSTER_SECRET', ({ cluster }) => cluster.secret.toLowerCase()],
+  ['CLUSTER_PREVIOUSSECRETS', ({ cluster }) => cluster.previousSecrets.join()],
+  ['CLUSTER_CRDT_CLUSTERNAME', ({ consensus }) => consensus.crdt.clusterName],
+  ['CLUSTER_CRDT_TRUSTEDPEERS', ({ consensus }) => String(consensus.crdt.trustedPeers)],
+  ['CLUSTER_FOLLOWERMODE', ({ cluster }) => String(cluster.followerMode)]
+]
+
+/** Variables that say otherwise than the document, and win at the next start. */
+export function winners (document: JsonObject, environment: Environment): readonly string[] {
+  const [own, applied] = [decoded(document), decoded(applyEnvironment(document, environment))]
+  return agreed.filter(([, value]) => value(own) !== value(applied)).map(([variable]) => variable)
+}

@@ -1,0 +1,35 @@
+/** `ipfs-cluster-service state cleanup`: the peer forgets the pinset. */
+import { pinsText } from '../../../../src/consensus/raft/errors.ts'
+import { confirm } from '../../prompt.ts'
+import type { ServiceContext } from '../context.ts'
+import { CommandError, doing } from '../context.ts'
+import { withState } from './open-state.ts'
+
+/** Never rejects: a state that cannot be read can still be removed. */
+async function recommendExport (context: ServiceContext): Promise<void> {
+  await withState(context, async (state) => {
+    const count = await state.count?.() ?? 0
+    if (count === 0) return
+    context.tell(`This peer has ${pinsText(count)}. To keep a copy, run \`state export -f pins.json\` first.\n`)
+  }).catch(() => {})
+}
+
+export async function stateCleanup (context: ServiceContext, force: boolean): Promise<void> {
+  if (!force) {
+    await recommendExport(context)
+    const answer = await confirm(context, 'The peer state will be removed.  Existing pins may be lost.')
+    if (answer === undefined) {
+      throw new CommandError(
+        'cleaning the state',
+        'nobody answers, and nothing was removed: --force removes it without a question'
+      )
+    }
+    if (!answer) return
+  }
+  await withState(context, async (state) => {
+    await doing('cleaning the state', async () => {
+      await state.clear()
+    })
+  })
+  context.logger.forComponent('service').info('data correctly cleaned up')
+}

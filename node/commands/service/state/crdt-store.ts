@@ -1,0 +1,100 @@
+/** The `state` commands on a peer with CRDT consensus. The folder's lock is held. */
+import { rename, rm } from 'node:fs/promises'
+import type { Config } from '../../../../src/config/config.ts'
+import type { OfflineCrdtState } from '../../../../src/consensus/crdt/offline.ts'
+import { openOfflineCrdtState } from '../../../../src/consensus/crdt/offline.ts'
+import type { Store } from '../../../../src/store/store.ts'
+import { prefixRange } from '../../../../src/store/store.ts'
+import { isGoLevel, refuseForeign, setGoLevelAside } from '../../../folder/foreign-store.ts'
+import { checkFolder, namesIn } from '../../../store/level-folder.ts'
+import { openLevelStore } from '../../../store/level-store.ts'
+import { hasStore, replaceStore } from '../../../store/replace-store.ts'
+import type { ServiceContext } from '../context.ts'
+import { doing } from '../context.ts'
+import type { Fill, FolderState } from './folder-state.ts'
+
+export const crdtState = (context: ServiceContext, config: Config): FolderState => ({
+  read: async (use) => await useCrdtState(context, config, async ({ pinset }) => await use(pinset)),
+  clear: async () => await useCrdtState(context, config, async ({ clear }) => await doing('cleaning the state', clear)),
+  replace: async (fill) => await replaceFolder(context, config, fill)
+})
+
+const readCrdtState = async (context: ServiceContext, store: Store, namespace: string): Promise<OfflineCrdtState> =>
+  await doing(
+    'reading the state',
+    async () => await openOfflineCrdtState({ store, logger: context.logger }, { namespace })
+  )
+
+export async function useCrdtState<T> (
+  context: ServiceContext,
+  config: Config,
+  use: (state: OfflineCrdtState) => Promise<T>
+): Promise<T> {
+  const store = await doing('opening the datastore', async () => {
+    await refuseForeign(context.folder, config)
+    return await openLevelStore(context.folder.at(config.datastore.leveldb.folder))
+  })
+  try {
+    return await use(await readCrdtState(context, store, config.consensus.crdt.datastoreNamespace))
+  } finally {
+    await store.close()
+  }
+}
+
+/** A failure leaves no empty store behind, which would be taken for the state of this peer. */
+async function replaceFolder (context: ServiceContext, { datastore, consensus }: Config, fill: Fill): Promise<void> {
+  const path = context.folder.at(datastore.leveldb.folder)
+  const namespace = consensus.crdt.datastoreNamespace
+  const isGo = await doing('opening the datastore', async () => await isGoLevel(path, namespace))
+  const place = isGo ? `${path}.new` : path
+  const isEmpty = (await namesIn(place)).length === 0
+  try {
+    await replaceState(context, place, namespace, fill)
+    if (isGo) {
+      context.tell(`the LevelDB of a Go peer is kept as ${await setGoLevelAside(path)}\n`)
+      await rename(place, path)
+    }
+  } catch (error) {
+    if (isEmpty) await rm(place, { recursive: true, force: true })
+    throw error
+  }
+}
+
+async function replaceState (
+  context: ServiceContext,
+  path: string,
+  namespace: string,
+  fill: Fill
+): Promise<void> {
+  const old = await doing('opening the datastore', async () => {
+    if (await hasStore(path)) return await openLevelStore(path)
+    // What is left of a damaged one is not for an import to remove.
+    await checkFolder(path)
+    return undefined
+  })
+  try {
+    const former = old === undefined ? 0 : (await readCrdtState(context, old, namespace)).pinset.count()
+    await replaceStore(path, async (aside) => {
+      const store = await doing('making the datastore', async () => await openLevelStore(aside))
+      try {
+        if (old !== undefined) await copyOthers(old, store, namespace)
+        await old?.close()
+        await fill((await readCrdtState(context, store, namespace)).importPins, former)
+      } finally {
+        await store.close()
+      }
+    })
+  } finally {
+    await old?.close()
+  }
+}
+
+/** What the store holds of other namespaces. */
+async function copyOthers (from: Store, to: Store, namespace: string): Promise<void> {
+  const { gte, lt } = prefixRange(`${namespace}/`)
+  for (const range of [{ lt: gte }, { gte: lt }]) {
+    for await (const entries of from.entries(range)) {
+      await to.batch(entries.map(([key, value]) => ({ type: 'put', key, value })))
+    }
+  }
+}

@@ -1,0 +1,179 @@
+/**
+ * `ipfs-cluster-service state import`: replaces the pinset by an export, once all of it is written beside the old one.
+ */
+import type { PeerId } from '@libp2p/interface'
+import { peerIdFromString } from '@libp2p/peer-id'
+import { createReadStream } from 'node:fs'
+import { open } from 'node:fs/promises'
+import { errorText } from '../../../../src/component.ts'
+import { maxDeltaBytes } from '../../../../src/crdt/limits.ts'
+import { lowerFields } from '../../../../src/encoding/object-fields.ts'
+import { DecodeError, InvalidValueError } from '../../../../src/errors.ts'
+import { readPeerId } from '../../../../src/input/peer-id.ts'
+import { parseJsonText, TextPieces } from '../../../../src/input/text.ts'
+import { pinFromJson } from '../../../../src/pin/pin-json.ts'
+import { encodePin } from '../../../../src/pin/pin-proto.ts'
+import type { Pin } from '../../../../src/pin/pin.ts'
+import { isEverywhere } from '../../../../src/pin/pin.ts'
+import type { Loaded } from '../../../folder/folder.ts'
+import { codeOf } from '../../../system/files.ts'
+import { confirm, Input } from '../../prompt.ts'
+import type { ServiceContext } from '../context.ts'
+import { CommandError, doing } from '../context.ts'
+import type { Fill } from './folder-state.ts'
+import { jsonObjects } from './json-values.ts'
+import { withState } from './open-state.ts'
+
+export interface ImportFlags {
+  readonly force?: boolean
+  readonly replicationMin?: string
+  readonly replicationMax?: string
+  readonly allocations?: string
+}
+
+/** What one change of the pinset can hold. */
+const maxPinBytes = maxDeltaBytes - 4096
+
+type Overrides = Partial<Pick<Pin, 'replicationFactorMin' | 'replicationFactorMax' | 'allocations'>>
+
+function overridesOf (flags: ImportFlags): Overrides {
+  const factor = (text: string | undefined, name: string): number => {
+    if (text === undefined) return 0
+    if (!/^-?\d+$/.test(text) || Math.abs(Number(text)) >= 2 ** 31) {
+      throw new InvalidValueError(name, 'expected an integer')
+    }
+    return Number(text)
+  }
+  const min = factor(flags.replicationMin, '--rmin')
+  const max = factor(flags.replicationMax, '--rmax')
+  const allocations = (flags.allocations ?? '').split(',').map((id) => id.trim()).filter((id) => id !== '').map(
+    (id): PeerId => {
+      try {
+        return peerIdFromString(readPeerId(id))
+      } catch {
+        throw new InvalidValueError('--allocs', `${JSON.stringify(id)} is not a peer ID`)
+      }
+    }
+  )
+  return {
+    ...min > 0 ? { replicationFactorMin: min } : {},
+    ...max > 0 ? { replicationFactorMax: max } : {},
+    ...allocations.length > 0 ? { allocations } : {}
+  }
+}
+
+async function* fileText (path: string): AsyncGenerator<string> {
+  const pieces = new TextPieces(path)
+  for await (const chunk of createReadStream(path)) yield pieces.next(chunk as Uint8Array)
+  yield pieces.end()
+}
+
+/** Who imports, and what its cluster asks for where a pin does not. */
+type Importer = Pick<Loaded, 'config' | 'identity'>
+
+const isFit = (min: number, max: number): boolean => (min < 0) === (max < 0) && min <= max
+
+/** Missing factors are the cluster's; where one is there that these do not fit to, it counts for both. */
+function withFactors (pin: Pin, { config: { cluster }, identity }: Importer): Pin {
+  const { replicationFactorMin: min, replicationFactorMax: max } = pin
+  if (pin.type !== 'pin' || (min !== 0 && max !== 0)) return pin
+  const factors = [
+    min === 0 ? cluster.replicationFactorMin : min,
+    max === 0 ? cluster.replicationFactorMax : max
+  ] as const
+  const [fewest, most] = isFit(...factors) ? factors : [min === 0 ? max : min, max === 0 ? min : max]
+  const factored = { ...pin, replicationFactorMin: fewest, replicationFactorMax: most }
+  // Nobody else is known here, and nobody would keep it.
+  return isEverywhere(factored) || pin.allocations.length > 0
+    ? factored
+    : { ...factored, allocations: [identity.peerId] }
+}
+
+function pinOf (value: unknown, importer: Importer, overrides: Overrides): Pin {
+  if (typeof value !== 'object' || value === null) throw new InvalidValueError('pin', 'not an object')
+  const pin = withFactors(
+    { ...pinFromJson(lowerFields(value as Readonly<Record<string, unknown>>)), ...overrides },
+    importer
+  )
+  // Here the error can say which pin it was.
+  if (encodePin(pin).length > maxPinBytes) {
+    throw new RangeError(
+      `the options of ${pin.cid.toString()} are too long to be stored: the limit is ${maxPinBytes} bytes`
+    )
+  }
+  return pin
+}
+
+/** Every pin of the text; an error says which one it is, and where that begins. */
+async function* pinsIn (text: AsyncIterable<string>, read: (value: unknown) => Pin): AsyncGenerator<Pin> {
+  let number = 0
+  for await (const { text: object, place } of jsonObjects(text)) {
+    const value = parseJsonText(object, `pin ${++number}`, place)
+    let pin: Pin
+    try {
+      pin = read(value)
+    } catch (error) {
+      throw new DecodeError(`pin ${number}: ${errorText(error)} (line ${place.line})`, { cause: error })
+    }
+    yield pin
+  }
+}
+
+async function readable (path: string): Promise<void> {
+  try {
+    await (await open(path)).close()
+  } catch (error) {
+    throw new CommandError(
+      'reading import file',
+      codeOf(error) === 'ENOENT' ? `open ${path}: no such file or directory` : error
+    )
+  }
+}
+
+/** False where the user does not want it. */
+async function isWanted (context: ServiceContext): Promise<boolean> {
+  const answer = await confirm(context, 'The pinset (state) of this peer will be replaced.')
+  if (answer === undefined) {
+    throw new CommandError(
+      'importing state',
+      'nobody answers, and nothing was imported: --force imports without a question'
+    )
+  }
+  return answer
+}
+
+export async function stateImport (
+  context: ServiceContext,
+  path: string | undefined,
+  flags: ImportFlags
+): Promise<void> {
+  const overrides = await doing('parsing flags', () => overridesOf(flags))
+  if (flags.force !== true && !await isWanted(context)) return
+  if (path !== undefined) await readable(path)
+  else context.tell('reading from stdin, Ctrl-D to finish\n')
+  const log = context.logger.forComponent('service')
+  const fill = (importer: Importer): Fill => async (importPins, former) => {
+    await doing('importing state', async () => {
+      const text = path === undefined ? Input.of(context.stdin).rest() : fileText(path)
+      let short = 0
+      const count = await importPins(pinsIn(text, (value) => {
+        const pin = pinOf(value, importer, overrides)
+        if (pin.type === 'pin' && pin.allocations.length < pin.replicationFactorMin) short++
+        return pin
+      }))
+      // what a program before the pipe leaves when it fails
+      if (count === 0 && former > 0) {
+        throw new Error(
+          `there is no pin in it, and the ${former} of this peer stay: to remove them, run \`state export\` first and then \`state cleanup\``
+        )
+      }
+      if (short > 0) {
+        log.warn(
+          `${short} of the pins are allocated to fewer peers than they ask for, or to none: pin them again once this peer runs`
+        )
+      }
+      log.info(`state successfully imported: ${count} pins. Make sure all peers have consistent states`)
+    })
+  }
+  await withState(context, async (state, importer) => await state.replace(fill(importer)))
+}

@@ -1,0 +1,81 @@
+/** Reads any number of objects from JSON text: one after the other, as `state export` writes them, or in lists. */
+import { DecodeError } from '../../../../src/errors.ts'
+import type { Place } from '../../../../src/input/json-place.ts'
+import { faultIn } from '../../../../src/input/json-place.ts'
+
+const maxLength = 1 << 20
+
+/** CIDs begin so. */
+const otherwise = '. A list of CIDs is for the running peer: ipfs-cluster-ctl pin add --from FILE'
+
+/** The text of an object, and where it begins. */
+export interface JsonPiece {
+  readonly text: string
+  readonly place: Place
+}
+
+/**
+ * Explains why an object has no end. Most often a quote is missing, and the text shows that better than its end does.
+ */
+function withoutEnd (text: string, place: Place, reason: string): DecodeError {
+  const fault = faultIn(text, place)
+  return new DecodeError(
+    fault.isEnd
+      ? `${reason} that begins at line ${place.line} column ${place.column}`
+      : `not valid JSON at ${fault.place}`
+  )
+}
+
+/**
+ * Yields each top-level object. Between two of them there may only be white space, or the commas and brackets of a
+ * list. Throws DecodeError.
+ */
+export async function* jsonObjects (chunks: AsyncIterable<string>): AsyncGenerator<JsonPiece> {
+  let [line, column] = [1, 0]
+  let place: Place = { line, column }
+  let pending = ''
+  let [depth, lists] = [0, 0]
+  let inText = false
+  let escaped = false
+  for await (const chunk of chunks) {
+    let from = 0
+    for (let at = 0; at < chunk.length; at++) {
+      const character = chunk[at] ?? ''
+      column++
+      if (character === '\n') {
+        line++
+        column = 0
+      }
+      if (depth === 0) {
+        if (character === '{') {
+          depth = 1
+          from = at
+          place = { line, column }
+        } else if (character === '[') lists++
+        else if (character === ']' && lists > 0) lists--
+        else if (!(lists > 0 && character === ',') && !/[\s\uFEFF]/.test(character)) {
+          throw new DecodeError(
+            `expected a JSON object, found ${JSON.stringify(character)} at line ${line} column ${column}${
+              /[bQkz]/.test(character) && column === 1 ? otherwise : ''
+            }`
+          )
+        }
+      } else if (inText) {
+        if (escaped) escaped = false
+        else if (character === '\\') escaped = true
+        else if (character === '"') inText = false
+      } else if (character === '"') inText = true
+      else if (character === '{') depth++
+      else if (character === '}' && --depth === 0) {
+        yield { text: pending + chunk.slice(from, at + 1), place }
+        pending = ''
+      }
+    }
+    if (depth > 0) pending += chunk.slice(from)
+    if (pending.length > maxLength) {
+      throw withoutEnd(pending, place, `there is an object of more than ${maxLength} characters`)
+    }
+  }
+  if (depth > 0) throw withoutEnd(pending, place, 'the text ends inside an object')
+  if (lists > 0) throw new DecodeError('the text ends inside a list: some of it is missing')
+}

@@ -1,0 +1,46 @@
+/** The `state` commands on a peer with Raft. The folder's lock is held. */
+import type { RaftConfig } from '../../../../src/config/sections/raft.ts'
+import { importRaftState, withRaftPinset } from '../../../../src/consensus/raft/offline.ts'
+import type { Loaded } from '../../../folder/folder.ts'
+import { peerIdOf } from '../../../folder/setup.ts'
+import { RaftFolder } from '../../../raft/raft-folder.ts'
+import { readPeerstore } from '../../../transport/peerstore-file.ts'
+import type { ServiceContext } from '../context.ts'
+import type { FolderState } from './folder-state.ts'
+
+export function raftState (
+  { folder, logger }: ServiceContext,
+  { config, identity }: Loaded,
+  raft: RaftConfig
+): FolderState {
+  const log = logger.forComponent('raft')
+  const storage = new RaftFolder(folder, raft, log)
+  const count = async (): Promise<number> =>
+    await storage.hasData() && !await storage.isGos()
+      ? await withRaftPinset(storage, log, async (pinset) => pinset.count())
+      : 0
+  return {
+    read: async (use) => await withRaftPinset(storage, log, use),
+    count,
+    clear: async () => {
+      await storage.backUp()
+      await storage.setStanding('new')
+    },
+    replace: async (fill) => {
+      const former = await count()
+      const peerstore = folder.at(config.cluster.peerstoreFile || 'peerstore')
+      const known = (await readPeerstore(peerstore, log)).flatMap((address) => peerIdOf(address) ?? [])
+      const voters = [...new Set([...known, identity.peerId].map(String))]
+      await storage.replace(async (aside) => {
+        await fill(async (pins) => await importRaftState(aside, log, voters, pins), former)
+      })
+      log.info(
+        voters.length === 1
+          ? 'this peer is the only voter: the others join it with `daemon --bootstrap`'
+          : `the voters are this peer and those in ${peerstore}: ${
+            voters.join(', ')
+          }. Import the same file at each of them before any starts: a voter with another pinset than the leader stops. To begin alone, empty that file and import again`
+      )
+    }
+  }
+}

@@ -1,0 +1,72 @@
+/**
+ * Finds what a Go peer left in a configuration folder. Its engines (Pebble, Badger, BoltDB of Raft) cannot be read
+ * here, and its LevelDB has another layout. None of it is touched. A peer does not begin with an empty pinset beside
+ * it, unless it is told to.
+ */
+import { rename } from 'node:fs/promises'
+import { basename, join } from 'node:path'
+import type { Config } from '../../src/config/config.ts'
+import { foreignEngines } from '../../src/config/sections/datastore.ts'
+import { layoutOf } from '../../src/replica/store/layout.ts'
+import { namesIn } from '../store/level-folder.ts'
+import { openLevelStore } from '../store/level-store.ts'
+import { hasStore } from '../store/replace-store.ts'
+import type { Folder } from './folder.ts'
+
+/** The state of a Go peer is here, and none of ours. */
+export class ForeignStoreError extends Error {
+  override name = 'ForeignStoreError'
+  /** Where that state is. */
+  readonly path: string
+  constructor (engine: string, path: string, ours: string) {
+    super(
+      `${path} holds the state of a Go peer (${engine}), which this program cannot read, and ${ours} holds none of this one yet. Take the pinset over: `
+        + '`ipfs-cluster-service state export -f pins.json` with the Go program, then `ipfs-cluster-service state import pins.json` with this one. '
+        + `Or start empty and get it from the other members: \`ipfs-cluster-service daemon --resync\`. ${
+          basename(path)
+        }/ stays as it is`
+    )
+    this.path = path
+  }
+}
+
+/** Files that the engines have from their first start on. */
+const dataFile = /^(?:CURRENT|MANIFEST.*|raft\.db|.+\.(?:sst|vlog|mem|wal|snap))$/
+
+/** Throws ForeignStoreError where a Go peer's store holds data and ours does not exist. */
+export async function refuseForeign (
+  folder: Folder,
+  { datastore: { leveldb, replaced } }: Pick<Config, 'datastore'>
+): Promise<void> {
+  const ours = folder.at(leveldb.folder)
+  if (await hasStore(ours)) return
+  const places = [...foreignEngines, 'raft'].map((engine) => ({ engine, path: folder.at(engine) }))
+  for (
+    const { engine, path } of replaced === undefined
+      ? places
+      : [{ engine: replaced.engine, path: folder.at(replaced.folder) }, ...places]
+  ) {
+    if ((await namesIn(path)).some((name) => dataFile.test(name))) throw new ForeignStoreError(engine, path, ours)
+  }
+}
+
+/** Whether a Go peer wrote the LevelDB in this folder. */
+export async function isGoLevel (path: string, namespace: string): Promise<boolean> {
+  if (!await hasStore(path)) return false
+  const store = await openLevelStore(path)
+  try {
+    return await store.has(layoutOf(namespace).foreign)
+  } finally {
+    await store.close()
+  }
+}
+
+/** Moves a Go peer's LevelDB out of the way of ours; where it is now. */
+export async function setGoLevelAside (path: string): Promise<string> {
+  const taken = new Set(await namesIn(join(path, '..')))
+  let number = 0
+  while (taken.has(`${basename(path)}.go.${number}`)) number++
+  const aside = `${path}.go.${number}`
+  await rename(path, aside)
+  return aside
+}

@@ -1,0 +1,165 @@
+/** Ports that are free on this machine, and those that another program has. */
+import type { Multiaddr } from '@multiformats/multiaddr'
+import { multiaddr } from '@multiformats/multiaddr'
+import { createSocket } from 'node:dgram'
+import { once } from 'node:events'
+import { createServer } from 'node:net'
+import type { Config } from '../../src/config/config.ts'
+import { codeOf } from '../system/files.ts'
+import { defaultPeerName } from './folder.ts'
+
+interface Place {
+  readonly host: string | undefined
+  readonly port: number
+  readonly isUdp: boolean
+}
+interface Held {
+  readonly port: number
+  readonly release: () => Promise<void>
+}
+
+/** Binds the port, as a peer would; port 0 takes a free one. Rejects where that is not possible. */
+async function hold ({ host, port, isUdp }: Place): Promise<Held> {
+  if (isUdp) {
+    const socket = createSocket(host?.includes(':') === true ? 'udp6' : 'udp4').bind({
+      port,
+      address: host,
+      exclusive: true
+    })
+    // One that is not bound keeps the process alive all the same.
+    try {
+      await once(socket, 'listening')
+    } catch (error) {
+      socket.close()
+      throw error
+    }
+    return {
+      port: socket.address().port,
+      release: async () => {
+        socket.close()
+        await once(socket, 'close')
+      }
+    }
+  }
+  const server = createServer().listen({ port, host, exclusive: true })
+  await once(server, 'listening')
+  const address = server.address()
+  return {
+    port: typeof address === 'object' && address !== null ? address.port : 0,
+    release: async () => {
+      server.close()
+      await once(server, 'close')
+    }
+  }
+}
+
+const releaseAll = async (held: readonly Held[]): Promise<void> => {
+  await Promise.all(held.map(async (each) => {
+    await each.release()
+  }))
+}
+
+/** Where an address listens; undefined for Unix sockets, names, and QUIC, which is not listened on. */
+function placeOf (address: Multiaddr): Place | undefined {
+  const [, host, transport, port, rest = ''] = /^\/ip[46]\/([^/]+)\/(tcp|udp)\/(\d+)(.*)$/.exec(address.toString())
+    ?? []
+  return host === undefined || rest.startsWith('/quic')
+    ? undefined
+    : { host, port: Number(port), isUdp: transport === 'udp' }
+}
+
+async function isTaken (address: Multiaddr): Promise<boolean> {
+  const place = placeOf(address)
+  if (place === undefined || place.port === 0) return false
+  try {
+    await (await hold(place)).release()
+    return false
+  } catch (error) {
+    return codeOf(error) === 'EADDRINUSE'
+  }
+}
+
+const withPort = (address: Multiaddr, port: number): Multiaddr =>
+  multiaddr(address.toString().replace(/\/(tcp|udp)\/\d+/, `/$1/${port}`))
+
+/** Every list of addresses that a peer listens on, replaced by what `change` makes of it. */
+async function withListeners (
+  config: Config,
+  change: (addresses: readonly Multiaddr[], key: string) => Promise<readonly Multiaddr[]>
+): Promise<Config> {
+  const { cluster, api: { ipfsproxy, pinsvcapi, restapi } } = config
+  return {
+    ...config,
+    cluster: {
+      ...cluster,
+      listenMultiaddress: await change(cluster.listenMultiaddress, 'cluster.listen_multiaddress')
+    },
+    api: {
+      ipfsproxy: ipfsproxy
+        && {
+          ...ipfsproxy,
+          listenMultiaddress: await change(ipfsproxy.listenMultiaddress, 'api.ipfsproxy.listen_multiaddress')
+        },
+      pinsvcapi: pinsvcapi
+        && {
+          ...pinsvcapi,
+          httpListenMultiaddress: await change(
+            pinsvcapi.httpListenMultiaddress,
+            'api.pinsvcapi.http_listen_multiaddress'
+          )
+        },
+      restapi: restapi
+        && {
+          ...restapi,
+          httpListenMultiaddress: await change(restapi.httpListenMultiaddress, 'api.restapi.http_listen_multiaddress')
+        }
+    }
+  }
+}
+
+/** Listen addresses whose port another program has now, each with its key. */
+export async function takenAddresses (config: Config): Promise<ReadonlyArray<readonly [key: string, address: string]>> {
+  const found: Array<readonly [string, string]> = []
+  await withListeners(config, async (addresses, key) => {
+    for (const address of addresses) if (await isTaken(address)) found.push([key, address.toString()])
+    return addresses
+  })
+  return found
+}
+
+/**
+ * The configuration with free ports in place of those that `replace` selects. If the peer is named after its machine,
+ * the first new port is added to its name, since another peer there has that name.
+ */
+async function withFreePorts (config: Config, replace: (address: Multiaddr) => Promise<boolean>): Promise<Config> {
+  // All ports are held until the last one is known, so that they differ.
+  const held: Held[] = []
+  try {
+    const changed = await withListeners(config, async (addresses) => {
+      const result: Multiaddr[] = []
+      for (const address of addresses) {
+        if (!await replace(address)) {
+          result.push(address)
+          continue
+        }
+        const free = await hold({ host: undefined, port: 0, isUdp: address.toString().includes('/udp/') })
+        held.push(free)
+        result.push(withPort(address, free.port))
+      }
+      return result
+    })
+    const [first] = held
+    return first === undefined || config.cluster.peername !== defaultPeerName()
+      ? changed
+      : { ...changed, cluster: { ...changed.cluster, peername: `${defaultPeerName()}-${first.port}` } }
+  } finally {
+    await releaseAll(held)
+  }
+}
+
+/** Every listen port replaced by a free one. */
+export const withRandomPorts = async (config: Config): Promise<Config> =>
+  await withFreePorts(config, async (address) => await Promise.resolve(/\/(?:tcp|udp)\//.test(address.toString())))
+
+/** Listen ports that another program has replaced by free ones. */
+export const withoutTakenPorts = async (config: Config): Promise<Config> => await withFreePorts(config, isTaken)

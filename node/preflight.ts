@@ -1,0 +1,158 @@
+/**
+ * Finds what would stop or disturb a start, apart from mistakes in the configuration itself: files that it names,
+ * addresses that are in use, and the state of a Go peer. Each check is the one that the start itself makes, or asks the
+ * system the same.
+ */
+import type { Multiaddr } from '@multiformats/multiaddr'
+import { createSocket } from 'node:dgram'
+import { once } from 'node:events'
+import { createServer } from 'node:net'
+import { silentLogger } from '../src/component.ts'
+import type { Config } from '../src/config/config.ts'
+import type { Findings } from '../src/config/schema/diagnostics.ts'
+import type { HttpApiConfig } from '../src/config/sections/http-api.ts'
+import { InvalidConfigError } from '../src/errors.ts'
+import { originOf } from '../src/ipfs/kubo/kubo.ts'
+import { isQuic } from '../src/transport/addresses.ts'
+import { certificateOf, readCertificate } from './apis/certificate-files.ts'
+import { upstreamOf } from './apis/ipfs-proxy.ts'
+import type { Folder } from './folder/folder.ts'
+import { refuseForeign } from './folder/foreign-store.ts'
+import { decodeIdentity } from './folder/identity.ts'
+import { FolderLockedError, lockFolder } from './folder/lock.ts'
+import { readTokens } from './folder/tokens.ts'
+import { listen, listenOptions } from './http/listen.ts'
+import { RaftFolder } from './raft/raft-folder.ts'
+import { codeOf, readIfThere } from './system/files.ts'
+
+const clusterKey = 'cluster.listen_multiaddress'
+
+export interface StartParts {
+  readonly folder: Folder
+  readonly config: Config
+  readonly findings: Findings
+}
+
+/**
+ * `resync` is the flag of `daemon`. Resolves with true where a peer runs in the folder. Whether its addresses are free
+ * is then not known.
+ */
+export async function inspectStart (parts: StartParts, { resync = false } = {}): Promise<boolean> {
+  const { folder, config, findings } = parts
+  const { cluster, api: { restapi, pinsvcapi, ipfsproxy }, ipfsConnector } = config
+  const look = async (key: string, step: () => unknown): Promise<void> => {
+    try {
+      await step()
+    } catch (error) {
+      findings.add(error, key)
+    }
+  }
+  await look(
+    'cluster.tls_cert_file',
+    async () => await readCertificate(folder, 'cluster.tls', cluster.tlsCertFile, cluster.tlsKeyFile)
+  )
+  for (const [section, api] of [['restapi', restapi], ['pinsvcapi', pinsvcapi]] as const) {
+    if (api !== undefined) {
+      await look(`api.${section}`, async () => {
+        await inspectApi(section, api, folder)
+      })
+    }
+  }
+  if (ipfsConnector.kind === 'ipfshttp') {
+    await look('ipfs_connector.ipfshttp', () => originOf(ipfsConnector.ipfshttp.nodeMultiaddress))
+  }
+  if (ipfsproxy !== undefined && ipfsConnector.kind === 'ipfshttp') {
+    await look('api.ipfsproxy', () => upstreamOf(ipfsproxy.nodeMultiaddress, ipfsproxy.nodeHttps))
+  }
+  await readTokens(folder).catch((error: unknown) => {
+    findings.warn('tokens.json', ` cannot be read, so no token is let in: ${String(error)}`)
+  })
+  if (!resync) {
+    await look('datastore', async () => {
+      await inspectStore(folder, config)
+    })
+  }
+  const isRunning = await inUse(folder, findings)
+  if (!isRunning) {
+    for (const [key, addresses] of listened(config)) {
+      for (const address of addresses) {
+        await look(key, async () => {
+          await tryAddress(key, address, addresses)
+        })
+      }
+    }
+  }
+  return isRunning
+}
+
+async function inspectApi (section: 'restapi' | 'pinsvcapi', api: HttpApiConfig, folder: Folder): Promise<void> {
+  await certificateOf(section, api, folder)
+  if (api.libp2pListenMultiaddress.length > 0) decodeIdentity(api.id, api.privateKey, `api.${section}`)
+}
+
+async function inspectStore (folder: Folder, config: Config): Promise<void> {
+  const { raft } = config.consensus
+  if (raft !== undefined) return await new RaftFolder(folder, raft, silentLogger.forComponent('raft')).refuseGos()
+  await refuseForeign(folder, config)
+  // To open the store would tell for sure, and change it.
+  const place = folder.at(config.datastore.leveldb.folder)
+  const logs = await Promise.all(['LOG', 'LOG.old'].map(async (name) => await readIfThere(`${place}/${name}`)))
+  if (logs.some((text) => text?.includes('log@legend') === true)) {
+    throw new InvalidConfigError(
+      'datastore.leveldb',
+      `${place} holds the state of a Go peer: take it over by \`state export\` there and \`state import\` here, or start empty with \`daemon --resync\``
+    )
+  }
+}
+
+async function inUse (folder: Folder, findings: Findings): Promise<boolean> {
+  try {
+    await (await lockFolder(folder.path)).release()
+    return false
+  } catch (error) {
+    if (error instanceof FolderLockedError && error.cause === undefined) return true
+    findings.add(error, folder.path)
+    return false
+  }
+}
+
+/** Addresses that a start listens on, by the keys that name them. */
+const listened = (
+  { cluster, api: { restapi, pinsvcapi, ipfsproxy }, observations: { metrics } }: Config
+): ReadonlyArray<readonly [key: string, addresses: readonly Multiaddr[]]> => [
+  [clusterKey, cluster.listenMultiaddress.filter((address) => !isQuic(address))],
+  ['api.restapi.http_listen_multiaddress', restapi?.httpListenMultiaddress ?? []],
+  ['api.pinsvcapi.http_listen_multiaddress', pinsvcapi?.httpListenMultiaddress ?? []],
+  ['api.ipfsproxy.listen_multiaddress', ipfsproxy?.listenMultiaddress ?? []],
+  ['observations.metrics.prometheus_endpoint', metrics.enableStats ? [metrics.prometheusEndpoint] : []]
+]
+
+/**
+ * Listens there for a moment. `all` are the addresses under the key. Throws InvalidConfigError where it cannot listen.
+ */
+async function tryAddress (key: string, address: Multiaddr, all: readonly Multiaddr[]): Promise<void> {
+  const [host, port] = address.getComponents()
+  if (port?.name === 'udp') {
+    const socket = createSocket(host?.name === 'ip6' ? 'udp6' : 'udp4')
+    socket.bind(Number(port.value), host?.value)
+    try {
+      await once(socket, 'listening')
+    } catch (error) {
+      throw new InvalidConfigError(key, `${address} cannot be listened on: ${codeOf(error) ?? String(error)}`, {
+        cause: error
+      })
+    } finally {
+      socket.close()
+    }
+    return
+  }
+  // What follows, as /ws, is spoken above TCP.
+  if (host === undefined || (host.name !== 'unix' && port?.name !== 'tcp')) return
+  const text = host.name === 'unix' ? address.toString() : `/${host.name}/${host.value}/tcp/${port?.value}`
+  const server = createServer()
+  const options = await listenOptions(text, key, all.map(String))
+  // libp2p leaves IPv4 alone, always.
+  await listen(server, key === clusterKey ? { ...options, ipv6Only: true } : options, key)
+  server.close()
+  await once(server, 'close')
+}

@@ -1,0 +1,105 @@
+/**
+ * Tells systemd how far the service is. Node has no Unix datagram sockets, so systemd's own program sends the messages.
+ */
+import { execFile } from 'node:child_process'
+import type { Logger } from '../../src/component.ts'
+import type { Environment } from '../../src/config/config.ts'
+import { recoveryGuide } from '../../src/consensus/raft/errors.ts'
+
+/** Ms to wait for systemd, which must not hold up the peer. */
+const patience = 5000
+/** Keeps the interval within the range of a timer, in ms. */
+const maxWatchdogInterval = 60_000
+
+/** Sends this where a service manager waits for it (`Type=notify`, `NotifyAccess=all`). Never rejects. */
+async function notify (environment: Environment, log: Logger, args: readonly string[]): Promise<void> {
+  if ((environment['NOTIFY_SOCKET'] ?? '') === '') return
+  await new Promise<void>((resolve) => {
+    execFile('systemd-notify', [...args], { env: { ...environment }, timeout: patience }, (error) => {
+      if (error !== null) log.warn('systemd-notify did not tell how far the service is:', error.message.split('\n')[0])
+      resolve()
+    })
+  })
+}
+
+/** Sends `READY=1`, and what `systemctl status` shows. */
+export const notifyReady = async (environment: Environment, log: Logger, status?: string): Promise<void> => {
+  await notify(environment, log, ['--ready', ...status === undefined ? [] : [`--status=${status}`]])
+}
+
+/**
+ * Sends `WATCHDOG=1` four times per `WatchdogSec`, if systemd expects it from this process. The timer runs on the main
+ * event loop, so the messages stop when that loop hangs. Returns the function that stops the timer.
+ */
+export function startWatchdog (environment: Environment, log: Logger): () => Promise<void> {
+  const timeout = Number(environment['WATCHDOG_USEC']) / 1000
+  const pid = Number(environment['WATCHDOG_PID'] ?? process.pid)
+  if (!(timeout > 0) || pid !== process.pid) return async () => {}
+  let sending: Promise<void> | undefined
+  const send = (): void => {
+    sending ??= notify(environment, log, ['WATCHDOG=1']).finally(() => sending = undefined)
+  }
+  const timer = setInterval(send, Math.min(timeout / 4, maxWatchdogInterval))
+  send()
+  return async () => {
+    clearInterval(timer)
+    await sending
+  }
+}
+
+/** Ms that the start of the service waits for an IPFS or a Raft leader. The machine's boot may wait for it, too. */
+const startPatience = 30_000
+
+export interface StartOptions {
+  /** What is missing by now. */
+  readonly lacking: () => readonly string[]
+  /** Where the IPFS should be. */
+  readonly ipfs: string
+  /** The consensus depends on other peers, so it may never become ready. @default false */
+  readonly isRaft?: boolean | undefined
+  /** @default 30_000 */
+  readonly patience?: number | undefined
+}
+
+/** Returns the status and the remedy if the peer is waiting for IPFS or for a Raft leader. */
+function obstacleOf ({ lacking, ipfs, isRaft }: StartOptions): readonly [status: string, remedy: string] | undefined {
+  if (!lacking().includes('consensus')) {
+    return [
+      `waits for the IPFS at ${ipfs}, which does not answer; until then nothing can be added or pinned here`,
+      'Start a kubo there or change ipfs_connector.ipfshttp.node_multiaddress; "init --ipfs helia" makes a peer with a store of its own'
+    ]
+  }
+  if (isRaft !== true) return undefined
+  return [
+    'waits for a Raft leader and its log; until then nothing can be added or pinned here',
+    `\`ipfs-cluster-ctl health raft\` shows which voters respond. If most are lost permanently, ${recoveryGuide}`
+  ]
+}
+
+/**
+ * Waits until the peer is ready, and notifies systemd. If the IPFS or a Raft leader is missing for long, the service
+ * counts as started, and its status names what it waits for.
+ */
+export async function startedService (
+  ready: Promise<void>,
+  environment: Environment,
+  log: Logger,
+  options: StartOptions
+): Promise<void> {
+  let reported: string | undefined
+  let sending = Promise.resolve()
+  const timer = setInterval(() => {
+    const [status = reported, remedy] = obstacleOf(options) ?? []
+    if (status === reported) return
+    reported = status
+    log.warn(`${status}. ${remedy}`)
+    sending = sending.then(async () => await notifyReady(environment, log, status))
+  }, options.patience ?? startPatience)
+  try {
+    await ready
+  } finally {
+    clearInterval(timer)
+  }
+  await sending
+  await notifyReady(environment, log, reported === undefined ? undefined : 'ready')
+}

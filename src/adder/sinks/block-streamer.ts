@@ -1,0 +1,157 @@
+/** Streams blocks to all destinations at once. The slowest one sets the pace. One that fails or stalls is dropped. */
+import type { PeerId } from '@libp2p/interface'
+import { Channel } from '../../async/bounded-queue.ts'
+import { anySignal, pauseFor } from '../../async/signals.ts'
+import type { Clock, Logger } from '../../component.ts'
+import { errorText, systemClock } from '../../component.ts'
+import type { Block } from '../../ipfs/ipfs.ts'
+import type { NodeWithMeta } from '../../rpc/methods.ts'
+import type { RpcClient } from '../../rpc/rpc.ts'
+import type { Delivery } from '../adder.ts'
+import { linkedSize } from '../linked-size.ts'
+
+/** Every destination failed; the first failure is the cause. */
+export class AllDestinationsFailedError extends Error {
+  override name = 'AllDestinationsFailedError'
+  /** Why each of them failed. */
+  constructor (reasons: readonly string[], options?: ErrorOptions) {
+    super(`failed to put block on all destinations: ${reasons.join('; ')}`, options)
+  }
+}
+
+export interface StreamerComponents {
+  readonly rpc: Pick<RpcClient, 'stream'>
+  readonly logger: Logger
+  readonly clock?: Clock | undefined
+}
+
+/** Bytes that wait for one destination. */
+const channelLimit = 4 * 1024 * 1024
+/** A destination that takes no block for this long, in ms, is dropped. */
+const stallTimeout = 120_000
+
+interface Destination {
+  readonly peer: PeerId
+  readonly channel: Channel<NodeWithMeta>
+  readonly abort: AbortController
+  readonly sent: Promise<void>
+  failure: unknown
+}
+
+export class BlockStreamer {
+  readonly #destinations: readonly Destination[]
+  readonly #logger: Logger
+  readonly #clock: Clock
+
+  constructor (
+    peers: readonly PeerId[],
+    { rpc, logger, clock = systemClock }: StreamerComponents,
+    signal: AbortSignal
+  ) {
+    this.#logger = logger
+    this.#clock = clock
+    this.#destinations = peers.map((peer) => this.#open(rpc, peer, signal))
+  }
+
+  #open (rpc: Pick<RpcClient, 'stream'>, peer: PeerId, outer: AbortSignal): Destination {
+    const channel = new Channel<NodeWithMeta>(channelLimit, ({ bytes }) => bytes.length)
+    const abort = new AbortController()
+    const send = async (): Promise<void> => {
+      const signal = anySignal([outer, abort.signal])
+      try {
+        const replies = rpc.stream(peer, 'IPFSConnector.BlockStream', channel, { signal })[Symbol.asyncIterator]()
+        while ((await replies.next()).done !== true) { /* none are sent */ }
+      } catch (error) {
+        destination.failure = error ?? new Error('block stream failed')
+        this.#logger.error('sending blocks to %s failed: %s', peer, error)
+      } finally {
+        signal.clear()
+        channel.end()
+      }
+    }
+    const destination: Destination = { peer, channel, abort, failure: undefined, sent: Promise.resolve().then(send) }
+    return destination
+  }
+
+  /**
+   * Undefined where every working destination has room for more; else it resolves when they have. `size` is cumulative,
+   * where it is known.
+   */
+  put (block: Block, size?: number): Promise<void> | undefined {
+    const node: NodeWithMeta = { ...block, cumulativeSize: size === undefined ? linkedSize(block) : BigInt(size) }
+    const working = this.#destinations.filter(({ failure }) => failure === undefined)
+    if (working.length === 0) return this.#refuse()
+    const full = working.flatMap(({ channel }) => channel.add(node) ?? [])
+    // Most blocks find room at once: no timer for those.
+    return full.length === 0 ? undefined : this.#whenTaken(working, full)
+  }
+
+  async #refuse (): Promise<never> {
+    throw this.#allFailed()
+  }
+
+  async #whenTaken (working: readonly Destination[], full: ReadonlyArray<Promise<void>>): Promise<void> {
+    const taken = new AbortController()
+    const watching = this.#dropStalled(working, taken.signal)
+    try {
+      await Promise.all(full)
+    } finally {
+      taken.abort()
+    }
+    await watching
+  }
+
+  /**
+   * Runs until the signal fires. A slow destination is not dropped as long as it takes any block, since several wait
+   * for it at a time.
+   */
+  async #dropStalled (working: readonly Destination[], signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      const before = working.map(({ channel }) => channel.taken)
+      await pauseFor(this.#clock, stallTimeout, signal)
+      if (signal.aborted) return
+      for (const [index, { channel, abort }] of working.entries()) {
+        if (!channel.full || channel.taken !== before[index]) continue
+        abort.abort(new Error(`took no block for ${stallTimeout / 1000} s`))
+        channel.end()
+      }
+    }
+  }
+
+  /** Resolves when the destinations have stored everything; at least one must have. */
+  async finish (): Promise<void> {
+    for (const { channel } of this.#destinations) channel.end()
+    await Promise.all(this.#destinations.map(({ sent }) => sent))
+    if (this.#destinations.every(({ failure }) => failure !== undefined)) throw this.#allFailed()
+  }
+
+  /** Which destinations have everything, and which have not, once `finish` has resolved. */
+  get delivery (): Delivery {
+    const [delivered, failed] = [
+      this.#destinations.filter(({ failure }) => failure === undefined),
+      this.#destinations.filter(({ failure }) => failure !== undefined)
+    ]
+    return {
+      delivered: delivered.map(({ peer }) => peer),
+      failed: failed.map(({ peer, failure }) => ({
+        peer,
+        reason: errorText(failure),
+        isAway: failure instanceof Error && failure.name === 'DialError'
+      }))
+    }
+  }
+
+  /** Gives up; nothing is left running. */
+  async abort (reason: unknown): Promise<void> {
+    for (const { channel, abort } of this.#destinations) {
+      abort.abort(reason)
+      channel.end()
+    }
+    await Promise.all(this.#destinations.map(({ sent }) => sent))
+  }
+
+  #allFailed (): AllDestinationsFailedError {
+    const reasons = this.delivery.failed.map(({ peer, reason }) => `${peer}: ${reason}`)
+    return new AllDestinationsFailedError(reasons, { cause: this.#destinations[0]?.failure })
+  }
+}

@@ -1,0 +1,26 @@
+/**
+ * The DAG-CBOR nodes that link the blocks of a shard, and the shards of a cluster DAG, byte for byte as Go makes them.
+ */
+import * as dagCbor from '@ipld/dag-cbor'
+import { CID } from 'multiformats/cid'
+import { sha256 } from 'multiformats/hashes/sha2'
+import type { Block } from '../../ipfs/ipfs.ts'
+
+/** Links that fit into one node. */
+export const maxLinks = 5984
+
+async function nodeOf (links: readonly CID[]): Promise<Block> {
+  const bytes = dagCbor.encode(Object.fromEntries(links.map((link, index) => [String(index), link])))
+  return { cid: CID.createV1(dagCbor.code, await sha256.digest(bytes)), bytes }
+}
+
+/**
+ * The root comes first. Links that do not fit into one node go into several nodes below it. The last of those may have
+ * no links.
+ */
+export async function linkNodes (links: readonly CID[]): Promise<readonly [root: Block, ...leaves: readonly Block[]]> {
+  if (links.length <= maxLinks) return [await nodeOf(links)]
+  const leaves: Block[] = []
+  for (let at = 0; at <= links.length; at += maxLinks) leaves.push(await nodeOf(links.slice(at, at + maxLinks)))
+  return [await nodeOf(leaves.map(({ cid }) => cid)), ...leaves]
+}

@@ -1,0 +1,208 @@
+/**
+ * An add in shards. Each shard has its own allocations and pin. A cluster DAG links the shards, and the root's meta pin
+ * refers to it.
+ */
+import type { PeerId } from '@libp2p/interface'
+import { CID } from 'multiformats/cid'
+import type { Logger } from '../../component.ts'
+import { DecodeError } from '../../errors.ts'
+import type { Block } from '../../ipfs/ipfs.ts'
+import { cidKey } from '../../pin/keys.ts'
+import type { Pin, PinOptions } from '../../pin/pin.ts'
+import type { Added, AddOptions, Delivery } from '../adder.ts'
+import type { AdderComponents } from '../components.ts'
+import { linkNodes, maxLinks } from './shard-dag.ts'
+import type { BlockSink, OpenStream } from './sink.ts'
+import { openStream, streamTo } from './sink.ts'
+
+/** Bytes of a shard where the request names no number. */
+const defaultShardSize = 100 * 1024 * 1024
+
+/** A block is bigger than a shard may be. */
+export class ShardSizeError extends Error {
+  override name = 'ShardSizeError'
+  constructor () {
+    super("block doesn't fit in empty shard: shard size too small?")
+  }
+}
+
+interface Shard extends OpenStream {
+  readonly links: CID[]
+  size: number
+}
+
+/** A shard, cluster DAG or root that was not pinned before. */
+interface LoosePart {
+  /** Adds that have pinned it and are not finished. */
+  adds: number
+  /** As it was committed last. */
+  pin?: Pin | undefined
+}
+
+/**
+ * What unfinished adds of this peer have pinned, by CID. Several of them may pin the same shard: a client tries again
+ * while its first connection still seems open. The last one that is given up unpins it, unless one was finished.
+ */
+export type LooseParts = Map<string, LoosePart>
+
+export class ShardSink implements BlockSink {
+  readonly #components: AdderComponents
+  readonly #options: AddOptions
+  readonly #pin: PinOptions
+  readonly #signal: AbortSignal
+  readonly #emit: (added: Added) => Promise<void>
+  readonly #log: Logger
+  readonly #added = new Set<string>()
+  readonly #shards: CID[] = []
+  readonly #loose: LooseParts
+  /** Those that this add has pinned. */
+  readonly #ours: LooseParts = new Map()
+  #current: Shard | undefined
+  #totalSize = 0
+  #lacking: Error | undefined
+
+  constructor (
+    components: AdderComponents,
+    options: AddOptions,
+    loose: LooseParts,
+    signal: AbortSignal,
+    emit: (added: Added) => Promise<void>
+  ) {
+    this.#components = components
+    this.#options = options
+    this.#pin = {
+      ...options.pin,
+      pinUpdate: undefined,
+      shardSize: options.pin.shardSize === 0 ? defaultShardSize : options.pin.shardSize
+    }
+    this.#loose = loose
+    this.#signal = signal
+    this.#emit = emit
+    this.#log = components.logger.forComponent('shardingdags')
+  }
+
+  get allocations (): readonly PeerId[] {
+    return this.#current?.allocations ?? []
+  }
+
+  /** Blocks that came before are left out. */
+  async put (block: Block): Promise<void> {
+    this.#signal.throwIfAborted()
+    const key = cidKey(block.cid)
+    if (this.#added.has(key)) return
+    this.#added.add(key)
+    const size = block.bytes.length
+    const fits = (shard: Shard): boolean => shard.size + size < this.#pin.shardSize
+    if (this.#current !== undefined && !fits(this.#current) && this.#current.size > 0) await this.#flush(this.#current)
+    const shard = this.#current ??= await this.#open()
+    if (!fits(shard)) throw new ShardSizeError()
+    shard.links.push(block.cid)
+    shard.size += size
+    await shard.streamer.put(block)
+  }
+
+  async #open (): Promise<Shard> {
+    if (this.#shards.length === maxLinks) throw new Error(`more than ${maxLinks} shards: choose a bigger shard-size`)
+    return { ...await openStream(this.#components, this.#options, this.#signal), links: [], size: 0 }
+  }
+
+  async #flush ({ allocations, streamer, links, size }: Shard): Promise<void> {
+    const index = this.#shards.length
+    const nodes = await linkNodes(links)
+    for (const node of nodes) await streamer.put(node)
+    await streamer.finish()
+    const { cid } = nodes[0]
+    await this.#commit({
+      ...this.#pin,
+      cid,
+      type: 'shard-pin',
+      mode: 'recursive',
+      name: `${this.#pin.name}-shard-${index}`,
+      allocations,
+      shardSize: size,
+      reference: this.#shards.at(-1),
+      maxDepth: nodes.length > 1 ? 2 : 1
+    }, this.#options.local === true ? undefined : streamer.delivery)
+    this.#shards.push(cid)
+    this.#totalSize += size
+    this.#current = undefined
+    this.#log.info(`shard ${index} (${cid.toString()}) is complete: ${size} bytes, ${links.length} blocks`)
+    await this.#emit({ name: `shard-${index}`, cid, size, allocations })
+  }
+
+  /** One root: each has a cluster DAG of its own. */
+  async finish ([root]: readonly CID[]): Promise<void> {
+    if (root === undefined) return
+    if (this.#current !== undefined) await this.#flush(this.#current)
+    if (this.#shards.length === 0) throw new DecodeError('a CAR without blocks cannot be sharded')
+    const { self } = this.#components
+    const [clusterDag] = await linkNodes(this.#shards)
+    const streamer = streamTo([self], this.#components, this.#signal)
+    try {
+      await streamer.put(clusterDag)
+      await streamer.finish()
+    } catch (error) {
+      await streamer.abort(error)
+      throw error
+    }
+    const { cid } = clusterDag
+    const everywhere = { ...this.#pin, mode: 'direct', maxDepth: 0, allocations: [] } as const
+    const name = `${this.#pin.name}-clusterDAG`
+    await this.#commit({
+      ...everywhere,
+      cid,
+      type: 'clusterdag-pin',
+      name,
+      replicationFactorMin: -1,
+      replicationFactorMax: -1,
+      reference: root
+    })
+    await this.#commit({ ...everywhere, cid: root, type: 'meta-pin', reference: cid })
+    for (const key of this.#ours.keys()) this.#loose.delete(key)
+    this.#ours.clear()
+    await this.#emit({ name, cid, size: this.#totalSize, allocations: [] })
+    if (this.#lacking !== undefined) throw this.#lacking
+  }
+
+  /** A shard with too few copies is reported only after everything is pinned. */
+  async #commit (pin: Pin, delivery?: Delivery): Promise<void> {
+    this.#signal.throwIfAborted()
+    this.#options.beforePins?.([pin.cid])
+    const { isPinned, pin: commit } = this.#components
+    const key = pin.cid.toString()
+    const wasPinned = await isPinned(pin.cid, { signal: this.#signal })
+    const part: LoosePart | undefined = this.#loose.get(key) ?? (wasPinned ? undefined : { adds: 0 })
+    if (part !== undefined) {
+      part.adds++
+      this.#loose.set(key, part)
+      this.#ours.set(key, part)
+    }
+    const onCommitted = (committed: Pin): void => {
+      if (part !== undefined) part.pin = committed
+    }
+    try {
+      await commit(pin, { signal: this.#signal, delivery, onCommitted })
+    } catch (error) {
+      if (!(error instanceof Error && error.name === 'FewerCopiesError')) throw error
+      this.#lacking ??= error
+    }
+    // A custom `pin` function does not have to call `onCommitted`.
+    if (part !== undefined) part.pin ??= pin
+  }
+
+  async abort (reason: unknown): Promise<void> {
+    await this.#current?.streamer.abort(reason)
+    const ours = [...this.#ours].toReversed()
+    this.#ours.clear()
+    for (const [key, part] of ours) {
+      if (--part.adds > 0 || this.#loose.get(key) !== part) continue
+      this.#loose.delete(key)
+      if (part.pin === undefined) continue
+      await this.#components.unpinPart(Object.assign(CID.decode(part.pin.cid.bytes), part.pin)).catch(
+        (error: unknown) => {
+          this.#log.error(`the shard ${key} of an add that failed stays pinned:`, error)
+        }
+      )
+    }
+  }
+}

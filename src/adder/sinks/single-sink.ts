@@ -1,0 +1,79 @@
+/** An add whose blocks all go to the same peers. It allocates at the first block, and pins the roots at the end. */
+import type { PeerId } from '@libp2p/interface'
+import type { CID } from 'multiformats/cid'
+import { forEachConcurrently } from '../../async/concurrently.ts'
+import type { Block } from '../../ipfs/ipfs.ts'
+import { depthOf } from '../../pin/pin.ts'
+import type { AddOptions } from '../adder.ts'
+import type { AdderComponents } from '../components.ts'
+import type { BlockStreamer } from './block-streamer.ts'
+import type { BlockSink, OpenStream } from './sink.ts'
+import { openStream } from './sink.ts'
+
+/** Roots that are pinned at the same time, so that they share one change of the pinset. */
+const pinnedTogether = 64
+
+export class SingleSink implements BlockSink {
+  readonly #components: AdderComponents
+  readonly #options: AddOptions
+  readonly #signal: AbortSignal
+  #opening: Promise<OpenStream> | undefined
+  #streamer: BlockStreamer | undefined
+  #allocations: readonly PeerId[] = []
+
+  constructor (components: AdderComponents, options: AddOptions, signal: AbortSignal) {
+    this.#components = components
+    this.#options = options
+    this.#signal = signal
+  }
+
+  get allocations (): readonly PeerId[] {
+    return this.#allocations
+  }
+
+  put (block: Block, size?: number): Promise<void> | undefined {
+    this.#signal.throwIfAborted()
+    return this.#streamer === undefined ? this.#putFirst(block, size) : this.#streamer.put(block, size)
+  }
+
+  async #putFirst (block: Block, size?: number): Promise<void> {
+    this.#opening ??= openStream(this.#components, this.#options, this.#signal)
+    const { streamer, allocations } = await this.#opening
+    this.#allocations = allocations
+    this.#streamer = streamer
+    await streamer.put(block, size)
+  }
+
+  async finish (roots: readonly CID[]): Promise<void> {
+    const streamer = (await this.#opening)?.streamer
+    await streamer?.finish()
+    this.#signal.throwIfAborted()
+    if (this.#options.noPin === true) return
+    this.#options.beforePins?.(roots)
+    const options = {
+      ...this.#options.pin,
+      mode: 'recursive',
+      pinUpdate: undefined,
+      type: 'pin',
+      allocations: this.#allocations,
+      maxDepth: depthOf('recursive')
+    } as const
+    const delivery = this.#options.local === true ? undefined : streamer?.delivery
+    let lacking: Error | undefined
+    await forEachConcurrently(roots, pinnedTogether, async (cid) => {
+      try {
+        await this.#components.pin({ ...options, cid }, { signal: this.#signal, delivery })
+      } catch (error) {
+        // It is pinned, and so will the others be.
+        if (!(error instanceof Error && error.name === 'FewerCopiesError')) throw error
+        lacking ??= error
+      }
+    })
+    if (lacking !== undefined) throw lacking
+  }
+
+  async abort (reason: unknown): Promise<void> {
+    const opened = await this.#opening?.catch(() => undefined)
+    await opened?.streamer.abort(reason)
+  }
+}

@@ -1,0 +1,112 @@
+/** Who may use the API: Basic credentials, or tokens signed with a user's password. */
+import { decode, sign, verify } from 'hono/jwt'
+import { base64pad } from 'multiformats/bases/base64'
+import type { Clock } from '../../component.ts'
+import type { Problem } from '../http/problem.ts'
+import type { ApiRequest, ApiResponse, HeaderList } from '../http/response.ts'
+import { json } from '../http/response.ts'
+import type { TokenGate } from './token-gate.ts'
+import type { Grant } from './tokens.ts'
+
+/** User to password. */
+export type Credentials = Readonly<Record<string, string>>
+
+const realm = 'realm="Restricted IPFS Cluster API"'
+const algorithms = ['HS256', 'HS384', 'HS512'] as const
+const encoder = new TextEncoder()
+
+/** Compares digests, so that time tells nothing about the texts. */
+async function equalTexts (a: string, b: string): Promise<boolean> {
+  const [one, other] = await Promise.all(
+    [a, b].map(async (text) => new Uint8Array(await crypto.subtle.digest('SHA-256', encoder.encode(text))))
+  )
+  if (one === undefined || other === undefined) return false
+  let difference = 0
+  for (const [index, byte] of one.entries()) difference |= byte ^ (other[index] ?? 0)
+  return difference === 0
+}
+
+/** The user, or what a scoped token allows. */
+interface Caller {
+  readonly user?: string | undefined
+  readonly grant?: Grant | undefined
+}
+
+export interface Auth {
+  /** Who asks, or the answer that refuses. */
+  readonly check: (request: ApiRequest, path: string) => Promise<Caller | ApiResponse>
+  /** `POST /token`: a token for the user. */
+  readonly token: (user: string) => Promise<ApiResponse>
+}
+
+/** How an API finds out who the caller is. Only APIs that get one carry the code behind it. Tabs have none. */
+export type Login = (
+  problem: Problem,
+  options: { readonly tokens?: TokenGate | undefined, readonly clock: Clock }
+) => Auth
+
+/** By these credentials, which are read for each request if they may change, and by tokens that stand for them. */
+export const loginWith = (given: Credentials | (() => Credentials)): Login => (problem, { tokens, clock }) => {
+  const refused = (message: string, challenges: readonly string[]): ApiResponse =>
+    problem(
+      401,
+      `unauthorized: ${message}`,
+      challenges.map((challenge) => ['Www-Authenticate', challenge] as const) satisfies HeaderList
+    )
+
+  const passwordOf = (user: string): string => {
+    const credentials = typeof given === 'function' ? given() : given
+    return Object.hasOwn(credentials, user) ? credentials[user] ?? '' : ''
+  }
+
+  /** Programs that know only Basic, as Go's ctl, send a scoped token as the password of any user, or as the user. */
+  const basic = async (encoded: string): Promise<Caller | undefined> => {
+    let text: string
+    try {
+      text = new TextDecoder().decode(base64pad.baseDecode(encoded))
+    } catch {
+      return undefined
+    }
+    const colon = text.indexOf(':')
+    const [user, password] = [text.slice(0, Math.max(0, colon)), text.slice(colon + 1)]
+    const grant = await tokens?.check(password, clock.now()) ?? await tokens?.check(user, clock.now())
+    if (grant !== undefined) return { grant }
+    const known = passwordOf(user)
+    return await equalTexts(password, known) && user !== '' && known !== '' ? { user } : undefined
+  }
+
+  const bearerUser = async (token: string): Promise<string | undefined> => {
+    try {
+      const { header, payload } = decode(token)
+      const algorithm = algorithms.find((known) => known === header.alg)
+      const user = payload.iss
+      if (algorithm === undefined || typeof user !== 'string' || user === '') return undefined
+      // Of a user that there is not it is not told sooner.
+      await verify(token, passwordOf(user) || crypto.randomUUID(), algorithm)
+      return user
+    } catch {
+      return undefined
+    }
+  }
+
+  return {
+    check: async (request, path) => {
+      if (
+        request.method === 'OPTIONS' || (request.method === 'GET' && (path === '/health' || path === '/health/ready'))
+      ) return {}
+      const header = request.headers.get('authorization') ?? ''
+      const [, scheme = '', value = ''] = /^(\S+)\s+(.*)$/.exec(header) ?? []
+      if (scheme.toLowerCase() === 'bearer') {
+        const grant = await tokens?.check(value.trim(), clock.now())
+        if (grant !== undefined) return { grant }
+        const user = await bearerUser(value.trim())
+        return user === undefined ? refused('invalid token', [`Bearer ${realm}, error="invalid_token"`]) : { user }
+      }
+      if (scheme.toLowerCase() === 'basic') {
+        return await basic(value.trim()) ?? refused('access denied', [`Basic ${realm}`])
+      }
+      return refused('no auth provided', [`Bearer ${realm}`, `Basic ${realm}`])
+    },
+    token: async (user) => json({ token: await sign({ iss: user }, passwordOf(user), 'HS256') })
+  }
+}

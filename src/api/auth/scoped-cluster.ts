@@ -1,0 +1,126 @@
+/**
+ * The cluster for the holder of a scoped token. Names, owner and quota are checked wherever pins come and go, whichever
+ * API was asked.
+ */
+import type { CID } from 'multiformats/cid'
+import type { Added } from '../../adder/adder.ts'
+import type { Cluster } from '../../cluster/cluster.ts'
+import { replacing } from '../../collections/override-methods.ts'
+import type { AbortOptions } from '../../component.ts'
+import type { Pin, PinOptions } from '../../pin/pin.ts'
+import { ApiError } from '../errors.ts'
+import { quotaOf } from './quota.ts'
+import type { Grant } from './tokens.ts'
+import { ownerKey } from './tokens.ts'
+
+const forbidden = (message: string): ApiError => new ApiError(403, `forbidden: ${message}`)
+
+/** Methods are those of the cluster but for `pin`, `pinPath`, `unpin`, `unpinPath` and `add`. */
+export function granted (cluster: Cluster, grant: Grant): Cluster {
+  const { owner, namePrefix, maxPins } = grant
+
+  const checkName = (name: string): void => {
+    if (namePrefix !== undefined && !name.startsWith(namePrefix)) {
+      throw forbidden(`this token is for pins whose name begins with ${JSON.stringify(namePrefix)}`)
+    }
+  }
+  const checkExisting = async (cid: CID, signal: AbortSignal | undefined): Promise<void> => {
+    if (namePrefix === undefined) return
+    let name: string
+    try {
+      ;({ name } = await cluster.pinGet(cid, { signal }))
+    } catch (error) {
+      if (error instanceof Error && error.name === 'PinNotFoundError') return
+      throw error
+    }
+    checkName(name)
+  }
+  const refusePath = (): void => {
+    if (namePrefix !== undefined) {
+      throw forbidden(
+        'a token for pins whose name begins with a prefix takes CIDs, and no paths that have to be resolved'
+      )
+    }
+  }
+  const owned = <T extends Partial<PinOptions>>(options: T): T => ({
+    ...options,
+    metadata: { ...options.metadata, [ownerKey]: owner }
+  })
+  /**
+   * An update would leave the pin to the owner of its source. If that is somebody else, the same options make a new
+   * pin.
+   */
+  const updating = async (options: Partial<PinOptions>, { signal }: AbortOptions): Promise<Partial<PinOptions>> => {
+    if (options.pinUpdate === undefined) return options
+    const { type, name, allocations, replicationFactorMin, replicationFactorMax, mode, expireAt, metadata, origins } =
+      await cluster.pinGet(options.pinUpdate, { signal })
+    checkName(name)
+    if (type !== 'pin' || metadata[ownerKey] === owner) return options
+    return {
+      name: options.name === undefined || options.name === '' ? name : options.name,
+      expireAt: options.expireAt ?? expireAt,
+      userAllocations: allocations,
+      replicationFactorMin,
+      replicationFactorMax,
+      mode,
+      metadata,
+      origins
+    }
+  }
+  /** Holds a place for the pin while it is made. */
+  const reserved = async (cid: CID | undefined, make: () => Promise<Pin>): Promise<Pin> => {
+    if (maxPins === undefined) return await make()
+    const { release } = await quotaOf(cluster).reserve(owner, maxPins, cid)
+    let made: CID | undefined
+    try {
+      const pin = await make()
+      made = pin.cid
+      return pin
+    } finally {
+      release(made)
+    }
+  }
+  async function* add (...[entries, options]: Parameters<Cluster['add']>): AsyncGenerator<Added> {
+    checkName(options.pin.name)
+    // How many pins there will be shows when everything is here. Without room for one, nothing has to be sent.
+    const places = maxPins === undefined || options.noPin === true
+      ? undefined
+      : await quotaOf(cluster).reserve(owner, maxPins, undefined)
+    let pinned: CID | undefined
+    const beforePins = (cids: readonly CID[]): void => {
+      places?.take(cids)
+      pinned = cids[0]
+    }
+    try {
+      yield* cluster.add(entries, { ...options, pin: owned(options.pin), beforePins })
+    } finally {
+      places?.release(pinned)
+    }
+  }
+
+  return replacing(cluster, {
+    pin: async (cid, options = {}, abort = {}) => {
+      const { name = '', pinUpdate } = options
+      const isUpdate = pinUpdate !== undefined && !pinUpdate.equals(cid)
+      // Without a name an update keeps that of its source.
+      if (!isUpdate || name !== '') checkName(name)
+      await checkExisting(cid, abort.signal)
+      const wanted = isUpdate ? await updating(options, abort) : options
+      return await reserved(cid, async () => await cluster.pin(cid, owned(wanted), abort))
+    },
+    pinPath: async (path, options = {}, abort = {}) => {
+      refusePath()
+      const wanted = await updating(options, abort)
+      return await reserved(undefined, async () => await cluster.pinPath(path, owned(wanted), abort))
+    },
+    unpin: async (cid, options = {}) => {
+      await checkExisting(cid, options.signal)
+      return await cluster.unpin(cid, options)
+    },
+    unpinPath: async (path, options) => {
+      refusePath()
+      return await cluster.unpinPath(path, options)
+    },
+    add
+  })
+}

@@ -1,0 +1,57 @@
+/** What a scoped token must allow for each route: one table, complete by type. */
+import type { OperationName } from '../openapi/operations.ts'
+
+/** `invite` allows join links with the cluster secret, `admin` everything. */
+export const scopes = ['read', 'pin', 'unpin', 'invite', 'admin'] as const
+export type Scope = typeof scopes[number]
+export const isScope = (text: unknown): text is Scope => scopes.some((scope) => scope === text)
+
+/** A route of the REST API needs all that stand beside it. */
+export const restScopes = {
+  id: ['read'],
+  version: ['read'],
+  peers: ['read'],
+  members: ['read'],
+  peerAdd: ['admin'],
+  peerRemove: ['admin'],
+  pins: ['read'],
+  pinGet: ['read'],
+  statusAll: ['read'],
+  status: ['read'],
+  recoverAll: ['pin'],
+  recover: ['pin'],
+  pin: ['pin'],
+  pinPath: ['pin'],
+  unpin: ['unpin'],
+  unpinPath: ['unpin'],
+  add: ['pin'],
+  content: ['read'],
+  contentHead: ['read'],
+  health: [],
+  ready: [],
+  graph: ['read'],
+  alerts: ['read'],
+  bandwidth: ['read'],
+  retained: ['read'],
+  release: ['admin'],
+  sync: ['read'],
+  raft: ['read'],
+  raftBarrier: ['read'],
+  rewards: ['read'],
+  rewardsPeer: ['read'],
+  rewardsAdmit: ['admin'],
+  rewardsVouch: ['admin'],
+  rewardsAudit: ['admin'],
+  rewardsEpoch: ['read'],
+  rewardsRecords: ['read'],
+  rewardsFile: ['read'],
+  storage: ['read'],
+  metricNames: ['read'],
+  metrics: ['read'],
+  repoGc: ['admin'],
+  verify: ['admin'],
+  events: ['read'],
+  invite: ['invite'],
+  openApi: ['read'],
+  token: ['admin']
+} as const satisfies Readonly<Record<OperationName, readonly Scope[]>>

@@ -1,0 +1,134 @@
+/** Scoped API tokens, and how they are stored in a file: as hashes, so that a reader of the file cannot use them. */
+import { base64url } from 'multiformats/bases/base64'
+import type { Json, JsonObject } from '../../encoding/go/json.ts'
+import { asList, asObject, asText, encodeJson, parseJson } from '../../encoding/go/json.ts'
+import { formatGoTime, parseGoTime } from '../../encoding/go/time.ts'
+import { DecodeError } from '../../errors.ts'
+import type { Scope } from './scopes.ts'
+import { isScope, scopes } from './scopes.ts'
+
+/** What a token allows; of those who log in otherwise everything is allowed. */
+export interface Grant {
+  /** The owner of the token. It is `owner` in the metadata of pins that are made with it. */
+  readonly owner: string
+  readonly scopes: readonly Scope[]
+  /** What names of pins begin with that it pins and unpins. @default any */
+  readonly namePrefix?: string | undefined
+  /** Pins that its owner may have. @default any number */
+  readonly maxPins?: number | undefined
+}
+
+/** A token as it is kept. */
+export interface TokenRecord extends Grant {
+  readonly id: string
+  /** SHA-256 of the secret part, in hex. The secret has 256 random bits, so that nothing slower is needed. */
+  readonly hash: string
+  /** Unix ms. */
+  readonly createdAt: number
+  /** Unix ms. @default never */
+  readonly expiresAt?: number | undefined
+}
+
+/** Where tokens are looked up, anew for each request: what is revoked is refused from then on. */
+export interface TokenSource {
+  readonly find: (id: string) => Promise<TokenRecord | undefined>
+}
+
+/** Key of the metadata of a pin that says by whose token it was made. */
+export const ownerKey = 'owner'
+
+const form = /^pwt_([0-9a-f]{16})_([A-Za-z0-9_-]{43})$/
+const ownerForm = /^[\p{L}\p{N}._@+-]{1,64}$/u
+const maxTokens = 10_000
+/** Characters of the file. */
+export const maxTokensLength = 8 * 1024 * 1024
+
+export const isScopedToken = (text: string): boolean => text.startsWith('pwt_')
+export const isOwner = (text: string): boolean => ownerForm.test(text)
+
+const hex = (bytes: Uint8Array): string => Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('')
+async function hashOf (secret: string): Promise<string> {
+  return hex(new Uint8Array(await crypto.subtle.digest('SHA-256', new TextEncoder().encode(secret))))
+}
+
+/** A new token and what is kept of it; its text is nowhere else. */
+export async function newToken (
+  grant: Grant,
+  now: number,
+  expiresAt?: number
+): Promise<{ readonly token: string, readonly record: TokenRecord }> {
+  const id = hex(crypto.getRandomValues(new Uint8Array(8)))
+  const secret = base64url.baseEncode(crypto.getRandomValues(new Uint8Array(32)))
+  return {
+    token: `pwt_${id}_${secret}`,
+    record: { ...grant, id, hash: await hashOf(secret), createdAt: now, expiresAt }
+  }
+}
+
+/** The record of a token that is valid now. Digests are compared whole, so that the time shows nothing. */
+export async function checkToken (source: TokenSource, text: string, now: number): Promise<TokenRecord | undefined> {
+  const [, id, secret] = form.exec(text) ?? []
+  if (id === undefined || secret === undefined) return undefined
+  const [record, hash] = await Promise.all([source.find(id), hashOf(secret)])
+  const known = record?.hash ?? ''
+  let difference = known.length ^ hash.length
+  for (let at = 0; at < hash.length; at++) difference |= hash.charCodeAt(at) ^ (known.charCodeAt(at) || 0)
+  return record !== undefined && difference === 0 && (record.expiresAt === undefined || now < record.expiresAt)
+    ? record
+    : undefined
+}
+
+const recordToJson = (
+  { id, owner, scopes: allowed, namePrefix, maxPins, createdAt, expiresAt, hash }: TokenRecord
+): JsonObject => ({
+  id,
+  owner,
+  scopes: [...allowed],
+  ...namePrefix === undefined ? {} : { name_prefix: namePrefix },
+  ...maxPins === undefined ? {} : { max_pins: maxPins },
+  created_at: formatGoTime(createdAt),
+  ...expiresAt === undefined ? {} : { expires_at: formatGoTime(expiresAt) },
+  hash
+})
+
+function recordFromJson (value: Json): TokenRecord {
+  const token = asObject(value, 'token')
+  const id = asText(token['id'], 'id')
+  const owner = asText(token['owner'], 'owner')
+  const hash = asText(token['hash'], 'hash')
+  if (!/^[0-9a-f]{16}$/.test(id)) throw new DecodeError('id: not 16 hex digits')
+  if (!/^[0-9a-f]{64}$/.test(hash)) throw new DecodeError('hash: not 64 hex digits')
+  if (!isOwner(owner)) throw new DecodeError('owner: not 1 to 64 letters, digits or . _ @ + -')
+  const allowed = asList(token['scopes'], 'scopes').map((scope) => {
+    if (isScope(scope)) return scope
+    throw new DecodeError(`scopes: there are ${scopes.join(', ')}`)
+  })
+  const maxPins = token['max_pins']
+  if (maxPins !== undefined && !(typeof maxPins === 'number' && Number.isSafeInteger(maxPins) && maxPins >= 0)) {
+    throw new DecodeError('max_pins: not a whole number')
+  }
+  const expires = token['expires_at']
+  return {
+    id,
+    owner,
+    hash,
+    scopes: allowed,
+    namePrefix: token['name_prefix'] === undefined ? undefined : asText(token['name_prefix'], 'name_prefix'),
+    maxPins,
+    createdAt: parseGoTime(asText(token['created_at'], 'created_at')),
+    expiresAt: expires === undefined ? undefined : parseGoTime(asText(expires, 'expires_at'))
+  }
+}
+
+export const encodeTokens = (tokens: readonly TokenRecord[]): string =>
+  `${encodeJson({ tokens: tokens.map(recordToJson) })}\n`
+
+/** Throws if any part cannot be read. Half of the tokens would say wrong things about who may do what. */
+export function decodeTokens (text: string): readonly TokenRecord[] {
+  if (text.length > maxTokensLength) {
+    throw new DecodeError(`tokens: the file is too long: the limit is ${maxTokensLength} characters`)
+  }
+  const list = asList(asObject(parseJson(text), 'tokens')['tokens'], 'tokens')
+  if (list.length > maxTokens) throw new DecodeError(`tokens: more than ${maxTokens}`)
+  return list.map(recordFromJson)
+}

@@ -1,0 +1,50 @@
+/** Signs of life in answers that may say nothing for long: proxies end a connection that is silent for a minute. */
+import type { Clock } from '../../component.ts'
+import { timeSince } from '../../component.ts'
+
+const encoder = new TextEncoder()
+const lineEnd = encoder.encode('\n')
+
+/** Pieces of JSON, each of whole tokens, as bytes; a line end after each `interval` in which none came, in ms. */
+export async function* withPulse (
+  pieces: AsyncIterable<string>,
+  clock: Clock,
+  interval = 20_000
+): AsyncGenerator<Uint8Array> {
+  const iterator = pieces[Symbol.asyncIterator]()
+  const ended = new AbortController()
+  let last = clock.now()
+  let wake = (): void => {}
+  // One timer for all pieces. A timer for each would cost more than the piece.
+  const watch = async (): Promise<void> => {
+    for (;;) {
+      await clock.sleep(Math.max(1, interval - timeSince(clock, last)), { signal: ended.signal })
+      if (timeSince(clock, last) < interval) continue
+      last = clock.now()
+      wake()
+    }
+  }
+  watch().catch(() => {})
+  try {
+    for (;;) {
+      const coming = iterator.next()
+      const orLate = async (): Promise<IteratorResult<string> | undefined> =>
+        await new Promise((resolve, reject) => {
+          wake = () => {
+            resolve(undefined)
+          }
+          coming.then(resolve, reject)
+        })
+      let next: IteratorResult<string> | undefined
+      while ((next = await orLate()) === undefined) yield lineEnd
+      if (next.done === true) return
+      last = clock.now()
+      yield encoder.encode(next.value)
+    }
+  } finally {
+    ended.abort(over)
+    await iterator.return?.()
+  }
+}
+
+const over = new Error('done')

@@ -1,0 +1,215 @@
+/**
+ * Makes the parts of a peer, each from parts that exist already. Two ends stay open at first: the hooks that the
+ * consensus is made with, and the table of handlers in which RPC calls to this peer itself end. Both are connected here,
+ * and nothing uses them before the start.
+ */
+import type { Adder } from '../../adder/adder.ts'
+import { balancedAllocator } from '../../allocator/balanced.ts'
+import type { ComponentLogger, Startable } from '../../component.ts'
+import { silentLogger, systemClock } from '../../component.ts'
+import type { PinsetHooks } from '../../consensus/consensus.ts'
+import { InvalidConfigError } from '../../errors.ts'
+import type { PingValue } from '../../monitor/metric.ts'
+import { pubsubMonitor } from '../../monitor/pubsub-monitor.ts'
+import { createRpcClient } from '../../rpc/client.ts'
+import type { RpcHandlers } from '../../rpc/rpc.ts'
+import { statelessTracker } from '../../tracker/stateless.ts'
+import type { AdderParts, PeerComponents, PeerContext, PeerOptions, ResolvedPeerOptions } from '../components.ts'
+import { resolveOptions } from '../components.ts'
+import { ClusterEmitter } from '../events.ts'
+import { KuboFeeder } from '../ipfs/kubo-feeder.ts'
+import { Members } from '../members/members.ts'
+import { Introductions } from '../members/peer-discovery.ts'
+import { PeersService } from '../members/peers.ts'
+import { PinPipeline } from '../pins/pin-pipeline.ts'
+import { Repinner } from '../pins/repin.ts'
+import { ReplicaCheck } from '../pins/replica-check.ts'
+import { StatusService } from '../status/status.ts'
+import { Background } from '../tasks/background.ts'
+import { Upkeep } from '../tasks/maintenance.ts'
+import { MetricsPublisher } from '../tasks/metrics-publisher.ts'
+import { peerEvents } from './peer-events.ts'
+import { peersetMonitor } from './peerset-monitor.ts'
+import { pinsetChanges } from './pinset-changes.ts'
+import { rpcHandlers } from './rpc-handlers.ts'
+import { rpcService } from './rpc-service.ts'
+
+/** The parts that answer the users of a peer. */
+export interface PeerParts {
+  readonly context: PeerContext
+  readonly adder: Adder
+  readonly background: Background
+  readonly events: ClusterEmitter
+  readonly members: Members
+  readonly metrics: MetricsPublisher
+  readonly peers: PeersService
+  readonly pipeline: PinPipeline
+  readonly repinner: Repinner
+  readonly status: StatusService
+  /** What is started, in this order, and stopped in the other one. */
+  readonly startables: readonly Startable[]
+}
+
+export function assemblePeer (components: PeerComponents, chosen: PeerOptions): PeerParts {
+  if (components.informers.length === 0) throw new InvalidConfigError('informer', 'no informers are passed')
+  const { transport, bootstrap, addressBook, services = [], tracing, logger = silentLogger } = components
+  const changes = pinsetChanges()
+  const handlers: RpcHandlers = {}
+  const { context, metrics, replicas } = foundation(components, resolveOptions(chosen), changes, handlers)
+  const { connector, consensus, monitor, options, tracker } = context
+  if (!options.followerMode) consensus.attach?.(context)
+
+  const events = new ClusterEmitter()
+  const kuboFeeder = connector.feed === undefined
+    ? undefined
+    : new KuboFeeder({ ...context, feed: connector.feed.bind(connector) })
+  const members = new Members({
+    ...context,
+    store: components.store,
+    onChange: (member) => {
+      events.emit('member:changed', member)
+    }
+  })
+  const pipeline = new PinPipeline(context)
+  const repinner = new Repinner({ ...context, pipeline, replicas })
+  changes.follow({
+    pinned: (pin) => {
+      tracing?.changed(pin.cid)
+      events.emit('pin:added', pin)
+      tracker.track(pin)
+      kuboFeeder?.pinned(pin)
+      members.pinned(pin)
+      repinner.pinned(pin)
+    },
+    unpinned: (cid) => {
+      tracing?.changed(cid)
+      events.emit('pin:removed', cid)
+      tracker.untrack(cid)
+    }
+  })
+
+  const status = new StatusService(context)
+  const peers = new PeersService(context)
+  const background = new Background({
+    context,
+    bootstrap,
+    introductions: options.lightPeer === undefined || addressBook === undefined
+      ? undefined
+      : new Introductions(context, addressBook),
+    informers: components.informers.map((factory) =>
+      factory({
+        connector,
+        pinQueueSize: () => tracker.pinQueueSize(),
+        budgetLeft: () => tracker.budgetLeft(),
+        measures: components.measures
+      })
+    ),
+    kuboFeeder,
+    members,
+    metrics,
+    peers,
+    repinner,
+    upkeep: new Upkeep({ ...context, pipeline })
+  })
+  Object.assign(handlers, rpcHandlers({ context, background, members, peers, repinner, status }))
+
+  return {
+    context,
+    adder: components.adder(adderParts(context, pipeline, logger)),
+    background,
+    events,
+    members,
+    metrics,
+    peers,
+    pipeline,
+    repinner,
+    status,
+    startables: [
+      transport,
+      ...services.map((service) => typeof service === 'function' ? service(context) : service),
+      monitor,
+      rpcService({ context, handlers, logger, tracer: tracing?.tracer }),
+      connector,
+      // Its work begins when the IPFS has answered. What is tracked before waits.
+      { start: async () => {}, stop: async () => await tracker.stop() },
+      consensus,
+      peerEvents({ context, background, events }),
+      background
+    ]
+  }
+}
+
+/** What all other parts are made of, and the one that tells the members of this peer. */
+function foundation (
+  components: PeerComponents,
+  options: ResolvedPeerOptions,
+  hooks: PinsetHooks,
+  local: RpcHandlers
+): { readonly context: PeerContext, readonly metrics: MetricsPublisher, readonly replicas: ReplicaCheck } {
+  const { transport, store, tracing, clock = systemClock, logger = silentLogger, random = Math.random } = components
+  const self = transport.peerId
+  const log = logger.forComponent('cluster')
+  const connector = tracing?.connector(components.connector) ?? components.connector
+  const allMetrics = components.monitor ?? pubsubMonitor({ transport, clock, logger }, options.monitor)
+  const consensus = components.consensus({ monitor: allMetrics, hooks })
+  const monitor = peersetMonitor(allMetrics, consensus.peerset)
+  const calls = createRpcClient({ transport, local, clock })
+  const rpc = tracing?.rpc(calls) ?? calls
+  const metrics = new MetricsPublisher({ self, options, connector, monitor, clock, log })
+  const identity = (): PingValue => metrics.identity
+  const replicas = new ReplicaCheck({ monitor, rpc, clock, log })
+  const tracker = statelessTracker(
+    {
+      peerId: self,
+      pinset: consensus.log.pinset,
+      connector,
+      identity,
+      transport,
+      store,
+      clock,
+      logger,
+      reasonToRetain: async (pin, abort) => await replicas.reasonToRetain(pin, abort)
+    },
+    { ...options.tracker, light: options.lightPeer }
+  )
+  const allocator = components.allocator ?? balancedAllocator({ random })
+  return {
+    metrics,
+    replicas,
+    context: {
+      self,
+      options,
+      transport,
+      connector,
+      consensus,
+      monitor,
+      tracker,
+      allocator: tracing?.allocator(allocator) ?? allocator,
+      rpc,
+      clock,
+      random,
+      log,
+      identity
+    }
+  }
+}
+
+const adderParts = (
+  { self, rpc, connector, clock, consensus: { log } }: PeerContext,
+  pipeline: PinPipeline,
+  logger: ComponentLogger
+): AdderParts => ({
+  self,
+  rpc,
+  connector,
+  logger,
+  clock,
+  allocate: (options) => pipeline.allocateNew(options),
+  pin: async (pin, options) => await pipeline.submit(pin, options),
+  isPinned: async (cid, options) => await log.pinset.has(cid, options),
+  unpinPart: async (part) => {
+    if (!('cid' in part)) return await log.delete(part)
+    // Only a committed pin has a timestamp and can be compared with the pinset.
+    await log.delete(part.cid, { unlessChanged: part.timestamp === undefined ? undefined : part })
+  }
+})

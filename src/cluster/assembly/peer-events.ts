@@ -1,0 +1,62 @@
+/** Turns what the parts of a peer tell into the events of its users. */
+import type { Startable } from '../../component.ts'
+import type { PeerContext } from '../components.ts'
+import type { ClusterEmitter } from '../events.ts'
+import { PinTotals } from '../status/pin-totals.ts'
+import { ProgressTeller } from '../status/progress-throttle.ts'
+import { syncState } from '../status/sync-state.ts'
+import type { Background } from '../tasks/background.ts'
+
+export interface EventSources {
+  readonly context: PeerContext
+  readonly background: Background
+  readonly events: ClusterEmitter
+}
+
+/** Emits from its start to its stop. */
+export function peerEvents ({ context, background, events }: EventSources): Startable {
+  const { transport, tracker, monitor, consensus, connector, clock, options } = context
+  const totals = new PinTotals({
+    connector,
+    spawn: (name, work) => {
+      background.spawn(name, work)
+    }
+  })
+  const progress = new ProgressTeller(clock, () => {
+    events.emit('sync:progressed', syncState(context))
+  })
+  const undo: Array<() => void> = []
+  return {
+    start: async () => {
+      undo.push(
+        transport.onConnect((peer) => {
+          events.emit('peer:connected', peer)
+        }),
+        transport.onDisconnect((peer) => {
+          events.emit('peer:disconnected', peer)
+        }),
+        tracker.onChange((info, fetched) => {
+          if (fetched !== undefined) {
+            events.emit('pin:progressed', totals.complete(fetched))
+            return
+          }
+          if (info.status !== 'pinning') totals.forget(info.cid)
+          events.emit('status:changed', info)
+          progress.changed()
+        }),
+        consensus.onProgress(() => {
+          progress.changed()
+        }),
+        () => {
+          progress.stop()
+        },
+        monitor.onAlert((alert) => {
+          if (!options.followerMode) events.emit('alert:raised', alert)
+        })
+      )
+    },
+    stop: async () => {
+      for (const forget of undo.splice(0)) forget()
+    }
+  }
+}

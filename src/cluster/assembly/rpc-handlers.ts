@@ -1,0 +1,97 @@
+/** What this peer does when others call it. Who may call is decided before. */
+import { inOrder } from '../../async/map-in-batches.ts'
+import { InvalidValueError } from '../../errors.ts'
+import type { BlockPutOptions } from '../../ipfs/ipfs.ts'
+import type { NodeWithMeta } from '../../rpc/methods.ts'
+import type { RpcHandlers } from '../../rpc/rpc.ts'
+import { version } from '../../version.ts'
+import { repoGcHere } from '../ipfs/repo-gc.ts'
+import type { PeersService } from '../members/peers.ts'
+import { type RemovalParts, removePeer } from '../pins/remove-peer.ts'
+import type { StatusService } from '../status/status.ts'
+import type { Background } from '../tasks/background.ts'
+
+/** The services behind the handlers. */
+export interface ServedParts extends RemovalParts {
+  readonly background: Background
+  readonly peers: PeersService
+  readonly status: StatusService
+}
+
+/** Every open and trusted method. */
+export function rpcHandlers (parts: ServedParts): RpcHandlers {
+  const { context: { connector, consensus, monitor, tracker }, peers, status } = parts
+  return {
+    'Cluster.ID': async (_, call) => await peers.id(call),
+    'Cluster.IDStream': async function* (_, call) {
+      yield await peers.id(call)
+    },
+    'Cluster.Version': async () => version,
+    'Cluster.PeerAdd': async (peer, call) => await peers.add(peer, call),
+    'Cluster.PeerRemove': async (peer, call) => {
+      await removePeer(parts, peer, call)
+      return {}
+    },
+    'Cluster.Peers': (_, call) => peers.all(call),
+    'Cluster.RecoverAllLocal': (_, call) => tracker.recoverAll(call),
+    'Cluster.RecoverLocal': async (cid, call) => await status.recoverLocal(cid, call),
+    'Cluster.RepoGCLocal': async function* (requests, call) {
+      for await (const { force } of requests) {
+        yield* repoGcHere(parts.context, { signal: call.signal, force })
+        return
+      }
+    },
+    'PinTracker.Status': async (cid, call) => await tracker.status(cid, call),
+    'PinTracker.StatusAll': async function* (filters, call) {
+      yield* tracker.statusAll(await firstOf(filters) ?? 0, call)
+    },
+    'PinTracker.StatusMany': (cids, call) => inOrder(cids, async (cid) => await tracker.status(cid, call)),
+    'PinTracker.Holds': async (cid, call) => (await tracker.status(cid, call)).status === 'pinned',
+    'PinTracker.Recover': async (cid, call) => await tracker.recover(cid, call),
+    'PeerMonitor.IsDoubled': async (instance, { caller }) => {
+      monitor.met(caller, instance)
+      return monitor.doubled().some((peer) => peer.equals(caller))
+    },
+    'IPFSConnector.BlockStream': async function* (blocks, call) {
+      yield* await putBlocks(parts, blocks, call)
+    },
+    'IPFSConnector.RepoStat': async (_, call) => await connector.repoStat(call),
+    'IPFSConnector.SwarmPeers': async (_, call) => await connector.swarmPeers(call),
+    'Consensus.LogPin': async (pin, call) => {
+      await consensus.log.put(pin, call)
+      return {}
+    },
+    'Consensus.LogUnpin': async ({ cid }, call) => {
+      await consensus.log.delete(cid, call)
+      return {}
+    },
+    'Consensus.AddPeer': async (peer, call) => {
+      await consensus.peerset.add(peer, call)
+      return {}
+    },
+    'Consensus.RmPeer': async (peer, call) => {
+      await consensus.peerset.remove(peer, call)
+      return {}
+    }
+  }
+}
+
+/** Stores blocks as they come; nothing is answered but that it worked. */
+async function putBlocks (
+  { context: { connector }, background }: ServedParts,
+  blocks: AsyncIterable<NodeWithMeta>,
+  options: BlockPutOptions
+): Promise<readonly never[]> {
+  let stored = false
+  for await (const cid of connector.blockPutStream(blocks, options)) {
+    stored = cid !== undefined
+    background.trigger(1)
+  }
+  if (!stored) throw new InvalidValueError('blocks', 'none were sent')
+  return []
+}
+
+async function firstOf<T> (items: AsyncIterable<T>): Promise<T | undefined> {
+  for await (const item of items) return item
+  return undefined
+}

@@ -1,0 +1,35 @@
+/** Serves RPC while the peer runs. */
+import { type ComponentLogger, errorText, type Startable } from '../../component.ts'
+import type { Tracer } from '../../observations/tracer.ts'
+import type { RpcHandlers } from '../../rpc/rpc.ts'
+import { serveRpc } from '../../rpc/server.ts'
+import type { PeerContext } from '../components.ts'
+
+export interface RpcServiceParts {
+  readonly context: PeerContext
+  readonly handlers: RpcHandlers
+  readonly logger: ComponentLogger
+  readonly tracer: Tracer | undefined
+}
+
+/** Followers keep garbage collection to themselves. */
+export function rpcService ({ context, handlers, logger, tracer }: RpcServiceParts): Startable {
+  const { transport, consensus, clock, options, log } = context
+  let end: (() => Promise<void>) | undefined
+  return {
+    start: async () => {
+      end = await serveRpc(
+        { transport, handlers, trust: consensus.trust, logger, clock, tracer },
+        { closed: options.followerMode ? ['Cluster.RepoGCLocal'] : [] }
+      )
+    },
+    stop: async () => {
+      try {
+        await end?.()
+      } catch (error) {
+        log.warn('RPC did not stop cleanly:', errorText(error))
+      }
+      end = undefined
+    }
+  }
+}

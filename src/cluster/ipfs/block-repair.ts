@@ -1,0 +1,47 @@
+/** Replaces corrupt blocks in batches, because each replacement makes kubo scan its whole repository. */
+import type { CID } from 'multiformats/cid'
+import { errorText } from '../../component.ts'
+import type { Block, IpfsConnector } from '../../ipfs/ipfs.ts'
+
+/** Bytes of intact copies that are held in memory. */
+const maxBatch = 256 * 1024 * 1024
+
+export class BlockRepair {
+  readonly #connector: Pick<IpfsConnector, 'replaceBlocks'>
+  readonly #signal: AbortSignal
+  readonly #failures = new Map<string, string>()
+  #batch: Block[] = []
+  #bytes = 0
+  #replacing = Promise.resolve()
+
+  constructor (connector: Pick<IpfsConnector, 'replaceBlocks'>, signal: AbortSignal) {
+    this.#connector = connector
+    this.#signal = signal
+  }
+
+  /** Queues the intact copy of a corrupt block. */
+  async add (block: Block): Promise<void> {
+    this.#batch.push(block)
+    this.#bytes += block.bytes.length
+    await (this.#bytes < maxBatch ? this.#replacing : this.flush())
+  }
+
+  /** Replaces the queued blocks. Never rejects: `failure` returns the errors. */
+  async flush (): Promise<void> {
+    const batch = this.#batch
+    this.#batch = []
+    this.#bytes = 0
+    await (this.#replacing = this.#replacing.then(async () => {
+      if (batch.length === 0) return
+      if (this.#connector.replaceBlocks === undefined) throw new Error('this IPFS cannot replace corrupt blocks')
+      await this.#connector.replaceBlocks(batch, { signal: this.#signal })
+    }).catch((error: unknown) => {
+      for (const { cid } of batch) this.#failures.set(cid.toString(), errorText(error))
+    }))
+  }
+
+  /** Returns the reason why one of these blocks was not replaced, if any. */
+  failure (cids: readonly CID[]): string | undefined {
+    return cids.map((cid) => this.#failures.get(cid.toString())).find((reason) => reason !== undefined)
+  }
+}

@@ -1,0 +1,112 @@
+/** Garbage collection of the IPFS of each member, one after another. Millions of blocks may go: reports come in parts. */
+import { Channel } from '../../async/bounded-queue.ts'
+import { anySignal } from '../../async/signals.ts'
+import { errorText } from '../../component.ts'
+import { InvalidValueError } from '../../errors.ts'
+import type { RepoGcKey } from '../../ipfs/ipfs.ts'
+import { packKeys, unpackKeys } from '../../rpc/gc-report.ts'
+import type { RepoGcOptions } from '../cluster.ts'
+import type { PeerContext } from '../components.ts'
+import { isAuthorizationError } from '../errors.ts'
+import type { RepoGc } from '../types.ts'
+
+type Parts = Pick<PeerContext, 'self' | 'options' | 'connector' | 'consensus' | 'monitor' | 'rpc' | 'log'>
+
+/** Keys in one part. */
+const partKeys = 1000
+/** Keys of one peer that a whole report may have, some 8 GB of memory. */
+const maxWholeKeys = 1 << 24
+
+type Waiting = Channel<readonly RepoGcKey[] | Uint8Array>
+
+/** Hands on all keys; those that wait behind others are packed. */
+async function takeAll (keys: AsyncIterable<RepoGcKey>, waiting: Waiting): Promise<void> {
+  let pushed = 0
+  let batch: RepoGcKey[] = []
+  const push = async (): Promise<void> => {
+    if (batch.length > 0) await waiting.push(waiting.taken === pushed++ ? batch : packKeys(batch))
+    batch = []
+  }
+  try {
+    for await (const key of keys) {
+      batch.push(key)
+      if (batch.length === partKeys) await push()
+    }
+    await push()
+    waiting.end()
+  } catch (error) {
+    await push()
+    waiting.end(error)
+  }
+}
+
+/**
+ * Collects garbage here, and reports in parts. The last part has the error. Kubo lets nobody pin or add until all keys
+ * are read from it, so they are read at once, however slowly the caller takes the parts.
+ */
+export async function* repoGcHere (
+  { self, options: { peername }, connector }: Pick<Parts, 'self' | 'options' | 'connector'>,
+  { signal, force }: Omit<RepoGcOptions, 'local'> = {}
+): AsyncGenerator<RepoGc, void> {
+  const part = (keys: readonly RepoGcKey[], error = ''): RepoGc => ({ peer: self, peerName: peername, keys, error })
+  const left = new AbortController()
+  const waiting: Waiting = new Channel(Infinity)
+  const either = anySignal([signal, left.signal])
+  const taking = takeAll(connector.repoGc({ signal: either, force }), waiting)
+  try {
+    for await (const keys of waiting) yield part(keys instanceof Uint8Array ? unpackKeys(keys) : keys)
+    yield part([])
+  } catch (error) {
+    yield part([], errorText(error))
+  } finally {
+    left.abort(new Error('nobody reads the report'))
+    await taking
+    either.clear()
+  }
+}
+
+/**
+ * Collects on every member, or only here. Parts of one peer follow each other; its error is in its last part. No time
+ * limit: it may take hours.
+ */
+export async function* repoGcParts (
+  parts: Parts,
+  { local = false, force, signal }: RepoGcOptions = {}
+): AsyncGenerator<RepoGc, void> {
+  const { self, consensus, monitor, rpc, log } = parts
+  const members = local ? [self] : await consensus.peerset.peers()
+  // As Go sorts its answer.
+  for (const peer of members.toSorted((a, b) => a.toString() < b.toString() ? -1 : 1)) {
+    signal?.throwIfAborted()
+    try {
+      for await (
+        const report of peer.equals(self)
+          ? repoGcHere(parts, { signal, force })
+          : rpc.stream(peer, 'Cluster.RepoGCLocal', [force === true ? { force } : {}], { signal })
+      ) yield { ...report, peer }
+    } catch (error) {
+      if (isAuthorizationError(error)) continue
+      log.warn(`garbage collection on ${peer.toString()} failed:`, errorText(error))
+      yield { peer, peerName: monitor.latestPing(peer)?.peerName ?? '', keys: [], error: errorText(error) }
+    }
+  }
+}
+
+/** Whole reports by text peer ID. */
+export async function wholeReports (parts: AsyncIterable<RepoGc>): Promise<ReadonlyMap<string, RepoGc>> {
+  const whole = new Map<string, RepoGc & { readonly keys: RepoGcKey[] }>()
+  for await (const part of parts) {
+    const id = part.peer.toString()
+    const keys = whole.get(id)?.keys ?? []
+    if (keys.length + part.keys.length > maxWholeKeys) {
+      throw new InvalidValueError('keys', `${id} freed more than ${maxWholeKeys}: the report can only be read in parts`)
+    }
+    for (const key of part.keys) keys.push(key)
+    whole.set(id, { ...part, keys })
+  }
+  return whole
+}
+
+/** Collects as `repoGcParts` does, and tells at the end. */
+export const repoGc = async (parts: Parts, options?: RepoGcOptions): Promise<ReadonlyMap<string, RepoGc>> =>
+  await wholeReports(repoGcParts(parts, options))

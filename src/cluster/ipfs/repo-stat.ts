@@ -1,0 +1,34 @@
+/** The space of the IPFS of all members together. */
+import type { PeerId } from '@libp2p/interface'
+import { within } from '../../async/signals.ts'
+import type { AbortOptions } from '../../component.ts'
+import { errorText } from '../../component.ts'
+import type { RepoStat } from '../../ipfs/ipfs.ts'
+import { answerTimeout } from '../../rpc/rpc.ts'
+import type { PeerContext } from '../components.ts'
+import { isAuthorizationError } from '../errors.ts'
+
+type Parts = Pick<PeerContext, 'self' | 'connector' | 'consensus' | 'rpc' | 'clock' | 'log'>
+
+/** Members that do not tell are left out. */
+export async function repoStat (
+  { self, connector, consensus, rpc, clock, log }: Parts,
+  { signal }: AbortOptions = {}
+): Promise<RepoStat> {
+  const ask = async (peer: PeerId, options: AbortOptions): Promise<RepoStat> =>
+    peer.equals(self) ? await connector.repoStat(options) : await rpc.call(peer, 'IPFSConnector.RepoStat', {}, options)
+  const members = await consensus.peerset.peers()
+  const stats = await Promise.all(members.map(async (peer): Promise<readonly RepoStat[]> => {
+    try {
+      return [await within(clock, answerTimeout, { signal }, async (options) => await ask(peer, options))]
+    } catch (error) {
+      signal?.throwIfAborted()
+      if (!isAuthorizationError(error)) log.error(`${peer.toString()} repo/stat errored:`, errorText(error))
+      return []
+    }
+  }))
+  return stats.flat().reduce(
+    (sum, { repoSize, storageMax }) => ({ repoSize: sum.repoSize + repoSize, storageMax: sum.storageMax + storageMax }),
+    { repoSize: 0n, storageMax: 0n }
+  )
+}

@@ -1,0 +1,321 @@
+/**
+ * Checks that the local IPFS holds every pin allocated to this peer, and that its blocks match their CIDs. The check
+ * fetches nothing. A repair pins what is not pinned, fetches missing blocks and replaces corrupt ones. It never removes
+ * a pin.
+ */
+import type { CID } from 'multiformats/cid'
+import * as raw from 'multiformats/codecs/raw'
+import { backoffTime } from '../../async/backoff.ts'
+import { Channel } from '../../async/bounded-queue.ts'
+import { forEachConcurrently } from '../../async/concurrently.ts'
+import { abortWith, within } from '../../async/signals.ts'
+import type { AbortOptions } from '../../component.ts'
+import { errorText, every } from '../../component.ts'
+import { walkDag } from '../../ipfs/dag/dag-walk.ts'
+import type { Pin } from '../../pin/pin.ts'
+import { isAllocatedTo } from '../../pin/pin.ts'
+import type { TrackerStatus } from '../../pin/status.ts'
+import type { PeerContext } from '../components.ts'
+import { BlockRepair } from './block-repair.ts'
+
+type Parts = Pick<PeerContext, 'self' | 'connector' | 'consensus' | 'tracker' | 'clock'>
+
+export interface VerifyOptions extends AbortOptions {
+  /** Read what is pinned as well: all of it. @default false */
+  readonly full?: boolean | undefined
+  /** @default false */
+  readonly repair?: boolean | undefined
+}
+
+/** A pin that is not as it should be, or was not until now. */
+export interface PinCheck {
+  readonly cid: CID
+  readonly name: string
+  readonly status: TrackerStatus
+  /** Blocks that were not here; there may be more beneath them. Undefined where nobody looked. */
+  readonly missing?: number | undefined
+  /** Blocks whose stored bytes do not match their CID. Undefined if none were found. */
+  readonly corrupt?: number | undefined
+  /** Undefined where nobody tried. */
+  readonly mended?: boolean | undefined
+  readonly error: string
+}
+
+/** Counts so far; once a second, and at the end. */
+export interface VerifyProgress {
+  readonly pins: number
+  readonly checked: number
+  readonly damaged: number
+  readonly mended: number
+  /** Bytes of the blocks that were read. */
+  readonly bytes: number
+}
+
+export type VerifyStep = { readonly pin: PinCheck } | { readonly progress: VerifyProgress }
+
+/** The result of reading the blocks of a pin. */
+interface Damage extends Pick<PinCheck, 'missing' | 'corrupt' | 'error'> {
+  /** One of the bad blocks, if there are any. A block that may have links is preferred. */
+  readonly block?: CID | undefined
+}
+
+/** A pin whose repair is in progress. */
+interface Repair {
+  readonly pin: Pin
+  /** Its status if the repair fails. */
+  readonly status: TrackerStatus
+  readonly damage?: Damage | undefined
+  /** The corrupt blocks for which another peer has supplied a copy. */
+  readonly replaced: readonly CID[]
+}
+
+/** Pins looked at together, and blocks of each. */
+const pinsTogether = 8
+const blocksTogether = 8
+/**
+ * Pins that are waited for together. They are more than are pinned at once, so that pins which nobody has do not hold
+ * back the good news.
+ */
+const outcomesTogether = 64
+/** Ms that a missing block has to come. */
+const blockTimeout = 120_000
+const tick = 1000
+/** What is done, or not this peer's to do. */
+const settled: ReadonlySet<TrackerStatus> = new Set([
+  'remote',
+  'sharded',
+  'unpinned',
+  'unpinning',
+  'unpin_queued',
+  'unpin_error',
+  'undefined'
+])
+
+export async function* verifyPins (
+  parts: Parts,
+  { signal, ...wanted }: VerifyOptions = {}
+): AsyncGenerator<VerifyStep, void> {
+  const left = new AbortController()
+  signal?.throwIfAborted()
+  const part = abortWith(left, signal)
+  const verification = new Verification(parts, wanted, left.signal)
+  const running = verification.run()
+  try {
+    yield* verification.steps
+    signal?.throwIfAborted()
+  } finally {
+    part()
+    left.abort(new Error('nobody reads what is found'))
+    await running
+  }
+}
+
+class Verification {
+  readonly steps = new Channel<VerifyStep>(1000)
+  readonly #parts: Parts
+  readonly #wanted: VerifyOptions
+  readonly #signal: AbortSignal
+  readonly #repairs: Repair[] = []
+  readonly #blocks: BlockRepair
+  #checked = 0
+  #damaged = 0
+  #mended = 0
+  #bytes = 0
+
+  constructor (parts: Parts, wanted: VerifyOptions, signal: AbortSignal) {
+    this.#parts = parts
+    this.#wanted = wanted
+    this.#signal = signal
+    this.#blocks = new BlockRepair(parts.connector, signal)
+  }
+
+  /** Never rejects: what ends it ends the steps. */
+  async run (): Promise<void> {
+    const { clock, connector, consensus: { log: { pinset } } } = this.#parts
+    const done = new AbortController()
+    const part = abortWith(done, this.#signal)
+    const telling = every(clock, tick, async () => {
+      await this.#tell()
+    }, { signal: done.signal, onError: () => {} })
+    try {
+      // An IPFS that does not answer is one error, not one for each pin.
+      await connector.id({ signal: this.#signal })
+      await forEachConcurrently(pinset.pins({ signal: this.#signal }), pinsTogether, async (pin) => {
+        this.#signal.throwIfAborted()
+        await this.#check(pin)
+        this.#checked++
+      })
+      await this.#blocks.flush()
+      this.#signal.throwIfAborted()
+      await forEachConcurrently(this.#repairs, outcomesTogether, async (repair) => {
+        await this.#outcome(repair)
+      })
+      await this.#tell()
+      this.steps.end()
+    } catch (error) {
+      this.steps.end(error)
+    } finally {
+      part()
+      done.abort()
+      await telling
+    }
+  }
+
+  async #tell (): Promise<void> {
+    await this.steps.push({
+      progress: {
+        pins: this.#parts.consensus.log.pinset.count(),
+        checked: this.#checked,
+        damaged: this.#damaged,
+        mended: this.#mended,
+        bytes: this.#bytes
+      }
+    })
+  }
+
+  async #check (pin: Pin): Promise<void> {
+    const { self, connector, tracker } = this.#parts
+    const { full = false, repair = false } = this.#wanted
+    if (!isAllocatedTo(pin, self)) return
+    const found = await tracker.status(pin.cid, { signal: this.#signal })
+    if (settled.has(found.status) || (found.status === 'pinned' && !full)) return
+    if (found.status === 'cluster_error') {
+      this.#damaged++
+      await this.#report(pin, { status: found.status, error: found.error })
+      return
+    }
+    const isRecovering = repair && found.status !== 'pinned'
+    // At once: until it is pinned, a collection may take what is still here.
+    if (isRecovering) await tracker.recover(pin.cid, { signal: this.#signal })
+    // Pinning is a complete repair only if the IPFS checks the blocks by itself.
+    const damage: Damage = isRecovering && connector.markDamaged === undefined ? { error: '' } : await this.#read(pin)
+    if (found.status === 'pinned' && damage.block === undefined) return
+    this.#damaged++
+    const isFailed = await this.#mark(pin, damage)
+    const status = isFailed ? 'pin_error' : found.status
+    const { missing, corrupt } = damage
+    if (!repair) {
+      await this.#report(pin, { status, missing, corrupt, error: damage.error || found.error })
+    } else if (isRecovering && !isFailed && corrupt === undefined) {
+      this.#repairs.push({ pin, status, replaced: [] })
+    } else {
+      try {
+        this.#repairs.push({ pin, status, damage, replaced: await this.#fetch(pin) })
+      } catch (error) {
+        this.#signal.throwIfAborted()
+        await this.#report(pin, { status, missing, corrupt, mended: false, error: errorText(error) })
+      }
+    }
+  }
+
+  /** Reports damage to an IPFS that does not notice it. Returns true if that turns its pin into a `pin_error`. */
+  async #mark (pin: Pin, { block, corrupt }: Damage): Promise<boolean> {
+    const { connector, tracker, consensus: { log: { pinset } } } = this.#parts
+    if (block === undefined || connector.markDamaged === undefined) return false
+    const isHeld = await connector.pinStatus(pin, { signal: this.#signal }) !== 'unpinned'
+    // The pin may have been changed or removed while its blocks were read.
+    const current = await pinset.get(pin.cid, { signal: this.#signal })
+    if (current === undefined || (!isHeld && corrupt === undefined)) return false
+    connector.markDamaged(pin.cid, block)
+    if (isHeld) tracker.track(current)
+    return isHeld
+  }
+
+  async #report ({ cid, name }: Pin, found: Omit<PinCheck, 'cid' | 'name'>): Promise<void> {
+    if (found.mended === true) this.#mended++
+    await this.steps.push({ pin: { cid, name, ...found } })
+  }
+
+  /** Waits until the tracker has pinned it, or has not been able to. */
+  async #outcome ({ pin, status: failed, damage, replaced }: Repair): Promise<void> {
+    const { clock, connector, tracker } = this.#parts
+    const counts = { missing: damage?.missing, corrupt: damage?.corrupt }
+    const failure = this.#blocks.failure(replaced)
+    if (failure !== undefined) {
+      await this.#report(pin, { ...counts, status: failed, mended: false, error: failure })
+      return
+    }
+    if (damage !== undefined) {
+      connector.markDamaged?.(pin.cid, undefined)
+      await tracker.recover(pin.cid, { signal: this.#signal })
+    }
+    for (let looks = 1;; looks++) {
+      const { status, error } = await tracker.status(pin.cid, { signal: this.#signal })
+      if (status !== 'pinning' && status !== 'pin_queued') {
+        // Somebody may have unpinned it meanwhile.
+        await this.#report(pin, { ...counts, status, mended: status === 'pinned' || settled.has(status), error })
+        return
+      }
+      await clock.sleep(backoffTime(looks, 50, tick), { signal: this.#signal })
+    }
+  }
+
+  /** Returns the local block, or the error if it is corrupt or unreadable. Rejects if the IPFS is unreachable. */
+  async #local (cid: CID, options: AbortOptions): Promise<Uint8Array | Error | undefined> {
+    try {
+      return await this.#parts.connector.blockGetLocal(cid, options)
+    } catch (error) {
+      if (error instanceof Error && (isCorrupt(error) || ['IpfsError', 'DecodeError'].includes(error.name))) {
+        return error
+      }
+      throw error
+    }
+  }
+
+  /** Reads every block of the pin. An unreadable block counts as missing. */
+  async #read ({ cid: root, maxDepth }: Pin): Promise<Damage> {
+    let missing = 0
+    let corrupt: number | undefined
+    let error = ''
+    let block: CID | undefined
+    await walkDag(root, async (cid, options) => {
+      const local = await this.#local(cid, options)
+      if (local instanceof Uint8Array) {
+        this.#bytes += local.length
+        return local
+      }
+      if (isCorrupt(local)) corrupt = (corrupt ?? 0) + 1
+      else missing++
+      error ||= local?.message ?? ''
+      if (block === undefined || block.code === raw.code) block = cid
+      return undefined
+    }, { maxDepth, signal: this.#signal, concurrency: blocksTogether, ignoreBroken: true })
+    return { missing, corrupt, error, block }
+  }
+
+  /** Stores the missing blocks of a pin, and queues copies of the corrupt ones, whose CIDs it returns. */
+  async #fetch ({ cid: root, maxDepth }: Pin): Promise<readonly CID[]> {
+    const { connector, clock } = this.#parts
+    const replaced: CID[] = []
+    await walkDag(root, async (cid, options) => {
+      const local = await this.#local(cid, options)
+      if (local instanceof Uint8Array) return local
+      // Putting does not overwrite an unreadable block, and it may be intact.
+      if (local !== undefined && !isCorrupt(local)) throw local
+      const bytes = await within(clock, blockTimeout, options, async (abort) => await connector.blockGet(cid, abort))
+        .catch((cause: unknown) => {
+          if (!isCorrupt(cause)) throw cause
+          throw new Error(
+            `block ${cid} is corrupt, and no peer supplied a copy: repair again when a pinswarm peer that has it is online`,
+            { cause }
+          )
+        })
+      if (local === undefined) {
+        // What comes from members has not been stored by being read.
+        for await (const _ of connector.blockPutStream(
+          (async function* () {
+            yield { cid, bytes }
+          })(),
+          options
+        )) { /* until it is */ }
+      } else {
+        replaced.push(cid)
+        await this.#blocks.add({ cid, bytes })
+      }
+      return bytes
+    }, { maxDepth, signal: this.#signal, concurrency: blocksTogether, ignoreBroken: true })
+    return replaced
+  }
+}
+
+const isCorrupt = (error: unknown): boolean => error instanceof Error && error.name === 'CorruptBlockError'

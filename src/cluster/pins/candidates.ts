@@ -1,0 +1,60 @@
+/** Why each peer may hold a pin or not: told where too few can. */
+import type { PeerId } from '@libp2p/interface'
+import type { AllocationRequest, Allocator } from '../../allocator/allocator.ts'
+import type { Candidates } from '../../errors.ts'
+import type { Monitor } from '../../monitor/monitor.ts'
+
+interface Parts {
+  readonly monitor: Pick<Monitor, 'newest' | 'latestValid' | 'latestPing'>
+  readonly allocator: Pick<Allocator, 'metricNames'>
+}
+
+/** Peers that are named for one reason; the others are counted. */
+const maxNamed = 20
+
+/**
+ * Why each known peer, and each one that the request names, cannot take the pin. `unfit`: what the settings have
+ * against a peer.
+ */
+export function candidatesFor (
+  { monitor, allocator }: Parts,
+  { current, priority, blacklist, metrics }: AllocationRequest,
+  unfit: (peer: PeerId) => string | undefined
+): readonly Candidates[] {
+  const idsOf = (peers: readonly PeerId[]): ReadonlySet<string> => new Set(peers.map(String))
+  const known = new Map<string, { readonly peer: PeerId, readonly names: Set<string> }>(
+    [...priority, ...current].map((peer) => [peer.toString(), { peer, names: new Set() }])
+  )
+  for (const { peer, name } of monitor.newest()) {
+    const id = peer.toString()
+    const entry = known.get(id) ?? { peer, names: new Set() }
+    entry.names.add(name)
+    known.set(id, entry)
+  }
+  const [gone, holding, alive] = [
+    idsOf(blacklist),
+    idsOf(current),
+    idsOf(monitor.latestValid('ping').map(({ peer }) => peer))
+  ]
+  const measured = allocator.metricNames.map((name) =>
+    [name, idsOf((metrics.get(name) ?? []).map(({ peer }) => peer))] as const
+  )
+
+  const reasonOf = (id: string, peer: PeerId, names: ReadonlySet<string>): string => {
+    if (gone.has(id)) return 'gone, or being removed'
+    const [missing] = measured.find(([, valid]) => !valid.has(id)) ?? []
+    if (missing === undefined) return unfit(peer) ?? (holding.has(id) ? 'holds it already' : 'can hold it')
+    if (!alive.has(id)) return names.size === 0 ? 'unknown here' : 'not heard of any more'
+    if (missing === 'freespace') return 'no free space, or its IPFS does not answer'
+    return names.has(missing) ? `metric ${missing} has expired` : `no metric ${missing}`
+  }
+  const byReason = Map.groupBy(known, ([id, { peer, names }]) => reasonOf(id, peer, names))
+  return [...byReason].map(([reason, peers]) => ({
+    reason,
+    count: peers.length,
+    peers: peers.slice(0, maxNamed).map(([id, { peer }]) => ({
+      id,
+      peername: monitor.latestPing(peer)?.peerName ?? ''
+    }))
+  }))
+}

@@ -1,0 +1,286 @@
+/** The way of a pin into the pinset, and out of it. */
+import * as dagCbor from '@ipld/dag-cbor'
+import type { PeerId } from '@libp2p/interface'
+import { CID } from 'multiformats/cid'
+import type { AddedPinOptions } from '../../adder/adder.ts'
+import type { AllocationRequest } from '../../allocator/allocator.ts'
+import type { AbortOptions, Logger } from '../../component.ts'
+import { errorText } from '../../component.ts'
+import type { ChangeOptions } from '../../consensus/consensus.ts'
+import {
+  candidatesIn,
+  candidatesText,
+  FollowerModeError,
+  InsufficientAllocationsError,
+  InvalidValueError,
+  PinNotFoundError,
+  PinRefusedError
+} from '../../errors.ts'
+import { limitedLog } from '../../observations/rate-limited-log.ts'
+import type { Pin, PinOptions } from '../../pin/pin.ts'
+import { isEverywhere, pinWith } from '../../pin/pin.ts'
+import type { PeerContext } from '../components.ts'
+import { candidatesFor } from './candidates.ts'
+import { NoDestinationsError, requireCopies } from './copies.ts'
+import { preparePin } from './pin-rules.ts'
+
+type Parts = Pick<
+  PeerContext,
+  'self' | 'options' | 'consensus' | 'monitor' | 'allocator' | 'connector' | 'clock' | 'log'
+>
+
+/** Pins, updates, unpins and allocates. */
+export class PinPipeline {
+  readonly #parts: Parts
+  /** For what users can cause. */
+  readonly #told: Logger
+
+  constructor (parts: Parts) {
+    this.#parts = parts
+    this.#told = limitedLog(parts.log, parts.clock.now)
+  }
+
+  /** Pins, or updates what `pinUpdate` names. */
+  async pin (cid: CID, options: Partial<PinOptions> = {}, abort: AbortOptions = {}): Promise<Pin> {
+    const pin = pinWith(cid, options)
+    if (pin.pinUpdate === undefined || pin.pinUpdate.equals(cid)) return await this.submit(pin, abort)
+    return await this.#update(pin, pin.pinUpdate, abort)
+  }
+
+  async pinPath (path: string, options?: Partial<PinOptions>, abort?: AbortOptions): Promise<Pin> {
+    return await this.pin(await this.#resolve(path, abort), options, abort)
+  }
+
+  /** Checks, allocates (unless allocations are preset) and commits a pin of any type. */
+  async submit (requested: Pin, { delivery, onCommitted, ...abort }: AddedPinOptions = {}): Promise<Pin> {
+    this.#refuseFollower()
+    const existing = await this.#parts.consensus.log.pinset.get(requested.cid, abort)
+    const pin = await this.#commit(this.#prepare(requested, existing), existing, abort)
+    onCommitted?.(pin)
+    if (delivery !== undefined) requireCopies(pin, delivery, (peer) => this.#nameOf(peer))
+    return pin
+  }
+
+  #nameOf (peer: PeerId): string {
+    const { peerName = '' } = this.#parts.monitor.latestPing(peer) ?? {}
+    return peerName === '' ? peer.toString() : `${peerName} (${peer.toString()})`
+  }
+
+  /** Returns the pin with holders other than `lost`, without committing it. Undefined if no change is needed. */
+  reallocate (existing: Pin, lost: readonly PeerId[]): Pin | undefined {
+    this.#refuseFollower()
+    const prepared = this.#prepare({ ...existing, allocations: [] }, existing)
+    const allocations = this.#allocate(prepared, existing, lost)
+    if (samePeers(allocations, existing.allocations)) return undefined
+    return { ...prepared, allocations, timestamp: this.#parts.clock.now() }
+  }
+
+  /** Where the blocks of a pin to come should go: its allocations, or every peer that is alive. */
+  async allocate (requested: Pin, abort: AbortOptions = {}): Promise<readonly PeerId[]> {
+    this.#refuseFollower()
+    const existing = await this.#parts.consensus.log.pinset.get(requested.cid, abort)
+    return this.#destinations(this.#prepare(requested, existing), existing)
+  }
+
+  /** The same for content whose CID is not known yet. */
+  allocateNew (options: Partial<PinOptions>): readonly PeerId[] {
+    this.#refuseFollower()
+    return this.#destinations(this.#prepare(pinWith(unknownCid, options), undefined), undefined)
+  }
+
+  async unpin (cid: CID, { unlessChanged, ...abort }: ChangeOptions = {}): Promise<Pin> {
+    this.#refuseFollower()
+    const { log } = this.#parts.consensus
+    const pin = await this.#existing(cid, abort)
+    switch (pin.type) {
+      case 'pin':
+        break
+      case 'meta-pin':
+        // From here on it cannot be aborted: a root without its shards would look pinned.
+        for (const part of await this.#partsOf(pin, abort)) await log.delete(part)
+        await log.delete(cid, { unlessChanged })
+        return pin
+      case 'shard-pin':
+        throw new PinRefusedError('cannot unpin a shard directly. Unpin content root CID instead')
+      case 'clusterdag-pin':
+        throw new PinRefusedError('cannot unpin a Cluster DAG directly. Unpin content root CID instead')
+      case 'bad-type':
+        throw new PinRefusedError('unrecognized pin type')
+    }
+    await log.delete(cid, { ...abort, unlessChanged })
+    return pin
+  }
+
+  async unpinPath (path: string, abort?: AbortOptions): Promise<Pin> {
+    return await this.unpin(await this.#resolve(path, abort), abort)
+  }
+
+  /** With Raft, a pin that another member has just acknowledged may be on its way here. */
+  async #existing (cid: CID, abort: AbortOptions): Promise<Pin> {
+    const { log } = this.#parts.consensus
+    let pin = await log.pinset.get(cid, abort)
+    if (pin === undefined && await log.confirm?.(abort) !== undefined) pin = await log.pinset.get(cid, abort)
+    if (pin === undefined) throw new PinNotFoundError()
+    return pin
+  }
+
+  /** The new pin is a copy of the old one; nothing is allocated, and the old one stays. */
+  async #update (requested: Pin, from: CID, abort: AbortOptions): Promise<Pin> {
+    this.#refuseFollower()
+    const { consensus: { log }, clock } = this.#parts
+    const existing = await this.#existing(from, abort)
+    if (existing.type !== 'pin') throw new PinRefusedError('this pin type cannot be updated')
+    const now = clock.now()
+    const pin: Pin = {
+      ...existing,
+      cid: requested.cid,
+      pinUpdate: from,
+      timestamp: now,
+      name: requested.name === '' ? existing.name : requested.name,
+      expireAt: requested.expireAt !== undefined && requested.expireAt > now ? requested.expireAt : existing.expireAt
+    }
+    await log.put(pin, abort)
+    return pin
+  }
+
+  async #commit (prepared: Pin, existing: Pin | undefined, abort: AbortOptions): Promise<Pin> {
+    const { consensus: { log }, clock } = this.#parts
+    const preset = prepared.type === 'meta-pin' || prepared.allocations.length > 0
+    const allocations = preset ? prepared.allocations : this.#place(prepared, existing)
+    const pin: Pin = { ...prepared, allocations, timestamp: clock.now() }
+    await log.put(pin, abort)
+    if (pin.type === 'meta-pin' && existing?.reference !== undefined) await this.#dropParts(existing, pin, abort)
+    this.#parts.log.debug(
+      'pinned',
+      pin.cid.toString(),
+      allocations.length === 0 ? 'everywhere' : allocations.map(String)
+    )
+    return pin
+  }
+
+  #prepare (requested: Pin, existing: Pin | undefined): Pin {
+    return preparePin(requested, existing, this.#parts.options, this.#parts.clock.now())
+  }
+
+  #destinations (pin: Pin, existing: Pin | undefined): readonly PeerId[] {
+    if (!isEverywhere(pin)) return this.#place(pin, existing)
+    // Tabs fetch by themselves what they keep. The tab that adds keeps its own blocks.
+    const { monitor, self } = this.#parts
+    const alive = monitor.latestValid('ping').map(({ peer }) => peer).filter((peer) =>
+      peer.equals(self) || !this.#isLight(peer)
+    )
+    if (alive.length === 0) {
+      throw new NoDestinationsError(`${this.#nameOf(self)}: it is not ready, since its IPFS has not answered`)
+    }
+    return alive
+  }
+
+  /** Allocates what somebody asks for; who asked is told to see the log. */
+  #place (pin: Pin, existing: Pin | undefined): readonly PeerId[] {
+    try {
+      return this.#allocate(pin, existing, [])
+    } catch (error) {
+      const candidates = candidatesIn(error)
+      if (candidates !== undefined) {
+        this.#told.warn(
+          `${pin.name === '' ? pin.cid.toString() : JSON.stringify(pin.name)}: ${errorText(error)}`,
+          candidatesText(candidates)
+        )
+      }
+      throw error
+    }
+  }
+
+  #allocate (pin: Pin, existing: Pin | undefined, blacklist: readonly PeerId[]): readonly PeerId[] {
+    const { allocator, monitor, options: { allowLightPeers } } = this.#parts
+    const unwanted = isEverywhere(pin) || allowLightPeers
+      ? undefined
+      : pin.userAllocations.find((peer) => this.#isLight(peer))
+    if (unwanted !== undefined) {
+      throw new PinRefusedError(
+        `${unwanted.toString()} is a light peer (a browser tab), which may be gone at any moment: it is given pins only where cluster.allow_light_peers is true`
+      )
+    }
+    const request: AllocationRequest = {
+      replicationFactorMin: pin.replicationFactorMin,
+      replicationFactorMax: pin.replicationFactorMax,
+      current: existing?.allocations ?? [],
+      priority: pin.userAllocations,
+      blacklist,
+      metrics: new Map(allocator.metricNames.map((name) => [name, monitor.latestValid(name)])),
+      eligible: (peer) => this.#unfit(peer) === undefined
+    }
+    try {
+      return allocator.allocate(request)
+    } catch (error) {
+      if (!(error instanceof Error) || error.name !== 'InsufficientAllocationsError') throw error
+      const { needed, wanted, available } = error as InsufficientAllocationsError
+      throw new InsufficientAllocationsError(
+        needed,
+        wanted,
+        available,
+        candidatesFor(this.#parts, request, (peer) => this.#unfit(peer))
+      )
+    }
+  }
+
+  /** What the settings here have against a peer as a holder. */
+  #unfit (peer: PeerId): string | undefined {
+    const { consensus: { trust }, options: { pinOnlyOnTrustedPeers, pinOnlyOnUntrustedPeers, allowLightPeers } } =
+      this.#parts
+    if (!allowLightPeers && this.#isLight(peer)) return 'light peer (a browser tab)'
+    if (pinOnlyOnTrustedPeers && !trust.isTrusted(peer)) return 'not trusted'
+    return pinOnlyOnUntrustedPeers && trust.isTrusted(peer) ? 'trusted' : undefined
+  }
+
+  /** Refuses the same root in other shards, because nothing would ever remove the old ones. */
+  async #dropParts (before: Pin, now: Pin, abort: AbortOptions): Promise<void> {
+    if (before.reference === undefined || now.reference?.equals(before.reference) === true) return
+    try {
+      const kept = await this.#partsOf(now, abort)
+      for (const part of await this.#partsOf(before, abort)) {
+        if (!kept.some((other) => other.equals(part))) await this.#parts.consensus.log.delete(part)
+      }
+    } catch (error) {
+      this.#parts.log.warn(`the former shards of ${now.cid.toString()} stay pinned:`, errorText(error))
+    }
+  }
+
+  /** Shards and cluster DAG below a meta pin, in the order they are to go. */
+  async #partsOf (meta: Pin, abort: AbortOptions): Promise<readonly CID[]> {
+    if (meta.reference === undefined) throw new PinRefusedError('metaPin.Reference is unset')
+    const clusterDag = await this.#parts.consensus.log.pinset.get(meta.reference, abort)
+    if (clusterDag === undefined) {
+      throw new PinRefusedError(
+        'could not get clusterDAG pin from state. Malformed pin?: pin is not part of the pinset'
+      )
+    }
+    const node: unknown = dagCbor.decode(await this.#parts.connector.blockGet(clusterDag.cid, abort))
+    const links = typeof node === 'object' && node !== null ? Object.values(node) : []
+    return [...links.flatMap((link) => CID.asCID(link) ?? []), clusterDag.cid]
+  }
+
+  async #resolve (path: string, abort?: AbortOptions): Promise<CID> {
+    const [, plain] = /^\/ip(?:fs|ld)\/([^/]+)\/?$/.exec(path) ?? []
+    if (plain === undefined) return await this.#parts.connector.resolve(path, abort)
+    try {
+      return CID.parse(plain)
+    } catch (error) {
+      throw new InvalidValueError('path', errorText(error), { cause: error })
+    }
+  }
+
+  #isLight (peer: PeerId): boolean {
+    return this.#parts.monitor.latestPing(peer)?.light === true
+  }
+
+  #refuseFollower (): void {
+    if (this.#parts.options.followerMode) throw new FollowerModeError()
+  }
+}
+
+/** Stands for content that is still being added. */
+const unknownCid = CID.parse('bafkqaaa')
+
+const samePeers = (one: readonly PeerId[], other: readonly PeerId[]): boolean =>
+  one.length === other.length && one.every((peer) => other.some((candidate) => candidate.equals(peer)))

@@ -1,0 +1,26 @@
+/** Takes a member out of the cluster for good. */
+import type { PeerId } from '@libp2p/interface'
+import type { RemoveOptions } from '../cluster.ts'
+import type { PeerContext } from '../components.ts'
+import type { Members } from '../members/members.ts'
+import type { Repinner } from './repin.ts'
+
+export interface RemovalParts {
+  readonly context: PeerContext
+  readonly members: Members
+  readonly repinner: Repinner
+}
+
+export async function removePeer (
+  { context: { consensus, options: { followerMode } }, members, repinner }: RemovalParts,
+  peer: PeerId,
+  { force = false, ...options }: RemoveOptions = {}
+): Promise<void> {
+  const check = force ? undefined : consensus.peerset.checkRemoval
+  await check?.(peer, options)
+  if (!followerMode) await repinner.vacate(peer, options)
+  // Moving the pins can take long, and another voter may have failed meanwhile.
+  await check?.(peer, options)
+  // With the CRDT, who is silent is removed by being forgotten.
+  if (consensus.name === 'raft' || !await members.forget(peer, options)) await consensus.peerset.remove(peer, options)
+}

@@ -1,0 +1,95 @@
+/** Queries the holders of a pin to find out which of them have its content. */
+import type { PeerId } from '@libp2p/interface'
+import type { CID } from 'multiformats/cid'
+import { within } from '../../async/signals.ts'
+import { LruMap } from '../../collections/bounded-map.ts'
+import type { AbortOptions } from '../../component.ts'
+import { errorText, timeSince } from '../../component.ts'
+import type { Pin } from '../../pin/pin.ts'
+import { answerTimeout } from '../../rpc/rpc.ts'
+import type { PeerContext } from '../components.ts'
+import { isAuthorizationError } from '../errors.ts'
+
+type Components = Pick<PeerContext, 'monitor' | 'rpc' | 'clock' | 'log'>
+
+/** A holder's response, or the reason why there is none. */
+type Replica = { readonly pinned: boolean } | { readonly unknown: string }
+
+/** Milliseconds in which a peer whose request failed is not queried again. Thousands of pins may have moved there. */
+const failureBackoff = 60_000
+const maxPeers = 4096
+
+export class ReplicaCheck {
+  readonly #components: Components
+  readonly #failures = new LruMap<string, { readonly at: number, readonly unknown: string }>(maxPeers)
+  /** Peers without `PinTracker.Holds`: the Go implementation, and pinswarm up to 0.2.0. */
+  readonly #legacy = new LruMap<string, true>(maxPeers)
+
+  constructor (components: Components) {
+    this.#components = components
+  }
+
+  /**
+   * Returns why a former holder must keep its copy, or undefined once the minimum number of holders report `pinned`.
+   * A holder that is offline, fails or refuses the request does not count.
+   */
+  async reasonToRetain ({ cid, allocations, replicationFactorMin }: Pin, options: AbortOptions): Promise<
+    string | undefined
+  > {
+    const needed = Math.max(1, replicationFactorMin)
+    const problems: string[] = []
+    let confirmed = 0
+    for (const peer of allocations) {
+      const replica = await this.#query(peer, cid, options)
+      if ('unknown' in replica) problems.push(`${peer.toString()} ${replica.unknown}`)
+      else if (!replica.pinned) problems.push(`${peer.toString()} has not pinned it`)
+      else if (++confirmed >= needed) return undefined
+    }
+    return [`retained: ${confirmed} of ${needed} replicas confirmed`, ...problems].join('; ')
+  }
+
+  /**
+   * Returns whether a pin can be moved to other peers without risk: a holder has the content, or all holders respond
+   * that they do not have it.
+   */
+  async canReallocate ({ cid, allocations }: Pin, options: AbortOptions): Promise<boolean> {
+    const replicas = await Promise.all(allocations.map(async (peer) => await this.#query(peer, cid, options)))
+    return replicas.some((replica) => 'pinned' in replica && replica.pinned)
+      || replicas.every((replica) => 'pinned' in replica)
+  }
+
+  async #query (peer: PeerId, cid: CID, options: AbortOptions): Promise<Replica> {
+    const { monitor, clock, log } = this.#components
+    const key = peer.toString()
+    if (!monitor.latestValid('ping').some((ping) => ping.peer.equals(peer))) return { unknown: 'is offline' }
+    if (monitor.latestPing(peer)?.light === true) return { unknown: 'is a browser tab' }
+    const failure = this.#failures.get(key)
+    if (failure !== undefined && timeSince(clock, failure.at) < failureBackoff) return failure
+    try {
+      return {
+        pinned: await within(clock, answerTimeout, options, async (abort) => await this.#holds(peer, cid, abort))
+      }
+    } catch (error) {
+      options.signal?.throwIfAborted()
+      log.debug('status request for %s to %s failed: %s', cid, peer, errorText(error))
+      const unknown = isAuthorizationError(error) ? 'refuses status requests from this peer' : 'does not respond'
+      this.#failures.set(key, { at: clock.now(), unknown })
+      // The peer may have been upgraded by the next attempt.
+      this.#legacy.delete(key)
+      return { unknown }
+    }
+  }
+
+  async #holds (peer: PeerId, cid: CID, options: AbortOptions): Promise<boolean> {
+    const { rpc } = this.#components
+    if (this.#legacy.get(peer.toString()) === undefined) {
+      try {
+        return await rpc.call(peer, 'PinTracker.Holds', cid, options)
+      } catch (error) {
+        if (!(error instanceof Error && error.name === 'RpcError')) throw error
+        this.#legacy.set(peer.toString(), true)
+      }
+    }
+    return (await rpc.call(peer, 'PinTracker.Status', cid, options)).status === 'pinned'
+  }
+}

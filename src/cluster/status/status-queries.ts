@@ -1,0 +1,180 @@
+/** Asks members about single pins. */
+import type { PeerId } from '@libp2p/interface'
+import type { CID } from 'multiformats/cid'
+import { inOrder } from '../../async/map-in-batches.ts'
+import { within } from '../../async/signals.ts'
+import type { AbortOptions } from '../../component.ts'
+import { errorText } from '../../component.ts'
+import { RpcError } from '../../errors.ts'
+import type { GlobalPinInfo, PinInfo } from '../../pin/pin-info.ts'
+import type { Pin } from '../../pin/pin.ts'
+import { isEverywhere } from '../../pin/pin.ts'
+import { answerTimeout } from '../../rpc/rpc.ts'
+import type { PeerContext } from '../components.ts'
+import { isAuthorizationError } from '../errors.ts'
+import type { MemberVersions } from '../members/versions.ts'
+import { toldFailures } from './light-peer-filter.ts'
+import { GlobalInfoBuilder, standInInfo } from './pin-infos.ts'
+
+type Parts = Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'tracker' | 'rpc' | 'clock' | 'log'>
+type Question = 'PinTracker.Status' | 'PinTracker.Recover'
+interface Asked {
+  readonly cid: CID
+  readonly pin: Pin | undefined
+}
+/** The answers of a peer about pins that it should hold, by CID, or why there are none. */
+type Answer = { readonly infos: ReadonlyMap<CID, PinInfo> } | { readonly error: unknown }
+/** Why peers did not answer, by ID. They are not asked again for the same listing. */
+export type LostPeers = Map<string, unknown>
+
+const has = (peers: readonly PeerId[], peer: PeerId): boolean => peers.some((each) => each.equals(peer))
+
+export class Questions {
+  readonly #parts: Parts
+  readonly #versions: MemberVersions
+
+  constructor (parts: Parts, versions: MemberVersions) {
+    this.#parts = parts
+    this.#versions = versions
+  }
+
+  async members (): Promise<readonly PeerId[]> {
+    const { options, self, consensus } = this.#parts
+    return options.followerMode ? [self] : await consensus.peerset.peers()
+  }
+
+  /** What the cluster says of one CID. */
+  async one (question: Question, cid: CID, options: AbortOptions): Promise<GlobalPinInfo> {
+    const asked = await this.#find(cid, options)
+    const members = await this.members()
+    const { pin } = asked
+    const others = pin?.allocations.filter((peer) => !has(members, peer) && this.#isHeldBy(pin, peer, members)) ?? []
+    const answers = await this.#askAll(question, [asked], members, [...members, ...others], options)
+    return this.#join(asked, members, answers)
+  }
+
+  /** The same of several, for a listing: only members are in its lines. */
+  async many (cids: readonly CID[], options: AbortOptions, lost: LostPeers): Promise<readonly GlobalPinInfo[]> {
+    const all = await Promise.all(cids.map(async (cid) => await this.#find(cid, options)))
+    const members = await this.members()
+    const answers = await this.#askAll('PinTracker.Status', all, members, members, options, lost)
+    return all.map((asked) => this.#join(asked, members, answers))
+  }
+
+  async #find (cid: CID, options: AbortOptions): Promise<Asked> {
+    return { cid, pin: await this.#parts.consensus.log.pinset.get(cid, options) }
+  }
+
+  #isHeldBy (pin: Pin, peer: PeerId, members: readonly PeerId[]): boolean {
+    // A meta pin has no allocations: it is sharded wherever it is asked for.
+    return isEverywhere(pin) || pin.type === 'meta-pin' || this.#parts.options.followerMode
+      ? has(members, peer)
+      : has(pin.allocations, peer)
+  }
+
+  /** Peers that should hold a pin are asked. The status on the others is known from here. */
+  async #askAll (
+    question: Question,
+    all: readonly Asked[],
+    members: readonly PeerId[],
+    peers: readonly PeerId[],
+    options: AbortOptions,
+    lost?: LostPeers
+  ): Promise<ReadonlyArray<readonly [PeerId, Answer]>> {
+    const answers = await Promise.all(peers.map(async (peer) => {
+      const held = all.flatMap(({ cid, pin }) => pin !== undefined && this.#isHeldBy(pin, peer, members) ? [cid] : [])
+      return [
+        peer,
+        held.length === 0 ? { infos: new Map() } : await this.#ask(question, peer, held, options, lost)
+      ] as const
+    }))
+    options.signal?.throwIfAborted()
+    return answers
+  }
+
+  #join (
+    { cid, pin }: Asked,
+    members: readonly PeerId[],
+    answers: ReadonlyArray<readonly [PeerId, Answer]>
+  ): GlobalPinInfo {
+    const { monitor, clock } = this.#parts
+    const now = clock.now()
+    const builder = new GlobalInfoBuilder()
+    const standIn = (peer: PeerId, status: 'unpinned' | 'remote' | 'cluster_error', error?: string): void => {
+      builder.add(standInInfo(pin ?? cid, { peer, ping: monitor.latestPing(peer), status, error, now }))
+    }
+    const wasAsked = ([peer]: readonly [PeerId, Answer]): boolean =>
+      pin !== undefined && this.#isHeldBy(pin, peer, members)
+    for (const each of answers) if (!wasAsked(each)) standIn(each[0], pin === undefined ? 'unpinned' : 'remote')
+    const infos: Array<readonly [PeerId, PinInfo['status']]> = []
+    const failed: Array<readonly [PeerId, unknown]> = []
+    for (const [peer, answer] of answers.filter(wasAsked)) {
+      const info = 'infos' in answer ? answer.infos.get(cid) : undefined
+      if (info !== undefined) {
+        infos.push([peer, info.status])
+        builder.add(info)
+      } else if ('error' in answer && !isAuthorizationError(answer.error)) failed.push([peer, answer.error])
+    }
+    for (const [peer, error] of toldFailures(monitor, failed, () => infos)) {
+      standIn(peer, 'cluster_error', errorText(error))
+    }
+    return builder.build(cid, now)
+  }
+
+  async #ask (
+    question: Question,
+    peer: PeerId,
+    cids: readonly CID[],
+    options: AbortOptions,
+    lost: LostPeers = new Map()
+  ): Promise<Answer> {
+    const { clock, log } = this.#parts
+    const name = peer.toString()
+    if (lost.has(name)) return { error: lost.get(name) }
+    try {
+      return {
+        infos: await within(
+          clock,
+          answerTimeout,
+          options,
+          async (limited) => await this.#infos(question, peer, cids, limited)
+        )
+      }
+    } catch (error) {
+      if (options.signal?.aborted !== true && !isAuthorizationError(error)) {
+        log.warn(`${question} failed on ${name}:`, errorText(error))
+      }
+      this.#versions.forget(peer)
+      lost.set(name, error)
+      return { error }
+    }
+  }
+
+  async #infos (
+    question: Question,
+    peer: PeerId,
+    cids: readonly CID[],
+    options: AbortOptions
+  ): Promise<ReadonlyMap<CID, PinInfo>> {
+    const { self, tracker, rpc } = this.#parts
+    const isSelf = peer.equals(self)
+    const one = async (cid: CID): Promise<PinInfo> => {
+      if (!isSelf) return await rpc.call(peer, question, cid, options)
+      return question === 'PinTracker.Status' ? await tracker.status(cid, options) : await tracker.recover(cid, options)
+    }
+    // Go's peers take one CID a call.
+    const isOneCall = cids.length > 1 && !isSelf && await this.#versions.isOurs(peer, options)
+    const infos = new Map<CID, PinInfo>()
+    for await (
+      const info of isOneCall
+        ? rpc.stream(peer, 'PinTracker.StatusMany', cids, options)
+        : inOrder(cids, one)
+    ) {
+      const cid = cids[infos.size]
+      if (cid === undefined) break
+      infos.set(cid, { ...info, cid, peer })
+    }
+    if (infos.size < cids.length) throw new RpcError(`${infos.size} answers about ${cids.length} pins`, 'client')
+    return infos
+  }
+}

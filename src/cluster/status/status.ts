@@ -1,0 +1,264 @@
+/** Status and recovery, of one pin and of all, here and in the whole cluster. */
+import type { PeerId } from '@libp2p/interface'
+import type { CID } from 'multiformats/cid'
+import { anySignal } from '../../async/signals.ts'
+import type { AbortOptions } from '../../component.ts'
+import { errorText } from '../../component.ts'
+import { PinNotFoundError } from '../../errors.ts'
+import { cidKey, keyToCid } from '../../pin/keys.ts'
+import type { GlobalPinInfo, PinInfo } from '../../pin/pin-info.ts'
+import type { PinRange, PinSelection } from '../../pin/selection.ts'
+import { meets } from '../../pin/selection.ts'
+import type { StatusText } from '../../pin/status-text.ts'
+import { globalText, shortText, summaryText } from '../../pin/status-text.ts'
+import type { StatusFilter } from '../../pin/status.ts'
+import type { LocalOptions } from '../cluster.ts'
+import type { PeerContext } from '../components.ts'
+import { MemberVersions } from '../members/versions.ts'
+import { toldFailures } from './light-peer-filter.ts'
+import type { Answers, Keyed, Listing, MergeOptions } from './merge-listings.ts'
+import { mergeListings } from './merge-listings.ts'
+import { GlobalInfoBuilder, globalOf, standInInfo } from './pin-infos.ts'
+import { selectedLines } from './selected-status.ts'
+import type { LostPeers } from './status-queries.ts'
+import { Questions } from './status-queries.ts'
+
+type Parts = Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'tracker' | 'rpc' | 'clock' | 'log'>
+
+/** Items that a member may list, however small our pinset is. */
+const minListed = 100_000
+
+/** Asks trackers, ours and those of the members. */
+export class StatusService {
+  readonly #parts: Parts
+  readonly #versions: MemberVersions
+  readonly #questions: Questions
+
+  constructor (parts: Parts) {
+    this.#parts = parts
+    this.#versions = new MemberVersions(parts)
+    this.#questions = new Questions(parts, this.#versions)
+  }
+
+  async status (cid: CID, { local = false, signal }: LocalOptions = {}): Promise<GlobalPinInfo> {
+    return local
+      ? globalOf(await this.#parts.tracker.status(cid, { signal }))
+      : await this.#questions.one('PinTracker.Status', cid, { signal })
+  }
+
+  async recover (cid: CID, { local = false, signal }: LocalOptions = {}): Promise<GlobalPinInfo> {
+    return local
+      ? globalOf(await this.recoverLocal(cid, { signal }))
+      : await this.#questions.one('PinTracker.Recover', cid, { signal })
+  }
+
+  /** Throws PinNotFoundError for a CID that neither the pinset nor the tracker knows. */
+  async recoverLocal (cid: CID, options?: AbortOptions): Promise<PinInfo> {
+    const info = await this.#parts.tracker.recover(cid, options)
+    if (info.status === 'unpinned' && !await this.#parts.consensus.log.pinset.has(cid, options)) {
+      throw new PinNotFoundError()
+    }
+    return info
+  }
+
+  async *statusAll (filter: StatusFilter, options: LocalOptions = {}): AsyncGenerator<GlobalPinInfo> {
+    const { tracker, rpc } = this.#parts
+    yield* this.#values(
+      (abort) => tracker.statusAll(filter, abort),
+      (peer, abort) => rpc.stream(peer, 'PinTracker.StatusAll', [filter], abort),
+      options
+    )
+  }
+
+  /** The same, or that of some pins, as lines of JSON, without ends, in chunks. */
+  async *statusLines (
+    filter: StatusFilter,
+    { local = false, signal, name, namePrefix, metadata, after, limit }: PinSelection & LocalOptions = {}
+  ): AsyncGenerator<readonly string[]> {
+    const selection = { name, namePrefix, metadata, after, limit }
+    const list = (range: PinRange): AsyncGenerator<readonly string[]> => this.#lines(filter, range, { local, signal })
+    if (Object.values(selection).every((value) => value === undefined)) {
+      yield* list({})
+      return
+    }
+    const lost: LostPeers = new Map()
+    const ask = async (cids: readonly CID[]): Promise<readonly GlobalPinInfo[]> =>
+      local
+        ? await Promise.all(cids.map(async (cid) => await this.status(cid, { local, signal })))
+        : await this.#questions.many(cids, { signal }, lost)
+    yield* selectedLines({ pinset: this.#parts.consensus.log.pinset, ask, list }, filter, { ...selection, signal })
+  }
+
+  async *#lines (
+    filter: StatusFilter,
+    range: PinRange,
+    { local, signal }: LocalOptions
+  ): AsyncGenerator<readonly string[]> {
+    const { self, tracker, rpc } = this.#parts
+    const here = (abort: AbortOptions): AsyncIterable<readonly StatusText[]> =>
+      tracker.statusTexts(filter, { ...range, ...abort })
+    if (local === true) {
+      const peer = self.toString()
+      for await (const chunk of here({ signal })) {
+        yield chunk.map(({ summary, short }) => globalText(summary, [[peer, short]]))
+      }
+      return
+    }
+    const there = (peer: PeerId, abort: AbortOptions): AsyncIterable<readonly StatusText[]> =>
+      textsOf(rpc.chunks(peer, 'PinTracker.StatusAll', [filter], abort), range)
+    yield* this.#listAll(here, there, joinTexts(this.#parts), { signal })
+  }
+
+  async *recoverAll (options: LocalOptions = {}): AsyncGenerator<GlobalPinInfo> {
+    const { tracker, rpc } = this.#parts
+    yield* this.#values(
+      (abort) => tracker.recoverAll(abort),
+      (peer, abort) => rpc.stream(peer, 'Cluster.RecoverAllLocal', [], abort),
+      options
+    )
+  }
+
+  async *#values (
+    here: (options: AbortOptions) => AsyncIterable<PinInfo>,
+    there: (peer: PeerId, options: AbortOptions) => AsyncIterable<PinInfo>,
+    { local = false, signal }: LocalOptions
+  ): AsyncGenerator<GlobalPinInfo> {
+    if (local) {
+      for await (const info of here({ signal })) yield globalOf(info)
+      return
+    }
+    for await (const chunk of this.#listAll(
+      (abort) => singly(here(abort), infoItem),
+      (peer, abort) => singly(there(peer, abort), infoItem),
+      joinInfos(this.#parts),
+      { signal }
+    )) yield* chunk
+  }
+
+  async *#listAll<T extends Keyed, R> (
+    here: (options: AbortOptions) => AsyncIterable<readonly T[]>,
+    there: (peer: PeerId, options: AbortOptions) => AsyncIterable<readonly T[]>,
+    join: MergeOptions<T, R>['join'],
+    options: AbortOptions
+  ): AsyncGenerator<readonly R[]> {
+    const { self, monitor, consensus, log } = this.#parts
+    const members = await this.#questions.members()
+    const ended = new AbortController()
+    const given = anySignal([ended.signal, options.signal])
+    const signals = [given]
+    const lost = new Map(members.map((peer) => [peer.toString(), new AbortController()]))
+    // A member that dies without a word would hold up the listing for ever.
+    const forget = monitor.onAlert((alert) => {
+      if (alert.name === 'ping') lost.get(alert.peer.toString())?.abort(new Error('the peer is gone: its ping expired'))
+    })
+    const limit = Math.max(minListed, 4 * consensus.log.pinset.count())
+    const { synced, known } = consensus.progress()
+    const open = async (peer: PeerId): Promise<Listing<T>> => {
+      if (peer.equals(self)) return { peer, items: here({ signal: given }), sorted: true, limit: Infinity }
+      const gone = lost.get(peer.toString())?.signal
+      const signal = anySignal([given, gone])
+      signals.push(signal)
+      try {
+        const sorted = await this.#versions.isOurs(peer, { signal })
+        // While the pinset is not complete here, its length is no limit. Sorted answers are not kept in memory anyway.
+        return { peer, items: there(peer, { signal }), sorted, limit: sorted && synced < known ? Infinity : limit }
+      } catch (error) {
+        return { peer, items: failed(error), sorted: true, limit }
+      }
+    }
+    try {
+      const listings = await Promise.all(members.map(open))
+      yield* mergeListings(listings, {
+        join,
+        onFailure: (peer, error) => {
+          this.#versions.forget(peer)
+          log.warn(`listing of ${peer.toString()} failed:`, errorText(error))
+        }
+      })
+    } finally {
+      forget()
+      ended.abort(new Error('listing ended'))
+      for (const signal of signals) signal.clear()
+    }
+  }
+}
+
+/** A listing that did not even begin. */
+const failed = (error: unknown): AsyncIterable<never> => ({
+  [Symbol.asyncIterator]: () => ({
+    next: async () => {
+      throw error
+    }
+  })
+})
+
+async function* singly<T> (infos: AsyncIterable<PinInfo>, item: (info: PinInfo) => T): AsyncGenerator<readonly T[]> {
+  for await (const info of infos) yield [item(info)]
+}
+
+interface InfoItem extends Keyed {
+  readonly info: PinInfo
+}
+const infoItem = (info: PinInfo): InfoItem => ({ key: cidKey(info.cid), info })
+const textOf = (info: PinInfo): StatusText => ({
+  key: cidKey(info.cid),
+  summary: summaryText(info),
+  short: shortText(info),
+  isError: info.status === 'cluster_error'
+})
+
+/** Members tell of all their pins, whichever are wanted. */
+async function* textsOf (
+  chunks: AsyncIterable<readonly PinInfo[]>,
+  range: PinRange
+): AsyncGenerator<readonly StatusText[]> {
+  const from = range.after === undefined ? '' : cidKey(range.after)
+  for await (const chunk of chunks) {
+    yield chunk.filter((info) => meets(range, info)).map(textOf).filter(({ key }) => key > from)
+  }
+}
+
+/** The CID that these answers are about. */
+function cidOf (answers: Answers<Keyed>): CID {
+  const [first] = answers
+  if (first === undefined) throw new Error('nothing to join')
+  return keyToCid(first[1].key)
+}
+
+type Named = Pick<PeerContext, 'monitor' | 'clock'>
+
+const standInFor = ({ monitor, clock }: Named, cid: CID, peer: PeerId, error: unknown): PinInfo =>
+  standInInfo(cid, {
+    peer,
+    ping: monitor.latestPing(peer),
+    status: 'cluster_error',
+    error: errorText(error),
+    now: clock.now()
+  })
+
+/** Answers count for the peer that was asked, whatever they say. */
+const joinInfos =
+  (parts: Named) => (answers: Answers<InfoItem>, failures: ReadonlyMap<PeerId, unknown>): GlobalPinInfo => {
+    const cid = cidOf(answers)
+    const builder = new GlobalInfoBuilder()
+    for (const [peer, { info }] of answers) builder.add({ ...info, peer })
+    const told = toldFailures(parts.monitor, failures, () => answers.map(([peer, { info }]) => [peer, info.status]))
+    for (const [peer, error] of told) builder.add(standInFor(parts, cid, peer, error))
+    return builder.build(cid, parts.clock.now())
+  }
+
+/** The same as a line: the last that is not an error describes the pin. */
+const joinTexts = (parts: Named) => (answers: Answers<StatusText>, failures: ReadonlyMap<PeerId, unknown>): string => {
+  const shorts = answers.map(([peer, { short }]) => [peer.toString(), short] as const)
+  const described = answers.findLast(([, { isError }]) => isError !== true) ?? answers[0]
+  if (described === undefined) throw new Error('nothing to join')
+  const told = toldFailures(
+    parts.monitor,
+    failures,
+    () => answers.map(([peer, { short }]) => [peer, /"status":"(\w+)"/.exec(short)?.[1]])
+  )
+  const stoodIn = told.map(([peer, error]) =>
+    [peer.toString(), shortText(standInFor(parts, cidOf(answers), peer, error))] as const
+  )
+  return globalText(described[1].summary, [...shorts, ...stoodIn])
+}

@@ -1,0 +1,10 @@
+/** How far this peer has come with the pinset and its own pins. */
+import type { PeerContext } from '../components.ts'
+import type { SyncState } from '../types.ts'
+
+export const syncState = ({ consensus, tracker }: PeerContext): SyncState => ({
+  ...consensus.progress(),
+  pins: consensus.log.pinset.count(),
+  ...tracker.counts(),
+  oldestQueued: tracker.oldestQueued()
+})

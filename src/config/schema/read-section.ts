@@ -1,0 +1,93 @@
+/** From the JSON of a section to its values. */
+import { errorText } from '../../component.ts'
+import { isObject } from '../../encoding/object-fields.ts'
+import type { Json } from '../json.ts'
+import { Findings } from './diagnostics.ts'
+import type { Field, Fields, Schema, Values } from './schema.ts'
+import { defaultsOf, isSchema, keyOf, match, typeName } from './schema.ts'
+
+/** Whether the value asks for something else than the default does. */
+const isSet = ({ kind, default: usual }: Field<unknown>, value: unknown): boolean =>
+  !(kind.isZero(value) && kind.isZero(usual))
+  && JSON.stringify(kind.encode(value)) !== JSON.stringify(kind.encode(usual))
+
+/** Of a refused value the default, so that reading can go on. */
+function decodeField (field: Field<unknown>, value: Json | undefined, at: string, findings: Findings): unknown {
+  const given = field.secret === true ? undefined : value
+  const refuse = (reason: string): unknown => {
+    findings.refuse(at, reason, given)
+    return field.default
+  }
+  if (value === undefined) {
+    if (field.required === true) return refuse('the key is missing')
+    return 'whenMissing' in field ? field.whenMissing : field.default
+  }
+  let decoded: unknown
+  try {
+    decoded = field.kind.decode(value)
+  } catch (error) {
+    return refuse(errorText(error))
+  }
+  if (field.zeroIsDefault === true && field.kind.isZero(decoded)) return field.default
+  const refused = field.check?.(decoded)
+  if (refused !== undefined) return refuse(refused)
+  const doubt = field.doubt?.(decoded)
+  if (doubt !== undefined) findings.warn(at, doubt, given)
+  if (field.unused !== undefined && isSet(field, decoded)) findings.warn(at, ` has no effect: ${field.unused}`, given)
+  return decoded
+}
+
+/** Values of a section; where one is refused, its default stands in for it. Unknown and unused keys are warned about. */
+export function readSection<F extends Fields> (
+  section: Schema<F>,
+  value: Json,
+  at: string,
+  findings: Findings
+): Values<F> {
+  if (!isObject(value)) {
+    findings.refuse(at, `expected an object, found ${typeName(value)}`)
+    return defaultsOf(section)
+  }
+  const { found, unknown } = match(section.fields, value)
+  // whose value may be a secret under a name that is misspelt
+  for (const key of unknown) findings.warn(`${at}.${key}`, ' is not a known key: ignored, and kept in the file')
+  const before = findings.errors.length
+  const values = Object.fromEntries(
+    Object.entries(section.fields).map(([property, field]) => {
+      const key = `${at}.${keyOf(property)}`
+      const given = found.get(property)
+      return [
+        property,
+        isSchema(field)
+          ? given === undefined ? defaultsOf(field) : readSection(field, given, key, findings)
+          : decodeField(field, given, key, findings)
+      ]
+    })
+  ) as Values<F>
+  // a rule over several keys says nothing true about defaults that stand in
+  const refused = findings.errors.length > before ? undefined : section.check?.(values)
+  if (refused !== undefined) {
+    findings.refuse(`${at}.${refused.key}`, refused.reason, shownValue(section.fields, found, refused.key))
+  }
+  return values
+}
+
+function shownValue (fields: Fields, found: ReadonlyMap<string, Json>, key: string): Json | undefined {
+  const [property, field] = Object.entries(fields).find(([name]) => keyOf(name) === key) ?? []
+  return property === undefined || field === undefined || isSchema(field) || field.secret === true
+    ? undefined
+    : found.get(property)
+}
+
+/** Values of a section. Throws InvalidConfigError naming the dotted key; unknown and unused keys go to `warn`. */
+export function decodeSection<F extends Fields> (
+  section: Schema<F>,
+  value: Json,
+  at: string,
+  warn: (message: string) => void
+): Values<F> {
+  const findings = new Findings()
+  const values = readSection(section, value, at, findings)
+  findings.settle(warn)
+  return values
+}

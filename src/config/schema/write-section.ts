@@ -1,0 +1,27 @@
+/** From the values of a section to its JSON. */
+import { isObject } from '../../encoding/object-fields.ts'
+import type { Json, JsonObject } from '../json.ts'
+import type { Fields, Schema, Values } from './schema.ts'
+import { isSchema, keyOf, match } from './schema.ts'
+
+/** JSON of a section, keys in the order of the schema; keys of `original` that the schema does not know follow. */
+export function encodeSection<F extends Fields> (section: Schema<F>, values: Values<F>, original?: Json): JsonObject {
+  const known = isObject(original) ? original : {}
+  const { found, unknown } = match(section.fields, known)
+  const written: Array<[string, Json]> = []
+  for (const [property, field] of Object.entries(section.fields)) {
+    const value: unknown = values[property]
+    if (isSchema(field)) {
+      written.push([keyOf(property), encodeSection(field, value as Values<Fields>, found.get(property))])
+      continue
+    }
+    const encoded = field.kind.encode(value)
+    if (field.hide === 'when zero' && field.kind.isZero(value)) continue
+    if (field.hide === 'at default' && JSON.stringify(encoded) === JSON.stringify(field.kind.encode(field.default))) {
+      continue
+    }
+    written.push([keyOf(property), encoded])
+  }
+  for (const key of unknown) written.push([key, known[key] ?? null])
+  return Object.fromEntries(written)
+}

@@ -1,0 +1,189 @@
+/** How a peer that starts becomes a voter: it goes on with its log, joins a cluster, or founds one. */
+import type { Multiaddr } from '@multiformats/multiaddr'
+import { within } from '../../async/signals.ts'
+import type { AbortOptions } from '../../component.ts'
+import { errorText, timeSince } from '../../component.ts'
+import type { AddressBook } from '../../transport/transport.ts'
+import { RaftLog } from './core/log.ts'
+import { foundingState, joiningState, majorityOf, sameVoters } from './core/messages.ts'
+import { FoundersMissingError, joinAnew, MembershipError, moveAdvice, pinsText } from './errors.ts'
+import type { LoadedLog } from './log-store.ts'
+import { type Acquaintance, ask, pollVoters, survey, type SurveyParts } from './survey.ts'
+import type { Voter, VoterParts } from './voter.ts'
+
+export interface EntranceParts extends SurveyParts, VoterParts {
+  readonly voter: Voter
+  readonly addressBook?: Pick<AddressBook, 'remember'> | undefined
+}
+
+export class Entrance {
+  readonly #parts: EntranceParts
+  /** There is data that a join has to set aside. */
+  #hasData: boolean
+  /** The data may hold acknowledged pins, so a join may set it aside only after this peer's removal. */
+  #isProtected: boolean
+  /** The readable part of a damaged log. */
+  readonly #damaged: RaftLog | undefined
+
+  /** Runs the stored state at once, unless it is unused and the peer is to join. Throws where it is damaged. */
+  constructor (parts: EntranceParts, { state, damage }: LoadedLog) {
+    const isToJoin = parts.options.joinThrough.length > 0
+    if (damage !== undefined && !isToJoin) throw parts.voter.damagedLog(damage)
+    const log = state && new RaftLog(state, parts.voter.machine.applied)
+    const isMember = state?.isJoining === false && log?.isUnused === false
+    this.#parts = parts
+    this.#hasData = damage !== undefined || (state?.lastIndex ?? 0) > 0
+    this.#isProtected = damage !== undefined || isMember
+    this.#damaged = damage === undefined ? undefined : log
+    if (damage === undefined && state !== undefined && (!isToJoin || isMember || state.isJoining)) {
+      parts.voter.run(state)
+    }
+  }
+
+  /** Tries for as long as a leader may take, and then rejects. For other founders it waits without end. */
+  async enter (abort: AbortOptions): Promise<void> {
+    const { clock, options, voter, told } = this.#parts
+    if (voter.voters.length > 0 && (options.joinThrough.length === 0 || await this.#staysMember(abort))) return
+    // A leader that misses this peer dials it within that time.
+    if (options.joinThrough.length === 0) await clock.sleep(options.heartbeatTimeout, abort)
+    for (let begin = clock.now();; await clock.sleep(options.heartbeatTimeout, abort)) {
+      try {
+        return await (options.joinThrough.length > 0 ? this.#joinNamed(abort) : this.#findPlace(abort))
+      } catch (error) {
+        abort.signal?.throwIfAborted()
+        // It has been added, whatever became of the call.
+        if (voter.running?.node.raft.leader !== undefined) return
+        if (error instanceof FoundersMissingError) begin = clock.now()
+        if (timeSince(clock, begin) > options.waitForLeaderTimeout) throw error
+        told.warn('this peer is no member yet:', errorText(error))
+      }
+    }
+  }
+
+  /**
+   * Handles `--bootstrap` at a peer that has a log, as when the flag stays in a unit file. Returns false only if the
+   * voters confirm that the peer was removed. Go empties the log at each such start.
+   */
+  async #staysMember (abort: AbortOptions): Promise<boolean> {
+    const { self, clock, options, voter, told } = this.#parts
+    for (const begin = clock.now();; await clock.sleep(options.heartbeatTimeout, abort)) {
+      const named = await survey(this.#parts, options.joinThrough, abort)
+      const raft = voter.running?.node.raft
+      if (raft !== undefined && raft.leader === undefined) {
+        await this.#connectTo(named.flatMap(({ addresses }) => addresses), abort)
+        this.#isProtected = !(await pollVoters(this.#parts, raft.log, abort)).isRemoved
+        if (!this.#isProtected) return false
+      }
+      if (raft?.leader === undefined && timeSince(clock, begin) <= options.waitForLeaderTimeout) continue
+      const foreign = named.find(({ voters }) => voters.length > 0 && !voters.includes(self))
+      if (foreign !== undefined) told.error(`--bootstrap is ignored: ${this.#otherCluster(foreign)}`)
+      else told.info('--bootstrap is ignored: this peer is already a member of a Raft cluster')
+      return true
+    }
+  }
+
+  #otherCluster ({ peer }: Acquaintance): string {
+    return `${peer.toString()} is in a cluster without this peer, and a majority of this peer's voters has not confirmed a removal. If that peer has lost its data, make it rejoin. If this peer is to move there, it must give up its log. ${
+      moveAdvice(this.#parts.voter.machine.count())
+    }`
+  }
+
+  async #joinNamed (abort: AbortOptions): Promise<void> {
+    const failures: string[] = []
+    for (const address of this.#parts.options.joinThrough) {
+      try {
+        return await this.#join(await ask(this.#parts, address, abort), abort)
+      } catch (error) {
+        failures.push(errorText(error))
+      }
+    }
+    throw new MembershipError(`could not join: ${failures.join('; ')}`)
+  }
+
+  async #connectTo (addresses: readonly Multiaddr[], abort: AbortOptions): Promise<void> {
+    const { transport, clock, options } = this.#parts
+    await within(clock, options.heartbeatTimeout, abort, async (limited) => {
+      await Promise.allSettled(addresses.map(async (address) => await transport.connect(address, limited)))
+    }).catch(() => {})
+  }
+
+  /** A peer without a log may have lost it. It founds a cluster only where nobody counts on it. */
+  async #findPlace (abort: AbortOptions): Promise<void> {
+    const { self, transport, storage, options, voter, log } = this.#parts
+    const standing = voter.running === undefined ? await storage.standing() : 'invited'
+    const others = await survey(this.#parts, [
+      ...options.knownAddresses,
+      ...options.initPeerset,
+      ...transport.connectedPeers()
+    ], abort)
+    const expecting = others.filter(({ voters }) => voters.includes(self))
+    const member = standing === 'invited'
+      ? others.find(({ voters }) => voters.length > 0)
+      : expecting.find(({ term }) => term > 1)
+    if (member !== undefined) return await this.#join(member, abort)
+    if (standing === 'invited') throw new MembershipError('could not join: no member of the cluster answers')
+    if (standing === 'voter') {
+      throw new MembershipError(
+        `this peer was a member of a Raft cluster, and has no log now. To have it join again, ${joinAnew}. If no other member is left, see "Restore raft.old.N" in docs/raft.md. To found an empty cluster, run \`state cleanup\` first`
+      )
+    }
+    const founders = [...new Set([...options.initPeerset.map(String), self])]
+    const other = others.find(({ peer, voters }) =>
+      voters.length > 0 && (voters.includes(self) || founders.includes(peer.toString()))
+      && !sameVoters(voters, founders)
+    )
+    if (other !== undefined) {
+      throw new MembershipError(
+        `${other.peer.toString()} has the voters ${other.voters.join(', ')}, and this peer would begin with ${
+          founders.join(', ')
+        }: consensus.raft.init_peerset must name the same peers everywhere. If this peer is to join there, ${joinAnew}`
+      )
+    }
+    // They could elect nobody yet, and this peer does not know whether it has voted with them before.
+    const silent = founders.filter((id) => id !== self && !others.some(({ peer }) => peer.toString() === id))
+    if (founders.length - silent.length < majorityOf(founders)) throw new FoundersMissingError(silent)
+    log.info(`founding a Raft cluster with the voters ${founders.join(', ')}`)
+    if (founders.length === 1 && options.knownAddresses.length > 0) {
+      log.warn(
+        `this peer is a cluster of its own: with Raft, peer_addresses and peerstore do not make it join other peers. To join them, ${joinAnew}`
+      )
+    }
+    await voter.begin(foundingState(founders))
+  }
+
+  async #join (member: Acquaintance, abort: AbortOptions): Promise<void> {
+    const { peer, voters, addresses } = member
+    const { self, transport, rpc, storage, clock, options, voter, log } = this.#parts
+    if (voters.length === 0) throw new MembershipError(`${peer.toString()} is in no cluster yet`)
+    if (voters.includes(self) && voter.running !== undefined) return
+    const call = async (method: 'Consensus.RmPeer' | 'Cluster.PeerAdd'): Promise<unknown> =>
+      await within(
+        clock,
+        options.networkTimeout + options.waitForLeaderTimeout,
+        abort,
+        async (limited) => await rpc.call(peer, method, transport.peerId, limited)
+      )
+    // The leader has to reach this peer, and may be another one.
+    await this.#connectTo(addresses, abort)
+    if (this.#isProtected && !voters.includes(self)) {
+      const poll = this.#damaged && await pollVoters(this.#parts, this.#damaged, abort)
+      if (poll?.isRemoved !== true) throw new MembershipError(this.#otherCluster(member))
+    }
+    if (voters.includes(self)) {
+      log.warn('the cluster counts on a log that this peer lacks: it is removed, and joins anew')
+    }
+    // Also where the member does not list this peer, since its list may be old. A voter must never forget its log.
+    await call('Consensus.RmPeer')
+    this.#isProtected = false
+    if (this.#hasData) {
+      log.warn(`setting aside the former Raft log, which has ${pinsText(voter.machine.count())}`)
+      await voter.close()
+      await storage.backUp()
+      await voter.open()
+      this.#hasData = false
+    }
+    if (voter.running === undefined) await voter.begin(joiningState)
+    await call('Cluster.PeerAdd')
+    log.info('joined the cluster of', peer.toString())
+  }
+}

@@ -1,0 +1,125 @@
+/** Pins and unpins as the entries of Go's log, and the pinset as Go's snapshot. */
+import { errorText } from '../../../component.ts'
+import type { Field, Schema } from '../../../encoding/msgpack/msgpack.ts'
+import { bytes, decode, encode, int, mapped, str, struct } from '../../../encoding/msgpack/msgpack.ts'
+import { ValueReader } from '../../../encoding/msgpack/value-reader.ts'
+import { DecodeError, PinRefusedError } from '../../../errors.ts'
+import { cidKey } from '../../../pin/keys.ts'
+import { encodePin } from '../../../pin/pin-proto.ts'
+import type { Pin } from '../../../pin/pin.ts'
+import { maxValueBytes } from '../../../replica/replica.ts'
+import { pin as pinSchema, pinFields } from '../../../rpc/types.ts'
+
+export interface Command {
+  readonly pin: Pin
+  readonly key: string
+  /** What the pinset keeps of the pin. Undefined: it is removed. */
+  readonly value: Uint8Array | undefined
+  /** The entry's bytes. */
+  readonly data: Uint8Array
+}
+
+const [pinning, unpinning] = [1, 2]
+const fields = Object.entries(pinFields) as unknown as ReadonlyArray<readonly [keyof Pin, Field<unknown>]>
+
+/**
+ * Go decodes every entry into the struct of the one before. A key that is left out keeps its value, so all are written.
+ * A map keeps its entries unless it is set to nil, so metadata is written twice: as nil, and then as it is.
+ */
+const wholePin: Schema<Pin> = {
+  ...pinSchema,
+  write: (to, pin) => {
+    const hasMetadata = Object.keys(pin.metadata).length > 0
+    to.mapHeader(fields.length + (hasMetadata ? 1 : 0))
+    for (const [name, [key, schema]] of fields) {
+      if (name === 'metadata') {
+        to.str(key)
+        to.nil()
+        if (!hasMetadata) continue
+      }
+      to.str(key)
+      schema.write(to, pin[name])
+    }
+  }
+}
+
+const logOp = struct<{ readonly pin: Pin, readonly type: number }>('LogOp', {
+  pin: ['c', wholePin, 'always'],
+  type: ['p', int]
+})
+
+/** Commands by their bytes, so that a leader need not decode what it has made. */
+const unapplied = new WeakMap<Uint8Array, Command>()
+
+/** Throws PinRefusedError where the pin is too large. The limit is the CRDT's, so that a pinset can move there. */
+export function makeCommand (pin: Pin, action: 'pin' | 'unpin'): Command {
+  const value = action === 'pin' ? encodePin(pin) : undefined
+  if (value !== undefined && value.length > maxValueBytes) {
+    throw new PinRefusedError(
+      `the pin's options take ${value.length} bytes, more than fits into one change of the pinset: the limit is ${maxValueBytes} bytes`
+    )
+  }
+  const data = encode(logOp, { pin, type: action === 'pin' ? pinning : unpinning })
+  return remember({ pin, key: cidKey(pin.cid), value, data })
+}
+
+export function remember (command: Command): Command {
+  unapplied.set(command.data, command)
+  return command
+}
+
+/** Throws DecodeError. */
+export function readCommand (data: Uint8Array): Command {
+  const known = unapplied.get(data)
+  if (known !== undefined) {
+    unapplied.delete(data)
+    return known
+  }
+  const { pin, type } = decode(logOp, data)
+  if (type !== pinning && type !== unpinning) throw new DecodeError(`raft: a command of type ${type}`)
+  try {
+    return { pin, key: cidKey(pin.cid), value: type === pinning ? encodePin(pin) : undefined, data }
+  } catch (cause) {
+    throw new DecodeError(`raft: a pin that cannot be stored: ${errorText(cause)}`, { cause })
+  }
+}
+
+export interface SnapshotItem {
+  readonly key: string
+  readonly value: Uint8Array
+}
+
+const item = struct<SnapshotItem>('snapshot', {
+  key: ['k', mapped(str, (name) => `/${name}`, (key) => key.slice(1)), 'always'],
+  value: ['v', bytes, 'always']
+})
+const maxItemBytes = 16 << 20
+
+const itemRun: Schema<readonly SnapshotItem[]> = {
+  isZero: ({ length }) => length === 0,
+  write: (to, items) => {
+    for (const each of items) item.write(to, each)
+  },
+  read: (from) => {
+    const items = []
+    while (from.remaining > 0) items.push(item.read(from))
+    return items
+  }
+}
+
+export async function* encodeSnapshot (groups: AsyncIterable<readonly SnapshotItem[]>): AsyncGenerator<Uint8Array> {
+  for await (const items of groups) yield encode(itemRun, items)
+}
+
+/** The items in groups, as they arrive. Throws DecodeError. */
+export async function* decodeSnapshot (chunks: AsyncIterable<Uint8Array>): AsyncGenerator<readonly SnapshotItem[]> {
+  const reader = new ValueReader(chunks)
+  for (;;) {
+    const items = []
+    for (let next = await reader.next(maxItemBytes); next !== undefined; next = reader.ready(maxItemBytes)) {
+      items.push(...decode(itemRun, next))
+    }
+    if (items.length === 0) return
+    yield items
+  }
+}

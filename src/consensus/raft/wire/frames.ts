@@ -1,0 +1,229 @@
+/** Requests and answers in the frames of hashicorp/raft: docs/protocol.md. Keys are sorted, and none is left out. */
+import { nilList } from '../../../encoding/go/nil.ts'
+import type { Fields, Schema } from '../../../encoding/msgpack/msgpack.ts'
+import {
+  bool,
+  bytes,
+  decode,
+  encode,
+  encodeAfter,
+  list,
+  mapped,
+  optional,
+  str,
+  struct,
+  uint
+} from '../../../encoding/msgpack/msgpack.ts'
+import { peerIdOfText } from '../../../encoding/parse-address.ts'
+import { DecodeError } from '../../../errors.ts'
+import type { AppendRequest, Entry, Request, Response, SnapshotRequest } from '../core/messages.ts'
+
+export const raftProtocol = '/raft/1.0.0/rpc'
+/** A Go leader limits the number of entries in an append, and not their size. */
+export const maxFrameBytes = 128 << 20
+export const maxVoters = 1000
+
+/** By the byte that a frame begins with. */
+const kinds = ['append', 'vote', 'snapshot', 'timeout-now', 'pre-vote'] as const
+const entryKinds = ['command', 'noop', undefined, undefined, 'barrier', 'configuration'] as const
+const protocolVersion = 3
+/** Go's zero time. The time of an entry feeds nothing but a figure of Go's. */
+const noTime = Uint8Array.of(1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 255, 255)
+
+function goStruct<T extends object> (title: string, fields: { readonly [K in keyof T]: Schema<T[K]> }): Schema<T> {
+  const sorted = Object.entries(fields).sort(([one], [other]) => one < other ? -1 : 1)
+  return struct(
+    title,
+    Object.fromEntries(sorted.map(([key, schema]) => [key, [key, schema, 'always']])) as never as Fields<T>
+  )
+}
+
+const nilable = optional(bytes)
+const header = { Addr: optional(str), ID: optional(str), ProtocolVersion: uint }
+const lastLog = { ...header, Term: uint, LastLogIndex: uint, LastLogTerm: uint }
+
+const server = goStruct('Server', { Address: str, ID: str, Suffrage: uint })
+export const votersSchema: Schema<readonly string[]> = mapped(
+  goStruct('Configuration', { Servers: list(server, maxVoters) }),
+  ({ Servers }): readonly string[] => [...new Set(Servers.map(voterOf))],
+  (voters) => ({ Servers: voters.map((ID) => ({ Address: ID, ID, Suffrage: 0 })) })
+)
+
+function voterOf ({ ID, Suffrage }: { readonly ID: string, readonly Suffrage: number }): string {
+  if (Suffrage !== 0) throw new DecodeError('raft: a member without a vote, which no IPFS Cluster has')
+  try {
+    return peerIdOfText(ID).toString()
+  } catch (cause) {
+    throw new DecodeError('raft: a voter that is no peer ID', { cause })
+  }
+}
+
+/** An entry in Go's terms. */
+export interface LogFields {
+  readonly Index: number
+  readonly Term: number
+  readonly Type: number
+  readonly Data: Uint8Array | undefined
+}
+
+export function entryOf ({ Index: index, Term: term, Type, Data: data = new Uint8Array(0) }: LogFields): Entry {
+  const kind = entryKinds[Type]
+  if (kind === undefined) throw new DecodeError(`raft: an entry of type ${Type}`)
+  if (kind === 'configuration') return { index, term, kind, voters: decode(votersSchema, data) }
+  return kind === 'command' ? { index, term, kind, data } : { index, term, kind }
+}
+
+function dataOf (entry: Entry): Uint8Array | undefined {
+  if (entry.kind === 'configuration') return encode(votersSchema, entry.voters)
+  return entry.kind === 'command' ? entry.data : undefined
+}
+
+export const fieldsOf = (entry: Entry): LogFields => ({
+  Index: entry.index,
+  Term: entry.term,
+  Type: entryKinds.indexOf(entry.kind),
+  Data: dataOf(entry)
+})
+
+const log = goStruct('Log', {
+  AppendedAt: bytes,
+  Data: nilable,
+  Extensions: nilable,
+  Index: uint,
+  Term: uint,
+  Type: uint
+})
+const append = goStruct('AppendEntries', {
+  ...header,
+  Entries: list(log, 1024),
+  Leader: str,
+  LeaderCommitIndex: uint,
+  PrevLogEntry: uint,
+  PrevLogTerm: uint,
+  Term: uint
+})
+const vote = goStruct('RequestVote', { ...lastLog, Candidate: str, LeadershipTransfer: bool })
+const preVote = goStruct('RequestPreVote', lastLog)
+const install = goStruct('InstallSnapshot', {
+  ...lastLog,
+  Configuration: bytes,
+  ConfigurationIndex: uint,
+  Leader: str,
+  Peers: nilable,
+  Size: uint,
+  SnapshotVersion: uint
+})
+const timeoutNow = goStruct('TimeoutNow', header)
+
+/** `size` bytes of a snapshot follow its request. */
+export type Frame = Exclude<Request, SnapshotRequest> | (SnapshotRequest & { readonly size: number })
+
+export function encodeRequest (self: string, frame: Frame): Uint8Array {
+  const type = Uint8Array.of(kinds.indexOf(frame.kind))
+  const from = { Addr: self, ID: self, ProtocolVersion: protocolVersion }
+  if (frame.kind === 'timeout-now') return encodeAfter(type, timeoutNow, from)
+  if (frame.kind === 'append') {
+    const entries = frame.entries.map((entry) => ({ AppendedAt: noTime, Extensions: undefined, ...fieldsOf(entry) }))
+    return encodeAfter(type, append, {
+      ...from,
+      Entries: entries.length === 0 ? nilList : entries,
+      Leader: self,
+      LeaderCommitIndex: frame.commit,
+      PrevLogEntry: frame.previous.index,
+      PrevLogTerm: frame.previous.term,
+      Term: frame.term
+    })
+  }
+  const last = frame.kind === 'snapshot' ? frame.snapshot : frame.last
+  const common = { ...from, Term: frame.term, LastLogIndex: last.index, LastLogTerm: last.term }
+  if (frame.kind === 'snapshot') {
+    const { index, voters } = frame.snapshot.configuration
+    return encodeAfter(type, install, {
+      ...common,
+      Configuration: encode(votersSchema, voters),
+      ConfigurationIndex: index,
+      Leader: self,
+      Peers: undefined,
+      Size: frame.size,
+      SnapshotVersion: 1
+    })
+  }
+  return frame.kind === 'vote'
+    ? encodeAfter(type, vote, { ...common, Candidate: self, LeadershipTransfer: frame.isTransfer })
+    : encodeAfter(type, preVote, common)
+}
+
+export function kindOf (type: number | undefined): Request['kind'] {
+  const kind = kinds[type ?? -1]
+  if (kind === undefined) throw new DecodeError(`raft: a frame of type ${type}`)
+  return kind
+}
+
+/** The sender that a frame names is not read: the connection proves who it is. Throws DecodeError. */
+export function decodeRequest (kind: Request['kind'], body: Uint8Array): Frame {
+  if (kind === 'timeout-now') return { kind }
+  if (kind === 'append') return decodeAppend(body)
+  if (kind !== 'snapshot') {
+    const { Term, LastLogIndex, LastLogTerm, LeadershipTransfer } = decode(vote, body)
+    const isTransfer = kind === 'vote' && LeadershipTransfer
+    return { kind, term: Term, last: { index: LastLogIndex, term: LastLogTerm }, isTransfer }
+  }
+  const fields = decode(install, body)
+  if (fields.SnapshotVersion !== 1) throw new DecodeError(`raft: a snapshot of version ${fields.SnapshotVersion}`)
+  const configuration = { index: fields.ConfigurationIndex, voters: decode(votersSchema, fields.Configuration) }
+  const snapshot = { index: fields.LastLogIndex, term: fields.LastLogTerm, configuration }
+  return { kind, term: fields.Term, snapshot, size: fields.Size }
+}
+
+function decodeAppend (body: Uint8Array): AppendRequest {
+  const { Term: term, Entries, PrevLogEntry, PrevLogTerm, LeaderCommitIndex: commit } = decode(append, body)
+  const previous = { index: PrevLogEntry, term: PrevLogTerm }
+  const entries = Entries.map(entryOf)
+  for (const [place, entry] of entries.entries()) {
+    const before = entries[place - 1] ?? previous
+    if (entry.index !== before.index + 1 || entry.term < before.term || entry.term > term) {
+      throw new DecodeError('raft: entries that do not follow each other')
+    }
+  }
+  return { kind: 'append', term, previous, entries, commit }
+}
+
+const appendAnswer = { ...header, LastLog: uint, NoRetryBackoff: bool, Success: bool, Term: uint }
+const answers = {
+  append: goStruct('answer', appendAnswer),
+  vote: goStruct('answer', { ...header, Granted: bool, Peers: nilable, Term: uint }),
+  'pre-vote': goStruct('answer', { ...header, Granted: bool, Term: uint }),
+  snapshot: goStruct('answer', { ...header, Success: bool, Term: uint }),
+  'timeout-now': timeoutNow
+}
+const probeAnswer = goStruct('answer', { ...appendAnswer, LastLogTerm: uint })
+const anyAnswer = goStruct('answer', { LastLog: uint, LastLogTerm: uint, Granted: bool, Success: bool, Term: uint })
+
+/** The body of an answer. */
+export function encodeResponse (
+  self: string,
+  kind: Request['kind'],
+  { term, success, lastIndex, lastTerm }: Response
+): Uint8Array {
+  const name = kind === 'snapshot' || kind === 'timeout-now' ? undefined : self
+  const fields = {
+    Addr: name,
+    ID: name,
+    ProtocolVersion: name === undefined ? 0 : protocolVersion,
+    Term: term,
+    Success: success,
+    Granted: success,
+    LastLog: lastIndex,
+    LastLogTerm: lastTerm,
+    NoRetryBackoff: !success,
+    Peers: undefined
+  }
+  const schema = kind === 'append' && lastTerm !== undefined ? probeAnswer : answers[kind]
+  return encode<typeof fields>(schema as never, fields)
+}
+
+export function decodeResponse (body: Uint8Array): Response {
+  const { Term, Success, Granted, LastLog, LastLogTerm } = decode(anyAnswer, body)
+  const response = { term: Term, success: Success || Granted, lastIndex: LastLog }
+  return LastLogTerm === 0 ? response : { ...response, lastTerm: LastLogTerm }
+}

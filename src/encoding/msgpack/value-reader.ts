@@ -1,0 +1,105 @@
+/** Splits a stream of bytes into msgpack values, which have no length prefix. */
+import { DecodeError } from '../../errors.ts'
+import { concat } from '../bytes.ts'
+import { ValueScanner } from './scanner.ts'
+
+/** Reads whole values off a byte stream, each byte once, one value in memory at a time. */
+export class ValueReader {
+  readonly #source: AsyncIterator<Uint8Array>
+  #chunk: Uint8Array = new Uint8Array(0)
+  #at = 0
+  readonly #onHeld: (bytes: number) => void
+
+  /** `onHeld` gets the change in the number of bytes kept for an incomplete value, and may throw. */
+  constructor (source: AsyncIterable<Uint8Array>, onHeld: (bytes: number) => void = () => {}) {
+    this.#source = source[Symbol.asyncIterator]()
+    this.#onHeld = onHeld
+  }
+
+  /**
+   * Bytes of the next value; undefined when the stream ended before it began. `onBytes` is called whenever some of them
+   * have come. Throws DecodeError when it is broken, cut off or larger than `maxBytes`.
+   */
+  async next (maxBytes: number, onBytes: () => void = () => {}): Promise<Uint8Array | undefined> {
+    const parts: Uint8Array[] = []
+    try {
+      return await this.#collect(parts, maxBytes, onBytes)
+    } finally {
+      this.#onHeld(-sizeOf(parts))
+    }
+  }
+
+  /** The next value, if all of it has come already. Throws DecodeError as `next` does. */
+  ready (maxBytes: number): Uint8Array | undefined {
+    const end = new ValueScanner().scan(this.#chunk, this.#at)
+    if (end === -1) return undefined
+    if (end - this.#at > maxBytes) throw new DecodeError(`msgpack: value of more than ${maxBytes} bytes`)
+    return this.#chunk.slice(this.#at, this.#at = end)
+  }
+
+  /**
+   * Opens a list or a map, so that its items, or its keys and values, are the next values. Returns the number of items
+   * or pairs; nil has none.
+   */
+  async open (kind: 'list' | 'map'): Promise<number> {
+    const [short, long] = kind === 'list' ? [0x90, 0xdc] : [0x80, 0xde]
+    const tag = await this.#byte()
+    if (tag === 0xc0) return 0
+    if (tag >= short && tag <= short + 15) return tag - short
+    if (tag !== long && tag !== long + 1) {
+      throw new DecodeError(`msgpack: 0x${tag.toString(16)} where a ${kind} is expected`)
+    }
+    let count = 0
+    for (let left = tag === long ? 2 : 4; left > 0; left--) count = count * 256 + await this.#byte()
+    return count
+  }
+
+  /** Some of the bytes that follow, whatever they are: at least one, at most `maxBytes`. */
+  async raw (maxBytes: number): Promise<Uint8Array> {
+    while (this.#at >= this.#chunk.length) {
+      if (!await this.#pull()) throw new DecodeError('msgpack: the stream ended in the middle of a value')
+    }
+    return this.#chunk.subarray(this.#at, this.#at = Math.min(this.#chunk.length, this.#at + maxBytes))
+  }
+
+  async #byte (): Promise<number> {
+    return (await this.raw(1))[0] as number
+  }
+
+  async #collect (parts: Uint8Array[], maxBytes: number, onBytes: () => void): Promise<Uint8Array | undefined> {
+    const scanner = new ValueScanner()
+    let length = 0
+    for (;;) {
+      if (this.#at >= this.#chunk.length && !await this.#pull()) {
+        if (length > 0) throw new DecodeError('msgpack: the stream ended in the middle of a value')
+        return undefined
+      }
+      const end = scanner.scan(this.#chunk, this.#at)
+      const part = this.#chunk.subarray(this.#at, end === -1 ? this.#chunk.length : end)
+      this.#at += part.length
+      length += part.length
+      if (length + scanner.owed > maxBytes) throw new DecodeError(`msgpack: value of more than ${maxBytes} bytes`)
+      onBytes()
+      parts.push(part)
+      this.#onHeld(part.length)
+      if (end !== -1) return concat(parts)
+    }
+  }
+
+  /** Reads and drops the rest; ends with the stream, throws when it is reset. */
+  async drain (): Promise<void> {
+    do {
+      this.#at = this.#chunk.length
+    } while (await this.#pull())
+  }
+
+  async #pull (): Promise<boolean> {
+    const { done = false, value } = await this.#source.next() as IteratorResult<Uint8Array, undefined>
+    if (done || value === undefined) return false
+    this.#chunk = value
+    this.#at = 0
+    return true
+  }
+}
+
+const sizeOf = (parts: readonly Uint8Array[]): number => parts.reduce((size, part) => size + part.length, 0)

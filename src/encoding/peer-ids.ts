@@ -1,0 +1,97 @@
+/** Identities and addresses from their bytes. The same few occur in every value, so the objects are shared. */
+import type { PeerId } from '@libp2p/interface'
+import { peerIdFromMultihash } from '@libp2p/peer-id'
+import { CODE_P2P, type Multiaddr, multiaddr, registry, V } from '@multiformats/multiaddr'
+import { varint } from 'multiformats'
+import * as Digest from 'multiformats/hashes/digest'
+import { LruMap } from '../collections/bounded-map.ts'
+import { errorText } from '../component.ts'
+import { DecodeError } from '../errors.ts'
+import { encodableAddress, namesKey, peerIdOfText, withKey } from './parse-address.ts'
+
+const maxShared = 2048
+/** Longer keys are not worth keeping: binary peer IDs have 38 bytes, addresses rarely more than 100. */
+const maxSharedBytes = 128
+
+/** One character per byte; cheaper than any text encoding of the bytes. */
+function byteKey (bytes: Uint8Array): string {
+  let key = ''
+  for (let i = 0; i < bytes.length; i++) key += String.fromCharCode(bytes[i] as number)
+  return key
+}
+
+/** Wraps `decode` with a bounded memory. */
+function shared<T> (decode: (bytes: Uint8Array) => T): (bytes: Uint8Array) => T {
+  const known = new LruMap<string, T>(maxShared)
+  return (bytes) => {
+    if (bytes.length > maxSharedBytes) return decode(bytes.slice())
+    const key = byteKey(bytes)
+    const found = known.get(key)
+    if (found !== undefined) return found
+    const value = decode(bytes.slice())
+    known.set(key, value)
+    return value
+  }
+}
+
+const maxPeerIdBytes = 1024
+const maxMultiaddrBytes = 4096
+
+const peerIdReader = (check: (peer: PeerId) => PeerId): (bytes: Uint8Array) => PeerId => shared((bytes) => {
+  if (bytes.length > maxPeerIdBytes) throw new DecodeError(`peer ID of ${bytes.length} bytes`)
+  try {
+    return check(peerIdFromMultihash(Digest.decode(bytes)))
+  } catch (error) {
+    throw new DecodeError(`invalid peer ID: ${errorText(error)}`, { cause: error })
+  }
+})
+
+/** The peer ID with this binary multihash. Throws DecodeError. */
+export const peerIdFromBytes = peerIdReader(withKey)
+const anyPeerId = peerIdReader((peer) => peer)
+
+/** Leaves out IDs that name no key, so that a stored pin with one can still be read and removed. */
+export const allocationsFromBytes = (list: readonly Uint8Array[]): PeerId[] => list.map(anyPeerId).filter(namesKey)
+
+function sharedByText<T> (parse: (text: string) => T): (text: string) => T {
+  const known = new LruMap<string, T>(maxShared)
+  return (text) => {
+    let value = known.get(text)
+    if (value === undefined) known.set(text, value = parse(text))
+    return value
+  }
+}
+
+/** Throws if the text is no peer ID. */
+export const peerIdFromText = sharedByText(peerIdOfText)
+/** Throws if the text is no address. */
+export const multiaddrFromText = sharedByText(encodableAddress)
+
+/** The binary multihash of a peer ID. */
+export const peerIdToBytes = (peer: PeerId): Uint8Array => peer.toMultihash().bytes
+
+/** Whether the address holds a peer ID that is longer than any: base58 takes the square of its length. */
+function hasLongId (bytes: Uint8Array): boolean {
+  for (let at = 0; at < bytes.length;) {
+    const [code, codeLength] = varint.decode(bytes, at)
+    at += codeLength
+    const { size = 0 } = registry.getProtocol(code)
+    const [length, sizeLength] = size === V ? varint.decode(bytes, at) : [size / 8, 0]
+    if (code === CODE_P2P && length > maxSharedBytes) return true
+    at += sizeLength + length
+  }
+  return false
+}
+
+/** The address with these bytes. Throws DecodeError. */
+export const multiaddrFromBytes: (bytes: Uint8Array) => Multiaddr = shared((bytes) => {
+  if (bytes.length === 0 || bytes.length > maxMultiaddrBytes) {
+    throw new DecodeError(`multiaddr of ${bytes.length} bytes`)
+  }
+  try {
+    if (bytes.length > maxSharedBytes && hasLongId(bytes)) throw new RangeError('its peer ID is too long')
+    return multiaddr(bytes)
+  } catch (error) {
+    throw new DecodeError(`invalid multiaddr: ${errorText(error)}`, { cause: error })
+  }
+})

@@ -1,0 +1,19 @@
+/** Escapes untrusted strings, such as pin, peer and file names, for terminals and line-based text. */
+
+/** Control characters, line separators, bidirectional controls, and the lone surrogates of `encoding/file-names.ts`. */
+const unsafe = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}\p{Cs}]/gu
+const short: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' }
+
+function escaped (character: string): string {
+  const code = character.charCodeAt(0)
+  const isByte = code < 0x80 || (code >= 0xdc80 && code <= 0xdcff)
+  return short[character]
+    ?? (isByte ? `\\x${(code & 0xff).toString(16).padStart(2, '0')}` : `\\u${code.toString(16).padStart(4, '0')}`)
+}
+
+/** Returns the string as one line without effect on a terminal, using escapes such as `\n`, `\x1b` and `\u202e`. */
+export const printable = (text: string): string => text.replace(unsafe, escaped)
+
+/** Like `printable`, but keeps line feeds and tabs. For output that is already laid out. */
+export const printableLines = (text: string): string =>
+  text.replace(unsafe, (character) => character === '\n' || character === '\t' ? character : escaped(character))

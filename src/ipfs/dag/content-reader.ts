@@ -1,0 +1,107 @@
+/** Reads back what the cluster keeps: files with ranges, directories (sharded ones too), symbolic links. */
+import * as raw from 'multiformats/codecs/raw'
+import type { ContentNode } from '../../cluster/cluster.ts'
+import type { AbortOptions } from '../../component.ts'
+import { bytesOfName } from '../../encoding/file-names.ts'
+import { DecodeError } from '../../errors.ts'
+import { fileContent } from './file-content.ts'
+import type { BlockGet } from './resolve.ts'
+import { parsePath, resolvePath } from './resolve.ts'
+import type { FolderLink, UnixFsNode } from './unixfs-node.ts'
+import { unixFsNode } from './unixfs-node.ts'
+
+type Directory = Extract<ContentNode, { readonly kind: 'directory' }>
+type DirectoryEntry = Directory extends { readonly entries: () => AsyncIterable<infer Entry> } ? Entry : never
+
+/** Entries whose kind is looked up at the same time. */
+const lookAhead = 16
+
+/** What is at `/ipfs/<cid>[/path]`; an error named NotFoundError where there is nothing. */
+export async function readContent (path: string, blockGet: BlockGet, options: AbortOptions = {}): Promise<ContentNode> {
+  const cid = await resolvePath(path, blockGet, options)
+  const name = parsePath(path).segments.at(-1) ?? cid.toString()
+  const node = unixFsNode(cid, await blockGet(cid, options))
+  switch (node.kind) {
+    case 'symlink':
+      return { kind: 'symlink', cid, name, ...node.metadata, target: node.target }
+    case 'directory':
+    case 'shard':
+      return { kind: 'directory', cid, name, ...node.metadata, entries: () => entriesOf(node, blockGet, options) }
+    default: {
+      const size = sizeOf(node)
+      return {
+        kind: 'file',
+        cid,
+        name,
+        ...node.metadata,
+        size,
+        content: (range) =>
+          fileContent(
+            { cid, size },
+            { start: range?.offset ?? 0n, end: range === undefined ? size : range.offset + range.length },
+            blockGet,
+            options
+          )
+      }
+    }
+  }
+}
+
+async function* entriesOf (
+  node: Extract<UnixFsNode, { readonly kind: 'directory' | 'shard' }>,
+  blockGet: BlockGet,
+  options: AbortOptions
+): AsyncGenerator<DirectoryEntry> {
+  const waiting: Array<Promise<DirectoryEntry>> = []
+  for await (const link of linksOf(node, blockGet, options)) {
+    const entry = entryOf(link, blockGet, options)
+    entry.catch(() => {})
+    waiting.push(entry)
+    if (waiting.length < lookAhead) continue
+    const next = await waiting.shift()
+    if (next !== undefined) yield next
+  }
+  for (const entry of waiting) yield await entry
+}
+
+/** Depth first, without recursion, since the author of a shard decides how deep it is. */
+async function* linksOf (
+  root: Extract<UnixFsNode, { readonly kind: 'directory' | 'shard' }>,
+  blockGet: BlockGet,
+  options: AbortOptions
+): AsyncGenerator<FolderLink> {
+  if (root.kind === 'directory') {
+    yield* root.links
+    return
+  }
+  const stack = root.links.toReversed()
+  for (let link = stack.pop(); link !== undefined; link = stack.pop()) {
+    if (link.name.length > root.prefixLength) {
+      yield { ...link, name: link.name.slice(root.prefixLength) }
+      continue
+    }
+    const shard = unixFsNode(link.cid, await blockGet(link.cid, options))
+    if (shard.kind !== 'shard') throw new DecodeError(`block ${link.cid} is not part of a sharded directory`)
+    for (const child of shard.links.toReversed()) stack.push(child)
+  }
+}
+
+/** Returns the size as `ipfs ls` reports it: the length of a file or of a link target, and 0 for a directory. */
+function sizeOf (node: UnixFsNode): bigint {
+  if (node.kind === 'raw') return BigInt(node.bytes.length)
+  if (node.kind === 'symlink') return BigInt(bytesOfName(node.target).length)
+  return node.kind === 'file' ? node.size : 0n
+}
+
+/** An entry whose block is unavailable or unreadable is listed as a file with the size that its link declares. */
+async function entryOf (link: FolderLink, blockGet: BlockGet, options: AbortOptions): Promise<DirectoryEntry> {
+  if (link.cid.code === raw.code) return { ...link, kind: 'raw' }
+  try {
+    const node = unixFsNode(link.cid, await blockGet(link.cid, options))
+    const kind = node.kind === 'shard' ? 'directory' : node.kind === 'raw' ? 'file' : node.kind
+    return { ...link, kind, size: sizeOf(node), ...node.kind === 'symlink' ? { target: node.target } : {} }
+  } catch {
+    options.signal?.throwIfAborted()
+    return { ...link, kind: 'file' }
+  }
+}

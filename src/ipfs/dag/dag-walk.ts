@@ -1,0 +1,100 @@
+/** Visits the blocks of a DAG, each once, several at a time. */
+import type { CID } from 'multiformats/cid'
+import { abortWith } from '../../async/signals.ts'
+import type { AbortOptions } from '../../component.ts'
+import { linksOf } from '../block.ts'
+import { blockKey } from '../embedded/block-storage.ts'
+
+export interface WalkOptions extends AbortOptions {
+  /** Links to follow from the root; negative: all. */
+  readonly maxDepth: number
+  /** Blocks asked for at the same time. @default 32 */
+  readonly concurrency?: number | undefined
+  /** Go on past a block that does not parse. @default false */
+  readonly ignoreBroken?: boolean | undefined
+  /** Called before a block is asked for; the key is its `blockKey`. */
+  readonly onVisit?: ((key: string) => void) | undefined
+  /** Called after each block; `blocks` counts them. */
+  readonly onBlock?: ((blocks: number, bytes: Uint8Array) => void) | undefined
+}
+
+interface Step {
+  readonly cid: CID
+  readonly depth: number
+}
+
+/**
+ * Walks depth first, so that the queue stays short. The first failure ends the walk. A block that `get` does not have
+ * is skipped. `followsLinks` is false for blocks at the depth limit.
+ */
+export async function walkDag (
+  root: CID,
+  get: (cid: CID, options: AbortOptions, followsLinks: boolean) => Promise<Uint8Array | undefined>,
+  options: WalkOptions
+): Promise<void> {
+  const { maxDepth, concurrency = 32, onVisit, onBlock } = options
+  const controller = new AbortController()
+  const part = abortWith(controller, options.signal)
+  const depths = new Map<string, number>()
+  const stack: Step[] = []
+  let active = 0
+  let blocks = 0
+  let failure: { readonly error: unknown } | undefined
+  let wake = Promise.withResolvers<void>()
+
+  const add = (cid: CID, depth: number): void => {
+    const key = blockKey(cid)
+    // The same bytes have different links under different codecs.
+    const node = `${cid.code}/${key}`
+    const known = depths.get(node)
+    // A limited walk comes back to what it first met further down.
+    if (known !== undefined && (maxDepth < 0 || known <= depth)) return
+    depths.set(node, depth)
+    onVisit?.(key)
+    stack.push({ cid, depth })
+  }
+  const links = (cid: CID, bytes: Uint8Array): readonly CID[] => {
+    try {
+      return linksOf(cid, bytes)
+    } catch (error) {
+      if (options.ignoreBroken === true) return []
+      throw error
+    }
+  }
+  const visit = async ({ cid, depth }: Step): Promise<void> => {
+    try {
+      const followsLinks = maxDepth < 0 || depth < maxDepth
+      const bytes = await get(cid, { signal: controller.signal }, followsLinks)
+      if (bytes !== undefined) {
+        onBlock?.(++blocks, bytes)
+        if (followsLinks) {
+          for (const link of links(cid, bytes).toReversed()) add(link, depth + 1)
+        }
+      }
+    } catch (error) {
+      failure ??= { error }
+      controller.abort(error)
+    }
+    active--
+    wake.resolve()
+  }
+
+  add(root, 0)
+  try {
+    while (active > 0 || (stack.length > 0 && failure === undefined)) {
+      while (active < concurrency && failure === undefined && !controller.signal.aborted) {
+        const step = stack.pop()
+        if (step === undefined) break
+        active++
+        void visit(step)
+      }
+      if (active === 0) break
+      await wake.promise
+      wake = Promise.withResolvers<void>()
+    }
+    if (failure !== undefined) throw failure.error
+    options.signal?.throwIfAborted()
+  } finally {
+    part()
+  }
+}

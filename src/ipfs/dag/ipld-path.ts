@@ -1,0 +1,27 @@
+/** Paths through blocks other than DAG-PB, such as dag-cbor and dag-json. Loaded on first use, as they are rare. */
+import { walkPath } from 'ipfs-unixfs-exporter'
+import type { CID } from 'multiformats/cid'
+import type { AbortOptions } from '../../component.ts'
+
+const absent = new Set(['NotFoundError', 'BadPathError', 'NoResolverError'])
+
+/** Returns the first link on a path out of a block with the remaining segments, or undefined if there is none. */
+export async function followIpldLink (
+  cid: CID,
+  segments: readonly string[],
+  blockGet: (cid: CID, options: AbortOptions) => Promise<Uint8Array>,
+  { signal }: AbortOptions
+): Promise<{ readonly cid: CID, readonly remainder: readonly string[] } | undefined> {
+  const blocks = {
+    get: async function* (each: CID): AsyncGenerator<Uint8Array> {
+      yield await blockGet(each, { signal })
+    }
+  }
+  try {
+    // The first entry is the block itself.
+    for await (const entry of walkPath(`${cid}/${segments.join('/')}`, blocks)) if (entry.roots.length > 1) return entry
+  } catch (error) {
+    if (!(error instanceof Error && absent.has(error.name))) throw error
+  }
+  return undefined
+}

@@ -1,0 +1,383 @@
+/**
+ * The embedded IPFS, with blocks and pins of its own. It gets content from members and, where that is allowed, from the
+ * IPFS network (docs/design.md).
+ */
+import type { PeerId } from '@libp2p/interface'
+import type { Multiaddr } from '@multiformats/multiaddr'
+import type { CID } from 'multiformats/cid'
+import { batches } from '../../async/batches.ts'
+import { TimeoutError, withTimeout } from '../../async/signals.ts'
+import type { AbortOptions, Clock, ComponentLogger, Logger } from '../../component.ts'
+import { systemClock } from '../../component.ts'
+import type { Measures } from '../../observations/measures.ts'
+import { newMeasures } from '../../observations/measures.ts'
+import type { Pin } from '../../pin/pin.ts'
+import type { Store } from '../../store/store.ts'
+import { inlineBlock, isSupportedCodec, matchesCid, maxBlockSize } from '../block.ts'
+import { walkDag } from '../dag/dag-walk.ts'
+import { resolvePath } from '../dag/resolve.ts'
+import { withinDisk } from '../disk-room.ts'
+import {
+  BlockMismatchError,
+  BlockNotFoundError,
+  PinTimeoutError,
+  StorageFullError,
+  UnpinDisabledError,
+  UnsupportedCodecError
+} from '../errors.ts'
+import type { IpfsId, RepoGcKey, RepoStat } from '../ipfs.ts'
+import type { Block, GcOptions, IpfsConnector, IpfsPinStatus, PinProgressOptions } from '../ipfs.ts'
+import { ProgressWatch } from '../progress-watch.ts'
+import type { BlockStorage } from './block-storage.ts'
+import { blockKey, localBlock } from './block-storage.ts'
+import { tidy } from './evict.ts'
+import { GcGuard } from './gc-guard.ts'
+import { collectGarbage } from './gc.ts'
+import { type IncompletePinListener, type IncompletePinSource, PinCheck } from './pin-check.ts'
+import { PinRecords } from './pin-records.ts'
+import { type ContentNetwork, fetchRemote, type MemberBlocks, type Wanted } from './remote-blocks.ts'
+
+export interface HeliaComponents {
+  readonly storage: BlockStorage
+  /** Keeps the pins. Closed at stop, as the storage is. */
+  readonly store: Store
+  readonly network: ContentNetwork
+  readonly logger: ComponentLogger
+  readonly clock?: Clock | undefined
+  /** Absent where there are no members to ask. */
+  readonly members?: MemberBlocks | undefined
+  /** @default nobody reads them */
+  readonly measures?: Measures | undefined
+}
+
+/** Times in ms. */
+export interface HeliaOptions {
+  /** Longest time a pin may go without a new block. @default 2 minutes */
+  readonly pinTimeout?: number | undefined
+  /** For a block that is read and not here. @default 5 minutes */
+  readonly requestTimeout?: number | undefined
+  /** Blocks that one pin asks for at the same time. @default 32 */
+  readonly concurrency?: number | undefined
+  /** Refuse to unpin. @default false */
+  readonly unpinDisable?: boolean | undefined
+}
+
+/** For this long after they were put, in ms, blocks are safe from a collection that keeps recent ones. */
+const putGrace = 60_000
+/** Bytes of blocks that are written at the same time. */
+const putBatch = 8 * 1024 * 1024
+/** How long garbage collection waits for a lost block of a pin, in ms, unless `pinTimeout` is shorter. */
+const refetchTimeout = 10_000
+
+/** An incomplete pin is `indirect`: its blocks are retained, but it does not count as pinned. */
+const statusOf = (maxDepth: number, isIncomplete: boolean): IpfsPinStatus =>
+  isIncomplete ? 'indirect' : maxDepth === 0 ? 'direct' : 'recursive'
+
+export class HeliaConnector implements IpfsConnector, IncompletePinSource {
+  readonly #storage: BlockStorage
+  readonly #store: Store
+  readonly #pins: PinRecords
+  readonly #check: PinCheck
+  readonly #network: ContentNetwork
+  readonly #clock: Clock
+  readonly #log: Logger
+  readonly #options: HeliaOptions
+  readonly #measures: Measures
+  readonly #guard = new GcGuard()
+  /** Keys of blocks of what is being put, which no pin can reach yet. */
+  readonly #coming = new Set<ReadonlySet<string>>()
+  /** And of what was put a moment ago: its pin may be on its way. */
+  readonly #recent = new Set<ReadonlySet<string>>()
+  readonly #stopped = new AbortController()
+  #members: MemberBlocks | undefined
+  #awaited: () => Iterable<CID> = () => []
+  #onIncomplete: IncompletePinListener | undefined
+  #collecting: Promise<void> | undefined
+  #stopping: Promise<void> | undefined
+
+  constructor (
+    { storage, store, network, members, logger, measures = newMeasures(), clock = systemClock }: HeliaComponents,
+    options: HeliaOptions = {}
+  ) {
+    this.#storage = storage
+    this.#store = store
+    this.#pins = new PinRecords(store)
+    this.#network = network
+    this.#members = members
+    this.#measures = measures
+    this.#clock = clock
+    this.#log = logger.forComponent('helia')
+    this.#options = options
+    this.#check = new PinCheck({
+      storage,
+      store,
+      records: this.#pins,
+      markIncomplete: (cid, reason) => this.#markIncomplete(cid, reason),
+      log: this.#log,
+      signal: this.#stopped.signal
+    })
+    storage.onDamage?.((remove) => this.#check.request(remove))
+  }
+
+  /** For an exchange that is made later, because it serves the blocks of this connector. */
+  useMembers (members: MemberBlocks): void {
+    this.#members = members
+  }
+
+  async start (options?: AbortOptions): Promise<void> {
+    this.#measures.ipfsPins = await this.#pins.load(options)
+    await this.#check.resume()
+  }
+
+  async stop (): Promise<void> {
+    this.#stopping ??= this.#close()
+    await this.#stopping
+  }
+
+  async #close (): Promise<void> {
+    this.#stopped.abort(new Error('the IPFS has stopped'))
+    await this.#collecting
+    await this.#check.idle()
+    try {
+      await this.#network.stop()
+    } finally {
+      try {
+        await this.#storage.close()
+      } finally {
+        await this.#store.close()
+      }
+    }
+  }
+
+  async id (): Promise<IpfsId> {
+    return await this.#network.id()
+  }
+
+  async pin (pin: Pin, options: PinProgressOptions = {}): Promise<void> {
+    const { maxDepth: held, fault } = await this.#pins.get(pin.cid)
+    if (held !== undefined && held < 0 && pin.maxDepth === 0) {
+      throw new Error(`pin: ${pin.cid} already pinned recursively`)
+    }
+    const maxDepth = held !== undefined && held < 0 ? held : pin.maxDepth
+    if (held === maxDepth && fault === undefined) return
+    this.#measures.pinRequests++
+    const progress = new ProgressWatch(pin.cid, this.#options.pinTimeout ?? 120_000, options.signal)
+    const release = this.#guard.protect()
+    const { pace } = options
+    const checks = this.#check.requests
+    let bytes = 0
+    let unsupported: UnsupportedCodecError | undefined
+    try {
+      const onBytes = (): void => {
+        progress.moved()
+        options.onBytes?.()
+      }
+      await walkDag(pin.cid, (cid, { signal }, followsLinks) => {
+        if (followsLinks && !isSupportedCodec(cid)) unsupported ??= new UnsupportedCodecError(cid)
+        return this.#blockFor(pin, cid, { signal, onBytes, pace })
+      }, {
+        maxDepth,
+        concurrency: pace === undefined ? this.#options.concurrency : 1,
+        signal: progress.signal,
+        onVisit: release.visited,
+        onBlock: (blocks, block) => {
+          bytes += block.length
+          if (progress.grew(blocks)) options.onProgress?.(blocks, bytes)
+        }
+      })
+      progress.signal.throwIfAborted()
+      // Where the record survives a crash the blocks must, too.
+      await this.#storage.sync?.()
+      // With an unsupported codec the pin fails, but its record protects the blocks that could be reached.
+      await this.#pins.put(pin.cid, maxDepth, unsupported?.message ?? (fault === undefined ? undefined : null))
+      if (held === undefined) this.#measures.ipfsPins++
+      // A block may have been lost after the walk read it, and a check skips pins that are not complete yet.
+      if (this.#check.requests !== checks) await this.#check.request()
+      if (unsupported !== undefined) throw unsupported
+    } catch (error) {
+      this.#measures.pinErrors++
+      if (fault !== undefined && error instanceof PinTimeoutError) {
+        error.message += `; the stored copy is incomplete: ${fault}`
+      }
+      throw error
+    } finally {
+      progress.clear()
+      release.done()
+    }
+  }
+
+  /** A block of a pin, kept here when it resolves. */
+  async #blockFor (pin: Pin, cid: CID, wanted: Wanted): Promise<Uint8Array> {
+    await this.#guard.deleted(blockKey(cid))
+    const here = await localBlock(this.#storage, cid)
+    if (here !== undefined) return here
+    await wanted.pace?.({ signal: wanted.signal })
+    const { allocations: from, origins } = pin
+    const bytes = await fetchRemote(this.#members, this.#network, cid, { ...wanted, from, origins })
+    await this.#put({ cid, bytes })
+    return bytes
+  }
+
+  async #put (block: Block): Promise<void> {
+    if (inlineBlock(block.cid) !== undefined) return
+    const key = blockKey(block.cid)
+    this.#guard.visited(key)
+    await this.#guard.deleted(key)
+    await this.#storage.put(block)
+    this.#network.offer?.(block.cid)
+  }
+
+  async unpin (cid: CID): Promise<void> {
+    if (this.#options.unpinDisable === true) throw new UnpinDisabledError()
+    if (await this.#pins.delete(cid)) this.#measures.ipfsPins--
+  }
+
+  onIncomplete (listener: IncompletePinListener): void {
+    this.#onIncomplete = listener
+  }
+
+  async #markIncomplete (cid: CID, reason: string): Promise<void> {
+    if (!await this.#pins.markIncomplete(cid, reason)) return
+    this.#log.warn('pin %s is incomplete: %s', cid, reason)
+    this.#onIncomplete?.(cid, reason)
+  }
+
+  mayHold (cid: CID): boolean {
+    return this.#pins.mayHave(cid)
+  }
+
+  async pinStatus ({ cid, maxDepth }: Pin): Promise<IpfsPinStatus> {
+    const { maxDepth: held, fault } = await this.#pins.get(cid)
+    if (held === undefined || (held === 0) !== (maxDepth === 0)) return 'unpinned'
+    return statusOf(held, fault !== undefined)
+  }
+
+  async *pins (options?: AbortOptions): AsyncGenerator<{ readonly cid: CID, readonly status: IpfsPinStatus }> {
+    let total = 0
+    for await (const { cid, maxDepth, isIncomplete } of this.#pins.all(options)) {
+      total++
+      yield { cid, status: statusOf(maxDepth, isIncomplete) }
+    }
+    this.#measures.ipfsPins = total
+  }
+
+  async repoStat (): Promise<RepoStat> {
+    const [repoSize, free] = await Promise.all([this.#storage.size(), this.#storage.diskFree?.()])
+    return withinDisk({ repoSize, storageMax: this.#storage.storageMax }, free)
+  }
+
+  awaits (roots: () => Iterable<CID>): void {
+    this.#awaited = roots
+  }
+
+  /** Removes the blocks that no pin reaches, except those of waiting pins, pins in progress and uploads. */
+  async *repoGc ({ keepRecent = false, ...options }: GcOptions = {}): AsyncGenerator<RepoGcKey> {
+    const timeout = Math.min(this.#options.pinTimeout ?? Infinity, refetchTimeout)
+    yield* collectGarbage({
+      storage: this.#storage,
+      records: this.#pins,
+      guard: this.#guard,
+      uploads: () => [...this.#coming, ...keepRecent ? this.#recent : []],
+      awaited: this.#awaited,
+      fetch: (cid, { signal }) => this.#fetchWithin(timeout, cid, signal),
+      markIncomplete: (cid, reason) => this.#markIncomplete(cid, reason)
+    }, options)
+  }
+
+  async swarmConnect (addresses: readonly Multiaddr[], options?: AbortOptions): Promise<void> {
+    await this.#network.connect(addresses, options)
+  }
+
+  feed (nodes: readonly IpfsId[]): void {
+    this.#network.feed?.(nodes)
+  }
+
+  async swarmPeers (): Promise<readonly PeerId[]> {
+    return this.#network.peers()
+  }
+
+  async resolve (path: string, options: AbortOptions = {}): Promise<CID> {
+    return await resolvePath(path, (cid, get) => this.blockGet(cid, get), options)
+  }
+
+  async *blockPutStream (blocks: AsyncIterable<Block>, { signal }: AbortOptions = {}): AsyncGenerator<CID> {
+    const keys = new Set<string>()
+    this.#coming.add(keys)
+    this.#measures.blockPuts++
+    try {
+      for await (const batch of batches(blocks, ({ bytes }) => bytes.length, putBatch)) {
+        signal?.throwIfAborted()
+        await Promise.all(batch.map(async ({ cid, bytes }) => {
+          if (bytes.length > maxBlockSize || !await matchesCid(cid, bytes)) throw new BlockMismatchError(cid)
+          keys.add(blockKey(cid))
+          await this.#put({ cid, bytes })
+        }))
+        await this.#storage.sync?.()
+        for (const { cid, bytes } of batch) {
+          this.#measures.blocksAdded++
+          this.#measures.bytesAdded += bytes.length
+          yield cid
+        }
+      }
+    } catch (error) {
+      this.#measures.blockPutErrors++
+      this.#coming.delete(keys)
+      if (error instanceof StorageFullError) {
+        this.#collecting ??= this.#collect().finally(() => {
+          this.#collecting = undefined
+        })
+      }
+      throw error
+    } finally {
+      // Whoever stopped listening may pin all the same.
+      if (this.#coming.delete(keys)) {
+        this.#recent.add(keys)
+        void this.#clock.sleep(putGrace, { signal: this.#stopped.signal }).catch(() => {}).finally(() => {
+          this.#recent.delete(keys)
+        })
+      }
+    }
+  }
+
+  /** Never rejects. */
+  async #collect (): Promise<void> {
+    try {
+      const removed = await tidy(this, { signal: this.#stopped.signal })
+      this.#log.info('the store was full: %d blocks that no pin reaches were removed', removed)
+    } catch (error) {
+      if (!this.#stopped.signal.aborted) this.#log.warn('the store is full and could not be tidied: %s', error)
+    }
+  }
+
+  async blockGetLocal (cid: CID): Promise<Uint8Array | undefined> {
+    return await localBlock(this.#storage, cid)
+  }
+
+  async blockGet (cid: CID, { signal }: AbortOptions = {}): Promise<Uint8Array> {
+    signal?.throwIfAborted()
+    return await localBlock(this.#storage, cid) ?? await this.#read(cid, signal)
+  }
+
+  /** What is read stays here until the next garbage collection. A full store only reads. */
+  async #read (cid: CID, signal?: AbortSignal): Promise<Uint8Array> {
+    const bytes = await this.#fetchWithin(this.#options.requestTimeout ?? 300_000, cid, signal)
+    await this.#put({ cid, bytes }).catch((error: unknown) => {
+      if (!(error instanceof StorageFullError)) throw error
+    })
+    return bytes
+  }
+
+  async #fetchWithin (timeout: number, cid: CID, outer?: AbortSignal): Promise<Uint8Array> {
+    try {
+      return await withTimeout(
+        this.#clock,
+        timeout,
+        { signal: outer },
+        async (options) => await fetchRemote(this.#members, this.#network, cid, options)
+      )
+    } catch (error) {
+      if (error instanceof TimeoutError && outer?.aborted !== true) throw new BlockNotFoundError(cid, { cause: error })
+      throw error
+    }
+  }
+}

@@ -1,0 +1,139 @@
+/**
+ * Walks all pins of the embedded store in the background, and marks those that lack a block as incomplete. There is no
+ * index from blocks to pins, so this runs whenever the storage finds a damaged block. It also runs once for a store of
+ * an earlier version, which did not follow the links of all codecs. After a restart it resumes where it stopped.
+ */
+import type { CID } from 'multiformats/cid'
+import type { Logger } from '../../component.ts'
+import { errorText } from '../../component.ts'
+import type { Store } from '../../store/store.ts'
+import { isSupportedCodec } from '../block.ts'
+import { walkDag } from '../dag/dag-walk.ts'
+import { UnsupportedCodecError } from '../errors.ts'
+import { type BlockStorage, requireBlock } from './block-storage.ts'
+import type { PinRecord, PinRecords } from './pin-records.ts'
+
+export type IncompletePinListener = (cid: CID, reason: string) => void
+
+/** A connector that notices when one of its pins loses a block. */
+export interface IncompletePinSource {
+  /** Sets the listener for pins that become incomplete. Pinning such a CID again fetches the missing blocks. */
+  readonly onIncomplete: (listener: IncompletePinListener) => void
+}
+
+export interface PinCheckComponents {
+  readonly storage: BlockStorage
+  readonly store: Store
+  readonly records: PinRecords
+  readonly markIncomplete: (cid: CID, reason: string) => Promise<void>
+  readonly log: Logger
+  /** Fires when the connector stops. */
+  readonly signal: AbortSignal
+}
+
+/** Holds `done`, or the CID of the last checked pin. If it is empty or absent, all pins must be checked. */
+const progressKey = 'check/after'
+const done = 'done'
+/** Pins that are checked concurrently. Progress is saved after each group. */
+const groupSize = 16
+
+export class PinCheck {
+  readonly #components: PinCheckComponents
+  #requests = 0
+  /** The current pass, if any, may have missed damage, so another one must follow. */
+  #isOutdated = false
+  #running: Promise<void> | undefined
+
+  constructor (components: PinCheckComponents) {
+    this.#components = components
+  }
+
+  /** The number of checks requested so far. It changes whenever a stored block may have been lost. */
+  get requests (): number {
+    return this.#requests
+  }
+
+  /** Continues an unfinished check in the background. */
+  async resume (): Promise<void> {
+    const after = new TextDecoder().decode(await this.#components.store.get(progressKey))
+    if (after !== done) this.#running ??= this.#run(after)
+  }
+
+  /**
+   * Starts a check of all pins in the background. `remove` deletes the damaged block. The request is stored first, so
+   * that a crash cannot leave a missing block unnoticed.
+   */
+  async request (remove?: () => Promise<unknown>): Promise<void> {
+    await this.#invalidate()
+    try {
+      await remove?.()
+    } finally {
+      // A pass that began meanwhile may still have seen the block.
+      if (remove !== undefined) await this.#invalidate()
+      this.#requests++
+      this.#running ??= this.#run('')
+    }
+  }
+
+  /** Resolves when no check is running. Never rejects. */
+  async idle (): Promise<void> {
+    await this.#running
+  }
+
+  async #invalidate (): Promise<void> {
+    this.#isOutdated = true
+    await this.#save('', true)
+  }
+
+  /** Never rejects: the check must also run on a full disk. */
+  async #save (progress: string, sync = false): Promise<void> {
+    const { store, log } = this.#components
+    try {
+      await store.batch([{ type: 'put', key: progressKey, value: new TextEncoder().encode(progress) }], { sync })
+    } catch (error) {
+      log.warn('could not save the progress of the pin check: %s', errorText(error))
+    }
+  }
+
+  async #run (resumeAfter: string): Promise<void> {
+    const { log, signal } = this.#components
+    try {
+      let after = resumeAfter
+      do {
+        if (this.#isOutdated) after = ''
+        this.#isOutdated = false
+        await this.#pass(after)
+      } while (this.#isOutdated)
+    } catch (error) {
+      if (!signal.aborted) log.error('the pin check failed and resumes at the next start: %s', errorText(error))
+    }
+    this.#running = undefined
+  }
+
+  async #pass (after: string): Promise<void> {
+    const { records, signal } = this.#components
+    let group: PinRecord[] = []
+    const checkGroup = async (progress: string): Promise<void> => {
+      await Promise.all(group.map(async (record) => await this.#check(record)))
+      signal.throwIfAborted()
+      group = []
+      if (!this.#isOutdated) await this.#save(progress)
+    }
+    for await (const record of records.all({ after, signal })) {
+      if (!record.isIncomplete && group.push(record) === groupSize) await checkGroup(record.cid.toString())
+    }
+    await checkGroup(done)
+  }
+
+  async #check ({ cid: root, maxDepth }: PinRecord): Promise<void> {
+    const { storage, markIncomplete, signal } = this.#components
+    try {
+      await walkDag(root, async (cid, _, followsLinks) => {
+        if (followsLinks && !isSupportedCodec(cid)) throw new UnsupportedCodecError(cid)
+        return await requireBlock(storage, cid, followsLinks)
+      }, { maxDepth, signal, concurrency: 2 })
+    } catch (error) {
+      if (!signal.aborted) await markIncomplete(root, errorText(error))
+    }
+  }
+}

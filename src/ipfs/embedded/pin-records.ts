@@ -1,0 +1,125 @@
+/**
+ * The pins of the embedded IPFS: one record for each root, with the depth. So a pin costs one write. What is below a
+ * root is found by walking the DAG. A pin that lacks blocks keeps its record, which protects the remaining blocks, and
+ * gets a second key with the reason.
+ */
+import { CID } from 'multiformats/cid'
+import type { AbortOptions } from '../../component.ts'
+import type { Store, StoreOperation } from '../../store/store.ts'
+import { prefixRange } from '../../store/store.ts'
+
+const prefix = 'pin/'
+const keyOf = (cid: CID): string => `${prefix}${cid}`
+const incompletePrefix = 'incomplete/'
+const incompleteKeyOf = (cid: CID): string => `${incompletePrefix}${cid}`
+const putText = (key: string, text: string): StoreOperation => ({
+  type: 'put',
+  key,
+  value: new TextEncoder().encode(text)
+})
+
+/**
+ * Depth as decimal text: -1 recursive, 0 direct, more for limited depth. A damaged record counts as recursive, since
+ * what is below may be the only copy.
+ */
+function decodeDepth (value: Uint8Array): number {
+  const text = new TextDecoder().decode(value)
+  return /^-?\d{1,9}$/.test(text) ? Number(text) : -1
+}
+
+function cidOf (key: string): CID | undefined {
+  try {
+    return CID.parse(key.slice(prefix.length))
+  } catch {
+    return undefined
+  }
+}
+
+export interface PinRecord {
+  readonly cid: CID
+  readonly maxDepth: number
+  readonly isIncomplete: boolean
+}
+
+export interface PinState {
+  /** Undefined if the CID is not pinned. */
+  readonly maxDepth: number | undefined
+  /** The reason why the pin is incomplete, if it is. */
+  readonly fault: string | undefined
+}
+
+export class PinRecords {
+  readonly #store: Store
+  /** Keys of what may be recorded; undefined until they are read. */
+  #keys: Set<string> | undefined
+
+  constructor (store: Store) {
+    this.#store = store
+  }
+
+  /** Reads which roots are recorded, so that `mayHave` can tell. How many there are. */
+  async load (options: AbortOptions = {}): Promise<number> {
+    const keys = new Set<string>()
+    for await (const chunk of this.#store.keys({ ...prefixRange(prefix), signal: options.signal })) {
+      for (const key of chunk) keys.add(key)
+    }
+    this.#keys = keys
+    return keys.size
+  }
+
+  /** False only where there is certainly no record, told without asking the store. */
+  mayHave (cid: CID): boolean {
+    return this.#keys?.has(keyOf(cid)) ?? true
+  }
+
+  async get (cid: CID): Promise<PinState> {
+    const [depth, fault] = await this.#store.getMany([keyOf(cid), incompleteKeyOf(cid)])
+    return { maxDepth: depth && decodeDepth(depth), fault: fault && new TextDecoder().decode(fault) }
+  }
+
+  /** Stores the record. A `fault` marks it as incomplete, `null` removes that mark, and undefined leaves it unchanged. */
+  async put (cid: CID, maxDepth: number, fault?: string | null): Promise<void> {
+    this.#keys?.add(keyOf(cid))
+    const operations = [putText(keyOf(cid), String(maxDepth))]
+    if (fault === null) operations.push({ type: 'del', key: incompleteKeyOf(cid) })
+    else if (fault !== undefined) operations.push(putText(incompleteKeyOf(cid), fault))
+    await this.#store.batch(operations)
+  }
+
+  /** Returns false if the CID is not pinned, or is already marked. */
+  async markIncomplete (cid: CID, reason: string): Promise<boolean> {
+    const { maxDepth, fault } = await this.get(cid)
+    if (maxDepth === undefined || fault !== undefined) return false
+    await this.#store.batch([putText(incompleteKeyOf(cid), reason)], { sync: true })
+    return true
+  }
+
+  /** True when there was a record. Where there is certainly none, the store is not asked. */
+  async delete (cid: CID): Promise<boolean> {
+    if (!this.mayHave(cid)) return false
+    const { maxDepth, fault } = await this.get(cid)
+    if (maxDepth === undefined) return false
+    const keys = fault === undefined ? [keyOf(cid)] : [keyOf(cid), incompleteKeyOf(cid)]
+    await this.#store.batch(keys.map((key) => ({ type: 'del', key })))
+    return true
+  }
+
+  /** In the order of their CIDs' texts; `after` is where an earlier listing ended. */
+  async *all (
+    { after, signal }: AbortOptions & { readonly after?: string | undefined } = {}
+  ): AsyncGenerator<PinRecord> {
+    const incomplete = new Set<string>()
+    for await (const keys of this.#store.keys({ ...prefixRange(incompletePrefix), signal })) {
+      for (const key of keys) incomplete.add(prefix + key.slice(incompletePrefix.length))
+    }
+    const { gte, lt } = prefixRange(prefix)
+    for await (
+      const chunk of this.#store.entries({ lt, signal, ...after === undefined ? { gte } : { gt: prefix + after } })
+    ) {
+      for (const [key, value] of chunk) {
+        const cid = cidOf(key)
+        if (cid !== undefined) yield { cid, maxDepth: decodeDepth(value), isIncomplete: incomplete.has(key) }
+      }
+    }
+  }
+}

@@ -1,0 +1,117 @@
+/** Corrupt and missing blocks in a kubo. Kubo notices neither: it keeps the pin, and by default hashes nothing on read. */
+import type { CID } from 'multiformats/cid'
+import * as raw from 'multiformats/codecs/raw'
+import type { AbortOptions, Logger } from '../../component.ts'
+import { errorText } from '../../component.ts'
+import type { Pin } from '../../pin/pin.ts'
+import { walkDag } from '../dag/dag-walk.ts'
+import { BlockNotFoundError } from '../errors.ts'
+import type { IpfsConnector } from '../ipfs.ts'
+import type { KuboCall, KuboHttp } from './http.ts'
+import { IpfsError } from './http.ts'
+import { decodeVerifyLine } from './responses.ts'
+
+/** The stored bytes of a block do not hash to its CID. */
+export class CorruptBlockError extends Error {
+  override name = 'CorruptBlockError'
+  constructor (cid: CID, options?: ErrorOptions) {
+    super(`block ${cid} is corrupt in kubo's repository: run ipfs-cluster-ctl ipfs verify --full --repair`, options)
+  }
+}
+
+/** Checks whether an error text of kubo means that a block failed its hash check. */
+export const isHashMismatch = (reason: string): boolean => reason.includes('different hash than requested')
+
+/** Checks whether an error text of kubo means that it does not have a block. */
+export const isNotFound = (reason: string): boolean => /not find|not found/.test(reason)
+
+/** The pins in which a verification found a bad block. */
+export class DamagedPins {
+  readonly #read: IpfsConnector['blockGetLocal']
+  readonly #marks = new Map<string, { readonly block: CID }>()
+
+  constructor (read: IpfsConnector['blockGetLocal']) {
+    this.#read = read
+  }
+
+  mark (root: CID, block: CID | undefined): void {
+    if (block === undefined) this.#marks.delete(root.toString())
+    else this.#marks.set(root.toString(), { block })
+  }
+
+  has (root: CID): boolean {
+    return this.#marks.size > 0 && this.#marks.has(root.toString())
+  }
+
+  /** Returns the pins whose bad block may have links. Kubo could take the blocks below it for garbage. */
+  withBadLinks (): readonly string[] {
+    return [...this.#marks].flatMap(([root, { block }]) => block.code === raw.code ? [] : [root])
+  }
+
+  /** Rejects if the pin is marked and still damaged. Removes the mark if all of its blocks are intact again. */
+  async check ({ cid: root, maxDepth }: Pin, { signal }: AbortOptions): Promise<void> {
+    const mark = this.#marks.get(root.toString())
+    if (mark === undefined) return
+    const isCurrent = (): boolean => this.#marks.get(root.toString()) === mark
+    const read = async (cid: CID, options: AbortOptions): Promise<Uint8Array> => {
+      const bytes = await this.#read(cid, options)
+      if (bytes === undefined) throw new BlockNotFoundError(cid)
+      return bytes
+    }
+    try {
+      await read(mark.block, { signal })
+      await walkDag(root, read, { maxDepth, signal, concurrency: 8, ignoreBroken: true })
+    } catch (error) {
+      // A repair may have finished in the meantime.
+      if (!this.has(root)) return
+      throw error instanceof BlockNotFoundError
+        ? new Error(`${errorText(error)} in kubo's repository: run ipfs-cluster-ctl ipfs verify --repair`)
+        : error
+    }
+    if (isCurrent()) this.mark(root, undefined)
+  }
+}
+
+/**
+ * Deletes every corrupt block of the repository, which is the only way to replace a pinned one: kubo refuses `block/rm`
+ * for it, and `block/put` does not overwrite. Scans the repository twice.
+ */
+export async function deleteCorruptBlocks (http: KuboHttp, call: KuboCall, log: Logger): Promise<void> {
+  // With `heal`, kubo deletes a block on any read error, even a temporary one. A read-only scan checks for those first.
+  for await (const problem of scan(http, '', call)) {
+    if (isHashMismatch(problem) || isNotFound(problem)) continue
+    throw new Error(
+      `kubo cannot read its repository, and a repair would delete the unreadable blocks: ${problem}. Fix the disk or the file permissions, then repair again`
+    )
+  }
+  const deleteWith = async (query: string): Promise<void> => {
+    for await (const problem of scan(http, query, call)) {
+      // Older versions ignore the option and only report the block.
+      if (!/, (removed|failed to remove)/.test(problem)) {
+        throw new Error(
+          'this kubo cannot replace corrupt blocks (it lacks "ipfs repo verify --heal"): upgrade to kubo 0.39 or later, then repair again'
+        )
+      }
+      log.warn('kubo: %s', problem)
+    }
+  }
+  try {
+    // The timeout is short because kubo also searches its network for the blocks that are about to be put.
+    await deleteWith('?heal=true&heal-timeout=1s')
+  } catch (error) {
+    if (!(error instanceof IpfsError && error.reason.includes('online mode'))) throw error
+    await deleteWith('?drop=true')
+  }
+}
+
+/** Runs `repo/verify` and yields its message for each bad block. */
+async function* scan (http: KuboHttp, query: string, call: KuboCall): AsyncGenerator<string> {
+  try {
+    for await (const lines of http.valueChunks(`repo/verify${query}`, call)) {
+      yield* lines.map(decodeVerifyLine).filter((message) => message.includes(' was corrupt'))
+    }
+  } catch (error) {
+    // The summary is an error if any block was bad.
+    if (!(error instanceof IpfsError && error.reason.startsWith('verify complete'))) throw error
+  }
+}

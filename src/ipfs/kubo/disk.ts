@@ -1,0 +1,68 @@
+/**
+ * Free space on the disk of a kubo, which may be on another machine. `diag/sys` reports it for the default repository
+ * folder (`IPFS_PATH` or `~/.ipfs`). The blocks can be elsewhere: in another repository (`--repo-dir`), on a disk of
+ * their own (an absolute path in `Datastore.Spec`, a mount or a symbolic link), or in no folder at all (S3).
+ */
+import type { AbortOptions } from '../../component.ts'
+import { IpfsError } from './http.ts'
+import { decodeBlocksFolder, decodeSystem } from './responses.ts'
+
+/** Requests one JSON value from kubo. */
+type Ask = (path: string) => Promise<unknown>
+/** Returns the free bytes on the disk of a local folder, or undefined if there is no such folder. */
+export type FreeAt = (folder: string) => Promise<bigint | undefined>
+
+export interface KuboDiskOptions extends AbortOptions {
+  /** Whether kubo's API is on a loopback address or a Unix socket. @default false */
+  readonly isLoopback?: boolean | undefined
+}
+
+/** Two measurements of one disk may differ by the bytes written between them. */
+const tolerance = 2n ** 30n
+const isAbsolute = (folder: string): boolean => /^([/\\]|[A-Za-z]:)/.test(folder)
+const isNear = (one: bigint, other: bigint): boolean => one - other < tolerance && other - one < tolerance
+const normalize = (folder: string): string => folder.split(/[/\\]/).filter((name) => !/^\.?$/.test(name)).join('/')
+
+/** Compares a folder with one that may start with `~`, the unknown home of kubo's user. */
+const isSameFolder = (folder: string, other: string): boolean =>
+  other.startsWith('~')
+    ? normalize(folder).endsWith(`/${normalize(other.slice(1))}`) || normalize(folder) === normalize(other.slice(1))
+    : normalize(folder) === normalize(other)
+
+const absentFile = 'pinswarm-no-such-file'
+
+/**
+ * Returns the repository folder in use. `diag/sys` and the `RepoPath` of `repo/stat` both ignore `--repo-dir`. Kubo
+ * reveals the folder only in the error for a configuration file that does not exist.
+ */
+async function repositoryFolder (ask: Ask): Promise<string | undefined> {
+  const error = await ask(`config/show?config-file=${absentFile}`).catch((error: unknown) => error)
+  if (!(error instanceof IpfsError) || !error.reason.startsWith('open ')) return undefined
+  const end = error.reason.indexOf(absentFile)
+  return end < 0 ? undefined : error.reason.slice('open '.length, end)
+}
+
+/** Returns the free bytes on the disk that holds kubo's blocks, or undefined if that disk is unknown. */
+export async function kuboDiskFree (
+  ask: Ask,
+  freeAt: FreeAt,
+  { isLoopback = false, signal }: KuboDiskOptions = {}
+): Promise<bigint | undefined> {
+  const [system, blocks, actual] = await Promise.all([
+    // It fails if the default folder does not exist.
+    ask('diag/sys').then(decodeSystem).catch(() => undefined),
+    ask('config?arg=Datastore.Spec').then(decodeBlocksFolder).catch(() => undefined),
+    repositoryFolder(ask)
+  ])
+  signal?.throwIfAborted()
+  if (blocks === undefined) return undefined
+  const isDefault = system !== undefined && (actual === undefined || isSameFolder(actual, system.repo))
+  const here = system === undefined ? undefined : await freeAt(system.repo)
+  // If this machine has the same folder with the same free space, kubo runs here.
+  const isLocal = (system !== undefined && here !== undefined && isNear(here, system.free))
+    || (isLoopback && !isDefault)
+  const repository = actual !== undefined && isAbsolute(actual) ? actual : isDefault ? system.repo : undefined
+  const folder = isAbsolute(blocks) ? blocks : repository === undefined ? undefined : `${repository}/${blocks}`
+  const measured = isLocal && folder !== undefined ? await freeAt(folder) : undefined
+  return measured ?? (isDefault && !isAbsolute(blocks) ? system.free : undefined)
+}

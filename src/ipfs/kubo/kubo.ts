@@ -1,0 +1,388 @@
+/** Drives a kubo daemon over its HTTP API. Built on `fetch`: kubo-rpc-client costs 25 MB and hides the progress of pins. */
+import type { PeerId } from '@libp2p/interface'
+import type { Multiaddr } from '@multiformats/multiaddr'
+import { equals } from 'multiformats/bytes'
+import type { CID } from 'multiformats/cid'
+import { batches } from '../../async/batches.ts'
+import type { AbortOptions, Clock, ComponentLogger, Logger } from '../../component.ts'
+import { systemClock } from '../../component.ts'
+import { InvalidConfigError } from '../../errors.ts'
+import type { Measures } from '../../observations/measures.ts'
+import { newMeasures } from '../../observations/measures.ts'
+import type { Pin } from '../../pin/pin.ts'
+import { pinWith } from '../../pin/pin.ts'
+import { inlineBlock } from '../block.ts'
+import { withinDisk } from '../disk-room.ts'
+import { BlockMismatchError, BlockNotFoundError, UnpinDisabledError } from '../errors.ts'
+import type { IpfsId, RepoGcKey, RepoStat } from '../ipfs.ts'
+import type { Block, BlockPutOptions, GcOptions, IpfsConnector, IpfsPinStatus, PinProgressOptions } from '../ipfs.ts'
+import { kuboLogin, refusedLogin } from './auth.ts'
+import { blockPutPath, carOf, importPath, isSmallLeaf, multipartOf } from './blocks.ts'
+import { hasWholeDag } from './dag-check.ts'
+import { DamagedPins, deleteCorruptBlocks } from './damage.ts'
+import type { FreeAt } from './disk.ts'
+import { kuboDiskFree } from './disk.ts'
+import { GcRefusedError, KuboGcGuard } from './gc-guard.ts'
+import type { KuboAsk, KuboCall, KuboPost } from './http.ts'
+import { IpfsError, IpfsUnreachableError, KuboHttp, unixProtocol } from './http.ts'
+import { KuboPins } from './pins.ts'
+import { readBlock, storedBlocks } from './read.ts'
+import {
+  decodeBlockPut,
+  decodeGcLine,
+  decodeId,
+  decodePinKey,
+  decodePinLine,
+  decodeRepoStat,
+  decodeResolved,
+  decodeSwarmPeers
+} from './responses.ts'
+
+/** Times in ms. */
+export interface KuboOptions {
+  /** Longest time a pin may go without a new block. @default 2 minutes */
+  readonly pinTimeout?: number | undefined
+  /** @default 3 hours */
+  readonly unpinTimeout?: number | undefined
+  /** @default 24 hours */
+  readonly repoGcTimeout?: number | undefined
+  /** For everything else. @default 5 minutes */
+  readonly requestTimeout?: number | undefined
+  /** Refuse to unpin. @default false */
+  readonly unpinDisable?: boolean | undefined
+  /** A login of kubo's API, as `AuthSecret` has it in its `API.Authorizations`. @default it asks for none */
+  readonly authorization?: string | undefined
+  /** How requests are posted. @default fetch */
+  readonly post?: KuboPost | undefined
+  /** How many short questions are asked at once. @default by `post`, a few at a time */
+  readonly ask?: KuboAsk | undefined
+  /** Tells the room on the disk of a folder of this machine, where kubo may be. @default only kubo tells */
+  readonly freeAt?: FreeAt | undefined
+}
+
+export interface KuboComponents {
+  readonly logger: ComponentLogger
+  readonly clock?: Clock | undefined
+  /** @default nobody reads them */
+  readonly measures?: Measures | undefined
+}
+
+const minute = 60_000
+const maxOrigins = 10
+/** Bytes of blocks in one `block/put`. */
+const putBatch = 4 * 1024 * 1024
+/** Fewer are put as quickly one by one. */
+const fewestImported = 16
+const maxImportAnswer = 65_536
+const nowhere: FreeAt = async () => undefined
+
+const addressKey = 'ipfs_connector.ipfshttp.node_multiaddress'
+
+/**
+ * The HTTP origin of a `node_multiaddress`: `/ip4/…`, `/ip6/…` or `/dns*` with `/tcp`, and `/http` or `/https` behind
+ * it; or `/unix/…`.
+ */
+export function originOf (address: Multiaddr): string {
+  const parts = address.getComponents()
+  const host = parts[0]?.value
+  if (parts[0]?.name === 'unix' && host !== undefined) return `${unixProtocol}//${encodeURIComponent(host)}`
+  const port = parts.find(({ name }) => name === 'tcp')?.value
+  if (host === undefined || port === undefined) {
+    throw new InvalidConfigError(addressKey, `${address} is neither a host with a TCP port nor a Unix socket`)
+  }
+  const scheme = parts.some(({ name }) => name === 'https' || name === 'tls') ? 'https' : 'http'
+  return `${scheme}://${parts[0]?.name === 'ip6' ? `[${host}]` : host}:${port}`
+}
+
+function loginOf (secret = ''): string | undefined {
+  const refused = refusedLogin(secret)
+  if (refused !== undefined) throw new InvalidConfigError('ipfs_connector.ipfshttp.node_authorization', refused)
+  return kuboLogin(secret)
+}
+
+export class KuboConnector implements IpfsConnector {
+  readonly #http: KuboHttp
+  readonly #options: KuboOptions
+  readonly #log: Logger
+  readonly #measures: Measures
+  readonly #pins: KuboPins
+  readonly #guard: KuboGcGuard
+  readonly #damaged = new DamagedPins(async (cid, options) => await this.blockGetLocal(cid, options))
+  readonly #isLoopback: boolean
+  readonly #requestTimeout: number
+  readonly #background = new Set<Promise<void>>()
+  readonly #stopped = new AbortController()
+  /** Whether kubo takes blocks as a CAR. */
+  #imports = true
+  /** Pins that may wait for a block. Kubo tells them only of blocks that are put one by one. */
+  #pinning = 0
+
+  constructor (node: Multiaddr, components: KuboComponents, options: KuboOptions = {}) {
+    const clock = components.clock ?? systemClock
+    const origin = originOf(node)
+    if (options.post === undefined && origin.startsWith(unixProtocol)) {
+      throw new InvalidConfigError(addressKey, '`fetch` reaches no Unix sockets: give the connector a `post` that does')
+    }
+    this.#http = new KuboHttp(origin, {
+      post: options.post,
+      ask: options.ask,
+      authorization: loginOf(options.authorization),
+      clock
+    })
+    this.#options = options
+    this.#log = components.logger.forComponent('ipfshttp')
+    this.#measures = components.measures ?? newMeasures()
+    this.#requestTimeout = options.requestTimeout ?? 5 * minute
+    this.#pins = new KuboPins(
+      {
+        http: this.#http,
+        clock,
+        log: this.#log,
+        measures: this.#measures,
+        onMissing: (pin) => {
+          this.#connectOrigins(pin.origins)
+        }
+      },
+      {
+        pinTimeout: options.pinTimeout ?? 2 * minute,
+        unpinTimeout: options.unpinTimeout ?? 180 * minute,
+        requestTimeout: this.#requestTimeout
+      }
+    )
+    this.#isLoopback = /^http\+unix:|\/\/(127\.[\d.]+|\[::1\]|localhost):/.test(origin)
+    this.#guard = new KuboGcGuard({
+      clock,
+      stored: async (cids, abort) => await storedBlocks(this.#http, cids, this.#call(abort)),
+      isPinned: async (cid, abort) => await this.#pins.status(pinWith(cid), abort) !== 'unpinned',
+      isWhole: async (cid, abort) => await hasWholeDag(this.#http, cid, this.#call(abort), () => {})
+    })
+  }
+
+  async start (): Promise<void> {}
+
+  async stop (): Promise<void> {
+    this.#stopped.abort(new Error('the IPFS connector has stopped'))
+    await Promise.all(this.#background)
+  }
+
+  #call ({ signal }: AbortOptions = {}, timeout = this.#requestTimeout): KuboCall {
+    return { signal, timeout }
+  }
+
+  async id (options?: AbortOptions): Promise<IpfsId> {
+    return decodeId(await this.#http.value('id', this.#call(options)))
+  }
+
+  async pin (pin: Pin, options: PinProgressOptions = {}): Promise<void> {
+    this.#pinning++
+    try {
+      await this.#pins.pin(pin, options)
+    } finally {
+      this.#pinning--
+    }
+    this.#guard.pinned(pin.cid)
+    await this.#damaged.check(pin, options)
+  }
+
+  async pinLocal (cids: readonly CID[], options: AbortOptions = {}): Promise<void> {
+    if (cids.some((cid) => this.#damaged.has(cid))) throw new Error('a damaged pin must be checked by itself')
+    await this.#pins.pinLocal(cids, options)
+    for (const cid of cids) this.#guard.pinned(cid)
+  }
+
+  awaits (roots: () => Iterable<CID>): void {
+    this.#guard.awaits(roots)
+  }
+
+  markDamaged (root: CID, block: CID | undefined): void {
+    this.#damaged.mark(root, block)
+  }
+
+  #connectOrigins (origins: readonly Multiaddr[]): void {
+    for (const origin of origins.slice(0, maxOrigins)) {
+      const connecting = this.swarmConnect([origin], { signal: this.#stopped.signal })
+        .catch((error: unknown) => {
+          this.#log.debug('could not connect to origin %s: %s', origin, error)
+        })
+        .finally(() => {
+          this.#background.delete(connecting)
+        })
+      this.#background.add(connecting)
+    }
+  }
+
+  async unpin (cid: CID, options: AbortOptions = {}): Promise<void> {
+    if (this.#options.unpinDisable === true) throw new UnpinDisabledError()
+    await this.#pins.unpin(cid, options)
+    this.#damaged.mark(cid, undefined)
+  }
+
+  async isWhole (
+    { cid, maxDepth }: Pin,
+    { onBytes, ...options }: AbortOptions & { readonly onBytes: (bytes: number) => void }
+  ): Promise<boolean> {
+    return maxDepth < 0 && await hasWholeDag(this.#http, cid, this.#call(options), onBytes)
+  }
+
+  async pinStatus (pin: Pin, options: AbortOptions = {}): Promise<IpfsPinStatus> {
+    return await this.#pins.status(pin, options)
+  }
+
+  async *pins (options?: AbortOptions): AsyncGenerator<{ readonly cid: CID, readonly status: IpfsPinStatus }> {
+    for await (const { lines, status } of this.#pinLines(options)) {
+      for (const line of lines) yield { cid: decodePinLine(line).cid, status }
+    }
+  }
+
+  async *pinnedKeys (
+    options?: AbortOptions
+  ): AsyncGenerator<ReadonlyArray<readonly [key: string, status: IpfsPinStatus]>> {
+    for await (const { lines, status } of this.#pinLines(options)) {
+      yield lines.map((line) => [decodePinKey(line), status])
+    }
+  }
+
+  /** Lines of all pins, as many at a time as came. Once all were taken it is known how many there are. */
+  async *#pinLines (
+    options?: AbortOptions
+  ): AsyncGenerator<{ readonly lines: readonly unknown[], readonly status: IpfsPinStatus }> {
+    let total = 0
+    for (const status of ['recursive', 'direct'] as const) {
+      for await (const lines of this.#http.valueChunks(`pin/ls?stream=true&type=${status}`, this.#call(options))) {
+        total += lines.length
+        yield { lines, status }
+      }
+    }
+    this.#measures.ipfsPins = total
+  }
+
+  async repoStat (options?: AbortOptions): Promise<RepoStat> {
+    const ask = async (path: string): Promise<unknown> => await this.#http.value(path, this.#call(options))
+    const [stat, free] = await Promise.all([
+      ask('repo/stat?size-only=true'),
+      kuboDiskFree(ask, this.#options.freeAt ?? nowhere, { signal: options?.signal, isLoopback: this.#isLoopback })
+    ])
+    return withinDisk(decodeRepoStat(stat), free)
+  }
+
+  async *repoGc (options: GcOptions = {}): AsyncGenerator<RepoGcKey> {
+    const damaged = options.force === true ? [] : this.#damaged.withBadLinks()
+    if (damaged.length > 0) {
+      throw new GcRefusedError(
+        `it could delete intact blocks of damaged pins (${damaged.slice(0, 10).join(', ')})`,
+        'Run ipfs-cluster-ctl ipfs verify --repair, remove these pins'
+      )
+    }
+    yield* this.#guard.collect(() => this.#collect(options), options)
+  }
+
+  async *#collect (options: AbortOptions): AsyncGenerator<RepoGcKey> {
+    try {
+      for await (const line of this.#http.values(
+        'repo/gc?stream-errors=true',
+        this.#call(options, this.#options.repoGcTimeout ?? 24 * 60 * minute)
+      )) yield decodeGcLine(line)
+    } catch (error) {
+      // Each of them has been told.
+      if (!(error instanceof IpfsError && error.reason === 'encountered errors during gc run')) throw error
+    }
+  }
+
+  async swarmConnect (addresses: readonly Multiaddr[], options?: AbortOptions): Promise<void> {
+    await Promise.all(
+      addresses.map((address) =>
+        this.#http.value(`swarm/connect?arg=${encodeURIComponent(address.toString())}`, this.#call(options))
+      )
+    )
+  }
+
+  async swarmPeers (options?: AbortOptions): Promise<readonly PeerId[]> {
+    return decodeSwarmPeers(await this.#http.value('swarm/peers', this.#call(options)))
+  }
+
+  async resolve (path: string, options?: AbortOptions): Promise<CID> {
+    return decodeResolved(await this.#http.value(`resolve?arg=${encodeURIComponent(path)}`, this.#call(options)))
+  }
+
+  async *blockPutStream (blocks: AsyncIterable<Block>, options: BlockPutOptions = {}): AsyncGenerator<CID> {
+    const source = batches(blocks, ({ bytes }) => bytes.length, putBatch)
+    // Blocks that are fetched for a pin must not wait for a collection: kubo makes the collection wait for that pin.
+    if (options.caller === undefined) { for await (const batch of source) yield* this.#putBatch(batch, options) }
+    else yield* this.#guard.upload(source, (batch) => this.#putBatch(batch, options), options)
+  }
+
+  async *#putBatch (batch: readonly Block[], options: AbortOptions): AsyncGenerator<CID> {
+    const small = this.#imports && this.#pinning === 0 ? batch.filter(isSmallLeaf) : []
+    const isImported = small.length >= fewestImported && await this.#import(small, options)
+    if (isImported) { for (const { cid } of small) yield cid }
+    const left = isImported ? batch.filter((block) => !isSmallLeaf(block)) : batch
+    for (const [path, group] of Map.groupBy(left.filter(({ cid }) => inlineBlock(cid) === undefined), blockPutPath)) {
+      yield* this.#put(path, group, options)
+    }
+    for (const { cid } of left) if (inlineBlock(cid) !== undefined) yield cid
+  }
+
+  async replaceBlocks (blocks: readonly Block[], options: AbortOptions = {}): Promise<void> {
+    await deleteCorruptBlocks(this.#http, this.#call(options), this.#log)
+    for (const block of blocks) {
+      // Kubo's cache lists a deleted block until a read misses it, and ignores a put until then.
+      if (await this.blockGetLocal(block.cid, options) !== undefined) continue
+      for await (const _ of this.#putBatch([block], options));
+      if (await this.blockGetLocal(block.cid, options) === undefined) throw new BlockNotFoundError(block.cid)
+    }
+  }
+
+  /** False if kubo refused them in this form. `block/put` then takes them, or its error says why not. */
+  async #import (blocks: readonly Block[], options?: AbortOptions): Promise<boolean> {
+    try {
+      await this.#http.all(
+        importPath,
+        { ...this.#call(options), ...multipartOf([{ bytes: carOf(blocks) }]) },
+        maxImportAnswer
+      )
+    } catch (error) {
+      if (!(error instanceof IpfsError)) throw error
+      // The login may not allow the call, a proxy may not know it, or a kubo of 2022 may want roots. The next call
+      // would end in the same way.
+      this.#imports = error.code === 500 && !error.reason.includes('root')
+      this.#log.debug('kubo does not import blocks: %s', error.reason)
+      return false
+    }
+    this.#measures.blockPuts++
+    this.#measures.blocksAdded += blocks.length
+    this.#measures.bytesAdded += blocks.reduce((sum, { bytes }) => sum + bytes.length, 0)
+    return true
+  }
+
+  /** One request with all these blocks. */
+  async *#put (path: string, blocks: readonly Block[], options?: AbortOptions): AsyncGenerator<CID> {
+    let stored = 0
+    this.#measures.blockPuts++
+    try {
+      for await (const line of this.#http.values(path, { ...this.#call(options), ...multipartOf(blocks) })) {
+        const asked = blocks[stored++]
+        const cid = decodeBlockPut(line)
+        if (asked === undefined || !equals(asked.cid.multihash.bytes, cid.multihash.bytes)) {
+          throw new BlockMismatchError(asked?.cid ?? cid)
+        }
+        this.#measures.blocksAdded++
+        this.#measures.bytesAdded += asked.bytes.length
+        yield asked.cid
+      }
+      if (stored < blocks.length) throw new IpfsUnreachableError(`IPFS stored ${stored} of ${blocks.length} blocks`)
+    } catch (error) {
+      this.#measures.blockPutErrors++
+      throw error
+    }
+  }
+
+  async blockGetLocal (cid: CID, options?: AbortOptions): Promise<Uint8Array | undefined> {
+    return await readBlock(this.#http, cid, 'local', this.#call(options))
+  }
+
+  async blockGet (cid: CID, options?: AbortOptions): Promise<Uint8Array> {
+    const bytes = await readBlock(this.#http, cid, 'network', this.#call(options))
+    if (bytes === undefined) throw new BlockNotFoundError(cid)
+    return bytes
+  }
+}

@@ -1,0 +1,180 @@
+/**
+ * A peer with a kubo that also takes blocks from members. No kubo can find what an embedded store has (docs/design.md).
+ */
+import type { PeerId } from '@libp2p/interface'
+import type { CID } from 'multiformats/cid'
+import { abortWith } from '../../async/signals.ts'
+import { replacing } from '../../collections/override-methods.ts'
+import type { AbortOptions, Clock, ComponentLogger, Logger } from '../../component.ts'
+import { errorText, systemClock, timeSince } from '../../component.ts'
+import { limitedLog } from '../../observations/rate-limited-log.ts'
+import type { Pin } from '../../pin/pin.ts'
+import { walkDag } from '../dag/dag-walk.ts'
+import type { MemberBlocks } from '../embedded/remote-blocks.ts'
+import { BlockNotFoundError } from '../errors.ts'
+import type { Block, IpfsConnector, PinProgressOptions } from '../ipfs.ts'
+
+export interface WithMembersComponents {
+  readonly connector: IpfsConnector
+  readonly members: MemberBlocks
+  readonly logger: ComponentLogger
+  readonly clock?: Clock | undefined
+}
+
+export interface WithMembersOptions {
+  /** A pin that is done within this time, in ms, is left to the IPFS alone. @default 200 */
+  readonly patience?: number | undefined
+  /** A pin whose root is here gets help when it made no progress for this long, in ms. @default 1_500 */
+  readonly quiet?: number | undefined
+  /** Blocks of one pin that are fetched at the same time. @default 16 */
+  readonly concurrency?: number | undefined
+  /** Pause before the members are asked again, in ms. @default 2_000 */
+  readonly retryInterval?: number | undefined
+}
+
+/** The connector, with pins that members feed and reads that fall back to them. */
+export function withMembers (components: WithMembersComponents, options: WithMembersOptions = {}): IpfsConnector {
+  const { connector } = components
+  const feeder = new Feeder(components, options)
+  return replacing(connector, {
+    pin: (pin, progress) => feeder.pin(pin, progress),
+    blockGet: (cid, abort) => feeder.blockGet(cid, abort)
+  })
+}
+
+class Feeder {
+  readonly #connector: IpfsConnector
+  readonly #members: MemberBlocks
+  readonly #clock: Clock
+  readonly #log: Logger
+  readonly #readErrors: Logger
+  readonly #options: WithMembersOptions
+
+  constructor (
+    { connector, members, logger, clock = systemClock }: WithMembersComponents,
+    options: WithMembersOptions
+  ) {
+    this.#connector = connector
+    this.#members = members
+    this.#clock = clock
+    this.#log = logger.forComponent('ipfshttp')
+    this.#readErrors = limitedLog(this.#log, clock.now)
+    this.#options = options
+  }
+
+  async pin (pin: Pin, options: PinProgressOptions = {}): Promise<void> {
+    const done = new AbortController()
+    let grown = this.#clock.now()
+    const feeding = this.#feed(pin, () => grown, done.signal)
+    try {
+      await this.#connector.pin(pin, {
+        ...options,
+        onProgress: (blocks, bytes) => {
+          grown = this.#clock.now()
+          options.onProgress?.(blocks, bytes)
+        }
+      })
+    } finally {
+      done.abort(new Error('the pin has ended'))
+      await feeding
+    }
+  }
+
+  /** Until the pin has ended: puts what members have and the IPFS lacks. Never rejects. */
+  async #feed (pin: Pin, grown: () => number, signal: AbortSignal): Promise<void> {
+    for (let pause = this.#options.patience ?? 200; !signal.aborted; pause = this.#options.retryInterval ?? 2000) {
+      try {
+        await this.#clock.sleep(pause, { signal })
+        await this.#untilStuck(pin, grown, signal)
+        await walkDag(pin.cid, async (cid) => await this.#here(cid, pin.allocations, signal), {
+          // kubo has no depth limit: it pins a shard with everything below it, including blocks of other shards.
+          maxDepth: pin.maxDepth === 0 ? 0 : -1,
+          signal,
+          concurrency: this.#options.concurrency ?? 16
+        })
+        return
+      } catch (error) {
+        if (!signal.aborted) {
+          this.#log.debug('members could not help with the pin of %s for now: %s', pin.cid, errorText(error))
+        }
+      }
+    }
+  }
+
+  /** An IPFS that has the root and makes progress needs no help. A walk would read everything that it has. */
+  async #untilStuck (pin: Pin, grown: () => number, signal: AbortSignal): Promise<void> {
+    if (await this.#read(pin.cid, { signal }) === undefined) return
+    const quiet = this.#options.quiet ?? 1500
+    for (let left = quiet; left > 0; left = quiet - timeSince(this.#clock, grown())) {
+      await this.#clock.sleep(Math.min(left, quiet), { signal })
+    }
+  }
+
+  /**
+   * Returns the local block, or a member's copy if the local one is corrupt or unreadable. Kubo does not search its
+   * network for a block that it believes it has.
+   */
+  async #read (cid: CID, options: AbortOptions): Promise<Uint8Array | undefined> {
+    try {
+      return await this.#connector.blockGetLocal(cid, options)
+    } catch (error) {
+      if (!(error instanceof Error && ['CorruptBlockError', 'IpfsError'].includes(error.name))) throw error
+      this.#readErrors.warn('requesting a block from other peers: %s', error.message)
+      const bytes = await this.#members.fetchNow(cid, options)
+      if (bytes === undefined) throw error
+      return bytes
+    }
+  }
+
+  /** The block, stored in the IPFS. */
+  async #here (cid: CID, from: readonly PeerId[], signal: AbortSignal): Promise<Uint8Array> {
+    const local = await this.#read(cid, { signal })
+    if (local !== undefined) return local
+    const bytes = await this.#members.fetchNow(cid, { from, signal })
+    if (bytes === undefined) throw new BlockNotFoundError(cid)
+    await this.#put({ cid, bytes }, signal)
+    return bytes
+  }
+
+  async #put (block: Block, signal: AbortSignal): Promise<void> {
+    const stored = this.#connector.blockPutStream(
+      (async function* () {
+        yield block
+      })(),
+      { signal }
+    )[Symbol.asyncIterator]()
+    while ((await stored.next()).done !== true) { /* until it is stored */ }
+  }
+
+  /**
+   * The IPFS searches its own network meanwhile, and the first answer counts. Members are asked again for as long as it
+   * searches.
+   */
+  async blockGet (cid: CID, { signal }: AbortOptions = {}): Promise<Uint8Array> {
+    const local = await this.#read(cid, { signal })
+    if (local !== undefined) return local
+    const other = new AbortController()
+    const part = abortWith(other, signal)
+    const looking = new AbortController()
+    const options: AbortOptions = { signal: other.signal }
+    try {
+      const found = this.#connector.blockGet(cid, options).finally(() => {
+        looking.abort(new BlockNotFoundError(cid))
+      })
+      return await Promise.any([found, this.#fromMembers(cid, options, looking.signal)])
+    } catch (error) {
+      signal?.throwIfAborted()
+      throw error instanceof AggregateError ? error.errors[0] : error
+    } finally {
+      part()
+      other.abort(new Error('the block is there'))
+    }
+  }
+
+  async #fromMembers (cid: CID, options: AbortOptions, looking: AbortSignal): Promise<Uint8Array> {
+    const bytes = await this.#members.fetchNow(cid, options)
+    if (bytes !== undefined) return bytes
+    looking.throwIfAborted()
+    return await this.#members.fetch(cid, { signal: looking })
+  }
+}

@@ -1,0 +1,148 @@
+/** Kubo's JSON answers, named field by field. */
+import type { PeerId } from '@libp2p/interface'
+import { CID } from 'multiformats/cid'
+import { isAmount } from '../../encoding/object-fields.ts'
+import { addressesAmong, peerIdOfText } from '../../encoding/parse-address.ts'
+import { DecodeError, InvalidValueError } from '../../errors.ts'
+import { textKey } from '../../pin/keys.ts'
+import type { IpfsId, RepoGcKey, RepoStat } from '../ipfs.ts'
+
+/** A field of an answer, or undefined where the answer is no object or lacks it. */
+const field = (value: unknown, name: string): unknown =>
+  typeof value === 'object' && value !== null && Object.hasOwn(value, name)
+    ? (value as Readonly<Record<string, unknown>>)[name]
+    : undefined
+
+function text (value: unknown, name: string): string {
+  const found = field(value, name)
+  if (typeof found !== 'string') throw new DecodeError(`IPFS answered without ${name}`)
+  return found
+}
+
+const list = (value: unknown, name: string): readonly unknown[] => {
+  const found = field(value, name)
+  return Array.isArray(found) ? found as unknown[] : []
+}
+
+function named<T> (what: string, read: () => T): T {
+  try {
+    return read()
+  } catch (error) {
+    throw new DecodeError(`IPFS answered a ${what} that does not parse`, { cause: error })
+  }
+}
+
+const cidFrom = (value: string): CID => named('CID', () => CID.parse(value))
+const peerFrom = (value: string): PeerId => named('peer ID', () => peerIdOfText(value))
+const maxUint64 = 2n ** 64n - 1n
+
+export const decodeId = (value: unknown): IpfsId => ({
+  id: peerFrom(text(value, 'ID')),
+  addresses: addressesAmong(list(value, 'Addresses')),
+  error: ''
+})
+
+const bytesOf = (value: unknown, name: string): bigint => {
+  const found = field(value, name)
+  if (!isAmount(found)) throw new DecodeError(`IPFS answered without ${name}`)
+  const count = BigInt(Math.floor(found))
+  return count > maxUint64 ? maxUint64 : count
+}
+
+export const decodeRepoStat = (value: unknown): RepoStat => ({
+  repoSize: bytesOf(value, 'RepoSize'),
+  storageMax: bytesOf(value, 'StorageMax')
+})
+
+/**
+ * Where kubo keeps its repository, and what that disk has left, from `diag/sys`. `total_space` is what an ordinary user
+ * may still take. It is less than `free_space` where the system keeps some for root.
+ */
+export function decodeSystem (value: unknown): { readonly repo: string, readonly free: bigint } {
+  const disk = field(value, 'diskinfo')
+  const [free, available] = [bytesOf(disk, 'free_space'), bytesOf(disk, 'total_space')]
+  const repo = field(field(value, 'environment'), 'IPFS_PATH')
+  return { repo: typeof repo === 'string' && repo !== '' ? repo : '~/.ipfs', free: available < free ? available : free }
+}
+
+/**
+ * The folder of the blocks in an answer to `config?arg=Datastore.Spec`, relative to the repository; undefined where
+ * they are in none.
+ */
+export function decodeBlocksFolder (value: unknown): string | undefined {
+  const mounts = list(field(value, 'Value'), 'mounts')
+  const store = mounts.find((mount) => field(mount, 'mountpoint') === '/blocks')
+    ?? mounts.find((mount) => field(mount, 'mountpoint') === '/') ?? field(value, 'Value')
+  return pathIn(store)
+}
+
+/** Stores may stand inside others that measure or log. */
+function pathIn (store: unknown): string | undefined {
+  const path = field(store, 'path')
+  if (typeof path === 'string') return path
+  const child = field(store, 'child')
+  return child === undefined ? undefined : pathIn(child)
+}
+
+/** One line of `pin/ls?stream=true`. */
+export const decodePinLine = (value: unknown): { readonly cid: CID, readonly type: string } => ({
+  cid: cidFrom(text(value, 'Cid')),
+  type: text(value, 'Type')
+})
+
+/** The key of the pin in one line of `pin/ls?stream=true`. */
+export const decodePinKey = (value: unknown): string => named('CID', () => textKey(text(value, 'Cid')))
+
+/** One line of `pin/add?progress=true`; the last one has the pins. */
+export function decodePinProgress (
+  value: unknown
+): { readonly done: boolean, readonly blocks: number, readonly bytes: number | undefined } {
+  const blocks = field(value, 'Progress')
+  const bytes = field(value, 'Bytes')
+  return {
+    done: Array.isArray(field(value, 'Pins')),
+    blocks: isAmount(blocks) ? blocks : 0,
+    bytes: isAmount(bytes) ? bytes : undefined
+  }
+}
+
+/** How many pins an answer of `pin/add` tells of. */
+export const decodePinCount = (value: unknown): number => list(value, 'Pins').length
+
+/** Of `bitswap/stat`: the blocks that came since kubo's start, and what it waits for. */
+export function decodeExchange (value: unknown): { readonly received: number, readonly wanted: readonly string[] } {
+  const received = field(value, 'BlocksReceived')
+  if (!isAmount(received)) throw new DecodeError('IPFS answered without BlocksReceived')
+  return { received, wanted: list(value, 'Wantlist').map((link) => JSON.stringify(link)) }
+}
+
+/** One line of `repo/gc?stream-errors=true`. */
+export function decodeGcLine (value: unknown): RepoGcKey {
+  const link = field(field(value, 'Key'), '/')
+  const error = field(value, 'Error')
+  return { key: typeof link === 'string' ? cidFrom(link) : undefined, error: typeof error === 'string' ? error : '' }
+}
+
+/** Returns the message in one line of `repo/verify`. Progress lines have an empty one. */
+export const decodeVerifyLine = (value: unknown): string => text(value, 'Msg')
+
+export const decodeSwarmPeers = (value: unknown): readonly PeerId[] =>
+  list(value, 'Peers').map((peer) => peerFrom(text(peer, 'Peer')))
+
+/** The CID in `{"Path":"/ipfs/<cid>"}`. */
+export function decodeResolved (value: unknown): CID {
+  const path = text(value, 'Path')
+  const cid = path.split('/')[2]
+  if (cid === undefined) throw new InvalidValueError('path', `IPFS resolved to ${path}`)
+  return cidFrom(cid)
+}
+
+/** One line of `dag/stat?progress=true` about one DAG: bytes read so far. Only the last line counts unique blocks. */
+export function decodeDagStat (value: unknown): { readonly bytes: number, readonly isLast: boolean } {
+  const bytes = field(list(value, 'DagStats')[0], 'Size')
+  const unique = field(value, 'UniqueBlocks')
+  return { bytes: isAmount(bytes) ? bytes : 0, isLast: isAmount(unique) && unique > 0 }
+}
+
+/** The CID of a block that `block/put` stored. */
+export const decodeBlockPut = (value: unknown): CID => cidFrom(text(value, 'Key'))

@@ -1,0 +1,67 @@
+/** Summarizes the block stream of one add in constant memory. */
+import * as dagCbor from '@ipld/dag-cbor'
+import type { CID } from 'multiformats/cid'
+import { hasPbLinks, linksOf } from '../block.ts'
+import type { Block } from '../ipfs.ts'
+
+const maxSample = 256
+
+export class Upload {
+  /** The ID of the peer that sends the blocks. */
+  readonly sender: string
+  /** The number of blocks received. */
+  blocks = 0
+  /** Whether a forced garbage collection started during the upload. */
+  isCollected = false
+  #sample: Array<{ readonly cid: CID, readonly index: number }> = []
+  #stride = 1
+  #lastBatchStart = 0
+  #leadingNode: CID | undefined
+  #firstCborNode: CID | undefined
+  #tail: readonly Block[] = []
+
+  constructor (sender: string) {
+    this.sender = sender
+  }
+
+  add (batch: readonly Block[]): void {
+    this.#lastBatchStart = this.blocks
+    for (const block of batch) {
+      const { cid } = block
+      const index = this.blocks++
+      if (index === 0 && hasPbLinks(block)) this.#leadingNode = cid
+      if (cid.code === dagCbor.code) this.#firstCborNode ??= cid
+      if (index % this.#stride === 0 && this.#sample.push({ cid, index }) > maxSample) {
+        this.#stride *= 2
+        this.#sample = this.#sample.filter((entry) => entry.index % this.#stride === 0)
+      }
+    }
+    this.#tail = [...this.#tail, ...batch.slice(-2)].slice(-2)
+  }
+
+  /** Evenly spaced blocks of the stream, except for the batch that has just been stored. */
+  get sample (): readonly CID[] {
+    return this.#sample.filter(({ index }) => index < this.#lastBatchStart).map(({ cid }) => cid)
+  }
+
+  /**
+   * Returns the CIDs whose pin would complete the add. The protocol does not name the root. It is the first block of
+   * most CARs, the first DAG-CBOR block of a shard, and otherwise the last block. The Go implementation sends an unpinned
+   * directory after a single file. Call this once, at the end: it releases the blocks.
+   */
+  roots (): readonly string[] {
+    const [last, previous] = this.#tail.toReversed()
+    const wrapped = last !== undefined && previous !== undefined && linksTo(last, previous.cid) ? previous : undefined
+    this.#tail = []
+    this.#sample = []
+    return [this.#leadingNode, this.#firstCborNode, wrapped?.cid, last?.cid].flatMap((cid) => cid?.toString() ?? [])
+  }
+}
+
+function linksTo (block: Block, target: CID): boolean {
+  try {
+    return hasPbLinks(block) && linksOf(block.cid, block.bytes).some((link) => link.equals(target))
+  } catch {
+    return false
+  }
+}

@@ -1,0 +1,78 @@
+/** Runs at most one bulk sync at a time. While it is quick, only heads are fetched one by one. */
+import type { PeerId } from '@libp2p/interface'
+import { withAnySignal } from '../../async/signals.ts'
+import type { Clock, Logger } from '../../component.ts'
+import type { BulkSync } from './bulk-sync.ts'
+
+/** A bulk sync that brings fewer than `bytes` in `time` ms is slow. All blocks are then fetched one by one, too. */
+const leastPace = { bytes: 256 * 1024, time: 3_000 }
+
+interface Components {
+  readonly bulk: BulkSync
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+export class BulkTurn {
+  readonly #parts: Components
+  #state: 'idle' | 'quick' | 'slow' = 'idle'
+  #runs = 0
+
+  constructor (components: Components) {
+    this.#parts = components
+  }
+
+  get isRunning (): boolean {
+    return this.#state !== 'idle'
+  }
+  /** It brings blocks so quickly that fetching them one by one would be in vain. */
+  get isQuick (): boolean {
+    return this.#state === 'quick'
+  }
+  /** Number of bulk syncs that have begun. */
+  get runs (): number {
+    return this.#runs
+  }
+
+  /** Whether there is anybody to ask now. */
+  mayRun (first: readonly PeerId[]): boolean {
+    return this.#state === 'idle' && this.#parts.bulk.candidates(first).length > 0
+  }
+
+  /** Asks members, the named ones first. `onChange` is called when the stream becomes slow or quick, and at the end. */
+  async run (first: readonly PeerId[], onChange: () => void, signal: AbortSignal): Promise<void> {
+    const done = new AbortController()
+    this.#state = 'quick'
+    this.#runs++
+    const watching = withAnySignal([done.signal, signal], async (either) => {
+      await this.#watch(onChange, either)
+    })
+    try {
+      await this.#parts.bulk.run(first)
+    } finally {
+      this.#state = 'idle'
+      done.abort(new Error('done'))
+      await watching
+      onChange()
+    }
+  }
+
+  /** Switches to another member if the stream stays slow. */
+  async #watch (onChange: () => void, signal: AbortSignal): Promise<void> {
+    const { bulk, clock, logger } = this.#parts
+    while (!signal.aborted) {
+      const before = bulk.received
+      try {
+        await clock.sleep(leastPace.time, { signal })
+      } catch {
+        return
+      }
+      const isSlow = bulk.received - before < leastPace.bytes
+      if (isSlow && this.#state === 'slow') bulk.skip()
+      if (isSlow === (this.#state === 'slow')) continue
+      this.#state = isSlow ? 'slow' : 'quick'
+      if (isSlow) logger.debug('bulk sync is slow, blocks are fetched one by one, too')
+      onChange()
+    }
+  }
+}

@@ -1,0 +1,130 @@
+/** Sends other pinswarm members the part of the DAG that they lack. */
+import type { Logger } from '../../component.ts'
+import { asError } from '../../component.ts'
+import { sortedHeads } from '../../crdt/heads.ts'
+import { framesOf } from '../../encoding/frames.ts'
+import { DecodeError } from '../../errors.ts'
+import type { ByteStream } from '../../transport/transport.ts'
+import { type Place, placePriority } from '../store/block-order.ts'
+import type { BlockMerger } from '../store/stored-replica.ts'
+import {
+  blocksPerFrame,
+  decodeSyncRequest,
+  encodeSyncAnswer,
+  maxSyncRequest,
+  type RangeSummary,
+  type SyncAnswer
+} from './frames.ts'
+import type { PriorityRange } from './summary.ts'
+import { difference } from './summary.ts'
+
+/** Blocks read from the store at once. */
+const readAtOnce = 500
+/** Heads that are sent before everything else. */
+const maxHeadsFirst = 1024
+
+export interface SyncServerOptions {
+  /** Longest wait in ms for an asker that does not read. */
+  readonly patience: number
+  /** Called with the reason when a request is malformed. */
+  readonly onBadRequest: (reason: string) => void
+}
+
+/** Answers one stream, no faster than the asker reads. An asker that stops reading is cut off. Never rejects. */
+export async function serveSync (
+  stream: ByteStream,
+  replica: BlockMerger,
+  log: Logger,
+  { patience, onBadRequest }: SyncServerOptions,
+  isBusy: boolean
+): Promise<void> {
+  let timer: ReturnType<typeof setTimeout> | undefined
+  const within = async <T>(work: Promise<T>): Promise<T> => {
+    timer = setTimeout(() => {
+      stream.abort(new Error(`the asker did nothing for ${patience} ms`))
+    }, patience)
+    try {
+      return await work
+    } finally {
+      clearTimeout(timer)
+    }
+  }
+  const send = async (answer: SyncAnswer): Promise<void> => {
+    await within(stream.write(encodeSyncAnswer(answer)))
+  }
+  try {
+    const request = await within(readRequest(stream))
+    // A member that lacks blocks itself could not send parents before children.
+    if (isBusy || replica.wanted.size > 0) await send({ kind: 'refusal' })
+    else await answer(replica, request, stream.closed, send)
+    await stream.closeWrite()
+  } catch (error) {
+    const reason = asError(error)
+    log.debug('sync stream of %s ended: %s', stream.remotePeer, reason.message)
+    if (reason instanceof DecodeError) onBadRequest(reason.message)
+    stream.abort(reason)
+  }
+}
+
+async function readRequest (stream: ByteStream): Promise<readonly RangeSummary[]> {
+  for await (const body of framesOf(stream.source, maxSyncRequest)) return decodeSyncRequest(body)
+  throw new DecodeError('sync stream without a request')
+}
+
+async function answer (
+  replica: BlockMerger,
+  request: readonly RangeSummary[],
+  signal: AbortSignal,
+  send: (answer: SyncAnswer) => Promise<void>
+): Promise<void> {
+  const heads = sortedHeads(replica.heads).toSorted((one, other) => other.height - one.height).slice(0, maxHeadsFirst)
+  const { ranges, blocks } = await difference(replica.order({ signal }), request)
+  await send({ kind: 'plan', blocks })
+  if (blocks > 0) {
+    for (const { cid } of heads) {
+      const bytes = await replica.block(cid)
+      if (bytes !== undefined) await send({ kind: 'heads', blocks: [bytes] })
+    }
+    await sendBlocks(replica, upToHeads(ranges, heads[0]?.height ?? 0), signal, send)
+  }
+  await send({ kind: 'end' })
+}
+
+/** Leaves out blocks above the heads that were sent. They came later, and are announced as usual. */
+const upToHeads = (ranges: readonly PriorityRange[], height: number): readonly PriorityRange[] =>
+  ranges.map(({ from, upTo }) => ({ from, upTo: Math.min(upTo, height) }))
+
+/** Also sends what was merged below the heads since the plan was made. */
+async function sendBlocks (
+  replica: BlockMerger,
+  ranges: readonly PriorityRange[],
+  signal: AbortSignal,
+  send: (answer: SyncAnswer) => Promise<void>
+): Promise<void> {
+  let frame: Uint8Array[] = []
+  let bytes = 0
+  const flush = async (): Promise<void> => {
+    if (frame.length > 0) await send({ kind: 'blocks', blocks: frame })
+    frame = []
+    bytes = 0
+  }
+  for await (const places of replica.order({ signal })) {
+    const chosen = within(places, ranges)
+    for (let from = 0; from < chosen.length; from += readAtOnce) {
+      for (const block of await replica.blocksAt(chosen.slice(from, from + readAtOnce))) {
+        if (block === undefined || block.length === 0) continue
+        frame.push(block)
+        bytes += block.length + 4
+        if (bytes >= blocksPerFrame) await flush()
+      }
+    }
+  }
+  await flush()
+}
+
+function within (places: readonly Place[], ranges: readonly PriorityRange[]): readonly Place[] {
+  return places.filter((place) => {
+    const priority = placePriority(place)
+    return ranges.some(({ from, upTo }) => priority >= from && priority <= upTo)
+  })
+}

@@ -1,0 +1,86 @@
+/** What merged blocks change in the store for each key: the record, and what the CRDT keeps beside it. */
+import type { KeyChange } from '../../crdt/merge.ts'
+import type { LiveElement } from '../../crdt/set.ts'
+import { type ItemChange, recordEffects } from '../../records/effects.ts'
+import type { KeyRecord } from '../../records/record.ts'
+import type { View } from '../../records/view.ts'
+import type { StoreOperation } from '../../store/store.ts'
+import { encodeElement } from './elements.ts'
+import type { Layout } from './layout.ts'
+
+export interface Effects<T> {
+  readonly operations: StoreOperation[]
+  readonly changes: Array<ItemChange<T>>
+  /** Change in the number of listed items. */
+  items: number
+  /** Change in the number of tombstones that came before their block. */
+  early: number
+}
+
+export interface ChangeContext<T extends object> {
+  readonly view: View<T>
+  readonly layout: Layout
+  readonly records: ReadonlyMap<string, KeyRecord>
+  /** Ids of the blocks merged now. A value from them is announced even when it equals the old one. */
+  readonly merged: ReadonlySet<string>
+}
+
+export const noEffects = <T>(): Effects<T> => ({ operations: [], changes: [], items: 0, early: 0 })
+
+/** Adds to `effects` what a change of one key means. */
+export function applyChange<T extends object> (
+  effects: Effects<T>,
+  key: string,
+  { before, after }: KeyChange,
+  { view, layout, records, merged }: ChangeContext<T>
+): void {
+  diffElements(effects.operations, key, before.others, after.others, layout)
+  diffTombstones(effects, key, before.early, after.early, layout)
+  const { winner } = after
+  const { operations, count, change } = recordEffects(view, layout, {
+    key,
+    before: records.get(key),
+    after: winner && { winner, others: after.unread + after.others.length }
+  })
+  effects.operations.push(...operations)
+  effects.items += count
+  if (change !== undefined && (change.isOther || (winner !== undefined && merged.has(winner.id)))) {
+    effects.changes.push(change)
+  }
+}
+
+function diffElements (
+  operations: StoreOperation[],
+  key: string,
+  before: readonly LiveElement[],
+  after: readonly LiveElement[],
+  layout: Layout
+): void {
+  if (before === after) return
+  const kept = new Set(after.map(({ id }) => id))
+  const had = new Set(before.map(({ id }) => id))
+  for (const { id } of before) if (!kept.has(id)) operations.push({ type: 'del', key: layout.element(key, id) })
+  for (const element of after) {
+    if (had.has(element.id)) continue
+    operations.push({ type: 'put', key: layout.element(key, element.id), value: encodeElement(element) })
+  }
+}
+
+function diffTombstones (
+  effects: Pick<Effects<unknown>, 'operations' | 'early'>,
+  key: string,
+  before: ReadonlySet<string>,
+  after: ReadonlySet<string>,
+  layout: Layout
+): void {
+  for (const id of before) {
+    if (after.has(id)) continue
+    effects.operations.push({ type: 'del', key: layout.tombstone(key, id) })
+    effects.early--
+  }
+  for (const id of after) {
+    if (before.has(id)) continue
+    effects.operations.push({ type: 'put', key: layout.tombstone(key, id), value: new Uint8Array(0) })
+    effects.early++
+  }
+}

@@ -1,0 +1,17 @@
+/** Stored form of a live element that did not win. */
+import type { LiveElement } from '../../crdt/set.ts'
+import { concat } from '../../encoding/bytes.ts'
+import { readVarint, varintBytes } from '../../encoding/varint.ts'
+import { DecodeError } from '../../errors.ts'
+
+export const encodeElement = ({ priority, value }: LiveElement): Uint8Array => concat([varintBytes(priority), value])
+
+/** Throws DecodeError. */
+export function decodeElement (id: string, bytes: Uint8Array): LiveElement {
+  try {
+    const [priority, length] = readVarint(bytes)
+    return { id, priority, value: bytes.slice(length) }
+  } catch (error) {
+    throw new DecodeError('the store holds a damaged element', { cause: error })
+  }
+}

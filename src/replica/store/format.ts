@@ -1,0 +1,235 @@
+/** Opens a stored replica: migrates it from older versions, and finishes what was interrupted. Can also remove it. */
+import type { CID } from 'multiformats/cid'
+import { errorText } from '../../component.ts'
+import { cidOfBytes } from '../../encoding/cid-bytes.ts'
+import { DecodeError } from '../../errors.ts'
+import { entryOperation } from '../../records/effects.ts'
+import { decodeRecord, encodeRecord } from '../../records/record.ts'
+import type { View } from '../../records/view.ts'
+import { StoreError } from '../../store/errors.ts'
+import type { Store, StoreOperation } from '../../store/store.ts'
+import { prefixRange } from '../../store/store.ts'
+import type { Rules } from '../rules.ts'
+import { blockOrder, rebuildOrder } from './block-order.ts'
+import type { Layout } from './layout.ts'
+import {
+  emptyState,
+  isOrdered,
+  json,
+  numberField,
+  readJson,
+  readState,
+  type ReplicaState,
+  stateOperation
+} from './state.ts'
+
+/**
+ * The steps from one version of the layout to the next; the first entry leads from 1 to 2. A step that was cut off
+ * begins again at the next start, so it must cope with its own half-done work.
+ */
+export type Migrations = ReadonlyArray<(store: Store, layout: Layout) => Promise<void>>
+
+const migrations: Migrations = []
+
+/** Where a replica is stored, and how its values are read. */
+export interface ReplicaStorage<T extends object> {
+  readonly store: Store
+  readonly layout: Layout
+  readonly view: View<T>
+  readonly rules: Rules
+  /** @default those of this version */
+  readonly migrations?: Migrations | undefined
+}
+
+export interface LoadedReplica {
+  readonly state: ReplicaState
+  readonly wanted: readonly CID[]
+  readonly dirty: boolean
+}
+
+/** The blocks are intact, but the rules now accept other changes of them than before. */
+export class RulesChangedError extends Error {
+  override name = 'RulesChangedError'
+  constructor () {
+    super('other changes count now')
+  }
+}
+
+interface Format {
+  readonly store: number
+  readonly view: number
+  /** @default 1, also for stores of versions that had none */
+  readonly rules?: number | undefined
+  readonly clearing?: boolean
+  /** Blocks are being merged anew. */
+  readonly rebuilding?: boolean
+}
+
+const current = <T extends object>({ view, rules, migrations: steps = migrations }: ReplicaStorage<T>): Format => ({
+  store: 1 + steps.length,
+  view: view.version,
+  rules: rules.version
+})
+
+const formatOperation = (layout: Layout, format: Format): StoreOperation => ({
+  type: 'put',
+  key: layout.format,
+  value: json(format)
+})
+
+async function checkOwner (store: Store, layout: Layout): Promise<void> {
+  if (await store.has(layout.foreign)) {
+    throw new StoreError(
+      'unavailable',
+      `the store holds the CRDT state of another IPFS Cluster program below ${layout.all}: take the pinset over by \`state export\` there and \`state import\` here, or start empty with \`daemon --resync\`; both move that store aside`
+    )
+  }
+}
+
+/** Migrates an older layout to the current one, step by step. Throws StoreError for a layout of a later version. */
+async function migrate<T extends object> (storage: ReplicaStorage<T>, found: Format): Promise<Format> {
+  const { store, layout, migrations: steps = migrations } = storage
+  const { store: version } = current(storage)
+  if (found.store > version || found.store < 1) {
+    throw new StoreError(
+      'unavailable',
+      `the store was written by another version of this program: it has format ${found.store}, this version reads ${version}. Use that version, or export the state there and import it here`
+    )
+  }
+  let format = found
+  for (const step of steps.slice(found.store - 1)) {
+    await step(store, layout)
+    format = { ...format, store: format.store + 1 }
+    await store.batch([formatOperation(layout, format)], { sync: true })
+  }
+  return format
+}
+
+/**
+ * Reads the state of the replica; an empty namespace becomes a new one. Ends a clearing that was cut off, and makes an
+ * outdated view again.
+ *
+ * Throws DecodeError when records are missing or do not fit together, and RulesChangedError when the rules changed. The
+ * state must then be rebuilt from the blocks.
+ */
+export async function loadReplica<T extends object> (storage: ReplicaStorage<T>): Promise<LoadedReplica> {
+  const { store, layout } = storage
+  await checkOwner(store, layout)
+  let format = await readFormat(store, layout)
+  if (format?.clearing === true) {
+    await clearReplica(storage)
+    format = current(storage)
+  }
+  if (format?.rebuilding === true) throw new DecodeError('merging the stored blocks anew was cut off')
+  if (format === undefined) {
+    if (await hasAny(store, layout.all)) throw new DecodeError('the store holds no format record, but others')
+    format = current(storage)
+    await store.batch([formatOperation(layout, format)])
+  }
+  format = await migrate(storage, format)
+  if ((format.rules ?? 1) !== (storage.rules.version ?? 1)) throw new RulesChangedError()
+  let state = await readState(store, layout)
+  if (state === undefined && await hasAny(store, layout.blocks)) {
+    throw new DecodeError('the store holds blocks and no CRDT state')
+  }
+  state ??= emptyState
+  if (store.mayHaveGaps === true) await checkCount(store, layout, state)
+  if (format.view !== storage.view.version) state = await renewView(storage, state)
+  if (!await isOrdered(store, layout)) {
+    await rebuildOrder(store, layout)
+    await store.batch([stateOperation(layout, state)])
+  }
+  const wanted: CID[] = []
+  for await (const chunk of store.values(prefixRange(layout.wanted))) {
+    for (const bytes of chunk) wanted.push(readCid(bytes))
+  }
+  return { state, wanted, dirty: await store.has(layout.dirty) }
+}
+
+const readCid = (bytes: Uint8Array): CID => {
+  try {
+    return cidOfBytes(bytes)
+  } catch (error) {
+    throw new DecodeError(`the store holds a damaged record: ${errorText(error)}`, { cause: error })
+  }
+}
+
+async function hasAny (store: Store, prefix: string): Promise<boolean> {
+  for await (const keys of store.keys({ ...prefixRange(prefix), limit: 1 })) if (keys.length > 0) return true
+  return false
+}
+
+/** Each batch writes the places of its blocks and the new number of blocks. If the two differ, a batch is missing. */
+async function checkCount (store: Store, layout: Layout, state: ReplicaState): Promise<void> {
+  if (!await isOrdered(store, layout)) throw new DecodeError('the order of the blocks is missing after a crash')
+  let blocks = 0
+  for await (const places of blockOrder(store, layout)) blocks += places.length
+  if (blocks !== state.blocks) throw new DecodeError(`${state.blocks} blocks were merged, and ${blocks} are here`)
+}
+
+/**
+ * Marks the namespace as being rebuilt, until `endRebuild`, also after a crash. Throws StoreError when the namespace is
+ * not ours. A damaged format record counts as ours.
+ */
+export async function beginRebuild<T extends object> (storage: ReplicaStorage<T>): Promise<void> {
+  const { store, layout } = storage
+  await checkOwner(store, layout)
+  const format = await readFormat(store, layout).catch((error: unknown) => {
+    if (!(error instanceof DecodeError)) throw error
+    return undefined
+  })
+  if (format?.clearing === true) await clearReplica(storage)
+  else if (format !== undefined) await migrate(storage, format)
+  await store.batch([formatOperation(layout, { ...current(storage), rebuilding: true })], { sync: true })
+}
+
+export const endRebuild = async <T extends object>(storage: ReplicaStorage<T>, state: ReplicaState): Promise<void> => {
+  const { store, layout } = storage
+  await store.batch([stateOperation(layout, state), formatOperation(layout, current(storage))], { sync: true })
+}
+
+/** Removes every key of the namespace. If that is interrupted, the next load finishes it. */
+export async function clearReplica<T extends object> (storage: ReplicaStorage<T>): Promise<void> {
+  const { store, layout } = storage
+  await store.batch([formatOperation(layout, { ...current(storage), clearing: true })])
+  for await (const keys of store.keys(prefixRange(layout.all))) {
+    await store.batch(keys.filter((key) => key !== layout.format).map((key) => ({ type: 'del', key })))
+  }
+  await store.batch([formatOperation(layout, current(storage))])
+}
+
+/** Derives parts, index entries and the count anew from the values. */
+async function renewView<T extends object> (storage: ReplicaStorage<T>, state: ReplicaState): Promise<ReplicaState> {
+  const { store, layout, view } = storage
+  for await (const keys of store.keys(prefixRange(layout.indexes))) {
+    await store.batch(keys.map((key) => ({ type: 'del', key })))
+  }
+  let items = 0
+  for await (const chunk of store.entries(prefixRange(layout.records))) {
+    const operations: StoreOperation[] = []
+    for (const [name, bytes] of chunk) {
+      const key = layout.keyOf(name)
+      const record = decodeRecord(bytes)
+      const item = view.read(key, record.winner.value)
+      operations.push({ type: 'put', key: name, value: encodeRecord({ ...record, part: item && view.part(item) }) })
+      if (item === undefined) continue
+      items++
+      operations.push(...view.entries(key, item).map((entry) => entryOperation(layout, entry)))
+    }
+    await store.batch(operations)
+  }
+  const renewed = { ...state, items }
+  await store.batch([stateOperation(layout, renewed), formatOperation(layout, current(storage))])
+  return renewed
+}
+
+async function readFormat (store: Store, layout: Layout): Promise<Format | undefined> {
+  const fields = await readJson(store, layout.format)
+  return fields && {
+    store: numberField(fields, 'store'),
+    view: numberField(fields, 'view'),
+    rules: fields['rules'] === undefined ? undefined : numberField(fields, 'rules'),
+    clearing: fields['clearing'] === true,
+    rebuilding: fields['rebuilding'] === true
+  }
+}

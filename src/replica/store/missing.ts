@@ -1,0 +1,64 @@
+/** Finds the blocks that a replica has to fetch. */
+import { code as dagPbCode } from '@ipld/dag-pb'
+import { base32upper } from 'multiformats/bases/base32'
+import { CID } from 'multiformats/cid'
+import { decode as decodeDigest } from 'multiformats/hashes/digest'
+import { errorText, type Logger } from '../../component.ts'
+import { decodeBlock, type DeltaBlock } from '../../crdt/block.ts'
+import { multihashKey } from '../../crdt/names.ts'
+import type { Layout } from './layout.ts'
+import { mergedAmong, type Reads } from './reads.ts'
+import type { ReplicaState } from './state.ts'
+
+/** Known but missing blocks; a DAG that is wider than this is refused. */
+const maxWanted = 200_000
+
+/** Which blocks a replica has, and which it wants already. */
+export interface KnownBlocks {
+  readonly reads: Reads
+  readonly layout: Layout
+  readonly state: ReplicaState
+  readonly wanted: ReadonlyMap<string, CID>
+}
+
+/** Links of these blocks that are neither merged, wanted before, nor among the blocks. */
+export async function newlyMissing (
+  { reads, layout, state, wanted }: KnownBlocks,
+  blocks: readonly DeltaBlock[],
+  ids: ReadonlySet<string>
+): Promise<ReadonlyMap<string, CID>> {
+  const links = new Map<string, CID>()
+  for (const block of blocks) {
+    for (const link of block.links) {
+      const id = multihashKey(link)
+      if (!ids.has(id) && !wanted.has(id) && !state.heads.has(id)) links.set(id, link)
+    }
+  }
+  for (const id of await mergedAmong(reads, layout, [...links.keys()], () => false)) links.delete(id)
+  if (links.size + wanted.size > maxWanted) {
+    throw new RangeError(`more than ${maxWanted} blocks of the DAG are missing`)
+  }
+  return links
+}
+
+/** The stored blocks that are damaged, and the missing links of the others. Leaves out what is wanted already. */
+export async function missingOrDamaged (
+  known: KnownBlocks,
+  entries: ReadonlyArray<readonly [key: string, bytes: Uint8Array]>,
+  logger: Logger
+): Promise<ReadonlyMap<string, CID>> {
+  const blocks: DeltaBlock[] = []
+  const missing = new Map<string, CID>()
+  for (const [key, bytes] of entries) {
+    let cid: CID | undefined
+    try {
+      cid = CID.createV1(dagPbCode, decodeDigest(base32upper.baseDecode(key.slice(known.layout.blocks.length))))
+      blocks.push(decodeBlock(cid, bytes))
+    } catch (error) {
+      logger.error('a stored block is damaged and will be fetched again', key, errorText(error))
+      if (cid !== undefined && !known.wanted.has(multihashKey(cid))) missing.set(multihashKey(cid), cid)
+    }
+  }
+  for (const [id, cid] of await newlyMissing(known, blocks, new Set())) missing.set(id, cid)
+  return missing
+}

@@ -1,0 +1,64 @@
+/**
+ * Repairs records that do not fit together: removes everything but the blocks, and merges the blocks again.
+ *
+ * First the blocks are moved aside, under keys in the order of their places. So only merged blocks are under the
+ * blocks' own keys. If this is cut off, the next start begins it again, and nothing is lost.
+ */
+import { base16 } from 'multiformats/bases/base16'
+import type { Logger } from '../../component.ts'
+import { errorText } from '../../component.ts'
+import type { DeltaBlock } from '../../crdt/block.ts'
+import { readBlock } from '../../crdt/block.ts'
+import type { Store, StoreOperation } from '../../store/store.ts'
+import { prefixRange } from '../../store/store.ts'
+import { placeOf } from './block-order.ts'
+import type { Layout } from './layout.ts'
+
+/** Blocks of one step: their bytes and their merge are in memory together. */
+const stepBlocks = 1000
+
+/**
+ * Resolves with the number of blocks moved aside. Broken ones are dropped, and are then missing for those that link to
+ * them.
+ */
+export async function setAside (store: Store, layout: Layout, logger: Logger): Promise<number> {
+  for await (const chunk of store.entries(prefixRange(layout.blocks))) {
+    const operations: StoreOperation[] = []
+    for (const [key, bytes] of chunk) {
+      const place = placeIn(key, bytes, layout, logger)
+      if (place !== undefined) operations.push({ type: 'put', key: layout.aside + place, value: bytes })
+      operations.push({ type: 'del', key })
+    }
+    await store.batch(operations)
+  }
+  for await (const keys of store.keys(prefixRange(layout.all))) {
+    await store.batch(
+      keys.filter((key) => key !== layout.format && !key.startsWith(layout.aside)).map((key) => ({ type: 'del', key }))
+    )
+  }
+  let count = 0
+  for await (const keys of store.keys(prefixRange(layout.aside))) count += keys.length
+  return count
+}
+
+function placeIn (key: string, bytes: Uint8Array, layout: Layout, logger: Logger): string | undefined {
+  try {
+    const { cid, id, delta } = readBlock(bytes)
+    if (layout.block(id) === key) return base16.baseEncode(placeOf(delta.priority, cid.multihash.digest))
+    logger.error('a stored block is damaged and left out', key)
+  } catch (error) {
+    logger.error('a stored block is damaged and left out', key, errorText(error))
+  }
+  return undefined
+}
+
+/** The blocks that are aside, parents first. The caller must have merged a group before it asks for the next one. */
+export async function* blocksAside (store: Store, layout: Layout): AsyncGenerator<readonly DeltaBlock[]> {
+  for await (const chunk of store.entries(prefixRange(layout.aside))) {
+    for (let from = 0; from < chunk.length; from += stepBlocks) {
+      const step = chunk.slice(from, from + stepBlocks)
+      yield step.map(([, bytes]) => readBlock(bytes))
+      await store.batch(step.map(([key]) => ({ type: 'del', key })))
+    }
+  }
+}

@@ -1,0 +1,90 @@
+/** Heads and counters of a replica, as its store keeps them. */
+import { CID } from 'multiformats/cid'
+import { errorText } from '../../component.ts'
+import type { Heads } from '../../crdt/heads.ts'
+import { sortedHeads } from '../../crdt/heads.ts'
+import { multihashKey } from '../../crdt/names.ts'
+import { isAmount, isObject } from '../../encoding/object-fields.ts'
+import { DecodeError } from '../../errors.ts'
+import type { Store, StoreOperation } from '../../store/store.ts'
+import type { Layout } from './layout.ts'
+
+export interface ReplicaState {
+  readonly heads: Heads
+  /** Listed items in the set. */
+  readonly items: number
+  /** Tombstones whose block is not here. */
+  readonly early: number
+  /** Blocks merged. */
+  readonly blocks: number
+}
+
+export const emptyState: ReplicaState = { heads: new Map(), items: 0, early: 0, blocks: 0 }
+
+export const json = (value: unknown): Uint8Array => new TextEncoder().encode(JSON.stringify(value))
+
+export const stateOperation = (layout: Layout, state: ReplicaState): StoreOperation => ({
+  type: 'put',
+  key: layout.state,
+  value: json({
+    heads: sortedHeads(state.heads).map(({ cid, height }) => [cid.toString(), height]),
+    // The name that the first version gave them.
+    pins: state.items,
+    early: state.early,
+    blocks: state.blocks,
+    ordered: state.blocks
+  })
+})
+
+/** Undefined when there is none. Throws DecodeError. */
+export async function readState (store: Store, layout: Layout): Promise<ReplicaState | undefined> {
+  const fields = await readJson(store, layout.state)
+  if (fields === undefined) return undefined
+  const list: unknown = fields['heads']
+  if (!Array.isArray(list)) throw new DecodeError('the store holds a damaged CRDT state')
+  const heads = new Map(list.map((item: unknown) => {
+    if (!Array.isArray(item) || typeof item[0] !== 'string' || !isAmount(item[1])) {
+      throw new DecodeError('the store holds a damaged CRDT state')
+    }
+    const cid = parseCid(item[0])
+    return [multihashKey(cid), { cid, height: item[1] }] as const
+  }))
+  return {
+    heads,
+    items: numberField(fields, 'pins'),
+    early: numberField(fields, 'early'),
+    blocks: numberField(fields, 'blocks')
+  }
+}
+
+/** Whether the stored order has all blocks. Versions that do not keep the order do not write `ordered` either. */
+export async function isOrdered (store: Store, layout: Layout): Promise<boolean> {
+  const fields = await readJson(store, layout.state)
+  return fields === undefined || fields['ordered'] === fields['blocks']
+}
+
+function parseCid (text: string): CID {
+  try {
+    return CID.parse(text)
+  } catch (error) {
+    throw new DecodeError('the store holds a damaged CRDT state', { cause: error })
+  }
+}
+
+export async function readJson (store: Store, key: string): Promise<Readonly<Record<string, unknown>> | undefined> {
+  const bytes = await store.get(key)
+  if (bytes === undefined) return undefined
+  try {
+    const value: unknown = JSON.parse(new TextDecoder().decode(bytes))
+    if (!isObject(value)) throw new Error('not an object')
+    return value
+  } catch (error) {
+    throw new DecodeError(`the store holds a damaged record: ${errorText(error)}`, { cause: error })
+  }
+}
+
+export function numberField (fields: Readonly<Record<string, unknown>>, name: string): number {
+  const value = fields[name]
+  if (!isAmount(value)) throw new DecodeError('the store holds a damaged CRDT state')
+  return value
+}

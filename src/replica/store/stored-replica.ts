@@ -1,0 +1,470 @@
+/**
+ * A replica in its store: blocks, set, records, heads and counters. Each merge or commit changes them in one atomic
+ * batch. It knows no network.
+ */
+import type { CID } from 'multiformats/cid'
+import { Mutex } from '../../async/mutex.ts'
+import type { Logger } from '../../component.ts'
+import { errorText } from '../../component.ts'
+import { type DeltaBlock, encodeBlock } from '../../crdt/block.ts'
+import { type Heads, nextPriority, sortedHeads } from '../../crdt/heads.ts'
+import { maxLinks, maxPriority } from '../../crdt/limits.ts'
+import { multihashKey } from '../../crdt/names.ts'
+import { liveIdsOf, unknownKey } from '../../crdt/set.ts'
+import type { Records } from '../../records/records.ts'
+import { RememberingView, type View } from '../../records/view.ts'
+import type { Store, StoreOperation } from '../../store/store.ts'
+import { prefixRange } from '../../store/store.ts'
+import { anyChange, counting, type Rules } from '../rules.ts'
+import { blockOrder, type Place, placeId } from './block-order.ts'
+import { BloomFilter } from './bloom-filter.ts'
+import { beginRebuild, clearReplica, endRebuild, loadReplica, type ReplicaStorage } from './format.ts'
+import { type Layout, layoutOf } from './layout.ts'
+import { mergeBatch, mergeGroups } from './merge-batch.ts'
+import { type KnownBlocks, missingOrDamaged } from './missing.ts'
+import { draftOf, type Operation } from './operations.ts'
+import { DamagedRecordsError, earlyTombstones, type KeyReads, mergedAmong, readKeys, type Reads } from './reads.ts'
+import { blocksAside, setAside } from './rebuild.ts'
+import { damagedKeys, healKeys } from './repair.ts'
+import { emptyState, stateOperation } from './state.ts'
+
+/** Stored blocks that are checked under one lock. Commits can run in between. */
+const lookedAtOnce = 100
+
+export interface StoredReplicaOptions<T extends object> {
+  /** Decodes the values. */
+  readonly view: View<T>
+  /** Begins with a slash. It must not lie below that of another replica: clearing `/c` would remove `/c/ledger`. */
+  readonly namespace: string
+  /** Which changes count. @default all */
+  readonly rules?: Rules | undefined
+  /**
+   * Whether commits of this peer must survive a power loss. What it merges from others can be fetched again.
+   * @default false
+   */
+  readonly sync?: boolean | undefined
+  /** Called for each change once it is durable, in order. Without an item, the key was removed. */
+  readonly onChange?: ((key: string, item: T | undefined) => void) | undefined
+  /** Told when blocks were merged, after their changes. */
+  readonly onMerged?: (() => void) | undefined
+}
+
+export interface Commit {
+  /** Operations done, from the first on; the others did not fit into the delta. */
+  readonly done: number
+  /** Absent when nothing changed. */
+  readonly block: DeltaBlock | undefined
+}
+
+/** The part of a replica that is needed to fetch and serve blocks. */
+export type BlockMerger = Omit<
+  StoredReplica<object>,
+  'records' | 'commit' | 'liveIds' | 'open' | 'rebuild' | 'clear' | 'settled'
+>
+
+export class StoredReplica<T extends object> {
+  readonly records: Records
+  readonly #storage: ReplicaStorage<T> & { readonly view: RememberingView<T> }
+  readonly #store: Store
+  readonly #layout: Layout
+  readonly #options: StoredReplicaOptions<T>
+  readonly #logger: Logger
+  readonly #mutex = new Mutex()
+  readonly #wanted = new Map<string, CID>()
+  /** Merges read from here: the store, or a Bloom filter in front of it. */
+  #reads: Reads
+  #filter: BloomFilter | undefined
+  #state = emptyState
+  #dirty = false
+  /** A batch failed, so the state in memory may be older than the store. */
+  #stale = false
+  #rebuilding = false
+  /** Damaged records are being looked for. */
+  #healing: Promise<void> | undefined
+
+  constructor (
+    { store, logger }: { readonly store: Store, readonly logger: Logger },
+    options: StoredReplicaOptions<T>
+  ) {
+    const layout = layoutOf(options.namespace)
+    this.#storage = { store, layout, view: new RememberingView(options.view), rules: options.rules ?? anyChange }
+    this.#store = store
+    this.#reads = store
+    this.#logger = logger
+    this.#options = options
+    this.#layout = layout
+    this.records = {
+      store,
+      layout,
+      count: () => this.#state.items,
+      onDamage: () => {
+        this.#healLater()
+      }
+    }
+  }
+
+  get heads (): Heads {
+    return this.#state.heads
+  }
+  /** Blocks merged. */
+  get blocks (): number {
+    return this.#state.blocks
+  }
+  /** Blocks that merged ones link to and that are not here, by id. */
+  get wanted (): ReadonlyMap<string, CID> {
+    return this.#wanted
+  }
+  /** Something is missing, or may be. */
+  get dirty (): boolean {
+    return this.#dirty || this.#wanted.size > 0
+  }
+  get markedDirty (): boolean {
+    return this.#dirty
+  }
+
+  /**
+   * Reads the stored state, and rebuilds it from the blocks when it does not fit together. Throws StoreError when the
+   * namespace is not ours.
+   */
+  async open (): Promise<void> {
+    try {
+      await this.#mutex.run(async () => {
+        await this.#load()
+      })
+    } catch (error) {
+      const name = error instanceof Error ? error.name : ''
+      if (name === 'RulesChangedError') this.#logger.info('merging the stored blocks anew:', errorText(error))
+      else if (name !== 'DecodeError') throw error
+      else {
+        this.#logger.error('the CRDT state is damaged and is being made anew of the stored blocks:', errorText(error))
+      }
+      await this.rebuild()
+    }
+  }
+
+  async #load (): Promise<void> {
+    const { state, wanted, dirty } = await loadReplica(this.#storage)
+    this.#state = state
+    this.#dirty = dirty
+    this.#wanted.clear()
+    for (const cid of wanted) this.#wanted.set(multihashKey(cid), cid)
+    this.#stale = false
+  }
+
+  /**
+   * Removes what is derived, and merges the stored blocks again. Damaged and missing blocks are fetched afterwards.
+   * Nobody may read or write meanwhile.
+   */
+  async rebuild (): Promise<void> {
+    this.#rebuilding = true
+    try {
+      const count = await this.#mutex.run(async () => {
+        await beginRebuild(this.#storage)
+        this.#state = emptyState
+        this.#wanted.clear()
+        return await setAside(this.#store, this.#layout, this.#logger)
+      })
+      await this.expectMany(count)
+      for await (const blocks of blocksAside(this.#store, this.#layout)) await this.merge(blocks)
+      await this.#mutex.run(async () => {
+        await endRebuild(this.#storage, this.#state)
+        await this.#load()
+      })
+      this.#logger.info(
+        'made the CRDT state anew: blocks',
+        this.blocks,
+        'items',
+        this.#state.items,
+        'missing blocks',
+        this.#wanted.size
+      )
+    } finally {
+      this.expectFew()
+      this.#rebuilding = false
+    }
+  }
+
+  async isMerged (cid: CID): Promise<boolean> {
+    const id = multihashKey(cid)
+    return !this.#wanted.has(id) && (this.#state.heads.has(id) || await this.#store.has(this.#layout.block(id)))
+  }
+
+  async block (cid: CID): Promise<Uint8Array | undefined> {
+    return await this.#store.get(this.#layout.block(multihashKey(cid)))
+  }
+
+  /** Places of all merged blocks, parents first, in chunks. */
+  order (options: { readonly signal?: AbortSignal | undefined } = {}): AsyncIterable<readonly Place[]> {
+    return blockOrder(this.#store, this.#layout, options)
+  }
+
+  /** The blocks at these places. */
+  async blocksAt (places: readonly Place[]): Promise<ReadonlyArray<Uint8Array | undefined>> {
+    return await this.#store.getMany(places.map((place) => this.#layout.block(placeId(place))))
+  }
+
+  /** Links to blocks that are not merged. */
+  async missingLinks ({ links }: DeltaBlock): Promise<readonly CID[]> {
+    const merged = await mergedAmong(
+      this.#reads,
+      this.#layout,
+      links.map(multihashKey),
+      (id) => this.#state.heads.has(id)
+    )
+    return links.filter((link) => !merged.has(multihashKey(link)))
+  }
+
+  /** Prepares the merge of this block while the store is still busy with earlier ones. */
+  prepare ({ delta }: DeltaBlock): void {
+    const { view } = this.#storage
+    for (const { key, value } of delta.elements) {
+      const item = view.read(key, value)
+      if (item !== undefined) view.part(item)
+    }
+  }
+
+  /** Number of blocks that these blocks link to and that are neither merged nor among them. */
+  async openLinks (blocks: readonly DeltaBlock[]): Promise<number> {
+    const own = new Set(blocks.map(({ id }) => id))
+    const links = new Set(
+      blocks.flatMap((block) => block.links.map(multihashKey)).filter((id) =>
+        !own.has(id) && !this.#state.heads.has(id)
+      )
+    )
+    return links.size - (await mergedAmong(this.#reads, this.#layout, [...links], () => false)).size
+  }
+
+  /** Merges blocks that were fetched, parents first; those merged before are left out. */
+  async merge (blocks: readonly DeltaBlock[]): Promise<void> {
+    const counted: DeltaBlock[] = []
+    for (const block of blocks) {
+      const left = counting(this.#storage.rules, block)
+      counted.push(left instanceof Promise ? await left : left)
+    }
+    for (const group of mergeGroups(counted)) await this.#mergeGroup(group)
+  }
+
+  /**
+   * To be called before about this many blocks are merged. Until `expectFew`, a Bloom filter then saves store look-ups
+   * of keys that are surely new.
+   */
+  async expectMany (blocks: number): Promise<void> {
+    await this.#mutex.run(async () => {
+      const has = this.#state.blocks + this.#state.items
+      // To make the filter, all stored keys are read. That pays only for many blocks.
+      if (blocks < 1000 || blocks < this.#state.blocks / 4) return
+      this.#filter = await BloomFilter.of(this.#store, this.#layout, has, 2 * blocks)
+      this.#reads = this.#filter.reading(this.#store)
+    })
+  }
+
+  expectFew (): void {
+    this.#filter = undefined
+    this.#reads = this.#store
+  }
+
+  /**
+   * Writes one delta of at most about 1 MiB. `take` is called when it is this commit's turn, and gives the operations.
+   */
+  async commit (take: () => ReadonlyArray<Operation<T>>): Promise<Commit> {
+    return await this.#mutex.run(async () => {
+      await this.#refresh()
+      const operations = take()
+      const { view, rules } = this.#storage
+      for (const { value, item } of operations) {
+        if (value !== undefined && item !== undefined) view.remember(value, item)
+      }
+      const priority = nextPriority(this.#state.heads)
+      // At the limit, a new value cannot win by its priority.
+      const replaces = (key: string): boolean => priority === maxPriority && rules.refusal(key) === undefined
+      const losing = operations.filter(({ key, value }) => value === undefined || replaces(key)).map(({ key }) => key)
+      const reads = await this.#healed(async () =>
+        await readKeys(this.#reads, this.#layout, operations.map(({ key }) => key), losing)
+      )
+      const { draft, done } = draftOf(operations, reads.states, view.read, replaces)
+      if (draft.isEmpty) return { done, block: undefined }
+      const links = sortedHeads(this.#state.heads).slice(0, maxLinks).map(({ cid }) => cid)
+      const block = encodeBlock(draft.delta(priority), links)
+      await this.#write([block], reads, this.#options.sync)
+      return { done, block }
+    })
+  }
+
+  /** Ids of the live elements of a key. A deletion that is asked for now removes these. */
+  async liveIds (key: string): Promise<readonly string[]> {
+    const read = async (): Promise<KeyReads> => await readKeys(this.#reads, this.#layout, [key], [key])
+    const { states } = await read().catch(async (error: unknown) => {
+      if (!(error instanceof DamagedRecordsError)) throw error
+      return await this.#mutex.run(async () => await this.#healed(read))
+    })
+    return liveIdsOf(states.get(key) ?? unknownKey)
+  }
+
+  async setDirty (dirty: boolean): Promise<void> {
+    await this.#mutex.run(async () => {
+      await this.#refresh()
+      await this.#batch([
+        dirty
+          ? { type: 'put', key: this.#layout.dirty, value: new Uint8Array(0) }
+          : { type: 'del', key: this.#layout.dirty }
+      ])
+      this.#dirty = dirty
+    })
+  }
+
+  /** Looks through every merged block for links to missing ones, which are then wanted. */
+  async findMissing (options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
+    for await (const chunk of this.#store.entries({ ...prefixRange(this.#layout.blocks), signal: options.signal })) {
+      for (let from = 0; from < chunk.length; from += lookedAtOnce) {
+        await this.#wantMissing(chunk.slice(from, from + lookedAtOnce))
+      }
+    }
+  }
+
+  /** Removes everything; the replica is empty and open afterwards. */
+  async clear (): Promise<void> {
+    await this.#mutex.run(async () => {
+      this.expectFew()
+      await clearReplica(this.#storage)
+      this.#state = emptyState
+      this.#wanted.clear()
+      this.#dirty = false
+    })
+  }
+
+  async #mergeGroup (group: readonly DeltaBlock[]): Promise<void> {
+    await this.#mutex.run(async () => {
+      await this.#refresh()
+      const merged = await mergedAmong(
+        this.#reads,
+        this.#layout,
+        group.map(({ id }) => id),
+        (id) => this.#state.heads.has(id)
+      )
+      await this.#restore(group.filter(({ id }) => merged.has(id) && this.#wanted.has(id)))
+      const fresh = [...new Map(group.map((block) => [block.id, block])).values()].filter(({ id }) => !merged.has(id))
+      if (fresh.length === 0) return
+      const elements = fresh.flatMap(({ id, delta }) => delta.elements.map(({ key }) => ({ key, id })))
+      const tombstones = fresh.flatMap(({ delta }) => delta.tombstones)
+      const losing = tombstones.map(({ key }) => key)
+      const reads = await this.#healed(async () =>
+        await readKeys(this.#reads, this.#layout, [...elements.map(({ key }) => key), ...losing], losing)
+      )
+      if (this.#state.early > 0) {
+        await earlyTombstones(this.#reads, this.#layout, reads.states, [...elements, ...tombstones])
+      }
+      await this.#write(fresh, reads)
+    })
+  }
+
+  /** Resolves once the repair that runs in the background is done. */
+  async settled (): Promise<void> {
+    await this.#healing
+  }
+
+  /** Starts one search for all damaged records, after one was found. */
+  #healLater (): void {
+    this.#healing ??= this.#mutex.run(async () => {
+      await this.#refresh()
+      await this.#heal(await damagedKeys(this.#storage))
+    }).catch((error: unknown) => {
+      this.#logger.error('damaged records could not be made anew', errorText(error))
+    }).finally(() => {
+      this.#healing = undefined
+    })
+  }
+
+  /** Reads; damaged records are made anew first. */
+  async #healed<T> (read: () => Promise<T>): Promise<T> {
+    try {
+      return await read()
+    } catch (error) {
+      if (!(error instanceof DamagedRecordsError)) throw error
+      await this.#heal(new Set(error.keys))
+      return await read()
+    }
+  }
+
+  async #heal (keys: ReadonlySet<string>): Promise<void> {
+    if (keys.size === 0) return
+    this.#logger.error(
+      'damaged records in the store are being made anew of its blocks:',
+      keys.size,
+      [...keys].slice(0, 3).join(' ')
+    )
+    const { effects, incomplete } = await healKeys(this.#storage, keys)
+    const state = { ...this.#state, items: this.#state.items + effects.items, early: this.#state.early + effects.early }
+    const mark: StoreOperation[] = incomplete
+      ? [{ type: 'put', key: this.#layout.dirty, value: new Uint8Array(0) }]
+      : []
+    await this.#batch([...effects.operations, ...mark, stateOperation(this.#layout, state)])
+    this.#state = state
+    if (incomplete) this.#dirty = true
+  }
+
+  async #batch (operations: readonly StoreOperation[], sync = false): Promise<void> {
+    try {
+      await this.#store.batch(operations, { sync })
+    } catch (error) {
+      this.#stale = true
+      throw error
+    }
+  }
+
+  /** Reads the state again after a failed batch, which may have been written nevertheless. */
+  async #refresh (): Promise<void> {
+    if (!this.#stale) return
+    await this.#store.mend?.()
+    await this.#load()
+  }
+
+  #known (): KnownBlocks {
+    return { reads: this.#reads, layout: this.#layout, state: this.#state, wanted: this.#wanted }
+  }
+
+  async #write (blocks: readonly DeltaBlock[], keys: KeyReads, sync = false): Promise<void> {
+    const { operations, state, missing, changes } = await mergeBatch(this.#storage, this.#known(), blocks, keys)
+    if (this.#filter !== undefined) {
+      for (const operation of operations) if (operation.type === 'put') this.#filter.add(operation.key)
+    }
+    await this.#batch(operations, sync)
+    this.#state = state
+    for (const { id } of blocks) this.#wanted.delete(id)
+    for (const [id, cid] of missing) this.#wanted.set(id, cid)
+    for (const { key, item } of changes) this.#tell(key, item)
+    this.#options.onMerged?.()
+  }
+
+  /** Stores merged blocks again whose stored bytes were damaged. */
+  async #restore (blocks: readonly DeltaBlock[]): Promise<void> {
+    if (blocks.length === 0) return
+    await this.#batch(
+      blocks.flatMap((
+        { id, bytes }
+      ) => [{ type: 'put', key: this.#layout.block(id), value: bytes }, { type: 'del', key: this.#layout.want(id) }])
+    )
+    for (const { id } of blocks) this.#wanted.delete(id)
+    this.#options.onMerged?.()
+  }
+
+  #tell (key: string, item: T | undefined): void {
+    if (this.#rebuilding) return
+    try {
+      this.#options.onChange?.(key, item)
+    } catch (error) {
+      this.#logger.error('the hook of a change failed', errorText(error))
+    }
+  }
+
+  async #wantMissing (entries: ReadonlyArray<readonly [key: string, bytes: Uint8Array]>): Promise<void> {
+    await this.#mutex.run(async () => {
+      await this.#refresh()
+      const missing = await missingOrDamaged(this.#known(), entries, this.#logger)
+      if (missing.size === 0) return
+      await this.#batch(
+        [...missing].map(([id, cid]) => ({ type: 'put', key: this.#layout.want(id), value: cid.bytes }))
+      )
+      for (const [id, cid] of missing) this.#wanted.set(id, cid)
+    })
+  }
+}

@@ -1,0 +1,180 @@
+/** Announces heads, and again those that nobody has announced for a while. */
+import type { CID } from 'multiformats/cid'
+import { pauseFor } from '../../async/signals.ts'
+import type { Clock, Logger } from '../../component.ts'
+import { errorText, timeSince } from '../../component.ts'
+import { encodeBroadcast } from '../../crdt/broadcast.ts'
+import type { Head } from '../../crdt/heads.ts'
+import { maxLinks } from '../../crdt/limits.ts'
+import type { PubSub } from '../../transport/transport.ts'
+
+/** Heads remembered between two ticks; further ones may be announced once too often. */
+const maxSeen = 50_000
+const jitter = 0.3
+/**
+ * Announcements in a row that make a burst. A Go member handles heads one by one, and drops those that its queue cannot
+ * hold.
+ */
+const burst = 8
+/** Ms after the last announcement of a burst at which the heads are announced again. */
+const afterBurst = [2_000, 6_000, 18_000] as const
+/**
+ * Ms to wait after a connection before the heads are announced, so that one message greets several newcomers. Whoever
+ * connected less than this long before a message may miss it, so another one follows.
+ */
+const greetingDelay = 1_000
+
+/**
+ * Ms between announcements of new heads. The newest head leads to everything written meanwhile, so nothing is lost.
+ * Go's members drop heads that come too fast.
+ */
+const betweenHeads = 20
+
+interface Components {
+  readonly pubsub: Pick<PubSub, 'publish'>
+  readonly clock: Clock
+  /** Numbers in [0, 1). */
+  readonly random: () => number
+  readonly logger: Logger
+  readonly heads: () => readonly Head[]
+}
+
+export class HeadBroadcaster {
+  readonly #components: Components
+  readonly #topic: string
+  readonly #seen = new Set<string>()
+  #greeting: Promise<void> | undefined
+  #metAt = -Infinity
+  #announcedInARow = 0
+  #lastAnnounced = -Infinity
+  #publishedAt = -Infinity
+  /** The newest head, where it waits for its turn. */
+  #newest: CID | undefined
+  #turn: Promise<void> = Promise.resolve()
+
+  constructor (components: Components, topic: string) {
+    this.#components = components
+    this.#topic = topic
+  }
+
+  /** Somebody announced this head; we need not. */
+  saw (cid: CID): void {
+    if (this.#seen.size < maxSeen) this.#seen.add(cid.toString())
+  }
+
+  /**
+   * Announces a new head, which lies above all that this peer wrote before. Returns at once where another one was
+   * announced a moment ago, and announces it later. Never rejects: heads that nobody heard are announced again.
+   */
+  async announce (cid: CID, signal: AbortSignal): Promise<void> {
+    const { clock } = this.#components
+    const waited = this.#newest !== undefined
+    this.#newest = cid
+    if (waited) return
+    const since = timeSince(clock, this.#publishedAt)
+    if (since >= betweenHeads) await this.#announceNewest()
+    else this.#turn = this.#turn.then(async () => await this.#announceLater(betweenHeads - since, signal))
+  }
+
+  /** Resolves when the newest head is announced. */
+  async settled (): Promise<void> {
+    await this.#turn
+  }
+
+  async #announceLater (ms: number, signal: AbortSignal): Promise<void> {
+    // When the replica stops, it is announced at once.
+    await pauseFor(this.#components.clock, ms, signal)
+    await this.#announceNewest()
+  }
+
+  async #announceNewest (): Promise<void> {
+    const { clock } = this.#components
+    const newest = this.#newest
+    this.#newest = undefined
+    this.#announcedInARow = timeSince(clock, this.#lastAnnounced) < afterBurst[0] ? this.#announcedInARow + 1 : 1
+    this.#publishedAt = this.#lastAnnounced = clock.now()
+    if (newest !== undefined) await this.#publish([newest])
+  }
+
+  #heads (): readonly CID[] {
+    return this.#components.heads().map(({ cid }) => cid)
+  }
+
+  /** Announces as many of these heads as one message holds. Sends nothing if there are none. */
+  async #publish (all: readonly CID[]): Promise<void> {
+    const cids = all.slice(0, maxLinks)
+    if (cids.length === 0) return
+    try {
+      await this.#components.pubsub.publish(this.#topic, encodeBroadcast(cids))
+      for (const cid of cids) this.saw(cid)
+    } catch (error) {
+      this.#components.logger.warn('could not broadcast heads', errorText(error))
+    }
+  }
+
+  /**
+   * Announces all heads a moment after somebody connected, so that a newcomer need not wait for the next regular
+   * announcement. Never rejects.
+   */
+  async greet (signal: AbortSignal): Promise<void> {
+    this.#metAt = this.#components.clock.now()
+    this.#greeting ??= this.#greet(signal).finally(() => {
+      this.#greeting = undefined
+    })
+    await this.#greeting
+  }
+
+  async #greet (signal: AbortSignal): Promise<void> {
+    const { clock, random } = this.#components
+    let began: number
+    do {
+      try {
+        await clock.sleep(greetingDelay * (1 + jitter * random()), { signal })
+      } catch {
+        return // stopped
+      }
+      began = clock.now()
+      await this.#publish(this.#heads())
+    } while (timeSince(clock, this.#metAt) < greetingDelay + timeSince(clock, began))
+  }
+
+  /** Announces unseen heads every `interval` ms ± 30 % until the signal fires. */
+  async run (interval: number, signal: AbortSignal): Promise<void> {
+    const { clock, random } = this.#components
+    while (true) {
+      try {
+        await clock.sleep(interval * (1 - jitter + 2 * jitter * random()), { signal })
+      } catch {
+        return // stopped
+      }
+      const unseen = this.#heads().filter((cid) => !this.#seen.has(cid.toString()))
+      this.#seen.clear()
+      if (unseen.length === 0) continue
+      this.#components.logger.debug('rebroadcasting heads', unseen.length)
+      await this.#publish(unseen)
+    }
+  }
+
+  /** After a burst all heads are announced again, some times over, until the signal fires. */
+  async repeatAfterBursts (signal: AbortSignal): Promise<void> {
+    const { clock, logger } = this.#components
+    let repeated = 0
+    while (true) {
+      try {
+        await clock.sleep(afterBurst[0], { signal })
+      } catch {
+        return // stopped
+      }
+      const quiet = timeSince(clock, this.#lastAnnounced)
+      if (quiet < afterBurst[0]) {
+        repeated = 0
+        continue
+      }
+      const due: number | undefined = afterBurst[repeated]
+      if (this.#announcedInARow < burst || due === undefined || quiet < due) continue
+      repeated++
+      logger.debug('announcing heads again after a burst')
+      await this.#publish(this.#heads())
+    }
+  }
+}

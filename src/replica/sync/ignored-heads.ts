@@ -1,0 +1,49 @@
+/**
+ * Keeps the heads that untrusted peers announced. Once such a peer is trusted they count at once, and it need not
+ * announce them again.
+ */
+import type { PeerId } from '@libp2p/interface'
+import type { CID } from 'multiformats/cid'
+import { decodeBroadcast } from '../../crdt/broadcast.ts'
+
+/** Peers that are remembered; those that were silent longest go first. */
+const maxPeers = 256
+/** Newest heads of each. Every head leads to all that its author knew before. */
+const maxHeads = 16
+/** Bytes of an announcement that is looked into: a hundred heads. */
+const maxLength = 4096
+
+interface Announced {
+  readonly from: PeerId
+  readonly heads: readonly CID[]
+}
+
+export class IgnoredHeads {
+  readonly #byPeer = new Map<string, Announced>()
+
+  note (from: PeerId, data: Uint8Array): void {
+    if (data.length > maxLength) return
+    let heads: readonly CID[]
+    try {
+      heads = decodeBroadcast(data).slice(0, maxHeads)
+    } catch {
+      return
+    }
+    const key = from.toString()
+    const before = this.#byPeer.get(key)?.heads ?? []
+    this.#byPeer.delete(key)
+    this.#byPeer.set(key, {
+      from,
+      heads: [...heads, ...before.filter((old) => !heads.some((head) => head.equals(old)))].slice(0, maxHeads)
+    })
+    const [oldest] = this.#byPeer.keys()
+    if (this.#byPeer.size > maxPeers && oldest !== undefined) this.#byPeer.delete(oldest)
+  }
+
+  /** Removes and returns the announcements of peers that are trusted now. */
+  take (isTrusted: (peer: PeerId) => boolean): readonly Announced[] {
+    const taken = [...this.#byPeer.values()].filter(({ from }) => isTrusted(from))
+    for (const { from } of taken) this.#byPeer.delete(from.toString())
+    return taken
+  }
+}

@@ -1,0 +1,132 @@
+/** One question about one pin: for the block at a random offset, or for a random piece of its tree. */
+import { CID } from 'multiformats/cid'
+import { within } from '../../async/signals.ts'
+import { LruMap } from '../../collections/bounded-map.ts'
+import type { AbortOptions } from '../../component.ts'
+import { timeSince } from '../../component.ts'
+import type { RewardsContext } from '../context.ts'
+import { RewardsError } from '../errors.ts'
+import type { Finding } from '../ledger/records.ts'
+import type { Policy } from '../policy.ts'
+import { isShownInTree, type SignedTree, signedTree } from '../slices/roots.ts'
+import { isInTree } from '../slices/tree.ts'
+import type { PaidPin } from './catalog.ts'
+import type { Prover } from './provers.ts'
+import { type Reached, walkTo } from './walk.ts'
+
+/** Ms after which a block is looked for in a tree again. */
+const spotInterval = 3_600_000
+
+export interface Question {
+  readonly text: string
+  /** Rejects unless the peer answers rightly and in time. Resolves with what was noticed of the pin. */
+  readonly ask: (options: AbortOptions) => Promise<Finding | undefined>
+}
+
+export interface Subject {
+  readonly peer: string
+  readonly prover: Prover
+  readonly pin: PaidPin
+  readonly policy: Policy
+}
+
+export class Questions {
+  readonly #context: RewardsContext
+  /** Where in its pin each block was met. */
+  readonly #places = new LruMap<string, number>(10_000)
+  #spottedAt = -Infinity
+
+  constructor (context: RewardsContext) {
+    this.#context = context
+  }
+
+  async draw (subject: Subject, options: AbortOptions): Promise<Question> {
+    const { clock, random } = this.#context
+    const tree = await this.#treeOf(subject, options)
+    if (tree === undefined) return this.#forBlock(subject, undefined)
+    // What the tree does not cover is repeated, or not there at all. Only blocks show which.
+    if (random() * (subject.pin.size ?? 0) >= tree.bytes) return this.#forBlock(subject, undefined)
+    if (timeSince(clock, this.#spottedAt) < spotInterval) return this.#forPiece(subject, tree)
+    this.#spottedAt = clock.now()
+    return this.#forBlock(subject, tree)
+  }
+
+  /** The peer says whether it has the tree before it knows the piece. Or it would get a second draw for what it lacks. */
+  async #treeOf ({ peer, prover, pin, policy }: Subject, options: AbortOptions): Promise<SignedTree | undefined> {
+    const { client, clock } = this.#context
+    const size = pin.size ?? 0
+    if (!prover.hasTrees || pin.isRootFalse || policy.sliceMinBytes === 0 || size < policy.sliceMinBytes) {
+      return undefined
+    }
+    const tree = await signedTree(this.#context, pin.cid, size)
+    if (tree === undefined) return undefined
+    const root = await within(
+      clock,
+      policy.deadlineMs,
+      options,
+      async (limited) => await client.call(peer, 'TreeRoot', pin.cid, limited)
+    ).catch(() => null)
+    return root === tree.root ? tree : undefined
+  }
+
+  #forPiece ({ peer, pin: { cid }, policy }: Subject, tree: SignedTree): Question {
+    const { client, clock, random } = this.#context
+    const index = Math.floor(random() * tree.pieces)
+    return {
+      text: `piece ${index} of ${cid}`,
+      ask: async (options) => {
+        const proof = await within(
+          clock,
+          policy.deadlineMs,
+          options,
+          async (limited) => await client.call(peer, 'Piece', { cid, index }, limited)
+        )
+        if (!isInTree(tree, index, proof)) throw new RewardsError('its piece is not the right one')
+        return undefined
+      }
+    }
+  }
+
+  /** With a tree, the block is also looked for in it. */
+  #forBlock ({ peer, prover, pin: { cid, size }, policy }: Subject, tree: SignedTree | undefined): Question {
+    const { transport, clock, random } = this.#context
+    const bytes = size ?? 0
+    const offset = Math.floor(random() * bytes)
+    return {
+      text: `byte ${offset} of ${cid}`,
+      ask: async (options) => {
+        const reached = await within(
+          clock,
+          policy.deadlineMs,
+          options,
+          async (limited) =>
+            await prover.withBlocks(limited, async (fetch) => await walkTo(CID.parse(cid), bytes, offset, fetch))
+        )
+        if (reached === undefined) return { kind: 'false size', cid, bytes, peers: [] }
+        // The signers are asked, too, so that a holder cannot give them a bad name.
+        if (
+          tree !== undefined
+          && !await isShownInTree(
+            this.#context,
+            { pin: cid, tree, block: reached.block },
+            [peer, ...tree.signers],
+            options
+          )
+        ) {
+          // A signer who is away had no chance to show it.
+          const connected = new Set(transport.connectedPeers().map(String))
+          const peers = tree.signers.filter((signer) => connected.has(signer)).slice(0, 10)
+          return { kind: 'false slice root', cid, bytes, peers }
+        }
+        return this.#isRepeated(cid, reached) ? { kind: 'repeated content', cid, bytes, peers: [] } : undefined
+      }
+    }
+  }
+
+  #isRepeated (pin: string, { block, start, isRepeated }: Reached): boolean {
+    const name = `${pin} ${block.cid.toString()}`
+    const before = this.#places.get(name) ?? start
+    this.#places.set(name, start)
+    return isRepeated || before !== start
+  }
+}

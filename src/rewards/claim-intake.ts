@@ -1,0 +1,106 @@
+/** Owners cannot write the ledger. They give their records to the payer or an auditor, who checks them here. */
+import { Mutex } from '../async/mutex.ts'
+import { within } from '../async/signals.ts'
+import { TokenBucket } from '../async/token-bucket.ts'
+import { LruMap } from '../collections/bounded-map.ts'
+import type { AbortOptions } from '../component.ts'
+import { errorText, timeSince } from '../component.ts'
+import { decodeCid } from '../encoding/content-name.ts'
+import { peerIdOfText } from '../encoding/parse-address.ts'
+import { callTimeout, type RewardsContext } from './context.ts'
+import { RewardsError } from './errors.ts'
+import { type LedgerRecord, maxAdmitted, subjectOf, verifyRecord } from './ledger/records.ts'
+import { newestByPeer } from './ledger/roster.ts'
+import type { Policy } from './policy.ts'
+import { adapters } from './settle/payout.ts'
+
+/** Records of new claims and vouches that one writer takes in a day. Identities cost nothing, and records stay for ever. */
+export const claimsPerDay = 500
+
+export class Desk {
+  readonly #context: RewardsContext
+  readonly #turns = new Mutex()
+  readonly #claimedAt = new LruMap<string, number>(2 * maxAdmitted)
+  readonly #newcomers: TokenBucket
+
+  constructor (context: RewardsContext) {
+    this.#context = context
+    this.#newcomers = new TokenBucket({ atOnce: claimsPerDay, perSecond: claimsPerDay / 86_400 }, context.clock.now)
+  }
+
+  /** Gives a record of this peer to the first writer that answers. */
+  async submit ({ bytes }: LedgerRecord, options: AbortOptions): Promise<void> {
+    const { self, ledger, client, clock } = this.#context
+    if (ledger.writers.includes(self)) return await this.take(bytes, self)
+    let failure: unknown
+    for (const writer of ledger.writers) {
+      try {
+        await within(
+          clock,
+          callTimeout,
+          options,
+          async (limited) => await client.call(writer, 'PutClaim', bytes, limited)
+        )
+        return
+      } catch (error) {
+        if (error instanceof RewardsError) throw error
+        failure = error
+      }
+    }
+    throw new RewardsError(`neither the payer nor an auditor answers: ${errorText(failure)}`)
+  }
+
+  /** Rejects with the reason why it is not taken. */
+  async take (bytes: Uint8Array, from: string): Promise<void> {
+    const { self, ledger, community } = this.#context
+    const { policy } = ledger
+    if (policy === undefined || !ledger.writers.includes(self)) {
+      throw new RewardsError('this peer does not write the ledger')
+    }
+    const record = await verifyRecord(bytes, community)
+    if (record.signer !== from) throw new RewardsError('a record is taken from its signer only')
+    await this.#turns.run(async () => {
+      const before = (await ledger.list(record.type, subjectOf(record))).filter(({ signer }) => signer === from)
+      if (before.some(({ cid }) => cid.equals(record.cid))) return
+      if (before.length > 1) throw new RewardsError('two other versions of this record are in the ledger')
+      if (record.type === 'claim') await this.#checkClaim(record, policy)
+      else if (record.type === 'vouch') await this.#checkVouch(record)
+      else if (record.type === 'slice') await this.#checkSlice(record)
+      else throw new RewardsError(`a record of type ${record.type} is not taken from others`)
+      await ledger.put(record)
+    })
+  }
+
+  async #checkClaim ({ body: { peer, operator, seq } }: LedgerRecord<'claim'>, policy: Policy): Promise<void> {
+    const { ledger, clock } = this.#context
+    adapters[policy.adapter].validateAddress(operator)
+    const newest = newestByPeer(await ledger.list('claim', peer)).get(peer)
+    if (seq <= (newest?.body.seq ?? -1)) throw new RewardsError('a newer claim of this peer is in the ledger')
+    if (timeSince(clock, this.#claimedAt.get(peer) ?? -Infinity) < policy.slots * policy.slotSeconds * 1000) {
+      throw new RewardsError('a peer may claim once in an epoch: it is sent again by itself')
+    }
+    if (!(await ledger.roster()).admitted.has(peer)) this.#spend()
+    this.#claimedAt.set(peer, clock.now())
+  }
+
+  async #checkVouch ({ signer, body }: LedgerRecord<'vouch'>): Promise<void> {
+    const { admitted } = await this.#context.ledger.roster()
+    if (admitted.get(signer)?.body.operator !== body.operator) {
+      throw new RewardsError(`only a peer that is admitted for ${body.operator} can vouch`)
+    }
+    this.#spend()
+  }
+
+  async #checkSlice ({ signer, body }: LedgerRecord<'slice'>): Promise<void> {
+    const { trust, log: { pinset } } = this.#context.consensus
+    if (!trust.isTrusted(peerIdOfText(signer))) throw new RewardsError('only trusted peers sign the root of a tree')
+    if (!await pinset.has(decodeCid(body.cid))) throw new RewardsError(`${body.cid} is not pinned`)
+  }
+
+  #spend (): void {
+    if (this.#newcomers.take(1)) return
+    throw new RewardsError(
+      `more than ${claimsPerDay} newcomers have claimed today. The payer can admit a peer without a claim`
+    )
+  }
+}

@@ -1,0 +1,168 @@
+/** The ledger: a second replica beside the pinset, which the payer and the auditors write. Go's peers never see it. */
+import type { PrivateKey } from '@libp2p/interface'
+import { LruMap } from '../collections/bounded-map.ts'
+import type { Startable } from '../component.ts'
+import { errorText } from '../component.ts'
+import { topicOf } from '../crdt/topic.ts'
+import type { LocalBlocks } from '../ipfs/block-exchange.ts'
+import { limitedLog } from '../observations/rate-limited-log.ts'
+import { readRecord as readStored } from '../records/record.ts'
+import type { View } from '../records/view.ts'
+import { Replica, type ReplicaComponents } from '../replica/replica.ts'
+import { prefixRange } from '../store/store.ts'
+import type { Body, Community, LedgerRecord, RecordType } from './ledger/records.ts'
+import { keyOf, readRecord, signRecord, verifyRecord } from './ledger/records.ts'
+import { Roster } from './ledger/roster.ts'
+import { epochAt, type Policy } from './policy.ts'
+import { judgeEpoch, type Outcome } from './settle/outcome.ts'
+
+/** Records are read by their keys, and need no part and no index. */
+const view: View<object> = {
+  version: 1,
+  read: () => ({}),
+  part: () => ({ tag: 0, bytes: new Uint8Array(0) }),
+  entries: () => []
+}
+/** Versions of one signer about one subject that count. More prove nothing more. */
+const maxVersions = 2
+
+export async function refusalOf (community: Community, key: string, value?: Uint8Array): Promise<string | undefined> {
+  if (value === undefined) return 'nothing is deleted from the ledger'
+  try {
+    return keyOf(await verifyRecord(value, community)) === key ? undefined : 'the key is that of another record'
+  } catch (error) {
+    return errorText(error)
+  }
+}
+
+export interface LedgerParts extends Omit<ReplicaComponents, 'isTrusted'> {
+  readonly community: Community
+  readonly key: PrivateKey
+}
+
+export class Ledger implements Startable {
+  readonly blocks: LocalBlocks
+  readonly #parts: LedgerParts
+  readonly #replica: Replica<object>
+  readonly #outcomes = new LruMap<string, Promise<Outcome | undefined>>(40)
+  #roster = new Roster([], [])
+  #reading: Promise<Roster> | undefined
+
+  constructor (parts: LedgerParts) {
+    const { community } = parts
+    const told = limitedLog(parts.logger, parts.clock.now)
+    this.#parts = parts
+    this.#replica = new Replica(
+      { ...parts, isTrusted: (peer) => this.writers.includes(peer.toString()) },
+      {
+        topic: topicOf(`${community.clusterName}-ledger`),
+        // Another payer has another ledger, since the rules name it.
+        namespace: `/c-ledger-${community.payer.slice(-12)}`,
+        syncProtocol: '/pinswarm/sync/1.0.0/ledger',
+        sync: true,
+        view,
+        rules: {
+          refusal: async (key, value) => {
+            const refusal = await refusalOf(community, key, value)
+            if (refusal !== undefined) told.warn(`the ledger refuses ${JSON.stringify(key.slice(0, 200))}:`, refusal)
+            return refusal
+          }
+        },
+        onChange: (key) => {
+          const [, type, subject = ''] = key.split('/')
+          this.#outcomes.delete(subject)
+          if (type !== 'policy' && type !== 'admission') return
+          this.#reading = undefined
+          this.#outcomes.clear()
+        }
+      }
+    )
+    this.blocks = this.#replica.blocks
+  }
+
+  /** The newest policy that `roster` has read. It may count from the next epoch only. */
+  get policy (): Policy | undefined {
+    return this.#roster.policies[0]?.body
+  }
+
+  /** The payer, and the auditors since the last epoch, which they still have to close. */
+  get writers (): readonly string[] {
+    const { community: { payer }, clock } = this.#parts
+    const epoch = this.policy === undefined ? 0 : epochAt(this.policy, clock.now())
+    const auditors = [epoch - 1, epoch, Infinity].flatMap((each) => this.#roster.policyOf(each)?.body.auditors ?? [])
+    return [...new Set([payer, ...auditors])]
+  }
+
+  async start (): Promise<void> {
+    await this.#replica.start()
+    await this.roster()
+  }
+
+  async stop (): Promise<void> {
+    await this.#replica.stop()
+  }
+
+  async sign<T extends RecordType> (type: T, body: Body<T>): Promise<LedgerRecord<T>> {
+    return await signRecord(this.#parts.key, this.#parts.community.clusterName, type, body)
+  }
+
+  async put (record: LedgerRecord): Promise<void> {
+    await this.#replica.write({ key: keyOf(record), value: record.bytes })
+  }
+
+  /** In the order of their keys, so the versions of one signer come by their CIDs. */
+  async list<T extends RecordType> (type: T, subject?: string | number): Promise<ReadonlyArray<LedgerRecord<T>>> {
+    const { store, layout, onDamage } = this.#replica.records
+    const records: LedgerRecord[] = []
+    let [group, versions] = ['', 0]
+    for await (
+      const chunk of store.entries(prefixRange(layout.record(`/${type}/${subject === undefined ? '' : `${subject}/`}`)))
+    ) {
+      for (const [name, bytes] of chunk) {
+        const next = layout.keyOf(name).replace(/[^/]*$/, '')
+        versions = next === group ? versions + 1 : 1
+        group = next
+        const stored = readStored(bytes)
+        if (stored === undefined) onDamage()
+        else if (versions <= maxVersions) records.push(readRecord(stored.winner.value))
+      }
+    }
+    return records as unknown as ReadonlyArray<LedgerRecord<T>>
+  }
+
+  async roster (): Promise<Roster> {
+    const reading = this.#reading ??= Promise.all([this.list('policy'), this.list('admission')]).then((lists) =>
+      new Roster(...lists)
+    )
+    try {
+      const roster = await reading
+      if (roster !== this.#roster) {
+        this.#roster = roster
+        this.#replica.hearIgnored()
+      }
+      return roster
+    } catch (error) {
+      this.#reading = undefined
+      throw error
+    }
+  }
+
+  /** All that anybody needs to recompute the epoch. */
+  async recordsOf (epoch: number): Promise<readonly LedgerRecord[]> {
+    const closes = await this.list('close', epoch)
+    if (closes.length === 0) return []
+    const { policies, admissions } = await this.roster()
+    const named = new Set(closes.flatMap(({ body }) => [body.policy, ...body.claims].map(String)))
+    const inputs = [...policies, ...admissions].filter(({ cid }) => named.has(cid.toString()))
+    return [...closes, ...inputs, ...await this.list('day', epoch), ...await this.list('check', epoch)]
+  }
+
+  /** Undefined until the payer has closed it. */
+  async outcomeOf (epoch: number): Promise<Outcome | undefined> {
+    const outcome = this.#outcomes.get(String(epoch))
+      ?? this.recordsOf(epoch).then((records) => judgeEpoch(this.#parts.community, epoch, records))
+    this.#outcomes.set(String(epoch), outcome)
+    outcome.catch(() => this.#outcomes.delete(String(epoch)))
+    return await outcome
+  }
+}

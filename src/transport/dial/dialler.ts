@@ -1,0 +1,249 @@
+/**
+ * Finds a way to a member: a direct one if possible, WebRTC if only a relay knows the member, and the relay itself as
+ * the last.
+ */
+import type { Connection, PeerId } from '@libp2p/interface'
+import type { Multiaddr } from '@multiformats/multiaddr'
+import type { Libp2p } from 'libp2p'
+import { backoffTime } from '../../async/backoff.ts'
+import { raceSignal, withTimeout } from '../../async/signals.ts'
+import type { AbortOptions, Clock, Logger } from '../../component.ts'
+import { errorText } from '../../component.ts'
+import { isRelayed, isWebRtc, peerOf, withPeer } from '../addresses.ts'
+import type { Connections } from '../connections.ts'
+import { isDirect } from '../connections.ts'
+import { DialError, DifferentSecretError, NotStartedError } from '../errors.ts'
+import type { SecretWatch } from '../pnet/wrong-secret.ts'
+import { relayHop } from '../relay-reservations.ts'
+import { dialTime, longestDial } from './dial-timeout.ts'
+import { isName } from './dns-addresses.ts'
+
+/**
+ * Ms for each attempt of WebRTC. One first attempt in eight fails, however long one waits, and the next one succeeds.
+ */
+const webRtcAttempts = [4_000, 5_000, 8_000] as const
+/**
+ * Delays before attempts to replace a relayed or WebRTC connection with a direct one, in ms: the first (the remote tries
+ * earlier), the second, and the limit of the backoff.
+ */
+const firstUpgrade = 5_000
+const secondUpgrade = 120_000
+const lastUpgrade = 1_800_000
+/** Relays that are tried for a peer without known addresses. */
+const maxRelays = 4
+
+export interface DiallerParts {
+  readonly node: Libp2p
+  readonly connections: Connections
+  readonly watch: SecretWatch
+  readonly clock: Clock
+  readonly log: Logger
+}
+
+const reasons = (error: unknown): string =>
+  error instanceof AggregateError ? error.errors.map(errorText).join('; ') : errorText(error)
+
+export class Dialler {
+  readonly #parts: DiallerParts
+  readonly #timeout: number
+  readonly #stop = new AbortController()
+  /** Peers that are being reached. */
+  readonly #reaching = new Map<string, Promise<Connection>>()
+  /** Relayed connections that a better one is looked for. */
+  readonly #improving = new Map<Connection, Promise<void>>()
+
+  constructor (parts: DiallerParts, timeout: number) {
+    this.#parts = parts
+    this.#timeout = timeout
+    parts.node.addEventListener('connection:open', ({ detail }) => {
+      if (!isDirect(detail)) this.#keepImproving(detail)
+    })
+    // What is left may be a relayed one, for which nobody looks any more.
+    parts.node.addEventListener('connection:close', ({ detail }) => {
+      const left = detail.limits === undefined ? this.#relayed(detail.remotePeer) : undefined
+      if (left !== undefined) this.#keepImproving(left)
+    })
+  }
+
+  async stop (): Promise<void> {
+    this.#stop.abort(new NotStartedError())
+    await Promise.all(this.#improving.values())
+  }
+
+  async dial (target: PeerId | Multiaddr, { signal }: AbortOptions = {}): Promise<Connection> {
+    const { node, connections, watch, clock } = this.#parts
+    signal?.throwIfAborted()
+    if (node.status !== 'started') throw new NotStartedError()
+    const isPeer = 'toMultihash' in target
+    const known = isPeer ? target : peerOf(target)
+    const existing = known === undefined ? undefined : connections.to(known)
+    if (existing !== undefined) return existing
+    if (!isPeer && watch.isPaused(target)) throw new DifferentSecretError()
+    try {
+      if (isPeer) return await this.#firstConnection(target, signal)
+      // A relayed connection must not pass for the one that is asked for.
+      const force = known !== undefined && node.getConnections(known).length > 0
+      const dial = async (options: { readonly signal: AbortSignal }): Promise<Connection> =>
+        await node.dial(target, { force, ...options })
+      if (signal !== undefined) return await dial({ signal })
+      return await withTimeout(clock, dialTime(target, this.#timeout), {}, dial)
+    } catch (error) {
+      signal?.throwIfAborted()
+      if (!isPeer && watch.isPaused(target)) throw new DifferentSecretError({ cause: error })
+      throw new DialError(`could not dial ${target.toString()}: ${reasons(error)}`, { cause: error })
+    }
+  }
+
+  async addressBook (peer: PeerId): Promise<readonly Multiaddr[]> {
+    const { peerStore } = this.#parts.node
+    if (!await peerStore.has(peer)) return []
+    const { addresses } = await peerStore.get(peer)
+    return addresses.map(({ multiaddr }) => withPeer(multiaddr, peer))
+  }
+
+  #relayed (peer: PeerId): Connection | undefined {
+    return this.#parts.node.getConnections(peer).find(({ limits, status }) => limits !== undefined && status === 'open')
+  }
+
+  /** Dials a peer. Resolves as soon as any connection to it is usable, while a better one may still be attempted. */
+  async #firstConnection (peer: PeerId, signal: AbortSignal | undefined): Promise<Connection> {
+    const { connections } = this.#parts
+    const { promise, resolve, reject } = Promise.withResolvers<Connection>()
+    const stopListening = connections.listen('connect', (connected) => {
+      const connection = connected.equals(peer) ? connections.to(peer) : undefined
+      if (connection !== undefined) resolve(connection)
+    })
+    this.#reachOnce(peer).then(resolve, reject)
+    return await raceSignal(promise, signal).finally(stopListening)
+  }
+
+  async #reachOnce (peer: PeerId): Promise<Connection> {
+    const name = peer.toString()
+    const reaching = this.#reaching.get(name) ?? this.#reach(peer).finally(() => {
+      this.#reaching.delete(name)
+    })
+    this.#reaching.set(name, reaching)
+    return await reaching
+  }
+
+  async #reach (peer: PeerId): Promise<Connection> {
+    const { node, connections, clock } = this.#parts
+    const failures: unknown[] = []
+    const relayed = (): Connection | undefined => this.#relayed(peer)
+    const attempt = async (addresses: readonly Multiaddr[], time: number): Promise<Connection | undefined> => {
+      if (addresses.length === 0) return undefined
+      try {
+        return await withTimeout(
+          clock,
+          time,
+          this.#stop,
+          async ({ signal }) => await node.dial([...addresses], { force: node.getConnections(peer).length > 0, signal })
+        )
+      } catch (error) {
+        failures.push(error)
+        return undefined
+      }
+    }
+    const addresses = await this.#ways(peer)
+    const near = addresses.filter((address) => !isRelayed(address))
+    const unlimited = (): Connection | undefined => {
+      const connection = connections.to(peer)
+      return connection?.limits === undefined ? connection : undefined
+    }
+    // libp2p fails a whole dial if one /dnsaddr name does not resolve, so those get their own attempt.
+    const direct = await attempt(near.filter((address) => !isName(address)), this.#timeout)
+      ?? await attempt(near.filter(isName), this.#timeout) ?? unlimited()
+    if (direct !== undefined) return direct
+    const webRtc = addresses.filter(isWebRtc)
+    for (const time of webRtcAttempts) {
+      const connection = await attempt(webRtc, time)
+      if (connection?.limits === undefined && connection !== undefined) return connection
+      const [found, fallback] = [unlimited(), relayed()]
+      if (found !== undefined) return found
+      // Without a relay that knows the peer, further attempts would fail too.
+      if (fallback === undefined || this.#stop.signal.aborted) break
+      // Between two NATs every attempt fails, so requests use the relay meanwhile.
+      connections.settleFor(fallback)
+    }
+    const last = relayed()
+      ?? await attempt(
+        addresses.filter((address) => isRelayed(address) && !isWebRtc(address)),
+        longestDial(this.#timeout)
+      )
+      ?? await attempt(near.length > 0 ? [] : await this.#lookUp(peer), this.#timeout)
+    if (last === undefined) {
+      throw failures.length === 0 ? new Error('no address is known') : new AggregateError(failures)
+    }
+    if (last.limits !== undefined) {
+      connections.settleFor(last)
+      // There may have been a direct one since this was opened.
+      this.#keepImproving(last)
+    }
+    return last
+  }
+
+  /**
+   * What the DHT of the members says, if there is one. It fills itself only once in five minutes, and takes an empty
+   * entry in the address book for an answer.
+   */
+  async #lookUp (peer: PeerId): Promise<readonly Multiaddr[]> {
+    try {
+      const { node, clock } = this.#parts
+      const { multiaddrs } = await withTimeout(
+        clock,
+        this.#timeout,
+        this.#stop,
+        async ({ signal }) => await node.peerRouting.findPeer(peer, { useCache: false, signal })
+      )
+      return multiaddrs.map((address) => withPeer(address, peer))
+    } catch {
+      return []
+    }
+  }
+
+  /** What the address book says, and the relays that we are connected to, since only its relay knows a tab. */
+  async #ways (peer: PeerId): Promise<readonly Multiaddr[]> {
+    const { node, connections } = this.#parts
+    const known = await this.addressBook(peer)
+    const relays = await Promise.all(
+      connections.peers().filter((other) => !other.equals(peer)).map(async (relay) => {
+        const connection = connections.to(relay)
+        if (connection === undefined || isRelayed(connection.remoteAddr)) return []
+        const protocols = await node.peerStore.get(relay).then(
+          (entry): readonly string[] => entry.protocols,
+          (): readonly string[] => []
+        )
+        return protocols.includes(relayHop) ? [withPeer(connection.remoteAddr, relay)] : []
+      })
+    )
+    const through = relays.flat().slice(0, maxRelays).flatMap((relay) =>
+      ['/p2p-circuit/webrtc', '/p2p-circuit'].map((way) => relay.encapsulate(`${way}/p2p/${peer.toString()}`))
+    )
+    return [...new Map([...known, ...through].map((address) => [address.toString(), address])).values()]
+  }
+
+  #keepImproving (connection: Connection): void {
+    if (this.#improving.has(connection)) return
+    this.#improving.set(
+      connection,
+      this.#improve(connection).catch(() => {}).finally(() => {
+        this.#improving.delete(connection)
+      })
+    )
+  }
+
+  /** Tries to open a direct connection for as long as there is only this relayed or WebRTC one. */
+  async #improve (connection: Connection): Promise<void> {
+    const { clock, connections, log } = this.#parts
+    const { remotePeer } = connection
+    for (let attempts = 0;; attempts++) {
+      const delay = attempts === 0 ? firstUpgrade : backoffTime(attempts, secondUpgrade, lastUpgrade)
+      await clock.sleep(delay, { signal: this.#stop.signal })
+      const best = connections.to(remotePeer)
+      if (connection.status !== 'open' || (best !== undefined && isDirect(best))) return
+      await this.#reachOnce(remotePeer).catch((error: unknown) => {
+        log.debug('no direct connection to %s: %s', remotePeer, errorText(error))
+      })
+    }
+  }
+}

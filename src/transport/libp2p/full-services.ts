@@ -1,0 +1,81 @@
+/**
+ * The libp2p services of a Node peer that a tab does not have: the DHTs, the relay server and NAT traversal.
+ *
+ * AutoNAT is left out on purpose (docs/design.md).
+ */
+import { circuitRelayServer } from '@libp2p/circuit-relay-v2'
+import { dcutr } from '@libp2p/dcutr'
+import type { PeerInfo } from '@libp2p/interface'
+import { kadDHT } from '@libp2p/kad-dht'
+import type { Multiaddr } from '@multiformats/multiaddr'
+import { isLocal, isRelayed } from '../addresses.ts'
+import type { Libp2pParts } from '../libp2p-options.ts'
+import { ownAddresses } from '../own-addresses.ts'
+import { relayReservations } from '../relay-reservations.ts'
+
+export interface FullServicesOptions {
+  /** Relay connections between other members. @default true */
+  readonly relayHop?: boolean | undefined
+  /** Find members' addresses through other members. @default true */
+  readonly dht?: boolean | undefined
+  /** Behind NAT, make a relay reservation and upgrade relayed connections to direct ones. @default true */
+  readonly nat?: boolean | undefined
+}
+
+/**
+ * What the relay gives to members; only they get as far as asking. Relayed connections are limited, so that libp2p
+ * looks for a direct one. The limits are high, because content must get through where there is no direct way.
+ */
+const reservations = {
+  maxReservations: 1024,
+  reservationTtl: 7_200_000,
+  defaultDurationLimit: 7_200_000,
+  defaultDataLimit: 1n << 32n
+} as const
+
+const keep = (test: (address: Multiaddr) => boolean) => (peer: PeerInfo): PeerInfo => ({
+  ...peer,
+  multiaddrs: peer.multiaddrs.filter(test)
+})
+
+/**
+ * Turns off libp2p's random walk, which relay discovery starts. It repeats DHT queries without any delay until a relay
+ * is found, and never yields to the event loop if the routing table is empty. Peers connect to each other anyway.
+ */
+function noRandomWalk ({ randomWalk }: { readonly randomWalk: { walk: () => AsyncIterable<PeerInfo> } }): object {
+  randomWalk.walk = async function* () {}
+  return {}
+}
+
+/** For `Libp2pParts.services`. */
+export function fullServices (
+  { relayHop = true, dht = true, nat = true }: FullServicesOptions = {}
+): NonNullable<Libp2pParts['services']> {
+  return {
+    noRandomWalk,
+    ownAddresses: ownAddresses(),
+    ...dht
+      ? {
+        lanDht: kadDHT({
+          protocol: '/ipfs/lan/kad/1.0.0',
+          clientMode: false,
+          peerInfoMapper: keep((address) => isLocal(address) && !isRelayed(address)),
+          allowQueryWithZeroPeers: true,
+          logPrefix: 'libp2p:lan-dht',
+          datastorePrefix: '/dht/lan',
+          metricsPrefix: 'libp2p_lan_dht'
+        }),
+        wanDht: kadDHT({
+          protocol: '/ipfs/kad/1.0.0',
+          peerInfoMapper: keep((address) => !isLocal(address)),
+          allowQueryWithZeroPeers: true,
+          logPrefix: 'libp2p:wan-dht',
+          datastorePrefix: '/dht/wan',
+          metricsPrefix: 'libp2p_wan_dht'
+        })
+      }
+      : {},
+    ...nat ? { dcutr: dcutr(), relayReservations: relayReservations({ automatic: true }) } : {},
+    ...relayHop ? { relay: circuitRelayServer({ reservations }) } : {}
+  }
+}

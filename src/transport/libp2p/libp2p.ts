@@ -1,0 +1,378 @@
+/** The private network over libp2p 3: TCP, WebSocket and relays as the platform passes them in. */
+import type { Libp2p, PeerDiscovery, PeerId, PeerInfo } from '@libp2p/interface'
+import { KEEP_ALIVE } from '@libp2p/interface'
+import type { Multiaddr } from '@multiformats/multiaddr'
+import { LruMap } from '../../collections/bounded-map.ts'
+import type { AbortOptions, Clock, ComponentLogger, Logger } from '../../component.ts'
+import { errorText, systemClock } from '../../component.ts'
+import { InvalidConfigError } from '../../errors.ts'
+import { peerOf, withPeer } from '../addresses.ts'
+import { BandwidthCounter } from '../bandwidth.ts'
+import { Connections } from '../connections.ts'
+import { Seeker } from '../dial/auto-dial.ts'
+import { Dialler } from '../dial/dialler.ts'
+import { Absences } from '../dial/peer-expiry.ts'
+import type { Libp2pParts, Libp2pTransportOptions } from '../libp2p-options.ts'
+import { SecretWatch } from '../pnet/wrong-secret.ts'
+import { RetainedAddresses } from '../retained-addresses.ts'
+import type { AddressBook, ByteStream, KnownPeer, PubSub, StreamHandlerOptions, Transport } from '../transport.ts'
+import type { MemberNode } from './node.ts'
+import { createNode } from './node.ts'
+import { leftoverTimers } from './patches/leftover-timers.ts'
+import { Misconduct } from './peer-bans.ts'
+import { GossipPubSub } from './pubsub.ts'
+import { StreamWatch } from './stream-limits.ts'
+import { Libp2pByteStream } from './stream.ts'
+
+export type { Libp2pParts, Libp2pTransportOptions } from '../libp2p-options.ts'
+
+/** A Transport that also keeps an address book. */
+export interface Libp2pTransport extends Transport, AddressBook {
+  /** For components that are themselves parts of libp2p. */
+  readonly node: Libp2p
+  /**
+   * Tells of each neighbour that subscribes to the topic, which may be long after it connected, and at once of those
+   * that have. Returns the way to stop.
+   */
+  onHearer: (topic: string, listener: (peer: PeerId) => void) => () => void
+  /** The network may have changed. Members that could not be reached may be tried again at once. */
+  forgetPauses: () => void
+}
+
+export interface Libp2pTransportComponents extends Libp2pParts {
+  readonly logger: ComponentLogger
+  /** @default systemClock */
+  readonly clock?: Clock | undefined
+}
+
+/** Throws InvalidConfigError for a malformed secret. */
+export async function createLibp2pTransport (
+  components: Libp2pTransportComponents,
+  options: Libp2pTransportOptions
+): Promise<Libp2pTransport> {
+  const log = components.logger.forComponent('cluster')
+  const clock = components.clock ?? systemClock
+  const watch = new SecretWatch(clock, log)
+  const misconduct = new Misconduct({ log })
+  const discoveries: PeerDiscovery[] = []
+  const peerDiscovery = components.peerDiscovery?.map((create) => (parts: Parameters<typeof create>[0]) => {
+    const discovery = create(parts)
+    discoveries.push(discovery)
+    return discovery
+  })
+  const node = await createNode({ ...components, peerDiscovery }, options, { watch, misconduct })
+  const transport = new NodeTransport(node, options, { watch, misconduct, discoveries, log, clock })
+  if (options.secret === '') log.warn('cluster.secret is empty: anybody who reaches this peer can connect to it')
+  return transport
+}
+
+interface NodeTransportParts {
+  readonly watch: SecretWatch
+  readonly misconduct: Misconduct
+  /** They tell of each peer every time. The node itself tells of new ones only. */
+  readonly discoveries: readonly PeerDiscovery[]
+  readonly log: Logger
+  readonly clock: Clock
+}
+
+/** Addresses of one peer that are remembered at a time. */
+const maxAddresses = 32
+
+class NodeTransport implements Libp2pTransport {
+  readonly node: Libp2p
+  readonly #pubsub: GossipPubSub
+  readonly #connections: Connections
+  readonly #counters: BandwidthCounter
+  readonly #watch: SecretWatch
+  readonly #misconduct: Misconduct
+  readonly #streams: StreamWatch
+  readonly #log: Logger
+  readonly #dialler: Dialler
+  readonly #seeker: Seeker
+  readonly #retained: RetainedAddresses
+  readonly #absences = new Absences()
+  /** Peers that were connected, or named by somebody, and not only found in the local network. */
+  readonly #named = new LruMap<string, true>(1000)
+  /** Removed peers. The DHT may put their addresses back into the peer store. */
+  readonly #forgotten = new LruMap<string, true>(1000)
+  readonly #background = new Set<Promise<void>>()
+  readonly #endTimers: () => void
+
+  constructor (
+    node: MemberNode,
+    options: Libp2pTransportOptions,
+    { watch, misconduct, discoveries, log, clock }: NodeTransportParts
+  ) {
+    this.node = node
+    this.#endTimers = leftoverTimers(node)
+    this.#retained = new RetainedAddresses(node)
+    this.#log = log
+    this.#watch = watch
+    this.#misconduct = misconduct
+    this.#counters = new BandwidthCounter(clock.now)
+    const penalize = (peer: PeerId, offence: string, points: number): void => {
+      misconduct.report(peer, offence, points)
+    }
+    const streams = new StreamWatch({ connections: () => node.getConnections(), penalize }, options.streamLimits)
+    const connections = new Connections(node, {
+      high: options.highWater ?? 400,
+      low: options.lowWater ?? 100,
+      grace: options.gracePeriod ?? 120_000
+    }, clock)
+    const dialler = new Dialler({ node, connections, watch, clock, log }, options.dialTimeout ?? 3000)
+    const seeker = new Seeker({
+      self: node.peerId,
+      connectedPeers: () => connections.peers(),
+      connect: async (peer, abort) => await dialler.dial(peer, abort),
+      clock,
+      log
+    }, options.seek ?? 0)
+    this.#pubsub = new GossipPubSub(node.services.pubsub, log, {
+      clock,
+      penalize,
+      isRefused: (peer) => misconduct.isRefused(peer),
+      onBytes: () => {
+        streams.touch()
+      },
+      neighbours: () => connections.peers().flatMap((peer) => connections.to(peer) ?? []),
+      heard: (peer) => {
+        seeker.heard(peer)
+      }
+    })
+    this.#streams = streams
+    this.#connections = connections
+    this.#dialler = dialler
+    this.#seeker = seeker
+    this.#listen(node, discoveries)
+  }
+
+  #listen (node: MemberNode, discoveries: readonly PeerDiscovery[]): void {
+    this.#misconduct.onRefused((peer) => {
+      for (const connection of node.getConnections(peer)) connection.abort(new Error('this peer misbehaves'))
+    })
+    for (const discovery of discoveries) {
+      discovery.addEventListener('peer', ({ detail }) => {
+        this.#meet(detail)
+      })
+    }
+    node.addEventListener('connection:open', () => {
+      this.#streams.touch()
+    })
+    node.services.pubsub.addEventListener('gossipsub:heartbeat', () => {
+      this.#identify(node.services)
+    })
+    this.#connections.listen('connect', (peer) => {
+      const connection = this.#connections.to(peer)
+      if (connection !== undefined) this.#watch.forget(connection.remoteAddr)
+      this.#named.set(peer.toString(), true)
+      this.#forgotten.delete(peer.toString())
+      if (this.#connections.isProtected(peer)) this.#run(this.#tag(peer))
+    })
+  }
+
+  get peerId (): PeerId {
+    return this.node.peerId
+  }
+
+  get pubsub (): PubSub {
+    return this.#pubsub
+  }
+
+  async start (): Promise<void> {
+    try {
+      await this.node.start()
+    } catch (error) {
+      throw listenFailure(error)
+    }
+    this.#pubsub.start()
+  }
+
+  async stop (): Promise<void> {
+    this.#pubsub.stop()
+    await Promise.all([this.#seeker.stop(), this.#dialler.stop()])
+    await this.node.stop()
+    await Promise.all(this.#background)
+    this.#endTimers()
+  }
+
+  addresses (): readonly Multiaddr[] {
+    return this.node.getMultiaddrs().map((address) => withPeer(address, this.peerId))
+  }
+
+  async addressesOf (peers: readonly PeerId[]): Promise<readonly Multiaddr[]> {
+    const found = await Promise.all(peers.map(async (peer) => await this.#dialler.addressBook(peer)))
+    return found.flat()
+  }
+
+  async remember (addresses: readonly Multiaddr[]): Promise<void> {
+    for (const address of addresses) {
+      const peer = peerOf(address)
+      if (peer === undefined || peer.equals(this.peerId)) continue
+      this.#named.set(peer.toString(), true)
+      this.#retained.add(peer, [address])
+    }
+    await this.#store(addresses)
+  }
+
+  async #store (addresses: readonly Multiaddr[]): Promise<void> {
+    const byPeer = Map.groupBy(addresses, (address) => peerOf(address)?.toString() ?? '')
+    for (const multiaddrs of byPeer.values()) {
+      const peer = multiaddrs[0] === undefined ? undefined : peerOf(multiaddrs[0])
+      if (peer !== undefined && !peer.equals(this.peerId)) {
+        await this.node.peerStore.merge(peer, { multiaddrs: multiaddrs.slice(0, maxAddresses) })
+      }
+    }
+  }
+
+  async known (): Promise<readonly KnownPeer[]> {
+    const { peerStore } = this.node
+    const peers = (await peerStore.all()).filter(({ id }) => !id.equals(this.peerId))
+    const absent = this.#absences.long(peers.map(({ id }) => id), this.#connections.peers())
+    const away = new Set([...absent, ...this.#forgotten.keys()])
+    await Promise.all(peers.map(async ({ id }) => {
+      if (!away.has(id.toString())) return
+      this.#retained.delete(id)
+      await peerStore.delete(id)
+    }))
+    return peers
+      .filter(({ id }) => !away.has(id.toString()))
+      .map(({ id, addresses }) => ({
+        peer: id,
+        addresses: addresses.map(({ multiaddr }) => withPeer(multiaddr, id)),
+        ...!this.#named.has(id.toString()) && addresses.some(({ multiaddr }) => this.#watch.isRefused(multiaddr))
+          ? { isStranger: true }
+          : {}
+      }))
+  }
+
+  forget (peer: PeerId): void {
+    if (this.#connections.to(peer) === undefined) this.#forgotten.set(peer.toString(), true)
+  }
+
+  async refusals (): Promise<readonly PeerId[]> {
+    const known = await this.known()
+    return known.filter(({ peer, addresses, isStranger }) =>
+      isStranger !== true && this.#connections.to(peer) === undefined
+      && addresses.some((address) => this.#watch.isRefused(address))
+    ).map(({ peer }) => peer)
+  }
+
+  async connect (target: PeerId | Multiaddr, options?: AbortOptions): Promise<PeerId> {
+    const { remotePeer } = await this.#dialler.dial(target, options)
+    return remotePeer
+  }
+
+  connectedPeers (): readonly PeerId[] {
+    return this.#connections.peers()
+  }
+
+  onConnect (listener: (peer: PeerId) => void): () => void {
+    return this.#connections.listen('connect', listener)
+  }
+
+  onDisconnect (listener: (peer: PeerId) => void): () => void {
+    return this.#connections.listen('disconnect', listener)
+  }
+
+  onHearer (topic: string, listener: (peer: PeerId) => void): () => void {
+    return this.#pubsub.onHearer(topic, listener)
+  }
+
+  async openStream (peer: PeerId, protocol: string, { signal }: AbortOptions = {}): Promise<ByteStream> {
+    const connection = this.#connections.to(peer) ?? await this.#dialler.dial(peer, { signal })
+    // A relayed connection is here only when nothing better was found.
+    const stream = await connection.newStream(protocol, {
+      maxOutboundStreams: 4096,
+      runOnLimitedConnection: true,
+      ...signal === undefined ? {} : { signal }
+    })
+    return new Libp2pByteStream(stream, peer, this.#counters.counter(protocol))
+  }
+
+  async handle (
+    protocol: string,
+    handler: (stream: ByteStream) => void,
+    { maxInboundStreams = 1024 }: StreamHandlerOptions = {}
+  ): Promise<void> {
+    await this.node.handle(protocol, (stream, { remotePeer }) => {
+      handler(new Libp2pByteStream(stream, remotePeer, this.#counters.counter(protocol)))
+      stream.addEventListener('message', () => {
+        this.#streams.touch()
+      })
+    }, { maxInboundStreams, maxOutboundStreams: 4096, runOnLimitedConnection: true })
+  }
+
+  async unhandle (protocol: string): Promise<void> {
+    await this.node.unhandle(protocol)
+  }
+
+  protect (peer: PeerId): void {
+    if (this.#connections.isProtected(peer) || peer.equals(this.peerId)) return
+    this.#connections.protect(peer)
+    this.#run(this.#tag(peer))
+  }
+
+  penalize (peer: PeerId, offence: string, points: number): void {
+    this.#misconduct.report(peer, offence, points)
+  }
+
+  forgetPauses (): void {
+    this.#seeker.forgetPauses()
+    this.#watch.forgetPauses()
+  }
+
+  bandwidth (): ReturnType<BandwidthCounter['snapshot']> {
+    return this.#counters.snapshot()
+  }
+
+  /** Dials somebody found in the neighbourhood. */
+  #meet ({ id, multiaddrs }: PeerInfo): void {
+    if (this.node.status !== 'started' || this.#connections.to(id) !== undefined || id.equals(this.peerId)) return
+    this.#run(
+      this.#store(multiaddrs.map((address) => withPeer(address, id)))
+        .then(async () => {
+          await this.connect(id)
+        })
+        .catch((error: unknown) => {
+          this.#log.debug('could not reach discovered %s: %s', id, errorText(error))
+        })
+    )
+  }
+
+  /** libp2p identifies a peer once for each connection. One that answered too slowly would take part in nothing. */
+  #identify ({ identify, pubsub }: MemberNode['services']): void {
+    const identified = new Set(pubsub.getPeers().map(String))
+    for (const peer of this.#connections.peers()) {
+      const connection = identified.has(peer.toString()) ? undefined : this.#connections.to(peer)
+      if (connection !== undefined && connection.limits === undefined) identify.identify(connection).catch(() => {})
+    }
+  }
+
+  /** The first tag keeps libp2p from closing the connection, the second makes it redial a few times when it breaks. */
+  async #tag (peer: PeerId): Promise<void> {
+    try {
+      await this.node.peerStore.merge(peer, {
+        tags: { 'pinswarm-protected': { value: 100 }, [`${KEEP_ALIVE}-pinswarm`]: { value: 1 } }
+      })
+    } catch (error) {
+      this.#log.warn('could not protect %s: %s', peer, errorText(error))
+    }
+  }
+
+  #run (work: Promise<void>): void {
+    this.#background.add(work)
+    void work.finally(() => this.#background.delete(work))
+  }
+}
+
+/** Which key of the configuration made listening fail. */
+function listenFailure (error: unknown): unknown {
+  const text = errorText(error)
+  if (!(error instanceof Error) || !error.name.startsWith('UnsupportedListenAddress')) return error
+  const lines = text.split('\n').map((line) => line.trim()).filter((line) => line.startsWith('/'))
+  return new InvalidConfigError(
+    'cluster.listen_multiaddress',
+    `cannot listen on ${lines.join(', ')}${text.includes('EADDRINUSE') ? ' (another program uses the port)' : ''}`,
+    { cause: error }
+  )
+}

@@ -1,0 +1,122 @@
+/** The libp2p node behind the private network: which parts it has and how they are set. */
+import { circuitRelayTransport } from '@libp2p/circuit-relay-v2'
+import type { GossipSub } from '@libp2p/gossipsub'
+import { gossipsub } from '@libp2p/gossipsub'
+import type { Identify } from '@libp2p/identify'
+import { identify, identifyPush } from '@libp2p/identify'
+import { noise } from '@libp2p/noise'
+import { peerIdFromPrivateKey } from '@libp2p/peer-id'
+import { ping } from '@libp2p/ping'
+import type { Datastore } from 'interface-datastore'
+import type { Libp2p } from 'libp2p'
+import { createLibp2p } from 'libp2p'
+import { hiddenBy, listenOrder } from '../addresses.ts'
+import { DialOrder } from '../dial/dial-order.ts'
+import { inTime, longestDial } from '../dial/dial-timeout.ts'
+import type { Libp2pParts, Libp2pTransportOptions } from '../libp2p-options.ts'
+import { parseSecret } from '../pnet/secret.ts'
+import type { SecretWatch } from '../pnet/wrong-secret.ts'
+import { needMembers } from '../private-members.ts'
+import { relayReservations } from '../relay-reservations.ts'
+import { Membership } from '../webrtc/membership.ts'
+import { boundDatastore } from './patches/bounded-datastore.ts'
+import { muxer } from './patches/yamux-window.ts'
+import type { Misconduct } from './peer-bans.ts'
+import { gossipOptions } from './pubsub.ts'
+
+/** Most bytes that a fast remote may send ahead of a reader of one stream, and that are kept when it does. */
+const streamWindow = 2_097_152
+const streamBuffer = 8_388_608
+const day = 86_400_000
+
+export type MemberNode = Libp2p<{ pubsub: GossipSub, identify: Identify }>
+
+/** A node that is not started yet. */
+export async function createNode (
+  parts: Libp2pParts,
+  options: Libp2pTransportOptions,
+  { watch, misconduct }: { readonly watch: SecretWatch, readonly misconduct: Pick<Misconduct, 'isRefused'> }
+): Promise<MemberNode> {
+  const secret = parseSecret(options.secret)
+  const previous = (options.previousSecrets ?? []).flatMap((text) => parseSecret(text) ?? [])
+  const { announce = [], noAnnounce = [], highWater = 400, dialTimeout = 3000, agentVersion = 'pinswarm' } = options
+  const hidden = hiddenBy(noAnnounce)
+  const self = peerIdFromPrivateKey(parts.privateKey)
+  const members = new Membership({ secret, previous, watch, self })
+  const order = new DialOrder()
+  const { connectionGater: { denyInboundEncryptedConnection, denyOutboundEncryptedConnection }, ...guards } =
+    members.guards
+  const node = await createLibp2p({
+    start: false,
+    privateKey: parts.privateKey,
+    nodeInfo: { userAgent: agentVersion },
+    addresses: {
+      listen: listenOrder(options.listen).map(String),
+      announce: announce.map(String),
+      announceFilter: (addresses) => addresses.filter((address) => !hidden(address))
+    },
+    transports: [...parts.transports, circuitRelayTransport()].map((create) =>
+      order.watch(inTime(members.guard(create), dialTimeout))
+    ),
+    connectionEncrypters: [noise(parts.noiseCrypto === undefined ? {} : { crypto: parts.noiseCrypto })],
+    streamMuxers: [
+      muxer({
+        maxInboundStreams: 4096,
+        maxOutboundStreams: 4096,
+        maxEarlyStreams: 256,
+        streamOptions: { maxStreamWindowSize: streamWindow, maxReadBufferLength: streamBuffer }
+      })
+    ],
+    ...guards,
+    connectionGater: {
+      denyDialMultiaddr: (address) => watch.isPaused(address),
+      denyDialPeer: (peer) => misconduct.isRefused(peer),
+      filterMultiaddrForPeer: () => true,
+      denyInboundEncryptedConnection: async (peer, connection) =>
+        misconduct.isRefused(peer) || await denyInboundEncryptedConnection?.(peer, connection) === true,
+      denyOutboundEncryptedConnection: async (peer, connection) =>
+        misconduct.isRefused(peer) || await denyOutboundEncryptedConnection?.(peer, connection) === true
+    },
+    connectionManager: {
+      // Trimming to the low water is ours; this is only the last resort.
+      maxConnections: 2 * highWater,
+      dialTimeout,
+      addressDialTimeout: longestDial(dialTimeout),
+      addressSorter: order.compare,
+      // Many members may share one host or one NAT.
+      inboundConnectionThreshold: 1000,
+      maxIncomingPendingConnections: 200
+    },
+    connectionMonitor: { pingInterval: 15_000, pingTimeout: { minTimeout: 20_000 } },
+    // The library counts from when it first heard of an address, even if the peer is still connected. absences.ts
+    // forgets instead.
+    peerStore: { maxAddressAge: Infinity, maxPeerAge: 7 * day },
+    ...parts.peerDiscovery === undefined ? {} : { peerDiscovery: parts.peerDiscovery },
+    ...parts.datastore === undefined ? {} : { datastore: parts.datastore },
+    ...parts.dns === undefined ? {} : { dns: parts.dns },
+    services: {
+      identify: identify(),
+      identifyPush: identifyPush(),
+      ping: ping(),
+      relayReservations: relayReservations(),
+      ...parts.services,
+      pubsub: gossipsub(gossipOptions(options.pubsub))
+    }
+  })
+  if (parts.datastore === undefined) {
+    boundDatastore(
+      datastoreOf(node),
+      () => new Set([self, ...node.getPeers()].map((peer) => `/peers/${peer.toCID().toString()}`))
+    )
+  }
+  return node
+}
+
+/** Of the node that libp2p makes. */
+export const nodeMembers = ['components.datastore'] as const
+
+/** It is made by libp2p, and shared by its parts. */
+export function datastoreOf (node: object): Datastore {
+  needMembers('libp2p', node, nodeMembers)
+  return (node as { readonly components: { readonly datastore: Datastore } }).components.datastore
+}

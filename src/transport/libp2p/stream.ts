@@ -1,0 +1,168 @@
+/** A libp2p stream as a ByteStream: pulled instead of pushed, with backpressure both ways. */
+import type { PeerId, Stream } from '@libp2p/interface'
+import type { Uint8ArrayList } from 'uint8arraylist'
+import { raceSignal } from '../../async/signals.ts'
+import type { AbortOptions } from '../../component.ts'
+import type { ByteCounter } from '../bandwidth.ts'
+import { StreamResetError } from '../errors.ts'
+import type { ByteStream } from '../transport.ts'
+
+/**
+ * Bytes per write to the muxer, so that a large write waits between its parts. With the muxer's header they fill one
+ * Noise message.
+ */
+const writeSize = 65_519 - 12
+/** Unread bytes at which the remote must wait, and at which it may go on. */
+const readHigh = 262_144
+const readLow = 65_536
+
+const unread = new WeakMap<Stream, () => number>()
+
+/** Bytes that the library has handed over and that nobody has read. */
+export const unreadBytes = (stream: Stream): number => unread.get(stream)?.() ?? 0
+
+export class Libp2pByteStream implements ByteStream {
+  readonly remotePeer: PeerId
+  readonly source: AsyncIterable<Uint8Array>
+  readonly #stream: Stream
+  readonly #counter: ByteCounter
+  readonly #closed = new AbortController()
+  #received: Uint8Array[] = []
+  #unread = 0
+  #isResuming = false
+  /** The remote closed its side in order; a lost connection does not look like that. */
+  #remoteClosed = false
+  #ended = false
+  #failure: Error | undefined
+  #changed = Promise.withResolvers<void>()
+
+  constructor (stream: Stream, remotePeer: PeerId, counter: ByteCounter) {
+    this.#stream = stream
+    this.remotePeer = remotePeer
+    this.#counter = counter
+    unread.set(stream, () => this.#unread)
+    this.source = this.#read()
+    this.#remoteClosed = stream.remoteWriteStatus === 'closed' && stream.status === 'open'
+    this.#ended = this.#atEnd()
+    if (stream.status !== 'open') this.#finish(new StreamResetError())
+    stream.addEventListener('message', ({ data }) => {
+      this.#receive(data instanceof Uint8Array ? [data] : [...data], data.byteLength)
+    })
+    stream.addEventListener('remoteCloseWrite', () => {
+      this.#remoteClosed = true
+    })
+    stream.addEventListener('end', () => {
+      if (this.#remoteClosed) this.#ended = true
+      this.#notify()
+    })
+    stream.addEventListener('close', (event) => {
+      this.#finish(event.error ?? (this.#remoteClosed ? undefined : new StreamResetError('connection lost')))
+    })
+    for (const event of ['drain', 'idle'] as const) {
+      stream.addEventListener(event, () => {
+        this.#notify()
+      })
+    }
+  }
+
+  get closed (): AbortSignal {
+    return this.#closed.signal
+  }
+
+  async write (bytes: Uint8Array | Uint8ArrayList, { signal }: AbortOptions = {}): Promise<void> {
+    for (let start = 0; start < bytes.byteLength; start += writeSize) {
+      signal?.throwIfAborted()
+      this.#throwIfFailed()
+      const end = Math.min(start + writeSize, bytes.byteLength)
+      const part = bytes instanceof Uint8Array ? bytes.subarray(start, end) : bytes.sublist(start, end)
+      this.#stream.send(part)
+      this.#counter.out(part.byteLength)
+      while (this.#stream.writableNeedsDrain || this.#stream.writeBufferLength > 0) {
+        await this.#change(signal)
+        this.#throwIfFailed()
+      }
+    }
+  }
+
+  async closeWrite ({ signal }: AbortOptions = {}): Promise<void> {
+    await this.#stream.close(signal === undefined ? {} : { signal })
+  }
+
+  abort (reason: Error): void {
+    this.#stream.abort(reason)
+  }
+
+  async *#read (): AsyncGenerator<Uint8Array> {
+    while (true) {
+      if (this.#failure !== undefined) throw this.#failure
+      const part = this.#received.shift()
+      if (part !== undefined) {
+        this.#unread -= part.byteLength
+        if (this.#unread <= readLow && this.#stream.readStatus === 'paused') this.#resume()
+        this.#counter.in(part.byteLength)
+        yield part
+      } else if (this.#ended) {
+        return
+      } else {
+        await this.#changed.promise
+      }
+    }
+  }
+
+  /** The protocol negotiation gives back what it read too much. That may happen after the stream has ended. */
+  #atEnd (): boolean {
+    return this.#remoteClosed && this.#stream.readableEnded && this.#stream.readBufferLength === 0
+  }
+
+  #receive (parts: readonly Uint8Array[], size: number): void {
+    this.#received.push(...parts)
+    this.#unread += size
+    if (this.#atEnd()) this.#ended = true
+    if (!this.#isResuming) this.#pauseIfFull()
+    this.#notify()
+  }
+
+  #pauseIfFull (): void {
+    if (this.#unread >= readHigh && this.#stream.readStatus === 'readable') this.#stream.pause()
+  }
+
+  /**
+   * The library hands over what has waited, and then lets the remote go on. A pause in between would not reach the
+   * remote.
+   */
+  #resume (): void {
+    this.#isResuming = true
+    try {
+      this.#stream.resume()
+    } finally {
+      this.#isResuming = false
+    }
+    this.#pauseIfFull()
+  }
+
+  #finish (failure: Error | undefined): void {
+    if (failure !== undefined) {
+      this.#failure ??= failure
+      this.#received = []
+      this.#unread = 0
+    }
+    this.#closed.abort()
+    this.#notify()
+  }
+
+  #throwIfFailed (): void {
+    if (this.#failure !== undefined) throw this.#failure
+    if (this.closed.aborted) throw new StreamResetError('stream is closed')
+  }
+
+  /** Waits for the stream to move: data, drain or end. */
+  async #change (signal: AbortSignal | undefined): Promise<void> {
+    await raceSignal(this.#changed.promise, signal)
+  }
+
+  #notify (): void {
+    const { resolve } = this.#changed
+    this.#changed = Promise.withResolvers<void>()
+    resolve()
+  }
+}

@@ -1,0 +1,191 @@
+/**
+ * Lets only members through. Before libp2p gets a connection, it has passed the protector, or the remote has proven the
+ * secret.
+ */
+import type {
+  ConnectionGater,
+  ConnectionProtector,
+  MultiaddrConnection,
+  PeerId,
+  Transport,
+  Upgrader
+} from '@libp2p/interface'
+import { withTimeout } from '../../async/signals.ts'
+import { asError, systemClock } from '../../component.ts'
+import { DifferentSecretError, MemberProofError } from '../errors.ts'
+import type { Libp2pParts } from '../libp2p-options.ts'
+import { connectionProtector } from '../pnet/protector.ts'
+import type { AttemptOptions, SecretAttempt } from '../pnet/secret-choice.ts'
+import { dialInTurn } from '../pnet/secret-choice.ts'
+import type { SecretWatch } from '../pnet/wrong-secret.ts'
+import { ChannelConnection } from './channel-connection.ts'
+import type { PeerConnection } from './data-channel.ts'
+import { messageSize } from './data-channel.ts'
+import type { ProofRole } from './member-proof.ts'
+import { openProven } from './proof-channel.ts'
+
+export interface MembershipOptions {
+  /** 32 bytes that every member knows; none in an open swarm, where everybody is one. */
+  readonly secret: Uint8Array | undefined
+  /** Secrets by which others are members, too, while the cluster changes to the one above. @default [] */
+  readonly previous?: readonly Uint8Array[] | undefined
+  readonly self: PeerId
+  readonly watch: Pick<SecretWatch, 'report' | 'reportPrevious'>
+  /** For the whole proof, in ms. @default 4000 */
+  readonly proofTimeout?: number | undefined
+}
+
+type TransportFactory = Libp2pParts['transports'][number]
+
+/** What keeps strangers out, on every transport and in both directions. */
+export class Membership {
+  readonly #options: MembershipOptions
+  /** Connections that went through the protector or the proof. */
+  readonly #guarded = new WeakSet<object>()
+
+  constructor (options: MembershipOptions) {
+    this.#options = options
+  }
+
+  /**
+   * For the node's options: the protector, and a gater that refuses every connection that passed neither protector nor
+   * proof.
+   */
+  get guards (): {
+    readonly connectionProtector?: () => ConnectionProtector,
+    readonly connectionGater: Pick<
+      ConnectionGater,
+      'denyInboundEncryptedConnection' | 'denyOutboundEncryptedConnection'
+    >
+  } {
+    const { secret, previous, watch } = this.#options
+    if (secret === undefined) return { connectionGater: {} }
+    const protector = connectionProtector({
+      secret,
+      previous,
+      onDifferentSecret: (remote, direction) => {
+        watch.report(remote, direction)
+      },
+      onPreviousSecret: (remote, direction) => {
+        watch.reportPrevious(remote, direction)
+      }
+    })
+    const isStranger = (_: PeerId, connection: MultiaddrConnection): boolean => !this.#guarded.has(connection)
+    return {
+      connectionProtector: () => {
+        const inner = protector()
+        return {
+          protect: async (connection, options) => {
+            const outer = await inner.protect(connection, options)
+            this.#guarded.add(connection)
+            return outer
+          }
+        }
+      },
+      connectionGater: { denyInboundEncryptedConnection: isStranger, denyOutboundEncryptedConnection: isStranger }
+    }
+  }
+
+  /**
+   * The same transport. Connections that bypass the protector (WebRTC) prove the secret first, and are multiplexed as
+   * all others are.
+   */
+  guard (create: TransportFactory): (components: { readonly upgrader: Upgrader }) => Transport {
+    return (components) => {
+      // The node's components answer for what is not replaced.
+      const transport = create(
+        Object.create(components, { upgrader: { value: this.#upgrader(components.upgrader) } }) as typeof components
+      )
+      const dial = transport.dial.bind(transport)
+      const createListener = transport.createListener.bind(transport)
+      // Some transports pass the options on and others the upgrader, so the secret goes with both.
+      transport.dial = async (address, options) =>
+        await dialInTurn(this.#secrets, async (secretAttempt) => {
+          const attempt: AttemptOptions = secretAttempt === undefined ? {} : { secretAttempt }
+          return await dial(address, {
+            ...options,
+            ...attempt,
+            upgrader: this.#upgrader(options.upgrader, secretAttempt)
+          })
+        }, options.signal)
+      transport.createListener = (options) => createListener({ ...options, upgrader: this.#upgrader(options.upgrader) })
+      return transport
+    }
+  }
+
+  get #secrets (): readonly Uint8Array[] {
+    const { secret, previous = [] } = this.#options
+    return secret === undefined ? [] : [secret, ...previous]
+  }
+
+  #upgrader (inner: Upgrader, attempt?: SecretAttempt): Upgrader {
+    const upgrade = {
+      upgradeInbound: async (connection: MultiaddrConnection, options: UpgradeOptions): Promise<void> => {
+        if (options.skipProtection !== true) await inner.upgradeInbound(connection, options)
+        else await inner.upgradeInbound(await this.#admit(connection, 'listener', options), admitted(options))
+      },
+      upgradeOutbound: async (connection: MultiaddrConnection, options: UpgradeOptions) => {
+        if (options.skipProtection !== true) return await inner.upgradeOutbound(connection, options)
+        return await inner.upgradeOutbound(
+          await this.#admit(connection, 'dialler', options, attempt),
+          admitted(options)
+        )
+      }
+    }
+    return Object.assign(Object.create(inner) as Upgrader, upgrade, {
+      createInboundAbortSignal: inner.createInboundAbortSignal.bind(inner)
+    })
+  }
+
+  async #admit (
+    connection: MultiaddrConnection,
+    role: ProofRole,
+    { remotePeer, signal }: UpgradeOptions,
+    attempt?: SecretAttempt
+  ): Promise<MultiaddrConnection> {
+    const { previous = [], self, watch, proofTimeout = 4000 } = this.#options
+    const secret = attempt?.secret ?? this.#options.secret
+    try {
+      const channels = peerConnectionOf(connection)
+      if (remotePeer === undefined || channels === undefined) {
+        throw new MemberProofError('this transport has no way to prove membership')
+      }
+      const proven = await withTimeout(
+        systemClock,
+        proofTimeout,
+        { signal },
+        async (limited) =>
+          await openProven(channels, {
+            secret,
+            others: role === 'listener' ? previous : [],
+            role,
+            self,
+            remote: remotePeer,
+            ...limited
+          }, (channel) => new ChannelConnection(connection, channel, messageSize(channels)))
+      )
+      this.#guarded.add(proven)
+      return proven
+    } catch (error) {
+      const reason = asError(error)
+      if (reason instanceof DifferentSecretError) {
+        if (attempt !== undefined) attempt.refused = true
+        if (attempt?.isLast !== false) watch.report(connection.remoteAddr, role === 'dialler' ? 'outbound' : 'inbound')
+      }
+      connection.abort(reason)
+      throw reason
+    }
+  }
+}
+
+type UpgradeOptions = Parameters<Upgrader['upgradeOutbound']>[1] & { readonly remotePeer?: PeerId | undefined }
+
+/** Its own multiplexer is not used. */
+function admitted (options: UpgradeOptions): UpgradeOptions {
+  const { muxerFactory, ...others } = options
+  return muxerFactory === undefined ? options : others
+}
+
+/** Private to @libp2p/webrtc, but only by its types. If a release hides it, every proof fails and none passes. */
+const peerConnectionOf = (connection: object): PeerConnection | undefined =>
+  (connection as { readonly peerConnection?: PeerConnection }).peerConnection

@@ -1,0 +1,279 @@
+/** Scoped tokens in front of the REST API and the Pinning Service API. */
+import fc from 'fast-check'
+import { CID } from 'multiformats/cid'
+import { expect, test } from 'vitest'
+import { createApi, endpoints } from '../../../src/api/api.ts'
+import { loginWith } from '../../../src/api/auth/auth.ts'
+import { restScopes, scopes } from '../../../src/api/auth/scopes.ts'
+import { tokenGate } from '../../../src/api/auth/token-gate.ts'
+import type { Grant, TokenRecord } from '../../../src/api/auth/tokens.ts'
+import { checkToken, decodeTokens, encodeTokens, newToken } from '../../../src/api/auth/tokens.ts'
+import { createPinsvcApi } from '../../../src/api/pinsvc/pinsvc.ts'
+import type { Api } from '../../../src/api/service.ts'
+import { systemClock } from '../../../src/component.ts'
+import type { Pin, PinOptions } from '../../../src/pin/pin.ts'
+import { defaultPinOptions } from '../../../src/pin/pin.ts'
+import { MemoryCluster } from '../memory-cluster.ts'
+
+const cids = [
+  'bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky',
+  'QmUaFyXjZUNaUwYF8rBtbJc7fEJ46aJXvgV8z2HHs6jvmJ',
+  'bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy'
+] as const
+
+/** Tells of pins, as a running peer does. */
+class TellingCluster extends MemoryCluster {
+  override async pin (cid: CID, options?: Partial<PinOptions>): Promise<Pin> {
+    const pin = await super.pin(cid, options)
+    this.emitter.emit('pin:added', pin)
+    return pin
+  }
+
+  override async unpin (cid: CID): Promise<Pin> {
+    const pin = await super.unpin(cid)
+    this.emitter.emit('pin:removed', cid)
+    return pin
+  }
+}
+
+interface Answer {
+  readonly status: number
+  readonly text: string
+}
+
+async function ask (api: Api, method: string, path: string, token: string, body?: string): Promise<Answer> {
+  const { status, response } = await api.fetch(
+    new Request(`http://x${path}`, {
+      method,
+      headers: { authorization: `Bearer ${token}` },
+      ...body === undefined ? {} : { body }
+    }) as unknown as Parameters<Api['fetch']>[0]
+  )
+  return { status, text: await response.text() }
+}
+
+async function opened (grant: Partial<Grant> = {}, expiresAt?: number) {
+  const cluster = new TellingCluster()
+  const records = new Map<string, TokenRecord>()
+  const issue = async (more: Partial<Grant> = {}) => {
+    const { token, record } = await newToken({ owner: 'ana', scopes: ['admin'], ...grant, ...more }, 1000, expiresAt)
+    records.set(record.id, record)
+    return { token, id: record.id }
+  }
+  const options = {
+    login: loginWith({ root: 'password' }),
+    tokens: tokenGate({ find: async (id: string) => records.get(id) }),
+    clock: { ...systemClock, now: () => 2000 }
+  }
+  return {
+    cluster,
+    records,
+    issue,
+    ...await issue(),
+    rest: createApi(cluster, options),
+    pinsvc: createPinsvcApi(cluster, options)
+  }
+}
+
+test('every endpoint but health is refused to a token without its scope, and told which it lacks', async () => {
+  const { rest, cluster, token } = await opened({ scopes: [] })
+  for (const [method, pattern, operation] of endpoints) {
+    const needed = restScopes[operation]
+    const path = pattern.replace(/:namespace\{[^}]*\}/, 'ipfs').replace(/:cid|:path(\{.*\})?/, cids[0]).replace(
+      /:\w+/,
+      'x'
+    )
+    const answer = await ask(rest, method, path, token)
+    if (needed.length === 0) expect(answer.status, path).toBeLessThan(400)
+    else {
+      expect(answer.status, `${method} ${path}`).toBe(403)
+      expect(answer.text).toContain(
+        operation === 'token' ? 'makes no other tokens' : `this token lacks the scope ${needed.join(', ')}`
+      )
+    }
+  }
+  expect(cluster.pinset.size).toBe(0)
+})
+
+test('each scope opens its own routes only; the Pinning Service asks for the same', async () => {
+  const { rest, pinsvc, issue } = await opened()
+  const [read, pin, unpin] = [
+    (await issue({ scopes: ['read'] })).token,
+    (await issue({ scopes: ['pin'] })).token,
+    (await issue({ scopes: ['unpin'] })).token
+  ]
+  const tried = async (token: string) => [
+    (await ask(rest, 'POST', `/pins/${cids[0]}`, token)).status,
+    (await ask(rest, 'GET', '/allocations', token)).status,
+    (await ask(rest, 'DELETE', `/pins/${cids[0]}`, token)).status,
+    (await ask(pinsvc, 'POST', '/pins', token, JSON.stringify({ cid: cids[1] }))).status,
+    (await ask(pinsvc, 'GET', '/pins', token)).status,
+    (await ask(pinsvc, 'POST', `/pins/${cids[1]}`, token, JSON.stringify({ cid: cids[2] }))).status,
+    (await ask(pinsvc, 'DELETE', `/pins/${cids[1]}`, token)).status
+  ]
+  expect(await tried(pin)).toEqual([200, 403, 403, 202, 403, 403, 403])
+  expect(await tried(read)).toEqual([403, 200, 403, 403, 200, 403, 403])
+  expect(await tried(unpin)).toEqual([403, 403, 200, 403, 403, 403, 202])
+  expect(JSON.parse((await ask(pinsvc, 'GET', '/pins', pin)).text)).toEqual({
+    error: { reason: 'forbidden: this token lacks the scope read' }
+  })
+})
+
+test('a token that is wrong, expired or revoked is no login, and its text is in no answer', async () => {
+  const { rest, token, id, records } = await opened()
+  expect((await ask(rest, 'GET', '/id', token)).status).toBe(200)
+  const wrong = [
+    `${token.slice(0, -1)}${token.endsWith('A') ? 'B' : 'A'}`,
+    `pwt_${'0'.repeat(16)}_${token.slice(21)}`,
+    'pwt_',
+    `${token}x`,
+    (await opened({}, 1500)).token
+  ]
+  for (const each of wrong) {
+    const answer = await ask(rest, 'GET', '/id', each)
+    expect(answer).toMatchObject({
+      status: 401,
+      text: expect.stringContaining('unauthorized: invalid token') as unknown
+    })
+    expect(answer.text).not.toContain(each.slice(4, 30) || 'pwt_')
+  }
+  const expired = await opened({}, 2000)
+  expect((await ask(expired.rest, 'GET', '/id', expired.token)).status).toBe(401)
+  const valid = await opened({}, 2001)
+  expect((await ask(valid.rest, 'GET', '/id', valid.token)).status).toBe(200)
+  records.delete(id)
+  expect((await ask(rest, 'GET', '/id', token)).status).toBe(401)
+})
+
+test('programs that know only Basic send a scoped token as password or as user', async () => {
+  const { rest, token, records } = await opened({ scopes: ['read'] })
+  const statusOf = async (credentials: string, path = '/id'): Promise<number> =>
+    (await rest.fetch(
+      new Request(`http://x${path}`, {
+        method: path === '/id' ? 'GET' : 'POST',
+        headers: { authorization: `Basic ${btoa(credentials)}` }
+      }) as unknown as Parameters<Api['fetch']>[0]
+    )).status
+  expect([
+    await statusOf(`any:${token}`),
+    await statusOf(`:${token}`),
+    await statusOf(`${token}:`),
+    await statusOf(`root:${token}`)
+  ]).toEqual([200, 200, 200, 200])
+  expect([
+    await statusOf(`root:${token}`, '/ipfs/gc'),
+    await statusOf(`root:${token}`, '/token'),
+    await statusOf(`root:${token}x`),
+    await statusOf('root:pwt_')
+  ]).toEqual([403, 403, 401, 401])
+  records.clear()
+  expect([await statusOf(`any:${token}`), await statusOf('root:password')]).toEqual([401, 200])
+})
+
+test('basic login and its tokens allow everything as before', async () => {
+  const { rest } = await opened({ scopes: [] })
+  const basic = await rest.fetch(
+    new Request('http://x/token', {
+      method: 'POST',
+      headers: { authorization: `Basic ${btoa('root:password')}` }
+    }) as unknown as Parameters<Api['fetch']>[0]
+  )
+  const { token } = await basic.response.json() as { token: string }
+  expect((await ask(rest, 'POST', `/pins/${cids[0]}`, token)).status).toBe(200)
+})
+
+test('what is pinned with a token has its owner, whatever the request says; the name prefix keeps to its own pins', async () => {
+  const { rest, pinsvc, cluster, token } = await opened({ scopes: ['pin', 'unpin'], namePrefix: 'ana/' })
+  await cluster.pin(CID.parse(cids[1]), { ...defaultPinOptions, name: 'bob/1' })
+  expect((await ask(rest, 'POST', `/pins/${cids[0]}?name=bob/1`, token)).status).toBe(403)
+  expect((await ask(rest, 'POST', `/pins/${cids[0]}`, token)).status).toBe(403)
+  expect((await ask(rest, 'POST', `/pins/ipfs/${cids[0]}/deep?name=ana/1`, token)).status).toBe(403)
+  expect((await ask(rest, 'DELETE', `/pins/ipns/x`, token)).status).toBe(403)
+  expect((await ask(rest, 'POST', `/pins/${cids[0]}?name=ana/1&meta-owner=bob&meta-a=b`, token)).status).toBe(200)
+  expect(cluster.pinset.get(cids[0])?.metadata).toEqual({ owner: 'ana', a: 'b' })
+  // Another's pin is neither taken over nor removed, by neither API.
+  expect((await ask(rest, 'POST', `/pins/${cids[1]}?name=ana/2`, token)).status).toBe(403)
+  expect((await ask(rest, 'DELETE', `/pins/${cids[1]}`, token)).status).toBe(403)
+  expect((await ask(pinsvc, 'POST', `/pins/${cids[1]}`, token, JSON.stringify({ cid: cids[2], name: 'ana/3' }))).status)
+    .toBe(403)
+  expect((await ask(pinsvc, 'DELETE', `/pins/${cids[1]}`, token)).status).toBe(403)
+  expect([...cluster.pinset.keys()].toSorted()).toEqual([cids[0], cids[1]].toSorted())
+  // What takes the place of a pin keeps its name where it is given none.
+  expect((await ask(pinsvc, 'POST', `/pins/${cids[0]}`, token, JSON.stringify({ cid: cids[2], name: 'bob/2' }))).status)
+    .toBe(403)
+  expect((await ask(pinsvc, 'POST', `/pins/${cids[0]}`, token, JSON.stringify({ cid: cids[2] }))).status).toBe(202)
+  expect([...cluster.pinset.keys()].toSorted()).toEqual([cids[1], cids[2]].toSorted())
+  expect((await ask(rest, 'POST', `/pins/${cids[0]}?name=ana/1`, token)).status).toBe(200)
+  expect((await ask(rest, 'DELETE', `/pins/${cids[0]}`, token)).status).toBe(200)
+})
+
+test('a quota counts the pins of the owner, also those made before and elsewhere, and those on their way', async () => {
+  const { rest, pinsvc, cluster, token } = await opened({ scopes: ['pin', 'unpin'], maxPins: 2 })
+  await cluster.pin(CID.parse(cids[2]), { ...defaultPinOptions, metadata: { owner: 'ana' } })
+  const both = await Promise.all(
+    [cids[0], cids[1]].map(async (cid) => (await ask(rest, 'POST', `/pins/${cid}`, token)).status)
+  )
+  expect(both.toSorted((a, b) => a - b)).toEqual([200, 403])
+  const refused = await ask(
+    pinsvc,
+    'POST',
+    '/pins',
+    token,
+    JSON.stringify({ cid: both[0] === 200 ? cids[1] : cids[0] })
+  )
+  expect(JSON.parse(refused.text)).toEqual({ error: { reason: 'forbidden: quota: ana may have 2 pins' } })
+  // A pin that is there already may be pinned again.
+  expect((await ask(rest, 'POST', `/pins/${cids[2]}?name=new`, token)).status).toBe(200)
+  expect((await ask(rest, 'DELETE', `/pins/${cids[2]}`, token)).status).toBe(200)
+  expect(
+    (await ask(pinsvc, 'POST', '/pins', token, JSON.stringify({ cid: both[0] === 200 ? cids[1] : cids[0] }))).status
+  ).toBe(202)
+  expect((await ask(rest, 'POST', `/pins/${cids[2]}`, token)).status).toBe(403)
+})
+
+test('a failed pin gives its place back', async () => {
+  const { rest, token } = await opened({ scopes: ['pin'], maxPins: 1 })
+  expect((await ask(rest, 'POST', `/pins/${cids[0]}?replication-min=9&replication-max=9`, token)).status).toBe(500)
+  expect((await ask(rest, 'POST', `/pins/${cids[0]}`, token)).status).toBe(200)
+})
+
+test('tokens are written without their secrets and read as they were', async () => {
+  const made = await newToken(
+    { owner: 'ana', scopes: [...scopes], namePrefix: 'a "b"', maxPins: 0 },
+    1_700_000_000_000,
+    1_800_000_000_000
+  )
+  const text = encodeTokens([made.record])
+  expect(text).not.toContain(made.token.slice(21))
+  expect(decodeTokens(text)).toEqual([made.record])
+  expect(await checkToken({ find: async () => made.record }, made.token, 1_700_000_000_001)).toBe(made.record)
+})
+
+test('nothing that stands in the file is more than refused', () => {
+  const texts = fc.oneof(
+    fc.string(),
+    fc.json(),
+    fc.record({
+      tokens: fc.array(
+        fc.record(
+          { id: fc.string(), owner: fc.string(), scopes: fc.anything(), hash: fc.string(), created_at: fc.string() },
+          { requiredKeys: [] }
+        )
+      )
+    }).map((value) => JSON.stringify(value))
+  )
+  fc.assert(fc.property(texts, (text) => {
+    let tokens
+    try {
+      tokens = decodeTokens(text)
+    } catch (error) {
+      expect(error).toBeInstanceOf(Error)
+      return
+    }
+    for (const { id, hash, scopes: allowed } of tokens) {
+      expect(id).toMatch(/^[0-9a-f]{16}$/)
+      expect(hash).toMatch(/^[0-9a-f]{64}$/)
+      for (const scope of allowed) expect(scopes).toContain(scope)
+    }
+  }))
+})

@@ -1,0 +1,145 @@
+/** Whose kubo an embedded store connects to, and when. */
+import { multiaddr } from '@multiformats/multiaddr'
+import { expect, it } from 'vitest'
+import { silentLogger } from '../../../src/component.ts'
+import type { IpfsId } from '../../../src/ipfs/ipfs.ts'
+import type { PingValue } from '../../../src/monitor/metric.ts'
+import { encodePingValue } from '../../../src/monitor/ping-value.ts'
+import { pubsubMonitor } from '../../../src/monitor/pubsub-monitor.ts'
+import type { Pin } from '../../../src/pin/pin.ts'
+import { pinWith } from '../../../src/pin/pin.ts'
+import { serveRpc } from '../../../src/rpc/server.ts'
+import { testCid, testMetric, testPeer } from '../../contract/values.ts'
+import { MemoryConnector } from '../../doubles/memory-connector.ts'
+import type { Member, MemberOptions } from '../test-cluster.ts'
+import { TestCluster } from '../test-cluster.ts'
+
+const pinOf = (number: number): Pin => pinWith(testCid(number), { replicationFactorMin: 1, replicationFactorMax: 1 })
+
+/** A member, and the kubos that its store was last told to feed. */
+interface Feeding {
+  readonly member: Member
+  readonly fed: () => string[]
+}
+
+async function feeding (cluster: TestCluster, options: MemberOptions = {}): Promise<Feeding> {
+  let fed: readonly IpfsId[] = []
+  const connector = Object.assign(new MemoryConnector({ id: testPeer(900) }), {
+    feed: (nodes: readonly IpfsId[]) => {
+      fed = nodes
+    }
+  })
+  const member = cluster.create({ ...options, components: { connector } })
+  await member.peer.start()
+  return { member, fed: () => fed.flatMap(({ addresses }) => addresses.map(String)) }
+}
+
+interface GoMember {
+  readonly address: string
+  readonly asked: () => number
+  readonly ping: () => Promise<void>
+}
+
+/** A member with a kubo, by default one of Go; it pings once. */
+async function goMember (
+  cluster: TestCluster,
+  number: number,
+  { version = '1.1.6', announces = true, ping: more = {} }: {
+    readonly version?: string,
+    readonly announces?: boolean,
+    readonly ping?: Partial<PingValue>
+  } = {}
+): Promise<GoMember> {
+  const transport = cluster.network.join(testPeer(number))
+  const ipfsId = testPeer(1000 + number)
+  const address = multiaddr(`/ip4/${announces ? '10.0.0.1' : '127.0.0.1'}/tcp/4001/p2p/${ipfsId.toString()}`)
+  let asked = 0
+  await transport.start()
+  await serveRpc({
+    transport,
+    logger: silentLogger,
+    clock: cluster.clock,
+    trust: { isTrusted: () => true },
+    handlers: {
+      'Cluster.Version': async () => version,
+      'Cluster.ID': async () => {
+        asked++
+        return {
+          id: transport.peerId,
+          addresses: [],
+          clusterPeers: [],
+          clusterPeersAddresses: [],
+          version,
+          commit: '',
+          rpcProtocolVersion: '',
+          error: '',
+          peerName: 'go',
+          ipfs: { id: ipfsId, addresses: [address], error: '' }
+        }
+      }
+    }
+  })
+  const monitor = pubsubMonitor({ transport, clock: cluster.clock, logger: silentLogger })
+  const ping = async (): Promise<void> => {
+    const expire = BigInt(cluster.clock.now() + 60_000) * 1_000_000n
+    await monitor.publish(
+      testMetric('ping', transport.peerId, {
+        expire,
+        value: encodePingValue({ peerName: 'go', ipfsId, ipfsAddresses: announces ? [address] : [], ...more })
+      })
+    )
+  }
+  return { address: address.toString(), asked: () => asked, ping }
+}
+
+it('the kubo of a Go member is fed from the first pin that is allocated to the member, and for as long as it is one', async () => {
+  const cluster = new TestCluster()
+  const { member, fed } = await feeding(cluster)
+  const [one, other] = [await goMember(cluster, 101), await goMember(cluster, 102, { announces: false })]
+  await cluster.network.connectAll()
+  for (const { ping } of [one, other]) await ping()
+  await cluster.clock.advance(10_000)
+  expect(fed()).toEqual([])
+  const pinTo = async (number: number, cid: number): Promise<void> => {
+    await member.peer.consensus.log.put({ ...pinOf(cid), allocations: [testPeer(number)] })
+  }
+  await pinTo(101, 1)
+  expect(fed()).toEqual([one.address])
+  await pinTo(102, 2)
+  expect(fed().toSorted()).toEqual([one.address, other.address].toSorted())
+  await cluster.clock.advance(40_000)
+  await one.ping()
+  await cluster.clock.advance(30_000)
+  expect(fed()).toEqual([one.address])
+  expect([one.asked(), other.asked()]).toEqual([1, 1])
+})
+
+it('pins that were there before the member count', async () => {
+  const cluster = new TestCluster()
+  const { member, fed } = await feeding(cluster)
+  await member.peer.consensus.log.put({ ...pinOf(1), allocations: [testPeer(101)] })
+  const [holder, idle] = [await goMember(cluster, 101), await goMember(cluster, 102)]
+  await cluster.network.connectAll()
+  for (const { ping } of [holder, idle]) await ping()
+  await cluster.clock.advance(5_000)
+  expect(fed()).toEqual([holder.address])
+  await member.peer.consensus.log.put({ ...pinOf(2), replicationFactorMin: -1, replicationFactorMax: -1 })
+  expect(fed()).toHaveLength(2)
+})
+
+it('members of ours ask by themselves, and only those whose pings do not show it are asked who they are', async () => {
+  const cluster = new TestCluster()
+  const { member, fed } = await feeding(cluster)
+  const version = '1.1.6+pinswarm.0.1.0'
+  const [old, tab, ours] = [
+    await goMember(cluster, 101, { version }),
+    await goMember(cluster, 102, { version, ping: { light: true } }),
+    await goMember(cluster, 103, { version, ping: { instance: 'one' } })
+  ]
+  await cluster.network.connectAll()
+  for (const { ping } of [old, tab, ours]) await ping()
+  await member.peer.consensus.log.put({ ...pinOf(1), replicationFactorMin: -1, replicationFactorMax: -1 })
+  await cluster.clock.advance(5_000)
+  expect([old.asked(), tab.asked(), ours.asked()]).toEqual([1, 0, 0])
+  expect(fed()).toEqual([])
+})

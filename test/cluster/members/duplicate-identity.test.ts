@@ -1,0 +1,37 @@
+/** Two machines with one identity. In memory there is one connection a peer, so that the copy is played by calls in its name. */
+import { expect, it } from 'vitest'
+import { createRpcClient } from '../../../src/rpc/client.ts'
+import type { Member } from '../test-cluster.ts'
+import { runningCluster } from '../test-cluster.ts'
+
+const minute = 60_000
+const said = ({ peer }: Member): readonly string[] =>
+  peer.alerts().filter(({ name }) => name === 'identity').map(({ peer: whose, value }) =>
+    `${whose.toString()}: ${value}`
+  )
+
+it('are named, by the other members and by themselves', async () => {
+  const cluster = await runningCluster(3)
+  const [copied, ...others] = cluster.members
+  if (copied === undefined) throw new Error('three members run')
+  const copy = createRpcClient({ transport: copied.transport, local: {}, clock: cluster.clock })
+  const ask = async (): Promise<readonly boolean[]> =>
+    await Promise.all(others.map(async ({ id }) => await copy.call(id, 'PeerMonitor.IsDoubled', 'the copy')))
+  expect(await ask()).toEqual([false, false])
+  await cluster.clock.advance(minute)
+  expect(await ask()).toEqual([true, true])
+  await cluster.clock.advance(minute)
+  const sentence =
+    `${copied.id.toString()}: another machine uses the same identity: one configuration folder is a copy of the other`
+  for (const member of cluster.members) expect(said(member)).toEqual([sentence])
+})
+
+it('are no members that run on, or start again', async () => {
+  const cluster = await runningCluster(2)
+  await cluster.clock.advance(10 * minute)
+  const copy = createRpcClient({ transport: cluster.at(1).transport, local: {}, clock: cluster.clock })
+  // The former process was heard last; the next one begins now.
+  await copy.call(cluster.at(0).id, 'PeerMonitor.IsDoubled', 'a former process')
+  await cluster.clock.advance(10 * minute)
+  for (const member of cluster.members) expect(said(member)).toEqual([])
+})

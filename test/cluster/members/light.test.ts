@@ -1,0 +1,144 @@
+/** Light peers among full ones: members like any other, but nobody's copies are counted on them. */
+import { describe, expect, it } from 'vitest'
+import { waitForStatus } from '../../../src/api/client/wait.ts'
+import { globalPinInfoToJson } from '../../../src/api/json/status.ts'
+import type { JsonObject } from '../../../src/encoding/go/json.ts'
+import { asObject, asText, parseJson } from '../../../src/encoding/go/json.ts'
+import { testCid } from '../../contract/values.ts'
+import type { MemberOptions } from '../test-cluster.ts'
+import { TestCluster } from '../test-cluster.ts'
+
+async function clusterWithTab (options: MemberOptions = {}): Promise<TestCluster> {
+  const cluster = new TestCluster()
+  cluster.create(options)
+  cluster.create(options)
+  cluster.create({ ...options, lightPeer: { keepEverywhere: true }, peername: 'tab' })
+  await cluster.start()
+  return cluster
+}
+
+describe('a light peer', () => {
+  it('says so in its pings, and the list of members shows it', async () => {
+    const cluster = await clusterWithTab()
+    const light = new Map<string, boolean>()
+    for await (const { peerName, light: isLight } of cluster.at(0).peer.peers()) light.set(peerName, isLight === true)
+    expect(Object.fromEntries(light)).toEqual({ 'peer-1': false, 'peer-2': false, tab: true })
+    expect((await cluster.at(2).peer.id()).light).toBe(true)
+  })
+
+  it('gets no allocation unless the cluster allows it; who asks for it by name is told why', async () => {
+    const cluster = await clusterWithTab()
+    const tab = cluster.at(2).id
+    for (let n = 1; n <= 10; n++) {
+      const { allocations } = await cluster.at(0).peer.pin(testCid(n), {
+        replicationFactorMin: 1,
+        replicationFactorMax: 2
+      })
+      expect(allocations.map(String)).not.toContain(tab.toString())
+      expect(allocations).toHaveLength(2)
+    }
+    await expect(
+      cluster.at(0).peer.pin(testCid(49), { replicationFactorMin: 1, replicationFactorMax: 2, userAllocations: [tab] })
+    ).rejects.toThrow(`${tab.toString()} is a light peer`)
+    await cluster.at(0).peer.pin(testCid(49), { userAllocations: [tab] })
+    await expect(cluster.at(0).peer.pin(testCid(50), { replicationFactorMin: 3, replicationFactorMax: 3 })).rejects
+      .toThrow(/allocat/)
+  })
+
+  it('counts where the cluster says so', async () => {
+    const cluster = await clusterWithTab({ allowLightPeers: true })
+    const { allocations } = await cluster.at(0).peer.pin(testCid(1), {
+      replicationFactorMin: 3,
+      replicationFactorMax: 3
+    })
+    expect(allocations.map(String)).toContain(cluster.at(2).id.toString())
+  })
+
+  it('is closed without a word, and no pin that a server holds has failed', async () => {
+    const cluster = await clusterWithTab({ monitorPingInterval: 600_000, allowLightPeers: true })
+    const [{ peer }, tab] = [cluster.at(0), cluster.at(2)]
+    await peer.pin(testCid(1))
+    await peer.pin(testCid(2), { userAllocations: [tab.id], replicationFactorMin: 1, replicationFactorMax: 1 })
+    const status = async (number: number): Promise<JsonObject> =>
+      globalPinInfoToJson(await peer.status(testCid(number)))
+    await cluster.until(async () => {
+      expect([...(await peer.status(testCid(1))).peerMap.values()].map(({ status: word }) => word)).toEqual([
+        'pinned',
+        'pinned',
+        'pinned'
+      ])
+    })
+    await cluster.until(() => {
+      expect(tab.peer.pinCount()).toBe(2)
+    })
+    await tab.transport.stop()
+    expect(peer.metrics('ping')).toHaveLength(3)
+
+    const servers = cluster.members.slice(0, 2).map(({ id }) => id.toString()).toSorted()
+    const listed = new Map<string, readonly string[]>()
+    for await (const { cid, peerMap } of peer.statusAll(0)) listed.set(cid.toString(), [...peerMap.keys()].toSorted())
+    for await (const lines of peer.statusLines(0)) {
+      for (const line of lines) {
+        expect(Object.keys(asObject(asObject(parseJson(line), 'line')['peer_map'], 'peer_map')).toSorted()).toEqual(
+          listed.get(asText(asObject(parseJson(line), 'line')['cid'], 'cid'))
+        )
+      }
+    }
+    expect(listed.get(testCid(1).toString())).toEqual(servers)
+    expect(
+      Object.keys(
+        asObject(
+          (await waitForStatus(async () => await status(1), 'pinned', { clock: cluster.clock }))['peer_map'],
+          'peer_map'
+        )
+      ).toSorted()
+    ).toEqual(servers)
+    // Nobody else has this one.
+    expect(listed.get(testCid(2).toString())).toHaveLength(3)
+    await expect(waitForStatus(async () => await status(2), 'pinned', { clock: cluster.clock })).rejects.toThrow(
+      'error has occurred'
+    )
+  })
+
+  it('leaves no work undone that others think is its own', async () => {
+    const cluster = new TestCluster()
+    cluster.create({ stateSyncInterval: 60_000 })
+    cluster.create({ lightPeer: { keepEverywhere: true }, followerMode: true })
+    await cluster.start()
+    for (let n = 1; n <= 16; n++) await cluster.at(0).peer.pin(testCid(n), { expireAt: cluster.clock.now() + 1_000 })
+    expect(cluster.at(0).peer.pinCount()).toBe(16)
+    await cluster.until(async () => {
+      expect(cluster.at(0).peer.pinCount()).toBe(0)
+    })
+  })
+})
+
+it('who leaves says so: its ping is not waited for', async () => {
+  const cluster = await clusterWithTab({ monitorPingInterval: 600_000 })
+  const [{ peer }, tab] = [cluster.at(0), cluster.at(2)]
+  await tab.peer.announce({ isLeaving: true })
+  await cluster.clock.advance(15_000)
+  expect(peer.metrics('ping').map(({ peer: whose }) => whose.toString())).not.toContain(tab.id.toString())
+  expect(peer.metrics('ping')).toHaveLength(2)
+})
+
+it('what a slowed-down tab says of itself holds for longer', async () => {
+  let least = 0
+  const cluster = new TestCluster()
+  cluster.create()
+  const tab = cluster.create({
+    lightPeer: { keepEverywhere: true },
+    monitorPingInterval: 10_000,
+    leastMetricTtl: () => least
+  })
+  await cluster.start()
+  const left = (): number =>
+    Number((cluster.at(0).peer.metrics('ping').find(({ peer }) => peer.equals(tab.id))?.expire ?? 0n) / 1_000_000n)
+    - cluster.clock.now()
+  expect(left()).toBeLessThanOrEqual(20_000)
+  least = 180_000
+  await tab.peer.announce()
+  await cluster.until(() => {
+    expect(left()).toBeGreaterThan(150_000)
+  })
+})

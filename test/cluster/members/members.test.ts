@@ -1,0 +1,193 @@
+/** Who counts as a member: present, awaited, silent, gone. */
+import type { PeerId } from '@libp2p/interface'
+import { expect, it, vi } from 'vitest'
+import { decodeMember, encodeMember } from '../../../src/cluster/members/member-records.ts'
+import type { Member } from '../../../src/cluster/types.ts'
+import { pinWith } from '../../../src/pin/pin.ts'
+import { MemoryStore } from '../../../src/store/memory.ts'
+import { testCid, testPeer } from '../../contract/values.ts'
+import type { Member as Running } from '../test-cluster.ts'
+import { runningCluster, seeded, TestCluster } from '../test-cluster.ts'
+
+const day = 24 * 3_600_000
+
+/** The others, as a member sees them. */
+const seenBy = (
+  { peer, id }: Running
+): ReadonlyArray<readonly [name: string, state: Member['state'], kind: Member['kind']]> =>
+  (peer.members?.() ?? []).filter((member) => !member.id.equals(id)).map(({ name, state, kind }) =>
+    [name, state, kind] as const
+  ).toSorted(([one], [other]) => one.localeCompare(other))
+
+function changesAt ({ peer }: Running): string[] {
+  const changes: string[] = []
+  peer.addEventListener('member:changed', ({ detail: { name, state } }) => {
+    changes.push(`${name} ${state}`)
+  })
+  return changes
+}
+
+it('a server that is lost is silent at once where its connection closes, says since when, and comes back', async () => {
+  const cluster = await runningCluster(3)
+  const one = cluster.at(0)
+  const lost = cluster.at(2)
+  const changes = changesAt(one)
+  await cluster.until(() => {
+    expect(seenBy(one)).toEqual([['peer-2', 'present', 'server'], ['peer-3', 'present', 'server']])
+  })
+  const left = cluster.clock.now()
+  cluster.network.partition([lost.id])
+  await cluster.until(() => {
+    expect(seenBy(one)).toContainEqual(['peer-3', 'silent', 'server'])
+  }, 5_000)
+  const { lastSeen } = (one.peer.members?.() ?? []).find(({ state }) => state === 'silent') ?? {}
+  expect(lastSeen).toBeGreaterThan(left - 16_000)
+  expect(lastSeen).toBeLessThanOrEqual(left)
+  await cluster.clock.advance(40_000)
+  // Go's answers know nothing of it.
+  expect((await one.peer.consensus.peerset.peers()).map(String)).not.toContain(lost.id.toString())
+  expect(seenBy(one)).toContainEqual(['peer-3', 'silent', 'server'])
+  cluster.network.heal()
+  await cluster.until(() => {
+    expect(seenBy(one)).toContainEqual(['peer-3', 'present', 'server'])
+  }, 45_000)
+  expect(changes.filter((change) => change.startsWith('peer-3'))).toEqual(['peer-3 silent', 'peer-3 present'])
+})
+
+it('a tab that closes is gone', async () => {
+  const cluster = new TestCluster()
+  const [server, tab] = [cluster.create(), cluster.create({ lightPeer: { keepEverywhere: false } })]
+  await cluster.start()
+  const changes = changesAt(server)
+  await cluster.until(() => {
+    expect(seenBy(server)).toEqual([['peer-2', 'present', 'tab']])
+  })
+  await tab.peer.stop()
+  await cluster.until(() => {
+    expect(seenBy(server)).toEqual([])
+  }, 45_000)
+  expect(changes.at(-1)).toBe('peer-2 gone')
+})
+
+it('a restart forgets nobody: they are awaited, then silent', async () => {
+  const cluster = new TestCluster()
+  const store = new MemoryStore()
+  const [first] = [cluster.create({ components: { store } }), cluster.create()]
+  await cluster.start()
+  await cluster.until(() => {
+    expect(seenBy(first)).toHaveLength(1)
+  })
+  await first.peer.stop()
+
+  const later = new TestCluster()
+  const again = later.create({ components: { store } })
+  await again.peer.start()
+  await later.until(() => {
+    expect(seenBy(again)).toEqual([['peer-2', 'awaited', 'server']])
+  }, 10_000)
+  await later.until(() => {
+    expect(seenBy(again)).toEqual([['peer-2', 'silent', 'server']])
+  }, 50_000)
+})
+
+it('all pins are read at the first start of a peer that is alone, and at no later one', async () => {
+  const store = new MemoryStore()
+  const reads = async (): Promise<number> => {
+    const cluster = new TestCluster()
+    const { peer } = cluster.create({ components: { store } })
+    const listed = vi.spyOn(peer.consensus.log.pinset, 'listed')
+    await peer.start()
+    await cluster.clock.advance(5_000)
+    await peer.stop()
+    return listed.mock.calls.length
+  }
+  expect(await reads()).toBe(1)
+  expect(await reads()).toBe(0)
+})
+
+it('after a week a silent server is gone, unless pins are allocated to it', async () => {
+  const cluster = new TestCluster()
+  const store = new MemoryStore()
+  const [idle, holder] = [testPeer(71), testPeer(72)]
+  const lastSeen = cluster.clock.now() - 8 * day
+  await store.batch(
+    [idle, holder].map((peer) => ({
+      type: 'put',
+      key: `/member/${peer.toString()}`,
+      value: encodeMember({ name: peer.equals(idle) ? 'idle' : 'holder', lastSeen, isHolder: true })
+    }))
+  )
+  const one = cluster.create({ components: { store } })
+  await one.peer.start()
+  await one.peer.consensus.log.put({
+    ...pinWith(testCid(1), { replicationFactorMin: 1, replicationFactorMax: 1 }),
+    allocations: [holder]
+  })
+  await cluster.until(() => {
+    expect(seenBy(one)).toEqual([['holder', 'silent', 'server']])
+  })
+})
+
+it('members are saved, and their pins searched, in time although the clock is put back', async () => {
+  const cluster = new TestCluster()
+  const store = new MemoryStore()
+  const silent = testPeer(71)
+  const keyOf = (peer: PeerId): string => `/member/${peer.toString()}`
+  await store.batch([{
+    type: 'put',
+    key: keyOf(silent),
+    value: encodeMember({ name: 'silent', lastSeen: cluster.clock.now() - 10 * day, isHolder: true })
+  }])
+  const [one, other] = [cluster.create({ components: { store } }), cluster.create()]
+  await cluster.start()
+  const { log } = one.peer.consensus
+  await log.put({ ...pinWith(testCid(1), { replicationFactorMin: 1, replicationFactorMax: 1 }), allocations: [silent] })
+  await cluster.until(() => {
+    expect(seenBy(one)).toContainEqual(['silent', 'silent', 'server'])
+  })
+  await cluster.clock.advance(5_000)
+  await log.delete(testCid(1))
+  const { now } = cluster.clock
+  cluster.clock.now = () => now() - 2 * day
+  await cluster.until(async () => {
+    expect(seenBy(one)).toEqual([['peer-2', 'present', 'server']])
+    const record = await store.get(keyOf(other.id))
+    expect(record && decodeMember(record)?.lastSeen).toBeLessThan(now() - day)
+  })
+})
+
+it('a newcomer knows of servers that it never heard, by their pins, and an operator removes them', async () => {
+  const cluster = await runningCluster(1)
+  const one = cluster.at(0)
+  const changes = changesAt(one)
+  await one.peer.consensus.log.put({
+    ...pinWith(testCid(1), { replicationFactorMin: 1, replicationFactorMax: 1 }),
+    allocations: [testPeer(77)]
+  })
+  await cluster.until(() => {
+    expect(seenBy(one)).toEqual([['', 'awaited', 'server']])
+  })
+  await cluster.until(() => {
+    expect(seenBy(one)).toEqual([['', 'silent', 'server']])
+  })
+  await one.peer.peerRemove(testPeer(77))
+  expect(seenBy(one)).toEqual([])
+  expect(changes).toEqual([' awaited', ' silent', ' gone'])
+})
+
+it('what the store remembers is read whatever it is', () => {
+  const random = seeded(7)
+  expect(decodeMember(encodeMember({ name: 'é"', lastSeen: 5, isHolder: true }))).toEqual({
+    name: 'é"',
+    lastSeen: 5,
+    isHolder: true,
+    isRemoved: false
+  })
+  const good = encodeMember({ name: 'one', lastSeen: 1_700_000_000_000, isHolder: false, isRemoved: true })
+  for (let round = 0; round < 2_000; round++) {
+    const bytes = good.slice(0, Math.floor(random() * good.length) + 1)
+    bytes[Math.floor(random() * bytes.length)] = Math.floor(random() * 256)
+    const read = decodeMember(bytes)
+    if (read !== undefined) expect([typeof read.name, typeof read.isHolder]).toEqual(['string', 'boolean'])
+  }
+})

@@ -1,0 +1,144 @@
+/** Why too few peers can hold a pin: each with its reason, in the error and in the log. */
+import { expect, it } from 'vitest'
+import { balancedAllocator } from '../../../src/allocator/balanced.ts'
+import { candidatesFor } from '../../../src/cluster/pins/candidates.ts'
+import type { ComponentLogger } from '../../../src/component.ts'
+import { InsufficientAllocationsError } from '../../../src/errors.ts'
+import { testCid, testMetric, testPeer, testPeers } from '../../contract/values.ts'
+import { runningCluster, TestCluster } from '../test-cluster.ts'
+
+function keptLog (): { readonly logger: ComponentLogger, readonly warnings: string[] } {
+  const warnings: string[] = []
+  const write = (): void => {}
+  return {
+    warnings,
+    logger: {
+      forComponent: () => ({
+        debug: write,
+        info: write,
+        error: write,
+        warn: (...parts) => {
+          warnings.push(parts.map(String).join(' '))
+        }
+      })
+    }
+  }
+}
+
+it('tells of every known peer why it can hold the pin or not', async () => {
+  const cluster = new TestCluster()
+  const { logger, warnings } = keptLog()
+  const tags = { group: 'default', region: 'eu' }
+  const asked = cluster.create({
+    tags,
+    peername: 'asked',
+    pinOnlyOnTrustedPeers: true,
+    crdt: { trustedPeers: [2, 3, 4, 5, 6].map(testPeer) },
+    components: { logger, allocator: balancedAllocator({ allocateBy: ['tag:region', 'freespace'] }) }
+  })
+  cluster.create({ tags, peername: 'able' })
+  cluster.create({ peername: 'nowhere' })
+  cluster.create({ tags, peername: 'tab', lightPeer: { keepEverywhere: true } })
+  const lost = cluster.create({ tags, peername: 'lost' })
+  const full = cluster.create({ tags, peername: 'full', storageMax: 0n })
+  cluster.create({ tags, peername: 'stranger' })
+  await cluster.start(cluster.members.filter((member) => member !== full))
+  await full.peer.start()
+  await cluster.network.connectAll()
+  await asked.peer.pin(testCid(1), { replicationFactorMin: 1, replicationFactorMax: 1, userAllocations: [asked.id] })
+  cluster.network.partition([lost.id])
+  await cluster.until(() => {
+    const alive = asked.peer.metrics('ping').map(({ peer }) => peer.toString())
+    expect([alive.includes(full.id.toString()), alive.includes(lost.id.toString())]).toEqual([true, false])
+    expect(asked.peer.metrics('freespace').some(({ peer }) => peer.equals(lost.id))).toBe(false)
+  })
+
+  const refused: unknown = await asked.peer.pin(testCid(1), {
+    name: 'x',
+    replicationFactorMin: 3,
+    replicationFactorMax: 3,
+    userAllocations: [testPeer(99)]
+  }).catch((error: unknown) => error)
+  if (!(refused instanceof InsufficientAllocationsError)) throw refused
+  expect(refused.message).toBe(
+    'not enough peers to allocate CID. Needed at least: 2. Wanted at most: 2. Available candidates: 1. See logs for more info.'
+  )
+  expect(
+    Object.fromEntries(
+      refused.candidates?.map((
+        { reason, count, peers }
+      ) => [reason, [count, ...peers.map(({ id, peername }) => peername === '' ? id : peername)]]) ?? []
+    )
+  ).toEqual({
+    'holds it already': [1, 'asked'],
+    'can hold it': [1, 'able'],
+    'no metric tag:region': [1, 'nowhere'],
+    'light peer (a browser tab)': [1, 'tab'],
+    'not heard of any more': [1, 'lost'],
+    'no free space, or its IPFS does not answer': [1, 'full'],
+    'not trusted': [1, 'stranger'],
+    'unknown here': [1, testPeer(99).toString()]
+  })
+  expect(warnings.filter((line) => line.startsWith('"x": not enough peers'))).toEqual([
+    expect.stringMatching(/no metric tag:region: nowhere; .*not trusted: stranger/)
+  ])
+})
+
+it('an add and a new allocation that fail say it in the log, too', async () => {
+  const { logger, warnings } = keptLog()
+  const cluster = await runningCluster(2, {
+    replicationFactorMin: 2,
+    replicationFactorMax: 2,
+    disableRepinning: false,
+    components: { logger }
+  })
+  await cluster.at(0).peer.pin(testCid(1))
+  await expect((async () => {
+    for await (
+      const _added of cluster.at(0).peer.add(
+        (async function* () {
+          yield { kind: 'directory' as const, path: 'd' }
+        })(),
+        {
+          pin: {
+            ...await cluster.at(0).peer.pinGet(testCid(1)),
+            name: 'folder',
+            replicationFactorMin: 3,
+            replicationFactorMax: 3
+          }
+        }
+      )
+    );
+  })()).rejects.toThrow('not enough peers')
+  expect(warnings).toContainEqual(expect.stringMatching(/^"folder": not enough peers .* can hold it: peer-1, peer-2$/))
+  cluster.network.partition([cluster.at(1).id])
+  await cluster.until(() => {
+    expect(warnings).toContainEqual(
+      expect.stringMatching(
+        /could not be re-allocated: not enough peers (?=.*gone, or being removed: peer-2)(?=.*holds it already: peer-1)/
+      )
+    )
+  }, 300_000)
+})
+
+it('names some of very many, and counts the others', () => {
+  const peers = testPeers(300)
+  const metrics = peers.map((peer) => testMetric('ping', peer))
+  const monitor = { newest: () => metrics, latestValid: () => metrics, latestPing: () => undefined }
+  const request = {
+    replicationFactorMin: 2,
+    replicationFactorMax: 2,
+    current: [],
+    priority: [],
+    blacklist: [],
+    metrics: new Map(),
+    eligible: () => true
+  }
+  const [only, ...others] = candidatesFor(
+    { monitor, allocator: { metricNames: ['tag:group'] } },
+    request,
+    () => undefined
+  )
+  expect(others).toEqual([])
+  expect([only?.reason, only?.count, only?.peers.length]).toEqual(['no metric tag:group', 300, 20])
+})

@@ -1,0 +1,195 @@
+/** A former holder keeps its copy until enough new holders confirm theirs. */
+import type { PeerId } from '@libp2p/interface'
+import { describe, expect, it } from 'vitest'
+import { createApi } from '../../../src/api/api.ts'
+import { ClusterClient, localTransport } from '../../../src/api/client.ts'
+import { ReplicaCheck } from '../../../src/cluster/pins/replica-check.ts'
+import { silentLogger } from '../../../src/component.ts'
+import { RpcError } from '../../../src/errors.ts'
+import type { Pin } from '../../../src/pin/pin.ts'
+import { pinWith } from '../../../src/pin/pin.ts'
+import { MemoryStore } from '../../../src/store/memory.ts'
+import { statelessTracker } from '../../../src/tracker/stateless.ts'
+import { TestPinset } from '../../contract/tracker.ts'
+import { collect, ManualClock, testCid, testPeer } from '../../contract/values.ts'
+import { MemoryConnector } from '../../doubles/memory-connector.ts'
+import type { Member } from '../test-cluster.ts'
+import { runningCluster, TestCluster } from '../test-cluster.ts'
+
+const cid = testCid(1)
+const holds = async ({ connector }: Pick<Member, 'connector'>): Promise<boolean> =>
+  (await collect(connector.pins())).some((pin) => pin.cid.equals(cid))
+const allocatedTo = (allocations: readonly PeerId[], min = allocations.length): Pin => ({
+  ...pinWith(cid, { replicationFactorMin: min, replicationFactorMax: allocations.length }),
+  allocations,
+  timestamp: 1
+})
+
+/** Moves a pin from a follower, which no other peer trusts, to two peers that cannot fetch it. */
+async function movedFromFollower (): Promise<{ cluster: TestCluster, follower: Member, heirs: readonly Member[] }> {
+  const cluster = new TestCluster()
+  const crdt = { trustedPeers: [testPeer(1)] }
+  const heirs = [cluster.create({ crdt }), cluster.create({ crdt })]
+  const follower = cluster.create({ crdt, followerMode: true })
+  await cluster.start()
+  const { log } = cluster.at(0).peer.consensus
+  await log.put(allocatedTo([follower.id]))
+  await cluster.until(async () => {
+    expect(await holds(follower)).toBe(true)
+  })
+  for (const { connector } of heirs) connector.fail('pin', new Error('no peer has the content'))
+  await log.put(allocatedTo(heirs.map(({ id }) => id)))
+  await cluster.until(async () => {
+    expect((await follower.peer.pinGet(cid)).allocations).toHaveLength(2)
+  })
+  await cluster.clock.advance(300_000)
+  return { cluster, follower, heirs }
+}
+
+const repair = async ({ connector, peer }: Member): Promise<void> => {
+  connector.fail('pin')
+  await peer.recover(cid, { local: true })
+}
+
+describe('a follower that is no longer allocated a pin', () => {
+  it('keeps its copy until the minimum number of holders have pinned it', async () => {
+    const { cluster, follower } = await movedFromFollower()
+    expect(await holds(follower)).toBe(true)
+    await repair(cluster.at(0))
+    await cluster.until(() => {
+      expect([...follower.peer.retained?.() ?? []].map(({ reason }) => reason)).toEqual([
+        `retained: 1 of 2 replicas confirmed; ${cluster.at(1).id.toString()} has not pinned it`
+      ])
+    }, 900_000)
+    expect(await holds(follower)).toBe(true)
+    await repair(cluster.at(1))
+    await cluster.until(async () => {
+      expect([await holds(follower), [...follower.peer.retained?.() ?? []]]).toEqual([false, []])
+    }, 900_000)
+  })
+
+  it('lists the copy, and unpins it when the operator releases it', async () => {
+    const { follower } = await movedFromFollower()
+    const client = new ClusterClient({ transport: localTransport(createApi(follower.peer)) })
+    expect(await collect(client.retained())).toEqual([{ cid, reason: expect.stringContaining('0 of 2') as string }])
+    await expect(client.release(testCid(2))).rejects.toMatchObject({ code: 404 })
+    await client.release(cid)
+    expect([await holds(follower), await collect(client.retained())]).toEqual([false, []])
+    expect([...(await client.status(cid)).peerMap.values()]).toMatchObject([{ status: 'remote', error: '' }])
+  })
+
+  it('stops retaining the copy when the pin is allocated to it again, or removed', async () => {
+    const { cluster, follower } = await movedFromFollower()
+    const { log } = cluster.at(0).peer.consensus
+    const expectState = async (held: boolean, retained: number): Promise<void> => {
+      await cluster.until(async () => {
+        expect([await holds(follower), [...follower.peer.retained?.() ?? []].length]).toEqual([held, retained])
+      })
+    }
+    await log.put(allocatedTo([follower.id]))
+    await expectState(true, 0)
+    await log.put(allocatedTo([cluster.at(1).id]))
+    await expectState(true, 1)
+    await log.delete(cid)
+    await expectState(false, 0)
+  })
+})
+
+it('a retained copy is checked again after a restart', async () => {
+  const [clock, store, pinset, connector] = [
+    new ManualClock(),
+    new MemoryStore(),
+    new TestPinset(),
+    new MemoryConnector()
+  ]
+  const moved = pinset.put(allocatedTo([testPeer(2)]))
+  await connector.pin(moved)
+  const run = async (reason: string | undefined, changed?: Pin): Promise<readonly string[]> => {
+    const tracker = statelessTracker({
+      peerId: testPeer(1),
+      pinset,
+      connector,
+      store,
+      clock,
+      identity: () => ({ peerName: '', ipfsAddresses: [] }),
+      reasonToRetain: async () => reason
+    })
+    await tracker.start()
+    if (changed !== undefined) tracker.track(changed)
+    await clock.advance(1000)
+    await tracker.stop()
+    return [...tracker.retained()].map((copy) => copy.reason)
+  }
+  expect(await run('first', moved)).toEqual(['first'])
+  expect([await run('second'), await holds({ connector })]).toEqual([['second'], true])
+  expect([await run(undefined), await holds({ connector })]).toEqual([[], false])
+  expect((await collect(store.keys({}))).flat()).toEqual([])
+})
+
+describe('a holder without PinTracker.Holds', () => {
+  const holder = testPeer(2)
+  const check = (status: () => string, calls: string[] = []): ReplicaCheck =>
+    new ReplicaCheck({
+      clock: new ManualClock(),
+      log: silentLogger.forComponent('test'),
+      monitor: { latestValid: () => [{ peer: holder }], latestPing: () => undefined } as never,
+      rpc: {
+        call: async (_peer: PeerId, method: string) => {
+          calls.push(method)
+          if (method === 'PinTracker.Holds') throw new RpcError("rpc: can't find method Holds", 'server')
+          return { status: status() }
+        }
+      } as never
+    })
+
+  it('confirms a replica through PinTracker.Status', async () => {
+    const calls: string[] = []
+    const statuses = ['pinned', 'pinning']
+    const replicas = check(() => statuses.pop() ?? '', calls)
+    expect(await replicas.reasonToRetain(allocatedTo([holder]), {})).toContain('has not pinned it')
+    expect(await replicas.reasonToRetain(allocatedTo([holder]), {})).toBeUndefined()
+    expect(calls).toEqual(['PinTracker.Holds', 'PinTracker.Status', 'PinTracker.Status'])
+  })
+
+  it('confirms nothing by refusing the request', async () => {
+    const replicas = check(() => {
+      throw new RpcError('client does not have permissions', 'authorization')
+    })
+    expect(await replicas.reasonToRetain(allocatedTo([holder]), {})).toContain('refuses status requests')
+    expect(await replicas.canReallocate(allocatedTo([holder]), {})).toBe(false)
+  })
+})
+
+describe('repinning', () => {
+  const options = { replicationFactorMin: 2, replicationFactorMax: 2, disableRepinning: false }
+
+  it('moves no pin while all of its holders are offline, and moves it once one returns', async () => {
+    const cluster = await runningCluster(4, options)
+    const { peer } = cluster.at(0)
+    const [one, two] = [cluster.at(2), cluster.at(3)]
+    const before = await peer.pin(cid, { userAllocations: [one.id, two.id] })
+    await cluster.until(async () => {
+      expect([await holds(one), await holds(two)]).toEqual([true, true])
+    })
+    cluster.network.partition([one.id, two.id])
+    await cluster.clock.advance(300_000)
+    expect(peer.metrics('ping')).toHaveLength(2)
+    expect((await peer.pinGet(cid)).allocations).toEqual(before.allocations)
+    await two.peer.stop()
+    cluster.network.heal()
+    await cluster.until(async () => {
+      const holders = (await peer.pinGet(cid)).allocations.map(String)
+      expect([holders.includes(one.id.toString()), holders.includes(two.id.toString())]).toEqual([true, false])
+    }, 900_000)
+  })
+
+  it('leaves a pin allocated to a removed peer that is offline and has the only copy', async () => {
+    const cluster = await runningCluster(2, { ...options, replicationFactorMin: 1, replicationFactorMax: 1 })
+    const [{ peer }, holder] = [cluster.at(0), cluster.at(1)]
+    await peer.pin(cid, { userAllocations: [holder.id] })
+    await holder.peer.stop()
+    await cluster.clock.advance(60_000)
+    await peer.peerRemove(holder.id)
+    expect((await peer.pinGet(cid)).allocations.map(String)).toEqual([holder.id.toString()])
+  })
+})

@@ -1,0 +1,184 @@
+import fc from 'fast-check'
+import { describe, expect, it } from 'vitest'
+import type { SelectedParts } from '../../../src/cluster/status/selected-status.ts'
+import { selectedLines } from '../../../src/cluster/status/selected-status.ts'
+import { cidKey } from '../../../src/pin/keys.ts'
+import type { GlobalPinInfo } from '../../../src/pin/pin-info.ts'
+import { pinToJson } from '../../../src/pin/pin-json.ts'
+import type { PinSelection } from '../../../src/pin/selection.ts'
+import { meets } from '../../../src/pin/selection.ts'
+import { globalText, shortText, summaryText } from '../../../src/pin/status-text.ts'
+import type { StatusFilter, TrackerStatus } from '../../../src/pin/status.ts'
+import { matchesFilter, parseStatusFilter, trackerStatusBits } from '../../../src/pin/status.ts'
+import { testPin } from '../../contract/consensus.ts'
+import { collect, testCid, testPeer } from '../../contract/values.ts'
+import { runningCluster } from '../test-cluster.ts'
+
+interface Line {
+  readonly cid: string
+  readonly name: string
+  readonly metadata: Readonly<Record<string, string>> | null
+  readonly peer_map: Readonly<Record<string, { readonly status: TrackerStatus }>>
+}
+const parsed = (chunks: readonly (readonly string[])[]): readonly Line[] =>
+  chunks.flat().map((line) => JSON.parse(line) as Line)
+const statusesOf = ({ cid, peer_map: peers }: Line): string =>
+  `${cid} ${Object.entries(peers).map(([peer, { status }]) => `${peer.slice(-4)}=${status}`).join(' ')}`
+
+/** The whole list, filtered in memory: peers that say something else are left out, and so are pins of which nobody is left. */
+const filtered = (
+  lines: readonly Line[],
+  filter: StatusFilter,
+  { after, limit, ...conditions }: PinSelection
+): readonly Line[] =>
+  lines
+    .filter((line) =>
+      meets(conditions, line) && (after === undefined || cidKey(after) < `/${line.cid.slice(1).toUpperCase()}`)
+    )
+    .map((line) => ({
+      ...line,
+      peer_map: Object.fromEntries(
+        Object.entries(line.peer_map).filter(([, { status }]) => matchesFilter(status, filter))
+      )
+    }))
+    .filter((line) => Object.keys(line.peer_map).length > 0).slice(0, limit)
+
+describe('the status of selected pins', () => {
+  const settled = ['pinned', 'remote', 'sharded', 'unexpectedly_unpinned'] as const
+  const statuses = fc.tuple(...[1, 2].map(() => fc.constantFrom(...settled, 'pinning', 'pin_error' as const)))
+
+  it('is what filtering the whole list gives, however much of it is asked for one by one', async () => {
+    const pins = fc.array(fc.record({ name: fc.constantFrom('a', 'b'), said: statuses }), {
+      minLength: 1,
+      maxLength: 60
+    })
+    const bits = fc.subarray([...settled, 'pinning' as const]).map((words) =>
+      words.reduce((all, word) => all | trackerStatusBits[word], 0)
+    )
+    const selection = fc.record({
+      name: fc.constantFrom('a', undefined),
+      limit: fc.option(fc.integer({ min: 1, max: 20 }), { nil: undefined }),
+      after: fc.option(fc.nat(60).map(testCid), { nil: undefined })
+    })
+    await fc.assert(
+      fc.asyncProperty(pins, bits, selection, fc.nat(5000), async (list, filter, wanted, size) => {
+        const cids = list.map((_, number) => testCid(number)).toSorted((a, b) => cidKey(a) < cidKey(b) ? -1 : 1)
+        const infos = list.map(({ name, said }, number): GlobalPinInfo => ({
+          cid: cids[number] ?? testCid(0),
+          name,
+          allocations: [],
+          origins: [],
+          created: 0,
+          metadata: {},
+          peerMap: new Map(
+            said.map((
+              status,
+              index
+            ) => [testPeer(index + 1).toString(), {
+              peerName: '',
+              ipfsAddresses: [],
+              status,
+              timestamp: 0,
+              error: '',
+              attemptCount: 0,
+              priorityPin: false
+            }])
+          )
+        }))
+        const whole = infos.map((info) =>
+          globalText(summaryText(info), [...info.peerMap].map(([peer, short]) => [peer, shortText(short)]))
+        )
+        let asked = 0
+        const parts: SelectedParts = {
+          pinset: {
+            count: () => size,
+            listed: async function* ({ after, limit, ...conditions } = {}) {
+              yield infos.filter(({ cid, name, metadata }) =>
+                meets(conditions, { name, metadata }) && (after === undefined || cidKey(cid) > cidKey(after))
+              ).slice(0, limit).map(({ cid, name }) => pinToJson({ ...testPin(0), cid, name }))
+            }
+          },
+          ask: async (wantedCids) => {
+            asked += wantedCids.length
+            return wantedCids.flatMap((cid) => infos.filter((info) => info.cid.equals(cid)))
+          },
+          list: async function* (range) {
+            for (const line of filtered(parsed([whole]), filter, range)) yield [JSON.stringify(line)]
+          }
+        }
+        const lines = parsed(await collect(selectedLines(parts, filter, wanted)))
+        expect(lines).toEqual(filtered(parsed([whole]), filter, wanted))
+        expect(asked).toBeLessThanOrEqual(size / 20)
+      }),
+      { numRuns: 400 }
+    )
+  })
+
+  it('is told by all members, in pages and by name, by filter and by owner', async () => {
+    const cluster = await runningCluster(3, { replicationFactorMin: 2, replicationFactorMax: 2 })
+    const count = 160
+    for (let number = 0; number < count; number++) {
+      await cluster.at(number % 3).peer.pin(testCid(number), {
+        name: `${number % 4 === 0 ? 'four' : 'pin'}/${number}`,
+        metadata: { owner: number % 7 === 0 ? 'ana' : 'bob' }
+      })
+    }
+    const { peer } = cluster.at(0)
+    const whole = await cluster.until(async () => {
+      const lines = parsed(await collect(peer.statusLines(0)))
+      expect(lines.map((line) => Object.values(line.peer_map).map(({ status }) => status).toSorted().join())).toEqual(
+        Array.from({ length: count }, () => 'pinned,pinned,remote')
+      )
+      return lines
+    })
+    // Lost by an IPFS without anybody's knowing.
+    const lost = testCid(8)
+    const holder =
+      cluster.members.find(({ id }) =>
+        whole.find(({ cid }) => cid === lost.toString())?.peer_map[id.toString()]?.status === 'pinned'
+      ) ?? cluster.at(0)
+    await holder.connector.unpin(lost)
+    const now = parsed(await collect(peer.statusLines(0)))
+    for (const words of ['', 'pinned', 'remote', 'unexpectedly_unpinned', 'queued,error']) {
+      const filter = parseStatusFilter(words)
+      for (
+        const wanted of [
+          { limit: 2 },
+          { limit: 70, after: testCid(3) },
+          { name: 'four/8' },
+          { namePrefix: 'four/' },
+          { metadata: { owner: 'ana' }, limit: 1 },
+          { name: 'none' }
+        ] satisfies readonly PinSelection[]
+      ) {
+        for (const local of [false, true]) {
+          const list = local ? parsed(await collect(peer.statusLines(0, { local }))) : now
+          expect(
+            parsed(await collect(peer.statusLines(filter, { ...wanted, local }))).map(statusesOf),
+            `${words} ${JSON.stringify(wanted)} ${local}`
+          ).toEqual(filtered(list, filter, wanted).map(statusesOf))
+        }
+      }
+    }
+  }, 60_000)
+
+  it('does not wait again for a member that did not answer', async () => {
+    const cluster = await runningCluster(2)
+    for (let number = 0; number < 200; number++) await cluster.at(0).peer.pin(testCid(number))
+    let calls = 0
+    const { transport } = cluster.at(0)
+    transport.openStream = async () => {
+      calls++
+      throw new Error('no way there')
+    }
+    const lines = parsed(await collect(cluster.at(0).peer.statusLines(0, { limit: 4 })))
+    expect(lines.map(({ peer_map: peers }) => peers[cluster.at(1).id.toString()]?.status)).toEqual(
+      Array.from({ length: 4 }, () => 'cluster_error')
+    )
+    calls = 0
+    // Eight pins are asked for in four rounds, then there is a listing.
+    expect(await collect(cluster.at(0).peer.statusLines(parseStatusFilter('unexpectedly_unpinned'), { limit: 1 })))
+      .toEqual([])
+    expect(calls).toBe(2)
+  })
+})

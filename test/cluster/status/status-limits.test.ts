@@ -1,0 +1,55 @@
+import { expect, it } from 'vitest'
+import { standInInfo } from '../../../src/cluster/status/pin-infos.ts'
+import { StatusService } from '../../../src/cluster/status/status.ts'
+import { silentLogger, systemClock } from '../../../src/component.ts'
+import { cidKey } from '../../../src/pin/keys.ts'
+import type { PinInfo } from '../../../src/pin/pin-info.ts'
+import { testCid, testPeer } from '../../contract/values.ts'
+
+const [self, other] = [testPeer(1), testPeer(2)]
+
+/** More pins than anybody is believed to have who is not known to have them. */
+const count = 101_000
+const cids = Array.from({ length: count }, (_, number) => testCid(number)).map((cid) => ({ cid, key: cidKey(cid) }))
+  .sort((one, two) => one.key < two.key ? -1 : 1).map(({ cid }) => cid)
+
+async function* infos (): AsyncGenerator<readonly PinInfo[]> {
+  for (let from = 0; from < count; from += 1000) {
+    yield await Promise.resolve(
+      cids.slice(from, from + 1000).map((cid) =>
+        standInInfo(cid, { peer: other, ping: undefined, status: 'pinned', now: 0 })
+      )
+    )
+  }
+}
+
+/** Lines of a status of everything, and how many of them tell of an error, where this peer has no pin yet and the other one has many. */
+async function listed (known: number): Promise<{ readonly lines: number, readonly errors: number }> {
+  const service = new StatusService(
+    {
+      self,
+      clock: systemClock,
+      log: silentLogger.forComponent('cluster'),
+      options: { followerMode: false },
+      consensus: {
+        peerset: { peers: async () => [self, other] },
+        log: { pinset: { count: () => 0 } },
+        progress: () => ({ synced: 0, known })
+      },
+      monitor: { onAlert: () => () => {}, latestPing: () => undefined },
+      tracker: { statusTexts: async function* () {} },
+      rpc: { call: async () => '1.1.6+pinswarm.0.1.0', chunks: () => infos() }
+    } as unknown as ConstructorParameters<typeof StatusService>[0]
+  )
+  let [lines, errors] = [0, 0]
+  for await (const chunk of service.statusLines(0)) {
+    lines += chunk.length
+    errors += chunk.filter((line) => line.includes('cluster_error')).length
+  }
+  return { lines, errors }
+}
+
+it('believes long listings while the pinset is on its way here, and no longer ones than it knows of afterwards', async () => {
+  expect(await listed(5)).toEqual({ lines: count, errors: 0 })
+  expect((await listed(0)).lines).toBe(100_000)
+})

@@ -1,0 +1,67 @@
+import type { CID } from 'multiformats/cid'
+import { expect, test } from 'vitest'
+import { MemberVersions } from '../../../src/cluster/members/versions.ts'
+import { standInInfo } from '../../../src/cluster/status/pin-infos.ts'
+import { Questions } from '../../../src/cluster/status/status-queries.ts'
+import { silentLogger } from '../../../src/component.ts'
+import type { PinInfo } from '../../../src/pin/pin-info.ts'
+import { testPin } from '../../contract/consensus.ts'
+import { ManualClock, testCid, testPeer } from '../../contract/values.ts'
+
+const [self, member] = [testPeer(1), testPeer(2)]
+const saying = (cid: CID): PinInfo =>
+  standInInfo(testPin(0, {}), { peer: testPeer(9), ping: undefined, status: 'pinned', now: 0, error: cid.toString() })
+
+/** Three pins of which one member of ours says this. */
+async function ask (answers: (cids: readonly CID[]) => readonly PinInfo[]) {
+  const clock = new ManualClock()
+  const calls: string[] = []
+  const rpc = {
+    call: async (_peer: unknown, method: string) => {
+      calls.push(method)
+      return '1.1.6+pinswarm.0.1.0'
+    },
+    stream: async function* (_peer: unknown, method: string, cids: readonly CID[]) {
+      calls.push(method)
+      yield* answers(cids)
+    }
+  }
+  const parts = {
+    self,
+    clock,
+    rpc,
+    options: { followerMode: false },
+    log: silentLogger.forComponent('cluster'),
+    monitor: { latestPing: () => undefined },
+    tracker: { status: async (cid: CID) => ({ ...saying(cid), cid, peer: self }) },
+    consensus: {
+      peerset: { peers: async () => [self, member] },
+      log: { pinset: { get: async (cid: CID) => ({ ...testPin(0), cid }) } }
+    }
+  } as unknown as ConstructorParameters<typeof Questions>[0]
+  const lost = new Map<string, unknown>()
+  const cids = [1, 2, 3].map(testCid)
+  const infos = await new Questions(parts, new MemberVersions(parts)).many(cids, {}, lost)
+  expect(infos.map(({ cid }) => cid.toString())).toEqual(cids.map(String))
+  return {
+    calls,
+    lost: [...lost.keys()],
+    said: infos.map(({ peerMap }) => `${peerMap.size} ${peerMap.get(member.toString())?.status}`)
+  }
+}
+
+test('a member of ours is asked once about all pins; answers count for the pins and the peer that were asked for', async () => {
+  expect(await ask((cids) => cids.map(saying))).toEqual({
+    calls: ['Cluster.Version', 'PinTracker.StatusMany'],
+    lost: [],
+    said: ['2 pinned', '2 pinned', '2 pinned']
+  })
+  expect((await ask((cids) => [...cids, ...cids].map(saying))).said).toEqual(['2 pinned', '2 pinned', '2 pinned'])
+})
+
+test('one that does not answer for all of them is asked no more', async () => {
+  expect(await ask((cids) => cids.slice(1).map(saying))).toMatchObject({
+    lost: [member.toString()],
+    said: ['2 cluster_error', '2 cluster_error', '2 cluster_error']
+  })
+})

@@ -1,0 +1,227 @@
+/** The transport of one member of a network in memory. */
+import type { PeerId } from '@libp2p/interface'
+import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
+import { onAbort } from '../../src/async/signals.ts'
+import { LruMap } from '../../src/collections/bounded-map.ts'
+import { type AbortOptions, type Clock, type ComponentLogger, errorText, type Logger } from '../../src/component.ts'
+import { BandwidthCounter } from '../../src/transport/bandwidth.ts'
+import {
+  DialError,
+  DuplicateProtocolHandlerError,
+  NotStartedError,
+  StreamResetError,
+  UnsupportedProtocolError
+} from '../../src/transport/errors.ts'
+import { Misconduct } from '../../src/transport/libp2p/peer-bans.ts'
+import type {
+  ByteStream,
+  PubSub,
+  PubSubMessage,
+  StreamHandlerOptions,
+  Transport
+} from '../../src/transport/transport.ts'
+import type { MemoryLink } from './memory-link.ts'
+
+/** What a member needs of its network. */
+export interface Switchboard {
+  readonly clock: Clock
+  readonly logger: ComponentLogger
+  named: (name: string) => Member | undefined
+  member: (peer: PeerId) => Member | undefined
+  neighbours: (member: Member) => Member[]
+  linked: (one: Member, other: Member) => MemoryLink | undefined
+  dial: (one: Member, target: PeerId) => Member
+  unlink: (one: Member, other: Member) => void
+  openPair: (one: Member, other: Member, protocol: string) => readonly [ByteStream, ByteStream]
+  carry: (from: Member, to: Member, id: string, message: PubSubMessage) => void
+  delay: () => Promise<void>
+}
+
+type Handler = (stream: ByteStream) => void
+interface Subscription {
+  readonly handler: (message: PubSubMessage) => void
+  readonly validate: ((message: PubSubMessage) => boolean) | undefined
+}
+
+/** Message ids kept to recognise duplicates. */
+const seenLimit = 65_536
+
+export class Member implements Transport {
+  readonly peerId: PeerId
+  readonly name: string
+  readonly pubsub: PubSub
+  readonly counters: BandwidthCounter
+  readonly #network: Switchboard
+  readonly #log: Logger
+  readonly misconduct: Misconduct
+  readonly #handlers = new Map<
+    string,
+    { readonly handler: Handler, readonly max: number, readonly open: Map<string, number> }
+  >()
+  readonly #listeners = { connect: new Set<(peer: PeerId) => void>(), disconnect: new Set<(peer: PeerId) => void>() }
+  readonly #subscriptions = new Map<string, Set<Subscription>>()
+  readonly #seen = new LruMap<string, true>(seenLimit)
+  #sequence = 0
+  started = false
+
+  constructor (network: Switchboard, peerId: PeerId) {
+    this.#network = network
+    this.peerId = peerId
+    this.name = peerId.toString()
+    this.counters = new BandwidthCounter(network.clock.now)
+    this.#log = network.logger.forComponent('memory')
+    this.misconduct = new Misconduct({ log: this.#log, now: network.clock.now })
+    this.misconduct.onRefused((peer) => {
+      const other = network.member(peer)
+      if (other !== undefined) network.unlink(this, other)
+    })
+    this.pubsub = {
+      publish: async (topic, data) => {
+        this.#publish(topic, data)
+      },
+      subscribe: (topic, handler, validate) => this.#subscribe(topic, { handler, validate })
+    }
+  }
+
+  async start (): Promise<void> {
+    this.started = true
+  }
+
+  async stop (): Promise<void> {
+    this.started = false
+    for (const other of this.#network.neighbours(this)) this.#network.unlink(this, other)
+  }
+
+  addresses (): readonly Multiaddr[] {
+    return [multiaddr(`/memory/${this.name}/p2p/${this.name}`)]
+  }
+
+  async addressesOf (peers: readonly PeerId[]): Promise<readonly Multiaddr[]> {
+    return peers.flatMap((peer) => this.#network.member(peer)?.addresses() ?? [])
+  }
+
+  async connect (target: PeerId | Multiaddr, { signal }: AbortOptions = {}): Promise<PeerId> {
+    signal?.throwIfAborted()
+    if (!this.started) throw new NotStartedError()
+    const wanted = 'toMultihash' in target ? target : this.#peerOf(target)
+    const known = this.#network.member(wanted)
+    if (known === undefined || this.#network.linked(this, known) === undefined) await this.#network.delay()
+    signal?.throwIfAborted()
+    return this.#network.dial(this, wanted).peerId
+  }
+
+  connectedPeers (): readonly PeerId[] {
+    return this.#network.neighbours(this).map((member) => member.peerId)
+  }
+
+  onConnect (listener: (peer: PeerId) => void): () => void {
+    return this.#listen('connect', listener)
+  }
+
+  onDisconnect (listener: (peer: PeerId) => void): () => void {
+    return this.#listen('disconnect', listener)
+  }
+
+  async openStream (peer: PeerId, protocol: string, options?: AbortOptions): Promise<ByteStream> {
+    await this.connect(peer, options)
+    const other = this.#network.dial(this, peer)
+    const served = other.#handlers.get(protocol)
+    if (served === undefined) throw new UnsupportedProtocolError(`${peer.toString()} does not speak ${protocol}`)
+    const open = (): number => served.open.get(this.name) ?? 0
+    if (open() >= served.max) throw new StreamResetError(`too many streams of ${protocol}`)
+    const [near, far] = this.#network.openPair(this, other, protocol)
+    served.open.set(this.name, open() + 1)
+    onAbort(far.closed, () => {
+      served.open.set(this.name, open() - 1)
+    })
+    queueMicrotask(() => {
+      served.handler(far)
+    })
+    return near
+  }
+
+  async handle (
+    protocol: string,
+    handler: Handler,
+    { maxInboundStreams = 1024 }: StreamHandlerOptions = {}
+  ): Promise<void> {
+    if (this.#handlers.has(protocol)) throw new DuplicateProtocolHandlerError(protocol)
+    this.#handlers.set(protocol, { handler, max: maxInboundStreams, open: new Map() })
+  }
+
+  async unhandle (protocol: string): Promise<void> {
+    this.#handlers.delete(protocol)
+  }
+
+  /** Nothing is ever pruned here. */
+  protect (): void {}
+
+  penalize (peer: PeerId, offence: string, points: number): void {
+    this.misconduct.report(peer, offence, points)
+  }
+
+  bandwidth (): ReturnType<BandwidthCounter['snapshot']> {
+    return this.counters.snapshot()
+  }
+
+  announce (event: 'connect' | 'disconnect', other: Member): void {
+    for (const listener of this.#listeners[event]) listener(other.peerId)
+  }
+
+  /** A broadcast arrives from a neighbour: each id once, checked before it is delivered and passed on. */
+  receive (id: string, message: PubSubMessage, from: Member | undefined): void {
+    const subscriptions = this.#subscriptions.get(message.topic)
+    if (!this.started || subscriptions === undefined || this.#seen.has(id) || this.misconduct.isRefused(message.from)) {
+      return
+    }
+    this.#seen.set(id, true)
+    if ([...subscriptions].some(({ validate }) => validate?.(message) === false)) return
+    for (const { handler } of subscriptions) {
+      try {
+        handler(message)
+      } catch (error) {
+        this.#log.error('handler of a broadcast failed: %s', errorText(error))
+      }
+    }
+    this.#forward(id, message, from)
+  }
+
+  #publish (topic: string, data: Uint8Array): void {
+    if (!this.started) throw new NotStartedError()
+    const id = `${this.name} ${this.#sequence++}`
+    this.#seen.set(id, true)
+    this.#forward(id, { from: this.peerId, topic, data: data.slice() }, undefined)
+  }
+
+  #forward (id: string, message: PubSubMessage, from: Member | undefined): void {
+    for (const neighbour of this.#network.neighbours(this)) {
+      if (neighbour !== from && neighbour.#subscriptions.has(message.topic)) {
+        this.#network.carry(this, neighbour, id, message)
+      }
+    }
+  }
+
+  #subscribe (topic: string, subscription: Subscription): () => void {
+    const subscriptions = this.#subscriptions.get(topic) ?? new Set<Subscription>()
+    this.#subscriptions.set(topic, subscriptions)
+    subscriptions.add(subscription)
+    return () => {
+      subscriptions.delete(subscription)
+      if (subscriptions.size === 0) this.#subscriptions.delete(topic)
+    }
+  }
+
+  #listen (event: 'connect' | 'disconnect', listener: (peer: PeerId) => void): () => void {
+    this.#listeners[event].add(listener)
+    return () => {
+      this.#listeners[event].delete(listener)
+    }
+  }
+
+  #peerOf (address: Multiaddr): PeerId {
+    const name = address.getComponents().findLast(({ name }) => name === 'p2p')?.value
+    const member = name === undefined ? undefined : this.#network.named(name)
+    if (member === undefined) throw new DialError(`could not dial ${address.toString()}`)
+    return member.peerId
+  }
+}

@@ -1,0 +1,15 @@
+import { expect, test } from 'vitest'
+import { lowerFields, spellingOf } from '../../src/encoding/object-fields.ts'
+
+test('names of fields match in any case, and of two spellings the last one counts', () => {
+  expect(lowerFields({ Name: 'a', CID: 'b', name: 'c', meta: { Key: 1 } as object | string })).toEqual({
+    name: 'c',
+    cid: 'b',
+    meta: { Key: 1 }
+  })
+  expect(lowerFields({ cid: 'b', Name: 'c', name: 'a', NAME: 'd' })).toEqual({ cid: 'b', name: 'd' })
+  expect([spellingOf({ Secret: 1, SECRET: 2 }, 'secret'), spellingOf({ Secret: 1 }, 'source')]).toEqual([
+    'SECRET',
+    undefined
+  ])
+})

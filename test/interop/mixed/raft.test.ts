@@ -1,0 +1,146 @@
+/** Go's peers and ours as the voters of one Raft cluster. */
+import { readdir } from 'node:fs/promises'
+import { join } from 'node:path'
+import { describe, expect, it } from 'vitest'
+import { has, needs } from '../../prerequisites.ts'
+import { run } from '../../processes.ts'
+import { eventually, raftOf, type RaftProcess, type RaftProcesses, startReady } from '../../raft/processes.ts'
+import { expectEverywhere, openProcesses, pinAt, pinUnderFaults, shortLog } from '../../raft/under-test.ts'
+import { pinnedAt, type Side, statusOf } from '../members.ts'
+import { goCtl } from '../programs.ts'
+
+/** The founder leads, and the others join it one after the other, each through the one before. */
+async function grow (
+  cluster: RaftProcesses,
+  ...sides: readonly Side[]
+): Promise<readonly [RaftProcess, RaftProcess, RaftProcess]> {
+  for (const side of sides) {
+    const through = cluster.members.at(-1)
+    // Go's leader looks for a newcomer in the DHT, which has no loopback addresses. Ours dials all members itself.
+    const known = side === 'go' ? { CLUSTER_PEERADDRESSES: cluster.members.map(({ address }) => address).join() } : {}
+    await startReady(await cluster.create(side, known), through && ['--bootstrap', through.address])
+  }
+  return cluster.members as never
+}
+
+describe.runIf(has('go'))(`Raft with Go's peers${needs('go')}`, {
+  timeout: 600_000
+}, () => {
+  it.each<Side[]>([
+    ['go', 'go', 'ours'],
+    ['go', 'ours', 'ours'],
+    ['ours', 'ours', 'ours'],
+    ['ours', 'ours', 'ours', 'ours', 'ours']
+  ])('%s, %s, %s (%$): all of 10,000 pins outlast kills, pauses and partitions', async (...sides) => {
+    const cluster = openProcesses()
+    await cluster.found(sides, { canPart: true })
+    const cids = await pinUnderFaults(cluster, 10_000)
+    await expectEverywhere(cluster.members, cids)
+    const [cid = ''] = cids
+    for (const { host, get } of cluster.members) {
+      await eventually(async () =>
+        Object.values(await statusOf({ get }, cid)).filter((status) => status === 'pinned').length === sides.length
+      )
+      const ours = async (...args: string[]): Promise<string> =>
+        (await run('ipfs-cluster-ctl', ['--host', host, ...args])).stdout.toString()
+      for (const ctl of [ours, goCtl.bind(undefined, host)]) {
+        expect((await ctl('peers', 'ls')).match(/Sees \d+ other/g)).toEqual(
+          sides.map(() => `Sees ${sides.length - 1} other`)
+        )
+        expect((await ctl('status', cid)).match(/PINNED/g)).toHaveLength(sides.length)
+        expect(await ctl('pin', 'ls', cid)).toContain(cid)
+      }
+    }
+  })
+
+  it('Go keeps the options of each pin that a leader of ours wrote', async () => {
+    const [ours, go] = await grow(openProcesses(), 'ours', 'go')
+    const cids = []
+    for (const query of [
+      'name=first&meta-a=1&shard-size=7',
+      'meta-b=2',
+      'mode=direct',
+      `origins=${ours.address}`,
+      'name=last'
+    ]) {
+      cids.push(await pinAt(ours, query), await pinAt(go, query))
+    }
+    await expectEverywhere([ours, go], cids)
+    for (const cid of cids) expect(await go.get(`/allocations/${cid}`)).toBe(await ours.get(`/allocations/${cid}`))
+  })
+
+  it.each([['go', 'ours'], ['ours', 'go']] as const)(
+    '%s leads: %s joins by its snapshot, and is removed',
+    async (leading, joining) => {
+      const cluster = openProcesses({ ...shortLog, IPFS_CLUSTER_LOG_LEVEL: 'info,raftlib:info' })
+      const [leader] = await grow(cluster, leading)
+      const cids = await Promise.all(Array.from({ length: 60 }, async () => await pinAt(leader)))
+      await eventually(() => /wrote the snapshot|snapshot complete/.test(leader.log()))
+      const [, newcomer, third] = await grow(cluster, joining, leading)
+      expect(newcomer.log()).toMatch(/took the snapshot|Installed remote snapshot/)
+      cids.push(await pinAt(newcomer))
+      await expectEverywhere(cluster.members, cids)
+      await eventually(async () => await newcomer.ipfs.pins() === cids.length)
+      await goCtl(newcomer.host, 'pin', 'rm', '--no-status', cids.pop() ?? '')
+      const ours = joining === 'ours' ? newcomer : leader
+      await eventually(async () => (await raftOf(ours)).voters.map(({ lag }) => lag).join() === '0,0,0')
+      // The API inside the private network.
+      expect(await goCtl(ours.address, '--secret', cluster.secret, 'id')).toContain(ours.id)
+      await goCtl(third.host, 'peers', 'rm', newcomer.id)
+      await eventually(async () => (await readdir(newcomer.folder)).includes('raft.old.0'))
+      expect(await pinnedAt(third)).toEqual(cids.sort())
+    }
+  )
+
+  it('a Go leader that adds a peer of another cluster does not get it', async () => {
+    const cluster = openProcesses()
+    const [go] = await grow(cluster, 'go', 'go')
+    const ours = await cluster.create('ours', { CLUSTER_PEERADDRESSES: go.address })
+    await startReady(ours)
+    const own = await pinAt(ours)
+    await fetch(`${go.base}/peers`, { method: 'POST', body: JSON.stringify({ peer_id: ours.id }) })
+    await pinAt(go)
+    await eventually(() => ours.log().includes('wants to lead this peer'))
+    expect(await pinnedAt(ours)).toEqual([own])
+  })
+
+  it('a folder goes from Go to ours and back, peer by peer', async () => {
+    const cluster = openProcesses()
+    const [first, second, go] = await grow(cluster, 'go', 'go', 'go')
+    const cids = [await pinAt(go)]
+    await go.stop()
+    const ours = await cluster.takeOver(go, 'ours')
+    await expect(ours.start()).rejects.toThrow('holds the Raft data of a Go peer')
+    await startReady(ours, ['--bootstrap', first.address])
+    cids.push(await pinAt(ours))
+    await expectEverywhere([first, second, ours], cids)
+    await goCtl(first.host, 'peers', 'rm', ours.id)
+    await eventually(() => ours.log().includes('shutdown complete'))
+    const back = await cluster.takeOver(ours, 'go')
+    await startReady(back, ['--bootstrap', first.address])
+    await expectEverywhere([first, second, back], [...cids, await pinAt(back)])
+  })
+
+  it('a stopped cluster goes from Go to ours and back, by export and import', async () => {
+    const cluster = openProcesses()
+    await cluster.found(['go', 'go', 'go'])
+    let members = [...cluster.members]
+    const cids: string[] = []
+    for (const sides of [['ours', 'ours', 'ours'], ['go', 'ours', 'go']] as const) {
+      const [first] = members as [RaftProcess]
+      cids.push(await pinAt(first))
+      await expectEverywhere(members, cids)
+      for (const member of members) await member.stop()
+      const file = join(first.folder, 'pins.json')
+      await first.service('state', 'export', '-f', file)
+      members = await Promise.all(members.map(async (member, place) => {
+        await member.service('state', 'cleanup', '-f')
+        const next = await cluster.takeOver(member, sides[place] ?? 'go')
+        await next.service('state', 'import', '-f', file)
+        return next
+      }))
+      await Promise.all(members.map(async (member) => await startReady(member)))
+    }
+    await expectEverywhere(members, [...cids, await pinAt(members[0] as RaftProcess)])
+  })
+})

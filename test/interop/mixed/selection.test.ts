@@ -1,0 +1,124 @@
+/** Listings of some pins in a cluster with Go peers, which know no selections: asked through either side, everybody's part is in them. */
+import { beforeAll, describe, expect, test, vi } from 'vitest'
+import { call, freshCid } from '../../bench/load.ts'
+import { has, needs } from '../../prerequisites.ts'
+import { run } from '../../processes.ts'
+import type { MixedCluster } from '../members.ts'
+import { pinnedAt, startMixed, wait } from '../members.ts'
+
+vi.setConfig({ testTimeout: 240_000, hookTimeout: 240_000 })
+
+interface Line {
+  readonly cid: string
+  readonly name: string
+  readonly peer_map: Readonly<Record<string, { readonly status: string }>>
+}
+const linesOf = (text: string): readonly Line[] =>
+  text.split('\n').flatMap((line) => line === '' ? [] : [JSON.parse(line) as Line])
+const said = ({ cid, name, peer_map: peers }: Line): string =>
+  `${cid} ${name} ${Object.entries(peers).map(([peer, { status }]) => `${peer} ${status}`).toSorted().join()}`
+
+describe.runIf(has('go'))(
+  `selections among Go's peers${needs('go')}`,
+  () => {
+    const count = 120
+    let cluster: MixedCluster
+
+    beforeAll(async () => {
+      cluster = await startMixed([
+        { name: 'go', side: 'go', ipfs: 'stand-in' },
+        { name: 'ours', side: 'ours', ipfs: 'stand-in' },
+        { name: 'go too', side: 'go', ipfs: 'stand-in' }
+      ])
+      await vi.waitFor(async () => {
+        for (const member of cluster.members) {
+          expect(JSON.parse(await member.get('/monitor/metrics/freespace'))).toHaveLength(3)
+        }
+      }, wait)
+      for (let number = 0; number < count; number++) {
+        const { base } = cluster.members[number % 3] ?? cluster.member('ours')
+        expect(
+          (await call(
+            base,
+            'POST',
+            `/pins/${freshCid()}?name=${number % 10}/${number}&meta-owner=${
+              number % 4 === 0 ? 'ana' : 'bob'
+            }&replication=2`
+          )).status
+        ).toBe(200)
+      }
+      await vi.waitFor(async () => {
+        for (const member of cluster.members) {
+          expect(await pinnedAt(member), member.name).toHaveLength(count)
+          expect(
+            linesOf(await member.get('/pins?filter=pinned')).flatMap(({ peer_map: peers }) => Object.keys(peers)),
+            member.name
+          ).toHaveLength(2 * count)
+        }
+      }, wait)
+      return async () => {
+        await cluster.close()
+      }
+    })
+
+    test('pages and filters of ours are what the whole listing says', async () => {
+      const { get } = cluster.member('ours')
+      const whole = linesOf(await get('/pins'))
+      // Two are asked for, of more there is a listing.
+      for (const limit of [2, 50]) {
+        const pages: string[] = []
+        for (
+          let page = linesOf(await get(`/pins?limit=${limit}`));
+          page.length > 0;
+          page = linesOf(await get(`/pins?limit=${limit}&after=${page.at(-1)?.cid}`))
+        ) pages.push(...page.map(said))
+        expect(pages).toEqual(whole.map(said))
+      }
+      expect(linesOf(await get('/pins?name=3/3')).map(said)).toEqual(
+        whole.filter(({ name }) => name === '3/3').map(said)
+      )
+      expect(
+        linesOf(await get('/pins?filter=pinned&owner=ana&name-prefix=2/')).map((
+          { cid, peer_map: peers }
+        ) => [cid, Object.keys(peers).length])
+      ).toEqual(
+        whole.filter(({ name }) => /^2\/\d*[02468]$/.test(name) && Number(name.slice(2)) % 4 === 0).map((
+          { cid }
+        ) => [cid, 2])
+      )
+    })
+
+    test('our ctl prints the same of a Go peer as of ours, and never more than was asked for', async () => {
+      for (const command of ['pin ls', 'status']) {
+        for (const flags of [
+          '--name 3/3',
+          '--name-prefix 2/ --limit 100',
+          '--owner ana --limit 7',
+          '--metadata owner=nobody',
+          '--limit 5'
+        ]) {
+          const [go, ours] = await Promise.all(['go', 'ours'].map(async (name) => {
+            const { code, stdout, stderr } = await run('ipfs-cluster-ctl', [
+              '--enc',
+              'json',
+              '--host',
+              cluster.member(name).host,
+              ...command.split(' '),
+              ...flags.split(' ')
+            ])
+            return {
+              code,
+              stderr,
+              names: Array.from(stdout.toString().matchAll(/^ {4}"name": "(.*)"/gm), ([, found]) => found)
+            }
+          }))
+          expect({ ...go, names: go?.names.toSorted() }, `${command} ${flags}`).toEqual({
+            ...ours,
+            names: ours?.names.toSorted()
+          })
+          expect(ours?.code).toBe(0)
+        }
+      }
+    })
+  }
+)

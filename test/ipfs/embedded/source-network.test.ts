@@ -1,0 +1,53 @@
+import { multiaddr } from '@multiformats/multiaddr'
+import { expect, it } from 'vitest'
+import { silentLogger } from '../../../src/component.ts'
+import { SourceNetwork } from '../../../src/ipfs/embedded/source-network.ts'
+import { ManualClock, testCid, testPeer } from '../../contract/values.ts'
+
+it('dials again in time although the clock is put back', async () => {
+  const clock = new ManualClock()
+  let dials = 0
+  const network = new SourceNetwork(
+    {
+      id: testPeer(1),
+      logger: silentLogger,
+      clock,
+      isDialable: () => true,
+      open: async () => ({
+        addresses: () => [],
+        peers: () => [],
+        stop: async () => {},
+        dial: async () => {
+          dials++
+          throw new Error('connection refused')
+        },
+        get: async (_cid, { signal }) => {
+          await clock.sleep(Infinity, { signal })
+          return new Uint8Array()
+        }
+      })
+    },
+    { sources: () => [multiaddr(`/ip4/127.0.0.1/tcp/4001/p2p/${testPeer(2)}`)] }
+  )
+  const stop = new AbortController()
+  const fetching = network.fetch(testCid(1), { origins: [], signal: stop.signal })
+  await clock.advance(10_000)
+  expect(dials).toBe(1)
+  const { now } = clock
+  clock.now = () => now() - 3_600_000
+  await clock.advance(30_000)
+  expect(dials).toBe(2)
+  stop.abort(new Error('enough'))
+  await expect(fetching).rejects.toThrow('enough')
+  await network.stop()
+})
+
+it('who leaves does not wait for a node that never starts', async () => {
+  const network = new SourceNetwork(
+    { id: testPeer(1), logger: silentLogger, isDialable: () => true, open: async () => await new Promise(() => {}) },
+    { open: true }
+  )
+  await expect(network.fetch(testCid(1), { origins: [], signal: AbortSignal.timeout(20) })).rejects.toMatchObject({
+    name: 'TimeoutError'
+  })
+})

@@ -1,0 +1,74 @@
+import { multiaddr } from '@multiformats/multiaddr'
+import { expect, it } from 'vitest'
+import { silentLogger } from '../../../src/component.ts'
+import { kuboLogin } from '../../../src/ipfs/kubo/auth.ts'
+import type { KuboRequest } from '../../../src/ipfs/kubo/http.ts'
+import { KuboConnector } from '../../../src/ipfs/kubo/kubo.ts'
+
+it.each([
+  // As ConvertAuthSecret of kubo's config package has them.
+  ['bearer:secret-token', 'Bearer secret-token'],
+  ['secret-token', 'Bearer secret-token'],
+  ['bearer:a:b', 'Bearer a:b'],
+  ['basic:user:pass', 'Basic dXNlcjpwYXNz'],
+  ['basic:dXNlcjpwYXNz', 'Basic dXNlcjpwYXNz'],
+  ['basic:ü:p:q', 'Basic w7w6cDpx'],
+  ['', undefined],
+  ['digest:x', undefined],
+  ['basic:', undefined],
+  ['bearer:two words', undefined],
+  ['a\nb', undefined],
+  ['bearer:\u00fc', undefined]
+])('the secret %j is the header %j', (secret, header) => {
+  expect(kuboLogin(secret)).toBe(header)
+})
+
+const refusing = async (
+  authorization?: string
+): Promise<{ readonly text: string, readonly sent: ReadonlyArray<KuboRequest['authorization']> }> => {
+  const sent: Array<KuboRequest['authorization']> = []
+  const kubo = new KuboConnector(
+    multiaddr('/ip4/127.0.0.1/tcp/5001'),
+    { logger: silentLogger },
+    {
+      authorization,
+      post: async (_url, request) => {
+        sent.push(request.authorization)
+        return {
+          status: 403,
+          body: (async function* () {
+            yield new TextEncoder().encode('Kubo RPC Access Denied.')
+          })()
+        }
+      }
+    }
+  )
+  return {
+    text: await kubo.id().then(
+      () => '',
+      (error: unknown) => error instanceof Error ? `${error.stack} ${JSON.stringify(error)}` : ''
+    ),
+    sent
+  }
+}
+
+it('a refusal names the key that helps, and never the secret', async () => {
+  const without = await refusing()
+  expect(without.text).toContain(
+    'Kubo RPC Access Denied. Set ipfs_connector.ipfshttp.node_authorization to a login of its API.Authorizations'
+  )
+  expect(without.sent).toEqual([undefined])
+  const wrong = await refusing('basic:ana:topsecret')
+  expect(wrong.text).toContain('The login in ipfs_connector.ipfshttp.node_authorization is not one of them')
+  expect(wrong.sent).toEqual(['Basic YW5hOnRvcHNlY3JldA=='])
+  expect(wrong.text).not.toMatch(/topsecret|YW5hOnRvcHNlY3JldA/)
+  await expect(refusing('digest:topsecret')).rejects.toThrow(
+    /^ipfs_connector\.ipfshttp\.node_authorization: must be (?!.*topsecret)/
+  )
+})
+
+it('a Unix socket needs a way to it', () => {
+  expect(() => new KuboConnector(multiaddr('/unix/%2Frun%2Fkubo.sock'), { logger: silentLogger })).toThrow(
+    'ipfs_connector.ipfshttp.node_multiaddress: `fetch` reaches no Unix sockets'
+  )
+})

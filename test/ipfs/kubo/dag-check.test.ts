@@ -1,0 +1,51 @@
+import { multiaddr } from '@multiformats/multiaddr'
+import { expect, it } from 'vitest'
+import { silentLogger } from '../../../src/component.ts'
+import { KuboConnector } from '../../../src/ipfs/kubo/kubo.ts'
+import { pinWith } from '../../../src/pin/pin.ts'
+import { testCid } from '../../contract/values.ts'
+
+const line = (size: number, last = false): string =>
+  `${
+    JSON.stringify({
+      ...last ? { UniqueBlocks: 2, Ratio: 1 } : {},
+      TotalSize: size,
+      DagStats: [{ Cid: testCid(1).toString(), Size: size, NumBlocks: 2 }]
+    })
+  }\n`
+
+it.each([
+  ['has all of it', [line(10), line(30), line(30, true)], '', true],
+  ['breaks off with a reason', [line(10)], 'error traversing DAG: ipld: could not find QmX', false],
+  // `fetch` sees no trailers.
+  ['breaks off without one', [line(10)], '', false],
+  ['answers nothing', [], '', false]
+])('a kubo that %s', async (_what, lines, streamError, isWhole) => {
+  const asked: string[] = []
+  const kubo = new KuboConnector(
+    multiaddr('/ip4/127.0.0.1/tcp/5001'),
+    { logger: silentLogger },
+    {
+      post: async (url) => {
+        asked.push(url)
+        return {
+          status: 200,
+          body: (async function* () {
+            for (const text of lines) yield new TextEncoder().encode(text)
+          })(),
+          streamError: () => streamError
+        }
+      }
+    }
+  )
+  let bytes = 0
+  expect(
+    await kubo.isWhole(pinWith(testCid(1)), {
+      onBytes: (more) => {
+        bytes += more
+      }
+    })
+  ).toBe(isWhole)
+  expect(bytes).toBe(lines.length === 0 ? 0 : lines.length === 1 ? 10 : 30)
+  expect(asked).toEqual([expect.stringContaining('offline=true')])
+})

@@ -1,0 +1,92 @@
+import { describe, expect, it } from 'vitest'
+import { withinDisk } from '../../../src/ipfs/disk-room.ts'
+import type { FreeAt } from '../../../src/ipfs/kubo/disk.ts'
+import { kuboDiskFree } from '../../../src/ipfs/kubo/disk.ts'
+
+const gigabyte = 10n ** 9n
+
+describe('a limit within the disk', () => {
+  it('is what fits, where that is less than is allowed', () => {
+    expect(withinDisk({ repoSize: 3n * gigabyte, storageMax: 10n * gigabyte }, 2n * gigabyte)).toEqual({
+      repoSize: 3n * gigabyte,
+      storageMax: 5n * gigabyte
+    })
+    expect(withinDisk({ repoSize: 3n * gigabyte, storageMax: 10n * gigabyte }, 900n * gigabyte)).toEqual({
+      repoSize: 3n * gigabyte,
+      storageMax: 10n * gigabyte
+    })
+  })
+
+  it('leaves nothing where no block fits', () => {
+    expect(withinDisk({ repoSize: 5n, storageMax: gigabyte }, 1_000_000n)).toEqual({ repoSize: 5n, storageMax: 5n })
+  })
+  it('stays as it is where nobody knows the disk', () => {
+    expect(withinDisk({ repoSize: 5n, storageMax: gigabyte }, undefined)).toEqual({
+      repoSize: 5n,
+      storageMax: gigabyte
+    })
+  })
+})
+
+describe('the disk of a kubo', () => {
+  const flatfs = (path: string): unknown => ({
+    mounts: [{ mountpoint: '/blocks', path, type: 'flatfs' }, { mountpoint: '/', path: 'datastore', type: 'levelds' }],
+    type: 'mount'
+  })
+  const system = (free: number, available: number, repo = ''): unknown => ({
+    diskinfo: { free_space: free, total_space: available, fstype: '61267' },
+    environment: { IPFS_PATH: repo }
+  })
+  const ask = async (
+    sys: unknown,
+    spec: unknown,
+    freeAt: FreeAt = async () => undefined
+  ): Promise<bigint | undefined> =>
+    await kuboDiskFree(async (path) => path === 'diag/sys' ? sys : { Key: 'Datastore.Spec', Value: spec }, freeAt)
+
+  it('is told without what the system keeps for root', async () => {
+    expect(await ask(system(60e9, 8e9), flatfs('blocks'))).toBe(8n * gigabyte)
+    expect(await ask(system(60e9, 500e9), flatfs('blocks'))).toBe(60n * gigabyte)
+  })
+
+  it('is unknown where the blocks are not in the repository', async () => {
+    expect(await ask(system(8e9, 8e9), flatfs('/mnt/large/blocks'))).toBeUndefined()
+    expect(
+      await ask(system(8e9, 8e9), {
+        mounts: [{ mountpoint: '/blocks', type: 's3ds', bucket: 'blocks' }, { mountpoint: '/', path: 'datastore' }]
+      })
+    ).toBeUndefined()
+  })
+
+  it('is found in stores that stand inside others', async () => {
+    expect(await ask(system(8e9, 8e9), { type: 'measure', child: { type: 'pebbleds', path: 'pebbleds' } })).toBe(
+      8n * gigabyte
+    )
+  })
+
+  it('is that of the blocks themselves where kubo is on this machine', async () => {
+    const disks: Readonly<Record<string, bigint>> = {
+      '/data': 8n * gigabyte,
+      '/data/blocks': 900n * gigabyte,
+      '/mnt/large/blocks': 700n * gigabyte
+    }
+    const freeAt: FreeAt = async (folder) => disks[folder]
+    expect(await ask(system(8e9, 8e9, '/data'), flatfs('blocks'), freeAt)).toBe(900n * gigabyte)
+    expect(await ask(system(8e9, 8e9, '/data'), flatfs('/mnt/large/blocks'), freeAt)).toBe(700n * gigabyte)
+  })
+
+  it('is not that of a folder of this machine that only has the same name', async () => {
+    expect(await ask(system(8e9, 8e9, '/data'), flatfs('blocks'), async () => 900n * gigabyte)).toBe(8n * gigabyte)
+  })
+
+  it('is unknown where kubo does not tell', async () => {
+    const refusing = async (): Promise<never> => {
+      throw new Error('this operation is not supported on your platform')
+    }
+    expect(await kuboDiskFree(refusing, async () => 5n)).toBeUndefined()
+    for (const answer of [null, 'x', {}, { diskinfo: { free_space: -1 } }]) {
+      expect(await ask(answer, flatfs('blocks'))).toBeUndefined()
+    }
+    expect(await ask(system(8e9, 8e9), null)).toBeUndefined()
+  })
+})

@@ -1,0 +1,240 @@
+/** Pins before a kubo that treats them as the real one does: what is pinned stays pinned, whoever leaves and whatever fails. */
+import { multiaddr } from '@multiformats/multiaddr'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import type { Clock } from '../../../src/component.ts'
+import { silentLogger } from '../../../src/component.ts'
+import type { KuboPost } from '../../../src/ipfs/kubo/http.ts'
+import type { KuboOptions } from '../../../src/ipfs/kubo/kubo.ts'
+import { KuboConnector } from '../../../src/ipfs/kubo/kubo.ts'
+import { newMeasures } from '../../../src/observations/measures.ts'
+import { pinWith } from '../../../src/pin/pin.ts'
+import { statelessTracker } from '../../../src/tracker/stateless.ts'
+import { TestPinset } from '../../contract/tracker.ts'
+import { ManualClock, testCid, testPeer } from '../../contract/values.ts'
+import type { KuboAnswer, Walk } from '../../kubo/pins.ts'
+import { answerOf, KuboPins, refusal } from '../../kubo/pins.ts'
+
+const node = multiaddr('/ip4/127.0.0.1/tcp/5001')
+const utf8 = new TextEncoder()
+const [one, two, three] = [testCid(1), testCid(2), testCid(3)]
+
+/** Rejects when the client leaves. */
+const never: Walk = async (signal) => {
+  const { promise, reject } = Promise.withResolvers<never>()
+  signal.addEventListener('abort', () => {
+    reject(new Error('context canceled'))
+  }, { once: true })
+  await promise
+}
+
+/** `answer`: what the stand-in says to a call instead of doing it. */
+function setup (
+  { answer, clock, ...options }: KuboOptions & {
+    readonly answer?: (call: string) => KuboAnswer | undefined,
+    readonly clock?: Clock
+  } = {}
+) {
+  const state: { walk: Walk } = { walk: async () => {} }
+  const kubo = new KuboPins(async (signal) => {
+    await state.walk(signal)
+  })
+  const asked: string[] = []
+  const post: KuboPost = async (url, { signal }) => {
+    const { pathname, searchParams } = new URL(url)
+    const call = pathname.replace('/api/v0/', '')
+    asked.push(
+      `${call} ${
+        searchParams.getAll('arg').map((cid) => [one, two, three].findIndex((each) => each.toString() === cid) + 1)
+          .join(' ')
+      }`
+    )
+    const left = Promise.withResolvers<never>()
+    signal.addEventListener('abort', () => {
+      left.reject(signal.reason as Error)
+    }, { once: true })
+    const { status, lines } =
+      await Promise.race([left.promise, answer?.(call) ?? kubo.answer(call, searchParams, signal)])
+        ?? refusal(`no ${call}`)
+    return {
+      status,
+      body: (async function* () {
+        for (const line of lines) yield utf8.encode(line)
+      })()
+    }
+  }
+  const measures = newMeasures()
+  return {
+    state,
+    kubo,
+    asked,
+    measures,
+    connector: new KuboConnector(node, { logger: silentLogger, measures, clock }, { post, ...options })
+  }
+}
+
+it('leaves alone what kubo has pinned, by itself or with others', async () => {
+  const { state, kubo, asked, connector } = setup({ pinTimeout: 50 })
+  await connector.pin(pinWith(one))
+  await connector.pin(pinWith(two, { mode: 'direct' }))
+  state.walk = never
+  asked.length = 0
+  await connector.pin(pinWith(one, { name: 'another' }))
+  await connector.pin(pinWith(two, { mode: 'direct' }))
+  await connector.pinLocal([one])
+  expect(asked).toEqual(['pin/ls 1', 'pin/ls 2', 'pin/ls 1'])
+  expect([kubo.has(one.toString()), kubo.has(two.toString())]).toEqual([true, true])
+})
+
+it('keeps all pins when many get another name at once, and one of them is large', async () => {
+  const { state, kubo, connector } = setup({ pinTimeout: 50 })
+  const [pinset, clock] = [new TestPinset(), new ManualClock()]
+  const tracker = statelessTracker({
+    peerId: testPeer(1),
+    pinset,
+    connector,
+    clock,
+    identity: () => ({ peerName: 'one', ipfsAddresses: [] })
+  })
+  onTestFinished(() => tracker.stop())
+  const trackAll = async (name: string): Promise<void> => {
+    for (let number = 1; number <= 200; number++) {
+      tracker.track(
+        pinset.put({
+          ...pinWith(testCid(number), { name, replicationFactorMin: -1, replicationFactorMax: -1 }),
+          timestamp: clock.now()
+        })
+      )
+    }
+    await vi.waitFor(() => {
+      expect(tracker.counts()).toEqual({ pinQueued: 0, pinning: 0, pinError: 0 })
+    }, 10_000)
+  }
+  await tracker.start()
+  await trackAll('before')
+  expect(kubo.size).toBe(200)
+  state.walk = never
+  await trackAll('after')
+  expect(kubo.size).toBe(200)
+})
+
+it('makes a direct pin recursive, and no recursive pin direct', async () => {
+  const { kubo, connector } = setup()
+  await connector.pin(pinWith(one, { mode: 'direct' }))
+  await connector.pin(pinWith(one))
+  expect(await connector.pinStatus(pinWith(one))).toBe('recursive')
+  await expect(connector.pin(pinWith(one, { mode: 'direct' }))).rejects.toThrow('already pinned recursively')
+  expect(kubo.size).toBe(1)
+})
+
+it('sends nothing to be pinned where the question fails', async () => {
+  let trouble: KuboAnswer = refusal('datastore closed')
+  const { asked, connector } = setup({ answer: (call) => call === 'pin/ls' ? trouble : undefined })
+  for (trouble of [refusal('datastore closed'), { status: 200, lines: [] }]) {
+    await expect(connector.pin(pinWith(one))).rejects.toThrow()
+    await expect(connector.pinLocal([one, two])).rejects.toThrow()
+  }
+  expect(asked.filter((path) => !path.startsWith('pin/ls'))).toEqual([])
+})
+
+it('asks about the next pins while kubo is at the first', async () => {
+  const { state, asked, connector } = setup()
+  const pinset = new TestPinset()
+  const tracker = statelessTracker({
+    peerId: testPeer(1),
+    pinset,
+    connector,
+    identity: () => ({ peerName: 'one', ipfsAddresses: [] })
+  })
+  onTestFinished(() => tracker.stop())
+  state.walk = never
+  for (let number = 1; number <= 10; number++) {
+    tracker.track(pinset.put(pinWith(testCid(number), { replicationFactorMin: -1, replicationFactorMax: -1 })))
+  }
+  await tracker.start()
+  await vi.waitFor(() => {
+    expect(asked.filter((call) => call.startsWith('pin/ls'))).toHaveLength(10)
+  }, 10_000)
+  expect(tracker.counts().pinning).toBe(10)
+})
+
+it('asks for several together where kubo had all before, and believes only that it has all of them', async () => {
+  const { asked, measures, connector } = setup()
+  await connector.pinLocal([one, two])
+  await connector.pinLocal([one, two])
+  asked.length = 0
+  await connector.pinLocal([one, two])
+  expect(asked).toEqual(['pin/ls 1 2'])
+  await connector.pinLocal([one, three, two])
+  expect(asked.slice(1)).toEqual(['pin/ls 1 3 2', 'pin/ls 1', 'pin/ls 3', 'pin/ls 2', 'pin/add 3'])
+  expect(measures).toMatchObject({ ipfsPins: 3, pinRequests: 3 })
+})
+
+it('counts each pin once, also those of a call that failed in its middle', async () => {
+  const { state, measures, connector } = setup()
+  await connector.pinLocal([one])
+  let walks = 0
+  state.walk = async () => {
+    if (++walks === 2) throw new Error('block was not found locally')
+  }
+  await expect(connector.pinLocal([one, two, three])).rejects.toThrow('block was not found locally')
+  for (const cid of [one, two, three]) await connector.pin(pinWith(cid))
+  expect(measures).toMatchObject({ ipfsPins: 3, pinRequests: 3, pinErrors: 0 })
+  for (const cid of [one, two, three]) await connector.unpin(cid)
+  expect(measures.ipfsPins).toBe(0)
+})
+
+describe('an update of a pin', () => {
+  const after = pinWith(two, { pinUpdate: one })
+
+  it('pins by the difference to what is held, and leaves that', async () => {
+    const { kubo, asked, measures, connector } = setup()
+    await connector.pin(pinWith(one))
+    await connector.pin(after)
+    await connector.pin(after)
+    expect(asked).toEqual(['pin/ls 1', 'pin/add 1', 'pin/ls 2', 'pin/ls 1', 'pin/update 1 2', 'pin/ls 2'])
+    expect([kubo.size, measures.ipfsPins]).toEqual([2, 2])
+  })
+
+  it('is a pin like any other where nothing is held', async () => {
+    const { asked, connector } = setup()
+    await connector.pin(after)
+    expect(asked).toEqual(['pin/ls 2', 'pin/ls 1', 'pin/ls 2', 'pin/add 2'])
+  })
+
+  it('that somebody else pinned meanwhile is left alone', async () => {
+    const { kubo, asked, connector } = setup({
+      answer: (call) => {
+        if (call !== 'pin/update') return undefined
+        void kubo.answer('pin/add', new URLSearchParams({ arg: two.toString() }), new AbortController().signal)
+        return refusal("'to' cid was already recursively pinned")
+      }
+    })
+    await connector.pin(pinWith(one))
+    await connector.pin(after)
+    expect(asked).not.toContain('pin/add 2')
+    expect(await connector.pinStatus(after)).toBe('recursive')
+  })
+
+  it('takes as long as it takes while blocks come, and is pinned anew when none does', async () => {
+    const clock = new ManualClock()
+    let received = 1
+    const { state, asked, connector } = setup({
+      clock,
+      requestTimeout: 200,
+      answer: (call) =>
+        call === 'bitswap/stat' ? answerOf({ BlocksReceived: received, Wantlist: [{ '/': 'x' }] }) : undefined
+    })
+    await connector.pin(pinWith(one))
+    state.walk = never
+    const pinned = connector.pin(after)
+    await vi.waitFor(() => {
+      expect(asked).toContain('pin/update 1 2')
+    })
+    for (; received < 100; received++) await clock.advance(120_000)
+    expect(asked).not.toContain('pin/add 2')
+    state.walk = async () => {}
+    await clock.advance(240_000)
+    await pinned
+    expect(asked.at(-1)).toBe('pin/add 2')
+  })
+})

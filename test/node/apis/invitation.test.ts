@@ -1,0 +1,46 @@
+import { multiaddr } from '@multiformats/multiaddr'
+import { expect, it } from 'vitest'
+import { invitationByNames } from '../../../node/apis/invitation.ts'
+import { readInvitation } from '../../../node/commands/service/join/invitation-text.ts'
+import { configuredAddresses } from '../../../node/commands/service/join/join-links.ts'
+import { defaultConfig } from '../../../src/config/config.ts'
+import { testPeer } from '../../contract/values.ts'
+
+const self = testPeer(1)
+const config = defaultConfig({ peername: 'one', secret: 'ab'.repeat(32), ipfs: 'helia' })
+const [name, found] = [
+  `/dnsaddr/cluster.example/p2p/${self.toString()}`,
+  `/dns4/one.cluster.example/tcp/443/wss/p2p/${self.toString()}`
+].map((text) => multiaddr(text))
+if (name === undefined || found === undefined) throw new Error('two addresses')
+
+it('puts into join links what announced names stand for: a page cannot look them up', async () => {
+  const asked: string[] = []
+  const resolve = async (address: typeof name): Promise<readonly [typeof found]> => {
+    asked.push(address.toString())
+    return [found]
+  }
+  const announcing = { ...config, cluster: { ...config.cluster, announceMultiaddress: [name] } }
+  expect((await invitationByNames(announcing, self, [name], resolve)).addresses.map(String)).toEqual([found.toString()])
+  expect(new Set(asked)).toEqual(new Set([name.toString()]))
+  // as `invite` does while the peer is stopped
+  expect((await configuredAddresses(announcing, self, {}, resolve)).map(String)).toEqual([found.toString()])
+})
+
+it('asks for nothing where there are no names, and leaves out what is not found', async () => {
+  const refuse = async (): Promise<never> => {
+    throw new Error('no such name')
+  }
+  expect((await invitationByNames(config, self, [found], refuse)).addresses.map(String)).toEqual([found.toString()])
+  expect((await invitationByNames(config, self, [name, found], refuse)).addresses.map(String)).toEqual([
+    found.toString()
+  ])
+})
+
+it('names the address whose peer ID is cut, where addresses were typed', () => {
+  const address = `/ip4/10.0.0.1/tcp/9096/p2p/${testPeer(1).toString()}`
+  expect(readInvitation(address).addresses.map(String)).toEqual([address])
+  expect(() => readInvitation(address.slice(0, -1))).toThrow(
+    `the invitation: ${address.slice(0, -1)} does not end in a whole peer ID`
+  )
+})

@@ -1,0 +1,70 @@
+/** The same requests as in test/api, to a daemon with its embedded store, as anybody could send them who has its address and its description. */
+import fc from 'fast-check'
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { openApiOf } from '../../../src/api/openapi/document.ts'
+import { encodeJson } from '../../../src/encoding/go/json.ts'
+import { serverEndpoints } from '../../api/server-endpoints.ts'
+import type { OpenApi } from '../../contract/described-answers.ts'
+import { DescribedAnswers } from '../../contract/described-answers.ts'
+import { operationsOf, requestsTo } from '../../contract/openapi-requests.ts'
+import { multipart, upload } from '../../contract/rest-api-cases.ts'
+import type { PeerProcess } from '../../processes.ts'
+import { createPeerProcess } from '../../processes.ts'
+import { ask } from '../http/ask.ts'
+
+const secret = 'c0ffee'.repeat(10) + 'c0fe'
+const description = JSON.parse(encodeJson(openApiOf(serverEndpoints, { isSecured: false }))) as OpenApi
+
+/** The documented failures of a peer. */
+const named = [
+  /^cluster\.replication_factor_m(?:in|ax) is (?:larger than max|wrong)$/,
+  /^cluster\.replication_factor_min and max must be -1 when one of them is$/,
+  /^pin\.ExpireAt set before current time$/,
+  /^not enough peers to allocate CID\./,
+  /^cannot repin /,
+  /^crdt consensus component cannot remove peers$/,
+  /^could not dial \S+: /,
+  /^\/ip(?:fs|ld)\/[^]* was not found$/,
+  /^path: \/ipns\/[^]*: only a kubo resolves IPNS names$/
+]
+
+let peer: PeerProcess
+const roots: string[] = []
+let where: { readonly host: string, readonly port: number }
+beforeAll(async () => {
+  peer = await createPeerProcess({ name: 'described', secret, ipfs: 'helia' })
+  await peer.start()
+})
+// Content that nobody has would be looked for until the client leaves; what is unpinned is collected.
+beforeEach(async () => {
+  const body = upload(['d/a.txt', 'abc'], ['d/a/b', 'x'])
+  const answer = await fetch(`${peer.base}/add?stream-channels=false`, { method: 'POST', headers: multipart, body })
+  roots.splice(0, 4, ...(await answer.json() as Array<{ cid: string }>).map(({ cid }) => cid))
+  expect(roots).toHaveLength(4)
+  where = { host: '127.0.0.1', port: Number(new URL(peer.base).port) }
+})
+afterAll(async () => {
+  await peer.stop()
+  await peer.remove()
+})
+
+describe('requests of the description, to a daemon', () => {
+  test('it describes itself as here', async () => {
+    expect(await (await fetch(`${peer.base}/openapi.json`)).json()).toEqual(description)
+  })
+
+  const described = new DescribedAnswers(description)
+  test.each(operationsOf(description))('%s %s', async (template, method, operation) => {
+    await fc.assert(
+      fc.asyncProperty(requestsTo(template, method, operation, fc.constantFrom(...roots)), async (question) => {
+        const answer = await ask(where, false, question)
+        expect(described.wrong(question.method, question.path, answer), answer.text.slice(0, 300)).toBeUndefined()
+        if (answer.status >= 500) {
+          expect(named.some((text) => text.test((JSON.parse(answer.text) as { message: string }).message)), answer.text)
+            .toBe(true)
+        }
+      }),
+      { numRuns: 40 }
+    )
+  })
+})

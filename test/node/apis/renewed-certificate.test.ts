@@ -1,0 +1,64 @@
+/** An API over TLS whose certificate is renewed while it runs: certificates last for weeks, peers run for months. */
+import { multiaddr } from '@multiformats/multiaddr'
+import { once } from 'node:events'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { connect } from 'node:tls'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { openHttpApi } from '../../../node/apis/http-api.ts'
+import { folderAt } from '../../../node/folder/folder.ts'
+import { createApi } from '../../../src/api/api.ts'
+import { silentLogger } from '../../../src/component.ts'
+import { defaultConfig } from '../../../src/config/config.ts'
+import { MemoryCluster } from '../../api/memory-cluster.ts'
+import { certificate } from '../http/certificate.ts'
+
+test('who connects is shown the new one, once its key is there, too', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-renewed-'))
+  onTestFinished(async () => {
+    await rm(folder, { recursive: true, force: true })
+  })
+  const write = async (name: 'cert' | 'key', text: string): Promise<void> => {
+    await writeFile(join(folder, `${name}.pem`), text)
+  }
+  const [old, renewed] = [certificate(), certificate()]
+  await write('cert', old.cert)
+  await write('key', old.key)
+  const { restapi } = defaultConfig({ peername: 'a', secret: '', ipfs: 'helia' }).api
+  if (restapi === undefined) throw new Error('no section')
+  const config = {
+    ...restapi,
+    sslCertFile: 'cert.pem',
+    sslKeyFile: 'key.pem',
+    httpListenMultiaddress: [multiaddr('/ip4/127.0.0.1/tcp/0')]
+  }
+  const server = await openHttpApi('restapi', config, {
+    folder: folderAt(folder),
+    logger: silentLogger,
+    credentials: () => ({})
+  }, (options) => createApi(new MemoryCluster(), options))
+  await server.start()
+  onTestFinished(async () => {
+    await server.stop()
+  })
+
+  const shown = async (): Promise<string> => {
+    const socket = connect({
+      port: Number(server.addresses()[0]?.split('/')[4]),
+      host: '127.0.0.1',
+      rejectUnauthorized: false
+    })
+    await once(socket, 'secureConnect')
+    const { fingerprint256 } = socket.getPeerCertificate()
+    socket.destroy()
+    return fingerprint256
+  }
+  const first = await shown()
+  await write('cert', renewed.cert)
+  for (let count = 0; count < 5; count++) expect(await shown()).toBe(first)
+  await write('key', renewed.key)
+  await vi.waitFor(async () => {
+    expect(await shown()).not.toBe(first)
+  })
+})

@@ -1,0 +1,86 @@
+/** Completion as the shells do it; what is not installed here is left out by name. */
+import { spawnSync } from 'node:child_process'
+import { existsSync } from 'node:fs'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { delimiter, join } from 'node:path'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { run } from '../../processes.ts'
+
+const programs = ['ipfs-cluster-ctl', 'ipfs-cluster-service'] as const
+const shells = ['bash', 'zsh', 'fish'] as const
+const isThere = (name: string): boolean =>
+  (process.env['PATH'] ?? '').split(delimiter).some((path) => existsSync(join(path, name)))
+let folder = ''
+
+beforeAll(async () => {
+  folder = await mkdtemp(join(tmpdir(), 'pinswarm-completion-'))
+  for (const program of programs) {
+    for (const shell of shells) {
+      const { code, stdout, stderr } = await run(program, ['completion', shell])
+      expect([code, stderr], `${program} ${shell}`).toEqual([0, ''])
+      await writeFile(join(folder, `${program}.${shell}`), stdout)
+    }
+  }
+})
+afterAll(async () => {
+  await rm(folder, { recursive: true, force: true })
+})
+
+/** What is offered for the last word. */
+const cases: ReadonlyArray<readonly [words: readonly string[], offered: readonly string[]]> = [
+  [['ipfs-cluster-ctl', 'pi'], ['pin']],
+  [['ipfs-cluster-ctl', 'pin', ''], ['add', 'import', 'ls', 'rm', 'update']],
+  [['ipfs-cluster-ctl', '--enc', ''], ['json', 'text']],
+  [['ipfs-cluster-ctl', '--host', '/ip4/127.0.0.1/tcp/9094', '--enc', 'json', 'health', 'm'], ['metrics']],
+  // `status` is the value of a flag here, not the command
+  [['ipfs-cluster-ctl', 'pin', 'add', '--name', 'status', '--wait-'], ['--wait-limit', '--wait-timeout']],
+  [['ipfs-cluster-ctl', 'pin', 'ls', '--fil'], ['--filter']],
+  [['ipfs-cluster-service', 'state', 'crdt', 'm'], ['mark-clean', 'mark-dirty']],
+  [['ipfs-cluster-service', 'init', '--ipfs', ''], ['helia', 'kubo']],
+  [['ipfs-cluster-service', 'daemon', '--bo'], ['--bootstrap']]
+]
+
+const output = (shell: string, args: readonly string[]): readonly string[] => {
+  const { stdout, stderr } = spawnSync(shell, args, { encoding: 'utf8', cwd: folder })
+  expect(stderr).toBe('')
+  return stdout.split('\n').map((line) => line.split('\t')[0] ?? '').filter((line) => line !== '').toSorted()
+}
+
+test.skipIf(!isThere('bash'))('bash completes commands, options and values', () => {
+  const script =
+    'source "$1.bash"; f=_${1//-/_}; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); $f; printf "%s\\n" "${COMPREPLY[@]}"'
+  for (const [words, offered] of cases) {
+    expect(output('bash', ['--norc', '-c', script, 'bash', ...words]), words.join(' ')).toEqual(offered)
+  }
+  expect(output('bash', ['--norc', '-c', script, 'bash', 'ipfs-cluster-ctl', '--enc', '=', 'j'])).toEqual(['json'])
+})
+
+test.skipIf(!isThere('fish'))('fish completes commands, options and values', () => {
+  for (const [words, offered] of cases) {
+    expect(
+      output('fish', ['--no-config', '-c', `source ${words[0] ?? ''}.fish; complete -C '${words.join(' ')}'`]),
+      words.join(' ')
+    ).toEqual(offered)
+  }
+})
+
+test.skipIf(!isThere('zsh'))('zsh takes the scripts', () => {
+  for (const program of programs) expect(output('zsh', ['-f', '-n', `${program}.zsh`])).toEqual([])
+})
+
+test('every command is offered, and a shell that is unknown is refused', async () => {
+  const listed = (await run('ipfs-cluster-ctl', ['commands'])).stdout.toString().trim().split('\n').map((line) =>
+    line.slice('ipfs-cluster-ctl '.length)
+  ).filter((name) => name !== 'commands' && name !== 'help')
+  const { stdout } = await run('ipfs-cluster-ctl', ['completion', 'bash'])
+  for (const name of listed) expect(stdout.toString()).toContain(`'${name}')`)
+  for (const program of programs) {
+    const refused = await run(program, ['completion', 'nu'])
+    expect([refused.code, refused.stdout.toString(), refused.stderr]).toEqual([
+      1,
+      '',
+      expect.stringContaining('completion is there for bash, zsh, fish') as string
+    ])
+  }
+})

@@ -1,0 +1,193 @@
+/** `ipfs-cluster-ctl add`: what is given is added whole, or refused by its name before anything is sent. */
+import { execFileSync } from 'node:child_process'
+import { appendFileSync, rmSync } from 'node:fs'
+import { link, mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { beforeEach, describe, expect, test } from 'vitest'
+import { runCtl } from '../../../../node/commands/ctl/program.ts'
+import { entriesAt } from '../../../../node/commands/ctl/upload-files.ts'
+import { createHttpServer } from '../../../../node/http/server.ts'
+import { createApi } from '../../../../src/api/api.ts'
+import type { Peer } from '../../../../src/cluster/peer.ts'
+import { silentLogger } from '../../../../src/component.ts'
+import { runningCluster } from '../../../cluster/test-cluster.ts'
+import { collect } from '../../../contract/values.ts'
+
+let folder = ''
+let host = ''
+let peer: Peer
+/** Called when an upload begins to arrive. */
+let onUpload = (): void => {}
+
+beforeEach(async () => {
+  folder = await mkdtemp(join(tmpdir(), 'pinswarm-add-'))
+  peer = (await runningCluster(1)).at(0).peer
+  onUpload = () => {}
+  const api = createApi(peer)
+  const server = createHttpServer(
+    {
+      api: {
+        close: () => {},
+        fetch: async (request) => {
+          onUpload()
+          return await api.fetch(request)
+        }
+      },
+      logger: silentLogger
+    },
+    { listen: ['/ip4/127.0.0.1/tcp/0'], accessLog: () => {}, stopTimeout: 100 }
+  )
+  await server.start()
+  host = server.addresses()[0] ?? ''
+  return async () => {
+    await server.stop()
+    await rm(folder, { recursive: true, force: true })
+  }
+})
+
+interface Ended {
+  readonly code: number
+  readonly out: string
+  readonly error: string
+}
+
+async function add (...args: readonly string[]): Promise<Ended> {
+  let [out, error] = ['', '']
+  const code = await runCtl(['--host', host, 'add', ...args], {
+    environment: {},
+    out: (text) => {
+      out += text
+    },
+    write: async (bytes) => {
+      out += Buffer.from(bytes).toString()
+    },
+    tell: (text) => {
+      error += text
+    },
+    onSignal: () => () => {},
+    exitNow: (exit) => {
+      throw new Error(`exit ${exit}`)
+    }
+  })
+  return { code, out, error }
+}
+
+/** Writes files, and gives their paths. */
+async function files (contents: Readonly<Record<string, string>>): Promise<readonly string[]> {
+  return await Promise.all(
+    Object.entries(contents).map(async ([name, content]) => {
+      const path = join(folder, name)
+      await mkdir(join(path, '..'), { recursive: true })
+      await writeFile(path, content)
+      return path
+    })
+  )
+}
+
+describe('things of one name', () => {
+  test('are refused before anything is sent, both named', async () => {
+    const paths = await files({ 'a/x.txt': 'one', 'b/x.txt': 'two', 'a/d/1': '1', 'b/d/2': '2' })
+    onUpload = () => {
+      throw new Error('it was sent')
+    }
+    const [one = '', other = ''] = paths
+    const folders = [join(folder, 'a/d'), join(folder, 'b/d')] as const
+    for (const [first, second] of [[one, other], folders, [one, 'http://127.0.0.1:1/x.txt']] as const) {
+      const { code, error } = await add('-r', first, second)
+      expect([code, error]).toEqual([1, expect.stringContaining(`${first} and ${second} are both named `)])
+    }
+  })
+
+  test('that are the same are added once', async () => {
+    const [one = '', copy = '', linked = ''] = await files({ 'a/x.txt': 'same', 'b/x.txt': 'same' })
+    expect(linked).toBe('')
+    await mkdir(join(folder, 'c'))
+    await link(one, join(folder, 'c/x.txt'))
+    const { code, out } = await add(one, one, copy, join(folder, 'c/x.txt'), `${folder}/a/../a/x.txt`)
+    expect([code, out.trim().split('\n').length]).toEqual([0, 2])
+    expect(await collect(peer.pins())).toHaveLength(1)
+  })
+})
+
+test.runIf(process.platform === 'linux')(
+  'names that are no UTF-8 are added with their bytes, below a folder and by themselves',
+  async () => {
+    execFileSync('sh', [
+      '-c',
+      'echo x > "$1/$(printf \'Z\\374rich.txt\')"; mkdir "$1/$(printf \'d\\344\')"; ln -s "$(printf \'Z\\374rich.txt\')" "$1/link"',
+      'sh',
+      folder
+    ])
+    // As `ipfs add` has it.
+    expect(await add('-r', folder)).toMatchObject({
+      code: 0,
+      out: expect.stringMatching(/added \w+ .*\/Z\ufffdrich\.txt\n/) as string
+    })
+    // What a shell makes of `*.txt`.
+    expect(await add(join(folder, 'Z\ufffdrich.txt'))).toMatchObject({
+      code: 0,
+      out: expect.stringMatching(/^added \w+ Z\ufffdrich\.txt\n$/) as string
+    })
+    execFileSync('sh', ['-c', 'echo y > "$1/$(printf \'Z\\344rich.txt\')"', 'sh', folder])
+    expect(await add(join(folder, 'Z\ufffdrich.txt'))).toMatchObject({
+      code: 1,
+      error: expect.stringContaining('2 files in') as string
+    })
+  }
+)
+
+describe('files that are not the same all the time', () => {
+  test('are named: what was removed, and what was changed', async () => {
+    await files({ 'd/1': 'one', 'd/2': 'two', 'd/large': 'x'.repeat(2_000_000), 'd/z': 'z' })
+    const told: string[] = []
+    const names: string[] = []
+    for await (const entry of entriesAt(join(folder, 'd'), 'd', { recursive: true, hidden: false }, (path, what) => {
+      told.push(`${path.slice(folder.length + 1)} ${what}`)
+    })) {
+      names.push(entry.path)
+      if (entry.path === 'd/1') rmSync(join(folder, 'd/2'))
+      if (entry.path !== 'd/large' || entry.kind !== 'file') continue
+      appendFileSync(join(folder, 'd/large'), 'more')
+      for await (const _ of entry.content as AsyncIterable<Uint8Array>);
+    }
+    expect(names).toEqual(['d', 'd/1', 'd/large', 'd/z'])
+    expect(told).toEqual(['d/2 removed', 'd/large changed'])
+  })
+
+  test('are named at the end, when the rest is added', async () => {
+    await files({ 'd/b': 'two', 'd/c': 'three' })
+    // More than sockets hold: the others are read after the upload began.
+    await writeFile(join(folder, 'd/a'), new Uint8Array(30_000_000))
+    await symlink('nowhere', join(folder, 'd/dangling'))
+    onUpload = () => {
+      rmSync(join(folder, 'd/b'))
+      appendFileSync(join(folder, 'd/a'), 'more')
+    }
+    const { code, out, error } = await add('-r', join(folder, 'd'))
+    expect(out.match(/ d(?:\/\w+)?\n/g)).toEqual([' d/a\n', ' d/c\n', ' d/dangling\n', ' d\n'])
+    expect([code, error]).toEqual([
+      1,
+      `error : added, but not as it was: ${folder}/d/a was changed, ${folder}/d/b was removed while it was read\n`
+    ])
+    expect(await collect(peer.pins())).toHaveLength(1)
+  })
+
+  test('who asks for a file by its name is told that it is gone', async () => {
+    expect(await add(join(folder, 'none'))).toMatchObject({
+      code: 1,
+      error: expect.stringContaining('none: no such file or directory') as string
+    })
+  })
+})
+
+test('a folder of 20,000 files', { timeout: 120_000 }, async () => {
+  await mkdir(join(folder, 'many'))
+  for (let number = 0; number < 20_000; number += 500) {
+    await Promise.all(Array.from({ length: 500 }, async (_, index) => {
+      await writeFile(join(folder, 'many', `f${number + index}`), `file ${number + index}`)
+    }))
+  }
+  const { code, out } = await add('-r', '-Q', join(folder, 'many'))
+  expect([code, out.trim().split('\n').length]).toEqual([0, 1])
+})

@@ -1,0 +1,140 @@
+/** How `ipfs-cluster-ctl` reaches an API: sockets, names, TLS, credentials, time limits. Each run is a process. */
+import { once } from 'node:events'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import type { AddressInfo } from 'node:net'
+import { createServer } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
+import { createHttpServer } from '../../../../node/http/server.ts'
+import { createApi } from '../../../../src/api/api.ts'
+import { loginWith } from '../../../../src/api/auth/auth.ts'
+import { silentLogger } from '../../../../src/component.ts'
+import { MemoryCluster } from '../../../api/memory-cluster.ts'
+import type { Output } from '../../../processes.ts'
+import { freePort, run } from '../../../processes.ts'
+import { certificate } from '../../http/certificate.ts'
+
+let folder = ''
+beforeEach(async () => {
+  folder = await mkdtemp(join(tmpdir(), 'pinswarm-hosts-'))
+})
+afterEach(async () => {
+  await rm(folder, { recursive: true, force: true })
+})
+
+const login = { ana: 'pa:ss"wörd' }
+const given = 'ana:pa:ss"wörd'
+
+async function serve (listen: string, tls?: ReturnType<typeof certificate>): Promise<string> {
+  const server = createHttpServer(
+    { api: createApi(new MemoryCluster(), { login: loginWith(login) }), logger: silentLogger },
+    { listen: [listen], accessLog: () => {}, stopTimeout: 100, ...tls === undefined ? {} : { tls } }
+  )
+  await server.start()
+  onTestFinished(async () => {
+    await server.stop()
+  })
+  return server.addresses()[0] ?? ''
+}
+const ctl = async (args: readonly string[], env: NodeJS.ProcessEnv = {}): Promise<Output> =>
+  await run('ipfs-cluster-ctl', args, { env })
+const version = '1.1.6\n'
+
+test('a Unix socket', async () => {
+  const host = await serve(`/unix/${join(folder, 'api')}`)
+  for (const address of [host, host.replace('/unix/', '/unix//')]) {
+    const { code, stdout, stderr } = await ctl(['--host', address, '-f', '--basic-auth', given, 'version'])
+    expect([code, stdout.toString(), stderr]).toEqual([0, version, ''])
+  }
+})
+
+test('hosts that are down are passed over, in order; one that answers is the last', async () => {
+  const host = await serve('/ip4/127.0.0.1/tcp/0')
+  const nobody = `/ip4/127.0.0.1/tcp/${await freePort()}`
+  const missing = `/unix/${join(folder, 'nothing')}`
+  const named = host.replace('/ip4/127.0.0.1', '/dns/localhost')
+  const found = await ctl(['--host', `${nobody},${missing}, ${named}`, '-f', 'version'], { CLUSTER_CREDENTIALS: given })
+  expect([found.code, found.stdout.toString()]).toEqual([0, version])
+  const refused = await ctl(['--host', `${host},${nobody}`, 'version'])
+  expect([refused.code, refused.stdout.toString()]).toEqual([
+    2,
+    'An error occurred:\n  Code: 401\n  Message: unauthorized: no auth provided\n'
+  ])
+  const none = await ctl(['--host', `${nobody},${missing}`, 'version'])
+  expect([none.code, none.stdout.toString()]).toEqual([
+    1,
+    expect.stringMatching(/^An error occurred:\n {2}Code: 0\n {2}Message: .*ECONNREFUSED[\s\S]*ENOENT/)
+  ])
+})
+
+test('TLS: the certificate is checked unless told not to; credentials turn it on', async () => {
+  const host = await serve('/ip4/127.0.0.1/tcp/0', certificate())
+  const strict = await ctl(['--host', host, '--https', 'version'])
+  expect([strict.code, strict.stdout.toString()]).toEqual([1, expect.stringContaining('certificate') as string])
+  for (const flags of [['--https', '--basic-auth', given], ['--basic-auth', given], ['-s', '--basic-auth', given]]) {
+    const { code, stdout } = await ctl(['--host', host, '--no-check-certificate', ...flags, 'version'])
+    expect([code, stdout.toString()], flags.join(' ')).toEqual([0, version])
+  }
+  expect((await ctl(['--host', host, '--no-check-certificate', 'version'], { CLUSTER_CREDENTIALS: given })).code).toBe(
+    0
+  )
+  // in the clear nobody answers
+  expect((await ctl(['--host', host, '-f', '--basic-auth', given, 'version'])).code).toBe(1)
+})
+
+test('TLS: a certificate for the name of the host, by somebody whom the system trusts', async () => {
+  const tls = certificate()
+  const trusted = join(folder, 'trusted.pem')
+  await writeFile(trusted, tls.cert)
+  const host = (await serve('/ip4/127.0.0.1/tcp/0', tls)).replace('/ip4/127.0.0.1', '/dns4/localhost')
+  const args = ['--host', host, '--basic-auth', given, 'version']
+  const { code, stdout } = await ctl(args, { SSL_CERT_FILE: trusted })
+  expect([code, stdout.toString()]).toEqual([0, version])
+  expect((await ctl(args)).stdout.toString()).toContain('self-signed certificate')
+})
+
+test('--debug tells what is asked and answered, and no credentials', async () => {
+  const host = await serve('/ip4/127.0.0.1/tcp/0')
+  for (const credentials of [given, 'ana:wrong']) {
+    const { stdout, stderr } = await ctl(['--debug', '--host', host, '-f', '--basic-auth', credentials, 'version'])
+    expect(stderr).toMatch(
+      /^GET: http:\/\/127\.0\.0\.1:\d+\/version\n(200\n\{"version":"1\.1\.6"\}|401\n\{"code":401,"message":"unauthorized: access denied"\})\n$/
+    )
+    for (const secret of [credentials.slice(4), Buffer.from(credentials).toString('base64')]) {
+      expect(`${stdout.toString()}${stderr}`).not.toContain(secret)
+    }
+  }
+})
+
+test('--timeout ends a request that nobody answers', async () => {
+  const silent = createServer(() => {}).listen(0, '127.0.0.1')
+  await once(silent, 'listening')
+  onTestFinished(() => {
+    silent.close()
+  })
+  const { code, stdout } = await ctl([
+    '--timeout',
+    '1',
+    '--host',
+    `/ip4/127.0.0.1/tcp/${(silent.address() as AddressInfo).port}`,
+    'id'
+  ])
+  expect([code, stdout.toString()]).toEqual([
+    1,
+    expect.stringMatching(/^An error occurred:\n {2}Code: 0\n {2}Message: .*no answer within 1 seconds/)
+  ])
+})
+
+test('asking loads neither fetch nor TLS, which would take longer than the rest', async () => {
+  const host = await serve('/ip4/127.0.0.1/tcp/0')
+  const listing = `data:text/javascript,${
+    encodeURIComponent(
+      "process.on('exit', () => { process.stderr.write(process.moduleLoadList.filter((name) => /undici|NativeModule (tls|https)$/.test(name)).join()) })"
+    )
+  }`
+  const { code, stderr } = await ctl(['--host', host, '-f', '--basic-auth', given, 'version'], {
+    NODE_OPTIONS: `--import=${listing}`
+  })
+  expect([code, stderr]).toEqual([0, ''])
+})

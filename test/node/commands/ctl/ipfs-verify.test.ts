@@ -1,0 +1,76 @@
+import { expect, it, onTestFinished } from 'vitest'
+import { runCtl } from '../../../../node/commands/ctl/program.ts'
+import { createHttpServer } from '../../../../node/http/server.ts'
+import { createApi } from '../../../../src/api/api.ts'
+import type { VerifyStep } from '../../../../src/cluster/ipfs/verify.ts'
+import { silentLogger } from '../../../../src/component.ts'
+import { MemoryCluster } from '../../../api/memory-cluster.ts'
+
+const cid = 'bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky'
+
+async function ctl (
+  args: readonly string[],
+  change: Partial<MemoryCluster> = {}
+): Promise<{ readonly code: number, readonly stdout: string, readonly stderr: string }> {
+  const server = createHttpServer(
+    { api: createApi(Object.assign(new MemoryCluster(), change)), logger: silentLogger },
+    { listen: ['/ip4/127.0.0.1/tcp/0'], accessLog: () => {}, stopTimeout: 100 }
+  )
+  await server.start()
+  onTestFinished(async () => {
+    await server.stop()
+  })
+  let [stdout, stderr] = ['', '']
+  const code = await runCtl(['--host', server.addresses()[0] ?? '', ...args], {
+    environment: {},
+    out: (text) => {
+      stdout += text
+    },
+    write: async (bytes) => {
+      stdout += new TextDecoder().decode(bytes)
+    },
+    tell: (text) => {
+      stderr += text
+    },
+    onSignal: () => () => {},
+    exitNow: () => {}
+  })
+  return { code, stdout, stderr }
+}
+
+it('lists damage, says how to mend it, and exits with 4', async () => {
+  expect(await ctl(['ipfs', 'verify'])).toEqual({
+    code: 4,
+    stdout:
+      `${cid} | lost | UNEXPECTEDLY_UNPINNED | at least 3 blocks missing\n2 of 2 pins checked, 1 damaged, 0 mended, 5 B read\n`,
+    stderr: '1 pin to mend: run it with --repair\n'
+  })
+  expect(await ctl(['ipfs', 'verify', '--repair'])).toMatchObject({
+    code: 4,
+    stdout: expect.stringContaining('| NOT MENDED: not found\n') as string,
+    stderr: '1 pin could not be mended\n'
+  })
+})
+
+it('tells programs the same', async () => {
+  const { code, stdout } = await ctl(['--enc', 'json', 'ipfs', 'verify'])
+  expect([code, JSON.parse(`[${stdout.replaceAll('}\n{', '},{')}]`)]).toEqual([4, [
+    { cid, name: 'lost', status: 'unexpectedly_unpinned', missing: 3, error: 'not found' },
+    { pins: 2, checked: 2, damaged: 1, mended: 0, bytes: 5 }
+  ]])
+})
+
+it('exits with 0 where nothing is left to mend, and with 2 where it cannot look', async () => {
+  const whole = async function* (): AsyncGenerator<VerifyStep> {
+    yield { progress: { pins: 3, checked: 3, damaged: 1, mended: 1, bytes: 0 } }
+  }
+  expect((await ctl(['ipfs', 'verify', '--full', '--repair'], { verify: whole })).code).toBe(0)
+  const failing = async function* (): AsyncGenerator<VerifyStep> {
+    yield* []
+    throw new Error('connection refused')
+  }
+  expect(await ctl(['ipfs', 'verify'], { verify: failing })).toMatchObject({
+    code: 2,
+    stdout: expect.stringContaining('connection refused') as string
+  })
+})

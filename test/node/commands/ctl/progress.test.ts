@@ -1,0 +1,96 @@
+/** Progress where a person waits: on a terminal (made by `script`, where it is there), and nowhere else. */
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { existsSync } from 'node:fs'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { delimiter, join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { expect, onTestFinished, test } from 'vitest'
+import { progressBar, waitBar } from '../../../../node/commands/ctl/progress.ts'
+import { createHttpServer } from '../../../../node/http/server.ts'
+import { createApi } from '../../../../src/api/api.ts'
+import { silentLogger } from '../../../../src/component.ts'
+import { MemoryCluster } from '../../../api/memory-cluster.ts'
+import { programPath, run } from '../../../processes.ts'
+
+const cid = 'QmT78zSuBmuS4z925WZfrqQ1qHaJ56DQaTfyMUF7F8ff5o'
+const isThere = (name: string): boolean =>
+  (process.env['PATH'] ?? '').split(delimiter).some((path) => existsSync(join(path, name)))
+
+test('bars say how far it is', () => {
+  let time = 0
+  let shown = ''
+  const write = (part: string): void => {
+    shown += part
+  }
+  const peers = (...words: string[]): { peer_map: Record<string, { status: string }> } => ({
+    peer_map: Object.fromEntries(words.map((status, index) => [`p${index}`, { status }]))
+  })
+  const wait = waitBar('pinned', 0, write, () => time)
+  wait.update(peers('pinning', 'remote', 'pin_queued'))
+  time = 2000
+  wait.update(peers('pinned', 'remote', 'pinning'))
+  wait.update(peers('pinned', 'remote', 'pinned'))
+  wait.clear()
+  expect(shown.split('\r\u001b[K')).toEqual([
+    '',
+    `[${'.'.repeat(24)}] 0 of 2 pinned, 1 pinning, 1 pin_queued, 0 s`,
+    `[${'#'.repeat(12)}${'.'.repeat(12)}] 1 of 2 pinned, 1 pinning, 2 s`,
+    `[${'#'.repeat(24)}] 2 of 2 pinned, 2 s`,
+    ''
+  ])
+  shown = ''
+  waitBar('unpinned', 5, write, () => time).update(peers('unpinned', 'pinned'))
+  expect(shown).toContain('1 of 2 unpinned, 1 pinned')
+  shown = ''
+  time = 0
+  const bar = progressBar(2000, write, () => time)
+  time = 500
+  bar.update(1000)
+  bar.clear()
+  expect(shown).toBe(`\r\u001b[K1.0 kB / 2.0 kB [${'#'.repeat(12)}${'.'.repeat(12)}] 50% 2.0 kB/s\r\u001b[K`)
+})
+
+async function prepare (): Promise<{ readonly cluster: MemoryCluster, readonly host: string, readonly file: string }> {
+  const cluster = new MemoryCluster()
+  const server = createHttpServer(
+    { api: createApi(cluster), logger: silentLogger },
+    { listen: ['/ip4/127.0.0.1/tcp/0'], accessLog: () => {}, stopTimeout: 100 }
+  )
+  await server.start()
+  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-progress-'))
+  onTestFinished(async () => {
+    await server.stop()
+    await rm(folder, { recursive: true, force: true })
+  })
+  await writeFile(join(folder, 'big'), Buffer.alloc(20_000_000))
+  cluster.statusOfPins = 'pinning'
+  let asked = 0
+  cluster.onStatus = () => {
+    if (++asked > 1) cluster.statusOfPins = 'pinned'
+  }
+  return { cluster, host: server.addresses()[0] ?? '', file: join(folder, 'big') }
+}
+
+test.skipIf(!isThere('script'))('a terminal shows them and clears them', async () => {
+  const { host } = await prepare()
+  const program = programPath('ipfs-cluster-ctl')
+  const child = spawn('script', [
+    '-qec',
+    `'${process.execPath}' '${program}' --host ${host} pin add --wait ${cid}`,
+    '/dev/null'
+  ], { stdio: ['ignore', 'pipe', 'inherit'] })
+  const [shown, [code]] = await Promise.all([text(child.stdout), once(child, 'close')])
+  expect([code, shown.replaceAll('\r\u001b[K', '<clear>')]).toEqual([
+    0,
+    expect.stringMatching(/ 0 of 2 pinned, 2 pinning, \d s[\s\S]* 2 of 2 pinned, \d s<clear>QmT78z/)
+  ])
+})
+
+test('a pipe shows none', async () => {
+  const { host, file } = await prepare()
+  const added = await run('ipfs-cluster-ctl', ['--host', host, 'add', '--wait', '-q', file])
+  expect([added.code, added.stderr]).toEqual([0, ''])
+  expect(added.stdout.toString()).toMatch(/^baf\w+\n$/)
+})

@@ -1,0 +1,179 @@
+/** Every flag of the three programs: what is wrong is named on stderr, ends with exit code 1, and asks and changes nothing. */
+import type { Command } from 'commander'
+import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import type { Flags } from '../../../node/commands/ctl/command.ts'
+import { dashed } from '../../../node/commands/ctl/command.ts'
+import { commandNames, findCommand } from '../../../node/commands/ctl/commands.ts'
+import { globalFlags } from '../../../node/commands/ctl/globals.ts'
+import { runCtl } from '../../../node/commands/ctl/program.ts'
+import type { FollowContext } from '../../../node/commands/follow/context.ts'
+import { clusterProgram, runFollow } from '../../../node/commands/follow/program.ts'
+import type { ProcessContext } from '../../../node/commands/service/program.ts'
+import { runService, serviceProgram } from '../../../node/commands/service/program.ts'
+import { runInside } from './run-inside.ts'
+
+const cid = 'bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky'
+let folder = ''
+beforeAll(async () => {
+  folder = await mkdtemp(join(tmpdir(), 'pinswarm-flags-'))
+})
+afterAll(async () => {
+  await rm(folder, { recursive: true, force: true })
+})
+
+async function refused (
+  program: Parameters<typeof runInside>[0],
+  args: readonly string[],
+  text: string
+): Promise<void> {
+  const { code, stdout, stderr } = await runInside(program, args, { env: { IPFS_CLUSTER_PATH: join(folder, 'peer') } })
+  expect([args.join(' '), code, stdout, stderr]).toEqual([args.join(' '), 1, '', expect.stringContaining(text)])
+}
+
+describe('ipfs-cluster-ctl', () => {
+  // Nobody listens there: a request would be told on stdout.
+  const ctl = async (args: readonly string[], text: string): Promise<void> => {
+    await refused(runCtl, ['--host', '/ip4/127.0.0.1/tcp/1', ...args], text)
+  }
+
+  const check = async (words: readonly string[], flags: Flags, rest: readonly string[]): Promise<void> => {
+    for (const [key, flag] of Object.entries(flags)) {
+      const name = dashed(key)
+      if (flag.value === undefined) {
+        await ctl([...words, `--${name}=maybe`, ...rest], `invalid boolean value "maybe" for -${name}`)
+      } else await ctl([...words, `--${name}`], `flag needs an argument: -${name}`)
+    }
+    await ctl([...words, '--nope', ...rest], 'flag provided but not defined: -nope')
+  }
+
+  test('its own', async () => {
+    await check([], globalFlags, ['id'])
+  })
+  test.each(commandNames.map((name) => [name]))('%s', async (name) => {
+    const found = findCommand(name.split(' '))
+    if (found?.kind === 'command') await check(name.split(' '), (await found.load()).flags, [cid])
+  })
+
+  test.each([
+    ['--timeout x id', '-timeout'],
+    ['--timeout -1 id', '--timeout'],
+    ['--secret ab id', '--secret'],
+    ['--encoding yaml id', 'encoding'],
+    ['--host x id', 'host'],
+    ['--host= id', 'error parsing host multiaddress'],
+    ...['add x', `pin add ${cid}`].flatMap((command) =>
+      [
+        ['replication-min x', 'replication-min'],
+        ['replication-max 1.5', 'replication-max'],
+        ['allocations x', 'allocations'],
+        ['expire-in soon', 'expire-in'],
+        ['metadata x', 'metadata'],
+        ['wait-timeout soon', 'wait-timeout'],
+        ['wait-timeout -5s', 'wait-timeout']
+      ].map(([flag = '', text = '']) => [`${command} --${flag}`, text])
+    ),
+    [`pin add ${cid} --replication x`, 'replication'],
+    [`pin add ${cid} --mode sideways`, '--mode'],
+    [`pin rm ${cid} --wait-limit x`, 'wait-limit'],
+    [`pin update ${cid} ${cid} --expire-in x`, 'expire-in'],
+    ['add x --cid-version 7', 'CID Version'],
+    ['status --filter nope', 'filter'],
+    ['pin add x', 'invalid path "/ipfs/x"'],
+    ['pin update x x', 'Cid'],
+    ['peers rm x', 'peer ID'],
+    ['status x', 'cid'],
+    ['completion x', 'bash, zsh, fish']
+  ])('%s', async (line = '', text = '') => {
+    await ctl(line.split(' '), text)
+  })
+})
+
+/** Each command below one of commander's. */
+const commandsOf = (
+  command: Command,
+  words: readonly string[] = []
+): ReadonlyArray<readonly [words: readonly string[], command: Command]> => [
+  [words, command],
+  ...command.commands.flatMap((inner) => commandsOf(inner, [...words, inner.name()]))
+]
+// Only looked at.
+const streams = {} as ProcessContext & FollowContext
+
+async function checkAll (
+  run: Parameters<typeof runInside>[0],
+  command: Command,
+  words: readonly string[]
+): Promise<void> {
+  for (const { long, required, optional } of command.options) {
+    if (long === undefined || long === null) continue
+    if (required || optional) await refused(run, [...words, long], `${long} <`)
+    else await refused(run, [...words, `${long}=maybe`], `${long}: "maybe" is neither true nor false`)
+  }
+}
+
+describe('ipfs-cluster-service', () => {
+  test.each(commandsOf(serviceProgram(streams)).map(([words, command]) => [words.join(' '), command] as const))(
+    '%s',
+    async (line, command) => {
+      await checkAll(runService, command, line === '' ? [] : line.split(' '))
+    }
+  )
+
+  test.each([
+    ['init --consensus paxos', 'consensus'],
+    ['init --datastore mysql', 'datastore'],
+    ['init --ipfs floppy', 'IPFS'],
+    ['init --peers x', '--peers'],
+    ['--loglevel loud state export', 'loglevel'],
+    ['state import -f --rmin x', '--rmin'],
+    ['state import -f --rmax 2147483648', '--rmax'],
+    ['state import -f --allocs x', '--allocs'],
+    ['config export --for rust', '--for']
+  ])('%s', async (line, text) => {
+    await refused(runService, line.split(' '), text)
+    expect(await readdir(folder)).toEqual([])
+  })
+
+  test('switches take a value, as in Go', async () => {
+    const env = { IPFS_CLUSTER_PATH: join(folder, 'switches') }
+    const init = async (...flags: readonly string[]) => await runInside(runService, ['init', ...flags], { env })
+    expect((await init('--randomports=true')).code).toBe(0)
+    expect((await init('-force=false')).stdout).toMatch(/^The configuration file will be overwritten/)
+    expect(await init('-force=T')).toMatchObject({ code: 0, stdout: '' })
+    expect(await init('-f=true')).toMatchObject({ code: 0, stdout: '' })
+    const login = { ...env, CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'ana:secret' }
+    for (
+      const [flags, text] of [
+        [['--expires', 'soon'], '--expires'],
+        [['--expires', '0s'], '--expires'],
+        [['--max-pins', '-1'], '--max-pins'],
+        [['--scope', 'all'], '--scope']
+      ] as const
+    ) {
+      expect(await runInside(runService, ['token', 'create', '--scope', 'read', ...flags, 'ana'], { env: login }))
+        .toEqual({ code: 1, stdout: '', stderr: expect.stringContaining(text) as string })
+    }
+  })
+})
+
+test('short flags take their value behind a = too, as in Go', async () => {
+  const [peer, file] = [join(folder, 'short'), join(folder, 'short.json')]
+  expect(await runInside(runService, [`-c=${peer}`, '-d=false', 'init'])).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining(`configuration written to ${peer}/service.json`) as string
+  })
+  expect((await runInside(runService, [`-c=${peer}`, 'config', 'export', `-f=${file}`])).code).toBe(0)
+  expect(await readFile(file, 'utf8')).toContain('"cluster"')
+  expect((await runInside(runFollow, [`-c=${folder}`])).stdout).toContain('ipfs-cluster-follow "short"')
+})
+
+describe('ipfs-cluster-follow', () => {
+  test.each(
+    commandsOf(clusterProgram(streams, () => {})).map(([words, command]) => [words.join(' '), command] as const)
+  )('%s', async (line, command) => {
+    await checkAll(runFollow, command, ['cats', ...line === '' ? [] : line.split(' ')])
+  })
+})

@@ -1,0 +1,224 @@
+/**
+ * What the programs print, as a person sees it: each command is run as a process, and `golden/*.txt` shows it with all of its output and its exit
+ * code. After a wanted change `npx vitest run --project node test/node/commands/golden.test.ts -u` writes the files anew: read the difference.
+ */
+import { CID } from 'multiformats/cid'
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { hostname, tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { createHttpServer } from '../../../node/http/server.ts'
+import { createApi } from '../../../src/api/api.ts'
+import { silentLogger } from '../../../src/component.ts'
+import { MemoryCluster } from '../../api/memory-cluster.ts'
+import { candidates } from '../../contract/rest-api-cases.ts'
+import { run } from '../../processes.ts'
+
+const cid = 'QmT78zSuBmuS4z925WZfrqQ1qHaJ56DQaTfyMUF7F8ff5o'
+
+interface Step {
+  readonly line: string
+  readonly stdin?: string
+}
+
+/** Words of a line; quotes hold words together. */
+const wordsOf = (line: string): readonly string[] =>
+  [...line.matchAll(/"([^"]*)"|(\S+)/g)].map(([, quoted, word]) => quoted ?? word ?? '')
+
+async function temporary (): Promise<string> {
+  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-golden-'))
+  onTestFinished(async () => {
+    await rm(folder, { recursive: true, force: true })
+  })
+  return folder
+}
+
+/** The steps, one after another, as a terminal shows them. */
+async function session (
+  program: 'ipfs-cluster-ctl' | 'ipfs-cluster-service',
+  steps: ReadonlyArray<Step | string>,
+  options: {
+    readonly before?: readonly string[],
+    readonly cwd: string,
+    readonly env?: NodeJS.ProcessEnv,
+    readonly mask: (text: string) => string
+  }
+): Promise<string> {
+  let text = ''
+  for (const step of steps) {
+    const { line, stdin }: Step = typeof step === 'string' ? { line: step } : step
+    const { code, stdout, stderr } = await run(program, [...options.before ?? [], ...wordsOf(line)], {
+      cwd: options.cwd,
+      env: options.env ?? {},
+      stdin: Buffer.from(stdin ?? '')
+    })
+    const shown = [stdout.toString(), ...stderr === '' ? [] : ['-- stderr\n', stderr]].map((part) =>
+      part === '' || part.endsWith('\n') ? part : `${part}⏎\n`
+    ).join('')
+    text += `$ ${program} ${line}\n${options.mask(shown)}${code === 0 ? '' : `-- exit ${code}\n`}\n`
+  }
+  return text
+}
+
+const times = (text: string): string =>
+  text.replaceAll(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, 'TIME').replaceAll(/\d{4}-\d\d-\d\d \d\d:\d\d:\d\d/g, 'TIME').replaceAll(
+    /\d+ seconds? (from now|ago)/g,
+    'N seconds $1'
+  )
+
+test('ipfs-cluster-ctl', async () => {
+  const cwd = await temporary()
+  await mkdir(join(cwd, 'd/sub'), { recursive: true })
+  await writeFile(join(cwd, 'hello.txt'), 'hello world\n')
+  await writeFile(join(cwd, 'd/sub/b.txt'), 'bbb')
+  const cluster = new MemoryCluster()
+  cluster.raised = [cluster.alert()]
+  cluster.candidates = candidates
+  await cluster.pin(CID.parse(cid), {
+    name: 'n',
+    replicationFactorMin: 1,
+    replicationFactorMax: 2,
+    metadata: { k: 'v' },
+    expireAt: Date.parse('2099-01-01T00:00:00Z')
+  })
+  const server = createHttpServer(
+    { api: createApi(cluster), logger: silentLogger },
+    { listen: ['/ip4/127.0.0.1/tcp/0'], accessLog: () => {}, stopTimeout: 100 }
+  )
+  await server.start()
+  onTestFinished(async () => {
+    await server.stop()
+  })
+  const host = server.addresses()[0] ?? ''
+  const shown = await session('ipfs-cluster-ctl', [
+    'id',
+    '--enc json id',
+    'peers ls',
+    'version',
+    'pin ls',
+    'pin ls --name-prefix m',
+    'pin ls --limit 1',
+    'pin ls --help',
+    `--enc json pin ls ${cid}`,
+    'status',
+    `--enc json status ${cid}`,
+    `pin add --ns --name two ${cid}`,
+    `pin add --replication-min 2 --replication-max 1 ${cid}`,
+    `pin add -r 5 ${cid}`,
+    `--enc json pin add -r 5 ${cid}`,
+    'pin add nonsense',
+    'pin add --replication x nonsense',
+    'pin add --expire-in soon nonsense',
+    `pin update --ns ${cid} ${cid}`,
+    `recover ${cid}`,
+    `pin rm --ns ${cid}`,
+    `pin rm ${cid}`,
+    `--enc json pin rm ${cid}`,
+    'health graph',
+    'health metrics',
+    'health metrics freespace',
+    'health alerts',
+    'health bandwidth',
+    'health retained',
+    'health retained --release',
+    `health retained --release ${cid}`,
+    'health sync',
+    'ipfs gc',
+    'peers rm nonsense',
+    'status --filter nonsense',
+    'add hello.txt',
+    'add -r d',
+    'add -q -r d',
+    'add -Q -r d',
+    '--enc json add --no-stream hello.txt',
+    'add',
+    'add d',
+    'add nofile',
+    'add --format car -w hello.txt',
+    'add --nocopy hello.txt',
+    '--enc yaml id',
+    'nonsense',
+    'pin nonsense',
+    '--nonsense',
+    'commands',
+    '--help',
+    'pin --help',
+    'pin add --help',
+    'completion nonsense'
+  ], { cwd, before: ['--host', host], mask: (text) => times(text).replaceAll(host.replace(/.*\//, ''), 'PORT') })
+  await expect(shown).toMatchFileSnapshot('golden/ctl.txt')
+}, 300_000)
+
+test('ipfs-cluster-service', async () => {
+  const cwd = await temporary()
+  const pin = JSON.stringify({
+    cid,
+    name: 'n',
+    allocations: [],
+    max_depth: -1,
+    replication_factor_min: -1,
+    replication_factor_max: -1,
+    timestamp: '2026-01-02T03:04:05Z'
+  })
+  await writeFile(join(cwd, 'pins.json'), `${pin}\n`)
+  await writeFile(join(cwd, 'bad.json'), `${pin}\n{"cid":"nonsense"}\n`)
+  const env = {
+    IPFS_CLUSTER_PATH: join(cwd, 'peer'),
+    GOLOG_OUTPUT: 'none',
+    GOLOG_LOG_FMT: 'nocolor',
+    CLUSTER_SECRET: ''
+  }
+  const shown = await session('ipfs-cluster-service', [
+    'version',
+    '--help',
+    'nonsense',
+    'state export',
+    'daemon',
+    'init --consensus paxos',
+    'init --datastore mysql',
+    { line: 'init --custom-secret', stdin: 'tooshort\n' },
+    'init',
+    { line: 'init', stdin: 'n\n' },
+    { line: 'init', stdin: 'maybe\n\n' },
+    { line: 'init --custom-secret', stdin: `y\n${'ab'.repeat(32)}\n` },
+    'init -f --peers nonsense',
+    `init -f --peers /ip4/10.0.0.1/tcp/9096/p2p/12D3KooWRWTQEAfTUiRJnXDJ3gH6NP7jqgwFYSzrVmwKLMzV4Cay`,
+    'state export',
+    { line: 'state import pins.json', stdin: 'n\n' },
+    { line: 'state import pins.json', stdin: 'y\n' },
+    'state export',
+    'state import -f bad.json',
+    'state import -f nofile',
+    'state export',
+    {
+      line: 'state import -f --rmin 1 --rmax 2 --allocs 12D3KooWRWTQEAfTUiRJnXDJ3gH6NP7jqgwFYSzrVmwKLMzV4Cay',
+      stdin: pin
+    },
+    'state export',
+    'state import -f --rmin x pins.json',
+    'state import -f --allocs nobody pins.json',
+    'state crdt info',
+    'state crdt dot',
+    'state crdt mark-dirty',
+    'state crdt mark-clean',
+    { line: 'state cleanup', stdin: 'n\n' },
+    'state cleanup -f',
+    'state crdt info',
+    'config export --for rust',
+    'init -f --ipfs helia',
+    'config export',
+    '--loglevel loud state export',
+    'state import --help',
+    'daemon --help',
+    'completion nonsense'
+  ], {
+    cwd,
+    env,
+    mask: (text) =>
+      times(text).replaceAll(cwd, '~').replaceAll(hostname(), 'HOST').replaceAll(
+        /(?<![a-z0-9])baf[a-z2-7]{56}\b/g,
+        'BLOCK'
+      ).replaceAll(/(\[label="\d+ \| )[a-z2-7]{4}/g, '$1LAST')
+  })
+  await expect(shown).toMatchFileSnapshot('golden/service.txt')
+}, 300_000)

@@ -1,0 +1,272 @@
+/** The `pinswarm` program: daily commands, the startup banner, `invite` on a terminal and the report of `join`. */
+import { multiaddr } from '@multiformats/multiaddr'
+import { spawn, spawnSync } from 'node:child_process'
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import type { NetworkInterfaceInfo } from 'node:os'
+import { tmpdir } from 'node:os'
+import { delimiter, join } from 'node:path'
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { installedName } from '../../../node/commands/called.ts'
+import { isClientCommand, runClient } from '../../../node/commands/client.ts'
+import { readInvitation } from '../../../node/commands/service/join/invitation-text.ts'
+import { peerInvitation } from '../../../node/commands/service/join/invite.ts'
+import { configuredAddresses, joinLinks } from '../../../node/commands/service/join/join-links.ts'
+import { reportJoin } from '../../../node/commands/service/join/join-report.ts'
+import { runService } from '../../../node/commands/service/program.ts'
+import { runStart } from '../../../node/commands/service/start.ts'
+import { lockFolder } from '../../../node/folder/lock.ts'
+import type { PeerInfo } from '../../../src/cluster/types.ts'
+import { defaultConfig } from '../../../src/config/config.ts'
+import { decodeJoinLink } from '../../../src/join/join-link.ts'
+import { version } from '../../../src/version.ts'
+import { ManualClock, testPeer } from '../../contract/values.ts'
+import { end, freePort, programPath } from '../../processes.ts'
+import { certificate } from '../http/certificate.ts'
+import type { RunInside } from './run-inside.ts'
+import { runInside } from './run-inside.ts'
+
+type Variables = Readonly<Record<string, string>>
+
+const anyPort = '/ip4/127.0.0.1/tcp/0'
+const quiet = {
+  CLUSTER_MDNSINTERVAL: '0s',
+  CLUSTER_LISTENMULTIADDRESS: anyPort,
+  CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: anyPort,
+  CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS: anyPort,
+  CLUSTER_IPFSPROXY_LISTENMULTIADDRESS: anyPort
+}
+
+let home = ''
+let folder = ''
+beforeEach(async () => {
+  home = await mkdtemp(join(tmpdir(), 'pinswarm-program-'))
+  folder = join(home, 'my peer')
+})
+afterEach(async () => {
+  await rm(home, { recursive: true, force: true, maxRetries: 3 })
+})
+
+async function pinswarm (args: readonly string[], outIsTerminal = false): Promise<RunInside> {
+  const run = isClientCommand(args) ? runClient : runStart
+  return await runInside(async (given, streams) => await run(given, { ...streams, outIsTerminal }), args, {
+    env: { IPFS_CLUSTER_PATH: folder }
+  })
+}
+
+async function init (env: Variables, ...args: readonly string[]): Promise<void> {
+  const { code, stderr } = await runInside(runService, ['-c', folder, 'init', '--ipfs', 'helia', ...args], { env })
+  expect(code, stderr).toBe(0)
+}
+
+describe('commands', () => {
+  test('--help lists the daily commands, and --version prints the version', async () => {
+    const { stdout } = await pinswarm(['--help'])
+    for (const name of ['add', 'cat', 'get', 'pin', 'status', 'peers', 'id', 'invite', 'join', '-v, --version']) {
+      expect(stdout).toMatch(new RegExp(`^  ${name} `, 'm'))
+    }
+    expect(await pinswarm(['--version'])).toEqual({ code: 0, stdout: `pinswarm version ${version}\n`, stderr: '' })
+  })
+
+  test('help and usage errors name pinswarm', async () => {
+    for (
+      const [line, code] of [
+        ['add --help', 0],
+        ['help pin add', 0],
+        ['peers', 0],
+        ['invite --help', 0],
+        ['status --wrong', 1],
+        ['--randomports add file', 1],
+        ['ad file', 1]
+      ] as const
+    ) {
+      const result = await pinswarm(line.split(' '))
+      expect(result.code, line).toBe(code)
+      expect(result.stdout + result.stderr, line).toMatch(/^(?:Usage|See): pinswarm /m)
+      expect(result.stdout + result.stderr, line).not.toContain('ipfs-cluster-')
+    }
+  })
+
+  test('the value of an option is not taken for a command', () => {
+    expect(isClientCommand(['-c', 'status'])).toBe(false)
+    expect(isClientCommand(['-c', 'join', '--enc', 'json', 'status'])).toBe(true)
+  })
+
+  test('hints name pinswarm if the shell finds it, and otherwise its path, never npx', async () => {
+    const [global, local] = [join(home, 'bin'), join(home, 'node_modules/.bin')]
+    for (const bin of [global, local]) {
+      await mkdir(bin, { recursive: true })
+      await writeFile(join(bin, 'pinswarm'), '')
+    }
+    expect(installedName([local, global].join(delimiter), '/my app')).toBe('pinswarm')
+    expect(installedName([local, home].join(delimiter), '/my app')).toBe("node '/my app/dist/bin/pinswarm.js'")
+  })
+})
+
+test('both programs warn of an open API at their default log level', async () => {
+  await init(quiet)
+  // The lock ends the start before anything listens.
+  onTestFinished((await lockFolder(folder)).release)
+  const env = { IPFS_CLUSTER_PATH: folder, CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: '/ip4/0.0.0.0/tcp/9094' }
+  for (const command of [[programPath('pinswarm')], [programPath('ipfs-cluster-service'), 'daemon']]) {
+    expect(spawnSync(process.execPath, command, { env, encoding: 'utf8' }).stderr).toMatch(
+      /WARN.*api\.restapi\.http_listen_multiaddress opens the API to other machines without credentials/
+    )
+  }
+})
+
+test('commands find a peer with a certificate, credentials and any port, and join reports the connection', async () => {
+  const launch = (args: readonly string[], env: Variables) => {
+    const child = spawn(process.execPath, [programPath('pinswarm'), ...args], { env: { HOME: home, ...quiet, ...env } })
+    onTestFinished(async () => await end(child, 'SIGKILL'))
+    let log = ''
+    for (const stream of [child.stdout, child.stderr]) stream.on('data', (data: Buffer) => log += data.toString())
+    const shows = async (text: string): Promise<string> => {
+      await vi.waitFor(() => expect(log).toContain(text), { timeout: 60_000, interval: 100 })
+      return log
+    }
+    return { child, shows }
+  }
+  const { cert, key } = certificate('pins.example')
+  await writeFile(join(home, 'cert.pem'), cert)
+  await writeFile(join(home, 'key.pem'), key)
+  const first = launch(['-c', folder], {
+    CLUSTER_LISTENMULTIADDRESS: `/ip4/127.0.0.1/tcp/${await freePort()},${anyPort}/ws`,
+    CLUSTER_RESTAPI_SSLCERTFILE: join(home, 'cert.pem'),
+    CLUSTER_RESTAPI_SSLKEYFILE: join(home, 'key.pem'),
+    CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'ana:password'
+  })
+  // The arguments of the printed command, in a shell that knows nothing of the peer.
+  const printed = /Add a file .*?( -c .*) FILE/.exec(await first.shows('A second peer'))?.[1]
+  const added = spawnSync(`"${process.execPath}" "${programPath('pinswarm')}"${printed} -Q cert.pem`, {
+    shell: true,
+    cwd: home,
+    env: { HOME: home },
+    encoding: 'utf8'
+  })
+  expect([added.status, added.stderr]).toEqual([0, ''])
+  const cid = added.stdout.trim()
+  expect((await pinswarm(['cat', cid])).stdout).toBe(cert)
+  expect((await pinswarm(['pin', 'ls'])).stdout).toContain(cid)
+  expect((await pinswarm(['--enc', 'json', 'status'])).stdout).toContain('"status": "pinned"')
+
+  // With --host, the certificate is verified, and the folder's credentials are not sent.
+  const host = ['--host', /^\/.+/m.exec(await readFile(join(folder, 'api'), 'utf8'))?.[0] ?? '', '--https']
+  expect((await pinswarm([...host, 'id'])).stdout).toContain('self-signed certificate')
+  expect((await pinswarm([...host, '--no-check-certificate', 'id'])).stdout).toContain('Code: 401')
+
+  const { stdout } = await pinswarm(['invite'], true)
+  // Only the running peer knows the port of its WebSocket listener.
+  expect(stdout).toContain('#join=')
+  const second = launch(['-c', join(home, 'second'), 'join', /pinswarm join (\S+)/.exec(stdout)?.[1] ?? ''], {})
+  await second.shows('Connected to 1 peer.\n')
+  expect((await pinswarm(['-c', join(home, 'second'), 'peers', 'ls'])).stdout.match(/^12D3/gm)).toHaveLength(2)
+
+  await Promise.all([end(first.child), end(second.child)])
+  expect(await pinswarm(['status'])).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining(`no peer with a REST API is running in ${folder}`) as string
+  })
+}, 120_000)
+
+describe('invite', () => {
+  const listen = (ip: string): Variables => ({
+    CLUSTER_LISTENMULTIADDRESS: `/ip4/${ip}/tcp/9096,/ip4/${ip}/tcp/9098/ws`
+  })
+
+  test('prints one command and one link on a terminal, and everything into a pipe', async () => {
+    await init(listen('203.0.113.1'))
+    const { stdout } = await pinswarm(['invite'], true)
+    expect(stdout.match(/^ {2}\S+/gm)).toEqual(['  pinswarm', expect.stringContaining('/webui/#join=')])
+    expect(stdout).toContain('ssh -L 9094:127.0.0.1:9094')
+    expect(stdout).not.toMatch(/█|private addresses/)
+    expect((await pinswarm(['invite', '--url', 'https://dash.example/'], true)).stdout).toContain('█')
+    expect((await pinswarm(['invite'])).stdout).toMatch(/ipfs-cluster-service join [^]*--bootstrap[^]*█/)
+  })
+
+  test('says on a terminal that private addresses are of no use elsewhere, and prints no link for Raft', async () => {
+    await init(listen('10.1.2.3'), '--consensus', 'raft')
+    const { stdout } = await pinswarm(['invite'], true)
+    expect(stdout).toContain('cluster.announce_multiaddress')
+    expect(stdout.match(/^ {2}\S+/gm)).toEqual(['  pinswarm'])
+  })
+
+  test('puts the public address first on a server with many private networks', async () => {
+    const ips = ['10.0.0.1', '172.17.0.1', '172.18.0.1', '172.19.0.1', '172.20.0.1', '203.0.113.1']
+    const interfaces = {
+      all: ips.map((address) => ({ address, family: 'IPv4', internal: false }) as NetworkInterfaceInfo)
+    }
+    const config = defaultConfig({ peername: 'server', secret: 'ab'.repeat(32), ipfs: 'helia' })
+    const [self, options] = [testPeer(1), { role: 'member', withSecret: true } as const]
+    const { whole } = peerInvitation(config, self, interfaces, options)
+    expect(String(readInvitation(whole).addresses[0])).toContain('/ip4/203.0.113.1/tcp/9096/')
+    const { short = '' } = joinLinks(
+      config,
+      self,
+      await configuredAddresses(config, self, interfaces),
+      interfaces,
+      options
+    )
+    expect(String(decodeJoinLink(short)?.addresses[0])).toContain('/ip4/203.0.113.1/tcp/9098/ws/')
+  })
+})
+
+describe('the report of join', () => {
+  const member = (number: number, error = ''): PeerInfo => ({ id: testPeer(number), error }) as PeerInfo
+  function report (ip: string, members: readonly PeerInfo[] | undefined) {
+    const told: string[] = []
+    const clock = new ManualClock()
+    const done = reportJoin({
+      addresses: [multiaddr(`/ip4/${ip}/tcp/9096/p2p/${testPeer(2).toString()}`)],
+      cluster: () =>
+        members && {
+          peerId: testPeer(1),
+          async *peers () {
+            yield* members
+          }
+        },
+      clock,
+      tell: (text) => told.push(text)
+    })
+    return { told, clock, done }
+  }
+
+  test('names the addresses, the errors and what to check, once, and a later connection', async () => {
+    const members = [member(1), member(2, 'it has another cluster secret')]
+    const { told, clock, done } = report('203.0.113.1', members)
+    await clock.advance(19_000)
+    expect(told).toEqual([])
+    await clock.advance(60_000)
+    expect(told).toEqual([
+      expect.stringMatching(
+        /^No peer was reached[^]*\/ip4\/203\.0\.113\.1\/tcp\/9096\n[^]*another cluster secret[^]*firewall/
+      )
+    ])
+    expect(told[0]).not.toContain('announce_multiaddress')
+    for (const number of [3, 4]) {
+      members.push(member(number))
+      await clock.advance(1000)
+    }
+    await clock.advance(1000)
+    await done
+    expect(told.slice(1)).toEqual(['Connected to 2 peers.\n'])
+  })
+
+  test('comes from a Raft peer that reaches no member and gives up', async () => {
+    const address = `/ip4/127.0.0.1/tcp/${await freePort()}`
+    await init({ CLUSTER_LISTENMULTIADDRESS: address }, '--consensus', 'raft')
+    const second = join(home, 'second')
+    const env = { ...quiet, IPFS_CLUSTER_PATH: second, CLUSTER_RAFT_WAITFORLEADERTIMEOUT: '100ms' }
+    const { code, stderr } = await runInside(runStart, ['join', '-'], {
+      stdin: (await pinswarm(['invite'])).stdout,
+      env
+    })
+    expect([code, stderr]).toEqual([1, expect.stringContaining(`Addresses tried:\n  ${address}\nCheck that:`)])
+  })
+
+  test('also comes from a peer that never gets ready, and points out private addresses', async () => {
+    const { told, clock } = report('10.1.2.3', undefined)
+    await clock.advance(20_000)
+    expect(told).toEqual([expect.stringMatching(/not ready[^]*10\.1\.2\.3[^]*announce_multiaddress/)])
+    expect(told[0]).not.toContain('keeps trying')
+  })
+})

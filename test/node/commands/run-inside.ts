@@ -1,0 +1,36 @@
+/** A program inside this process: many runs in the time of one. */
+import { Readable } from 'node:stream'
+import type { ProcessContext } from '../../../node/commands/service/program.ts'
+
+export interface RunInside {
+  readonly code: number
+  readonly stdout: string
+  readonly stderr: string
+}
+
+export async function runInside (
+  program: (args: readonly string[], streams: ProcessContext) => Promise<number>,
+  args: readonly string[],
+  { env = {}, stdin }: { readonly env?: Readonly<Record<string, string>>, readonly stdin?: string | undefined } = {}
+): Promise<RunInside> {
+  let [stdout, stderr] = ['', '']
+  const code = await program(args, {
+    stdin: Readable.from(stdin === undefined ? [] : [stdin]),
+    environment: { GOLOG_OUTPUT: 'none', ...env },
+    out: (text) => {
+      stdout += text
+    },
+    write: async (bytes) => {
+      stdout += Buffer.from(bytes).toString()
+      await Promise.resolve()
+    },
+    tell: (text) => {
+      stderr += text
+    },
+    onSignal: () => () => {},
+    exitNow: (exitCode) => {
+      throw new Error(`exit ${exitCode}`)
+    }
+  })
+  return { code, stdout, stderr }
+}

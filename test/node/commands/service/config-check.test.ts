@@ -1,0 +1,229 @@
+import { once } from 'node:events'
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import type { AddressInfo } from 'node:net'
+import { createServer } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
+import { runService } from '../../../../node/commands/service/program.ts'
+import { lockFolder } from '../../../../node/folder/lock.ts'
+import { certificate } from '../../http/certificate.ts'
+import type { RunInside } from '../run-inside.ts'
+import { runInside } from '../run-inside.ts'
+
+const anyPort = '/ip4/127.0.0.1/tcp/0'
+const quiet = {
+  CLUSTER_LISTENMULTIADDRESS: anyPort,
+  CLUSTER_MDNSINTERVAL: '0s',
+  CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: anyPort,
+  CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS: anyPort,
+  CLUSTER_IPFSPROXY_LISTENMULTIADDRESS: anyPort
+}
+
+let folder = ''
+const service = async (args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<RunInside> =>
+  await runInside(runService, args, { env: { IPFS_CLUSTER_PATH: folder, ...env } })
+const check = async (env: Readonly<Record<string, string>> = {}, ...flags: readonly string[]): Promise<RunInside> =>
+  await service(['config', 'check', ...flags], env)
+const linesOf = ({ stdout }: RunInside): readonly string[] => stdout.split('\n').filter((line) => line !== '')
+
+beforeEach(async () => {
+  folder = await mkdtemp(join(tmpdir(), 'pinswarm-check-'))
+  expect(await service(['init', '--ipfs', 'helia'], quiet)).toMatchObject({ code: 0 })
+})
+afterEach(async () => {
+  await rm(folder, { recursive: true, force: true })
+})
+
+async function edit (change: (section: Record<string, Record<string, unknown>>) => void): Promise<void> {
+  const document = JSON.parse(await readFile(join(folder, 'service.json'), 'utf8')) as Record<
+    string,
+    Record<string, unknown>
+  >
+  change(document)
+  await writeFile(join(folder, 'service.json'), JSON.stringify(document))
+}
+
+test('says nothing of a configuration that is fine, and changes nothing', async () => {
+  const before = await readFile(join(folder, 'service.json'), 'utf8')
+  expect(await check()).toEqual({ code: 0, stdout: '', stderr: `No errors in ${folder}, 0 warnings.\n` })
+  expect(await readFile(join(folder, 'service.json'), 'utf8')).toBe(before)
+})
+
+test('tells everything at once, errors first, with value and place, and daemon refuses the same', async () => {
+  await edit(({ cluster }) => {
+    Object.assign(cluster ?? {}, {
+      dial_peer_timeout: 'soon',
+      secret: 'hunter2',
+      leave_on_shutdown: true,
+      colour: 'hunter2'
+    })
+  })
+  const env = {
+    CLUSTER_PUBSUB_DFACTOR: '0',
+    CLUSTER_FOLLOWERMODE: '',
+    CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'hunter2',
+    CLUSTER_CRDT_TRUSTEDPEERS: ''
+  }
+  const found = await check(env)
+  expect(found).toMatchObject({
+    code: 1,
+    stderr: 'error checking the configuration: 5 errors, for which `daemon` would not start, 3 warnings\n'
+  })
+  expect(linesOf(found)).toEqual([
+    'error: cluster.follower_mode: is set, but empty: give it a value (true or false), or do not set it [from CLUSTER_FOLLOWERMODE]',
+    'error: api.restapi.basic_auth_credentials: expected key:value pairs, separated by commas [from CLUSTER_RESTAPI_BASICAUTHCREDENTIALS]',
+    expect.stringMatching(
+      /^error: cluster\.secret: must be exactly 64 hexadecimal characters .* \[from service\.json\]$/
+    ),
+    'error: cluster.pubsub.d_factor: must be greater than zero [value 0, from CLUSTER_PUBSUB_DFACTOR]',
+    'error: cluster.dial_peer_timeout: "soon" is not a duration such as "1m30s" [value "soon", from service.json]',
+    'warning: consensus.crdt.trusted_peers is [], not ["*"], since the variable is set, but empty: this peer trusts nobody but itself [from CLUSTER_CRDT_TRUSTEDPEERS]',
+    'warning: cluster.colour is not a known key: ignored, and kept in the file [from service.json]',
+    'warning: cluster.leave_on_shutdown has no effect: only Raft members leave the peerset; a CRDT member just stops [value true, from service.json]'
+  ])
+  expect(found.stdout).not.toContain('hunter2')
+  const { code, stderr } = await service(['daemon'], env)
+  expect(code).toBe(1)
+  for (const part of [
+    'CLUSTER_FOLLOWERMODE: ',
+    'CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: ',
+    'cluster.secret: ',
+    'CLUSTER_PUBSUB_DFACTOR: ',
+    'cluster.dial_peer_timeout: '
+  ]) expect(stderr).toContain(part)
+})
+
+test('files that the configuration names, and texts that cannot be read', async () => {
+  const [one, other] = [certificate(), certificate()]
+  await writeFile(join(folder, 'cert.pem'), one.cert)
+  await writeFile(join(folder, 'key.pem'), other.key)
+  const env = {
+    CLUSTER_RESTAPI_SSLCERTFILE: 'cert.pem',
+    CLUSTER_RESTAPI_SSLKEYFILE: 'key.pem',
+    CLUSTER_PINSVCAPI_SSLCERTFILE: 'none.pem',
+    CLUSTER_PINSVCAPI_SSLKEYFILE: 'key.pem'
+  }
+  const found = await check(env)
+  expect(linesOf(found)).toEqual([
+    expect.stringMatching(
+      /^error: api\.restapi\.ssl_cert_file: the certificate cannot be used with the key in api\.restapi\.ssl_key_file: .* \[from CLUSTER_RESTAPI_SSLCERTFILE\]$/
+    ),
+    expect.stringMatching(/^error: api\.pinsvcapi\.ssl_cert_file: ENOENT.* \[from CLUSTER_PINSVCAPI_SSLCERTFILE\]$/)
+  ])
+  expect((await service(['daemon'], env)).stderr).toContain('api.restapi.ssl_cert_file: the certificate cannot be used')
+  await rm(join(folder, 'identity.json'))
+  expect(linesOf(await check())).toEqual([`error: open ${folder}/identity.json: no such file or directory`])
+  await writeFile(join(folder, 'service.json'), '{\n  "cluster": { "secret": hunter2 }\n}')
+  expect(linesOf(await check())).toEqual(['error: service.json: not valid JSON at line 2 column 26'])
+  await writeFile(join(folder, 'service.json'), Buffer.from('{"cluster":{"peername":"caf\u00e9"}}', 'latin1'))
+  expect(linesOf(await check())).toEqual(['error: service.json: line 1 is not UTF-8: save it as UTF-8'])
+})
+
+test('an export for Go tells the same, beside the configuration', async () => {
+  await edit((document) => {
+    Object.assign(document, {
+      shard_size: 1,
+      ipfs_connector: { ipfshttp: { node_multiaddress: '/ip4/127.0.0.1/tcp/1' } },
+      consensus: { raft: { max_append_entries: 2000 } },
+      datastore: undefined
+    })
+  })
+  const { code, stdout, stderr } = await service(['config', 'export'])
+  expect([code, Object.keys(JSON.parse(stdout) as object)]).toEqual([
+    0,
+    expect.arrayContaining(['consensus', 'shard_size'])
+  ])
+  expect(stderr.split('\n')).toEqual([
+    'error: consensus.raft.max_append_entries: must be between 1 and 1024 [value 2000, from service.json]',
+    'warning: shard_size is not a known section: ignored, and kept in the file [from service.json]',
+    '`daemon` of this program would not start with it.',
+    ''
+  ])
+})
+
+test('a secret that only the environment has, and that a start without it forgets', async () => {
+  const other = 'ab'.repeat(32)
+  const found = await check({ CLUSTER_SECRET: other })
+  expect(found).toMatchObject({ code: 0, stderr: `No errors in ${folder}, 1 warning.\n` })
+  expect(linesOf(found)).toEqual([
+    expect.stringMatching(
+      /^warning: CLUSTER_SECRET is another secret than cluster\.secret .*`ipfs-cluster-service join`$/
+    )
+  ])
+  await edit(({ cluster }) => {
+    Object.assign(cluster ?? {}, { secret: other.toUpperCase() })
+  })
+  expect(await check({ CLUSTER_SECRET: other })).toMatchObject({ code: 0, stdout: '' })
+})
+
+test('the state of a Go peer, for which daemon needs --resync', async () => {
+  await mkdir(join(folder, 'pebble'))
+  await writeFile(join(folder, 'pebble/CURRENT'), '')
+  const found = await check()
+  expect([found.code, linesOf(found)]).toEqual([1, [expect.stringContaining('holds the state of a Go peer')]])
+  expect(await check({}, '--resync')).toMatchObject({ code: 0, stdout: '' })
+})
+
+test('an address that is in use, unless it may be the peer itself that uses it', async () => {
+  const taken = createServer().listen(0, '127.0.0.1')
+  await once(taken, 'listening')
+  onTestFinished(() => {
+    taken.close()
+  })
+  const { port } = taken.address() as AddressInfo
+  const env = {
+    CLUSTER_LISTENMULTIADDRESS: `/ip4/127.0.0.1/tcp/${port}/ws`,
+    CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: `/ip4/127.0.0.1/tcp/${port}`
+  }
+  expect(linesOf(await check(env))).toEqual(
+    ['cluster.listen_multiaddress', 'api.restapi.http_listen_multiaddress'].map((key) =>
+      expect.stringMatching(
+        new RegExp(`^error: ${key}: 127\\.0\\.0\\.1:${port} is already in use by another program`)
+      ) as string
+    )
+  )
+  const lock = await lockFolder(folder)
+  onTestFinished(lock.release)
+  expect(await check(env)).toMatchObject({
+    code: 0,
+    stdout: '',
+    stderr: expect.stringContaining('A peer runs in this folder') as string
+  })
+})
+
+test('warns of each API that listens beyond loopback without credentials', async () => {
+  // While the folder is locked, the check does not open the listeners.
+  const lock = await lockFolder(folder)
+  onTestFinished(lock.release)
+  const warned = async (address: string, env: Readonly<Record<string, string>> = {}): Promise<readonly string[]> =>
+    linesOf(
+      await check({
+        CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: `${anyPort},${address}`,
+        CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS: address,
+        CLUSTER_IPFSPROXY_LISTENMULTIADDRESS: address,
+        ...env
+      })
+    ).flatMap((line) => /^warning: (\S+) opens the API to other machines without credentials/.exec(line)?.[1] ?? [])
+  const proxy = 'api.ipfsproxy.listen_multiaddress'
+  const all = ['api.restapi.http_listen_multiaddress', 'api.pinsvcapi.http_listen_multiaddress', proxy]
+  for (const host of ['/ip4/0.0.0.0', '/ip6/::', '/ip4/192.168.1.2', '/dns4/pins.example']) {
+    expect(await warned(`${host}/tcp/1`), host).toEqual(all)
+  }
+  for (const address of ['/ip4/127.0.0.2/tcp/1', '/ip6/::1/tcp/1', '/dns4/localhost/tcp/1', '/unix/tmp/api.sock']) {
+    expect(await warned(address), address).toEqual([])
+  }
+  const credentials = { CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'a:b', CLUSTER_PINSVCAPI_BASICAUTHCREDENTIALS: 'a:b' }
+  expect(await warned('/ip4/0.0.0.0/tcp/1', credentials)).toEqual([proxy])
+  const { id, private_key: key } = JSON.parse(await readFile(join(folder, 'identity.json'), 'utf8')) as {
+    id: string,
+    private_key: string
+  }
+  expect(
+    await warned(anyPort, {
+      CLUSTER_RESTAPI_LIBP2PLISTENMULTIADDRESS: '/ip4/0.0.0.0/tcp/1',
+      CLUSTER_RESTAPI_ID: id,
+      CLUSTER_RESTAPI_PRIVATEKEY: key
+    })
+  ).toEqual(['api.restapi.libp2p_listen_multiaddress'])
+})

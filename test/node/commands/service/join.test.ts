@@ -1,0 +1,209 @@
+/** `join`: a peer changes to another cluster and stays there. */
+import type { ChildProcess } from 'node:child_process'
+import { spawn } from 'node:child_process'
+import { mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { runService } from '../../../../node/commands/service/program.ts'
+import { runStart } from '../../../../node/commands/service/start.ts'
+import { lockFolder } from '../../../../node/folder/lock.ts'
+import { end, freePort, programPath } from '../../../processes.ts'
+import type { RunInside } from '../run-inside.ts'
+import { runInside } from '../run-inside.ts'
+
+/** Of the first pin that Go exported. */
+const cid = 'bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq'
+const member = '/ip4/127.0.0.1/tcp/9096/p2p/12D3KooWRWTQEAfTUiRJnXDJ3gH6NP7jqgwFYSzrVmwKLMzV4Cay'
+const secret = 'cd'.repeat(32)
+
+let home = ''
+beforeEach(async () => {
+  home = await mkdtemp(join(tmpdir(), 'pinswarm-join-'))
+})
+afterEach(async () => {
+  await rm(home, { recursive: true, force: true })
+})
+
+interface Given {
+  readonly env?: Readonly<Record<string, string>>
+  readonly stdin?: string
+}
+const service = async (name: string, args: readonly string[], { env, stdin }: Given = {}): Promise<RunInside> =>
+  await runInside(runService, args, { env: { IPFS_CLUSTER_PATH: join(home, name), ...env }, stdin })
+const configOf = async (name: string) =>
+  JSON.parse(await readFile(join(home, name, 'service.json'), 'utf8')) as {
+    cluster: { secret: string, peer_addresses: readonly string[], follower_mode?: boolean },
+    consensus: { crdt: { cluster_name: string, trusted_peers: readonly string[] } },
+    datastore: { leveldb?: { folder?: string } }
+  }
+/** The text after `join` that `invite` prints. */
+const invitation = async (name: string, ...args: string[]): Promise<string> =>
+  /ipfs-cluster-service join (\S+)/.exec((await service(name, ['invite', ...args])).stdout)?.[1] ?? ''
+const listen = (port: number): Readonly<Record<string, string>> => ({
+  CLUSTER_LISTENMULTIADDRESS: `/ip4/127.0.0.1/tcp/${port}`
+})
+
+/** A peer that has one pin. */
+async function withPin (name: string): Promise<void> {
+  await service(name, ['init', '--ipfs', 'helia'])
+  const [line = ''] = (await readFile(join(import.meta.dirname, '../../../vectors/wire/state-export.jsonl'), 'utf8'))
+    .split(
+      '\n'
+    )
+  expect((await service(name, ['state', 'import', '-f'], { stdin: line })).code).toBe(0)
+}
+
+describe('join', () => {
+  test('makes a new peer, by what invite printed', async () => {
+    await service('a', ['init'], { env: { ...listen(9196), CLUSTER_CRDT_CLUSTERNAME: 'photos' } })
+    const { code, stderr } = await service('b', ['join', await invitation('a')])
+    expect([code, stderr]).toEqual([0, expect.stringContaining('Joined photos') as string])
+    const [a, b] = [await configOf('a'), await configOf('b')]
+    expect(b).toMatchObject({
+      cluster: {
+        secret: a.cluster.secret,
+        peer_addresses: [expect.stringMatching(/^\/ip4\/127\.0\.0\.1\/tcp\/9196\/p2p\//) as string]
+      },
+      consensus: { crdt: { cluster_name: 'photos', trusted_peers: ['*'] } }
+    })
+    expect((await readFile(join(home, 'b/peerstore'), 'utf8')).trim()).toBe(b.cluster.peer_addresses[0])
+    expect((await service('b', ['join', await invitation('a')])).stderr).toContain(
+      'is a member of photos already. Nothing was changed'
+    )
+    const mail = `Hi, come in:\n> ${(await invitation('a')).replaceAll(/.{70}/g, '$&\n> ')}\nSee you`
+    expect((await service('d', ['join', '-'], { stdin: mail })).stderr).toContain('Joined photos')
+    const reader = await service('c', ['join', '-'], {
+      stdin: `${await invitation('a', '--role', 'reader', '--no-secret')}\n${secret}\n`
+    })
+    expect(reader.code, reader.stderr).toBe(0)
+    expect((await configOf('c')).cluster).toMatchObject({ secret, follower_mode: true })
+  })
+
+  test('changes an existing peer once it may, says what, and keeps a copy', async () => {
+    await withPin('b')
+    const before = await readFile(join(home, 'b/service.json'), 'utf8')
+    const asked = await service('b', ['join', member], { stdin: `${secret}\nn\n` })
+    expect(asked.code).toBe(1)
+    for (const text of ['cluster.secret\n', member, 'Pins in it: 1', 'nothing was changed']) {
+      expect(asked.stderr).toContain(text)
+    }
+    expect(asked.stdout).toMatch(/Continue\? \[y\/n\]: $/)
+    expect(await readFile(join(home, 'b/service.json'), 'utf8')).toBe(before)
+
+    const done = await service('b', ['join'], { stdin: `${member}\n${secret}\ny\n` })
+    expect(done.code, done.stderr).toBe(0)
+    expect(done.stdout + done.stderr).not.toContain(secret)
+    expect(await configOf('b')).toMatchObject({ cluster: { secret }, datastore: { leveldb: { folder: 'leveldb-2' } } })
+    const aside = join(home, 'b/before-join-1')
+    expect((await readdir(aside)).toSorted()).toEqual(['peerstore', 'pins.json', 'service.json'])
+    expect(await readFile(join(aside, 'service.json'), 'utf8')).toBe(before)
+    if (process.platform !== 'win32') expect((await stat(join(aside, 'service.json'))).mode & 0o077).toBe(0)
+    expect(await readFile(join(aside, 'pins.json'), 'utf8')).toContain(cid)
+    // The old pins do not go along, and the old state is whole.
+    expect((await service('b', ['state', 'export'])).stdout).toBe('')
+    expect((await service('b', ['state', 'export'], { env: { CLUSTER_LEVELDB_FOLDER: 'leveldb' } })).stdout).toContain(
+      cid
+    )
+    // Pins of clusters before the last one are kept, too.
+    expect((await service('b', ['join', '--yes', '--cluster-name', 'third', member], { stdin: secret })).code).toBe(0)
+    expect((await service('b', ['join', '--drop-pins'])).stderr).toContain('gives up the content of the former pins')
+  })
+
+  test('refuses while the peer runs, and what would bring the old pins along', async () => {
+    await withPin('b')
+    const lock = await lockFolder(join(home, 'b'))
+    expect(await service('b', ['join'], { stdin: `${member}\n${secret}\ny\n` })).toMatchObject({
+      code: 1,
+      stdout: '',
+      stderr: expect.stringContaining('is running: stop it first') as string
+    })
+    await lock.release()
+    expect(
+      (await service('b', ['join', '--yes', member], { stdin: secret, env: { CLUSTER_LEVELDB_FOLDER: 'leveldb' } }))
+        .stderr
+    ).toContain('CLUSTER_LEVELDB_FOLDER is set')
+    expect((await service('b', ['join', '--keep-pins'])).stderr).toContain('no pins of a former cluster')
+    expect((await service('b', ['join', '--keep-pins', '--drop-pins', member])).stderr).toContain('exclude each other')
+    await writeFile(join(home, 'b/service.json'), '{"source": "http://127.0.0.1:1/x"}')
+    expect((await service('b', ['join', member])).stderr).toContain('change it there')
+  })
+
+  test('says of a text that is no invitation what is wrong, and does not repeat it', async () => {
+    for (const text of [secret, 'join=eyJ', '/ip4/127.0.0.1/tcp/9096', 'https://dash.example/']) {
+      const { code, stderr } = await service('b', ['join', text])
+      expect([code, stderr]).toEqual([1, expect.stringMatching(/^error joining: /) as string])
+      expect(stderr).not.toContain(secret)
+    }
+    expect((await service('b', ['join', '-'])).stderr).toContain('there is no invitation')
+    expect(await readdir(home)).toEqual([])
+  })
+
+  test('names variables that would win at the next start, and does not start with them', async () => {
+    const env = { CLUSTER_SECRET: 'ab'.repeat(32) }
+    expect((await service('b', ['join', member], { stdin: secret, env })).stderr).toMatch(
+      /stronger than service\.json at the next start: CLUSTER_SECRET\./
+    )
+    expect((await service('b', ['join', '--yes', member], { stdin: secret, env: { CLUSTER_SECRET: secret } })).stderr)
+      .not.toContain('stronger')
+    const started = await runInside(runStart, ['join', member], {
+      stdin: secret,
+      env: { IPFS_CLUSTER_PATH: join(home, 'c'), ...env }
+    })
+    expect(started).toMatchObject({ code: 1, stderr: expect.stringContaining('the peer is not started') as string })
+  })
+})
+
+describe('two machines that ran before', () => {
+  const running: ChildProcess[] = []
+  afterEach(async () => {
+    await Promise.all(
+      running.splice(0).map(async (child) => {
+        await end(child, 'SIGKILL')
+      })
+    )
+  })
+
+  test('are one cluster after a join, at every plain start', async () => {
+    const peers = new Map<string, { readonly env: Record<string, string>, readonly url: string }>()
+    for (const name of ['a', 'b']) {
+      const rest = await freePort()
+      const env = {
+        IPFS_CLUSTER_PATH: join(home, name),
+        CLUSTER_MDNSINTERVAL: '0s',
+        CLUSTER_MONITORPINGINTERVAL: '1s',
+        ...listen(await freePort()),
+        CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: `/ip4/127.0.0.1/tcp/${rest}`,
+        CLUSTER_IPFSPROXY_LISTENMULTIADDRESS: '/ip4/127.0.0.1/tcp/0',
+        CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS: '/ip4/127.0.0.1/tcp/0'
+      }
+      expect((await service(name, ['init', '--ipfs', 'helia'], { env })).code).toBe(0)
+      peers.set(name, { env, url: `http://127.0.0.1:${rest}` })
+    }
+    const start = async (name: string): Promise<ChildProcess> => {
+      const { env, url } = peers.get(name) ?? { env: {}, url: '' }
+      // Nothing of the cluster comes from the environment.
+      const child = spawn(process.execPath, [programPath('ipfs-cluster-service'), 'daemon'], {
+        env: { PATH: process.env['PATH'], HOME: home, IPFS_CLUSTER_PATH: env['IPFS_CLUSTER_PATH'] },
+        stdio: 'ignore'
+      })
+      running.push(child)
+      await vi.waitFor(async () => {
+        expect((await fetch(`${url}/id`)).ok).toBe(true)
+      }, { timeout: 60_000, interval: 200 })
+      return child
+    }
+    const members = async (name: string): Promise<number> =>
+      (await (await fetch(`${peers.get(name)?.url ?? ''}/peers`)).text()).trim().split('\n').length
+    await start('a')
+    await end(await start('b'))
+    expect((await service('b', ['join', '--yes', await invitation('a')])).code).toBe(0)
+    for (const _ of [1, 2]) {
+      const b = await start('b')
+      await vi.waitFor(async () => {
+        expect([await members('a'), await members('b')]).toEqual([2, 2])
+      }, { timeout: 60_000, interval: 500 })
+      await end(b)
+    }
+  })
+})

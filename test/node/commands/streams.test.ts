@@ -1,0 +1,59 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { closeSync, existsSync, openSync } from 'node:fs'
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { Readable } from 'node:stream'
+import { text } from 'node:stream/consumers'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { createPeerProcess, end, programPath } from '../../processes.ts'
+
+const full = '/dev/full'
+
+test.runIf(existsSync(full))('a program whose output has no room says so, and fails', async () => {
+  const stdout = openSync(full, 'w')
+  const child = spawn(process.execPath, [programPath('ipfs-cluster-ctl'), '--version'], {
+    stdio: ['ignore', stdout, 'pipe']
+  })
+  closeSync(stdout)
+  const [said, [code]] = await Promise.all([text(child.stderr ?? Readable.from([])), once(child, 'exit')])
+  expect([said, code]).toEqual(['what is printed cannot be written: ENOSPC: no space left on device, write\n', 1])
+})
+
+test.runIf(existsSync(full))('a follower begins all the same', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-streams-'))
+  onTestFinished(async () => {
+    await rm(folder, { recursive: true, force: true })
+  })
+  await mkdir(join(folder, 'cows'))
+  // Nobody listens there: it ends as soon as it has begun.
+  await writeFile(join(folder, 'cows/service.json'), '{"source":"http://127.0.0.1:1/"}')
+  const log = openSync(full, 'w')
+  const child = spawn(process.execPath, [programPath('ipfs-cluster-follow'), 'cows', 'run', '--ipfs', 'helia'], {
+    env: { ...process.env, IPFS_CLUSTER_PATH: folder },
+    stdio: ['ignore', log, 'pipe']
+  })
+  closeSync(log)
+  expect(await text(child.stderr ?? Readable.from([]))).toContain('reading the configurations')
+})
+
+test.runIf(existsSync(full))('a peer whose log has no room goes on, and stops in order', async () => {
+  const peer = await createPeerProcess({ name: 'full', secret: '11'.repeat(32), ipfs: 'helia' })
+  const log = openSync(full, 'w')
+  const child = spawn(process.execPath, [programPath('ipfs-cluster-service'), 'daemon'], {
+    env: { ...process.env, ...peer.env, GOLOG_OUTPUT: 'stdout+stderr' },
+    stdio: ['ignore', log, log]
+  })
+  closeSync(log)
+  onTestFinished(async () => {
+    await end(child, 'SIGKILL')
+    await peer.remove()
+  })
+  const exited = once(child, 'exit')
+  await vi.waitFor(async () => {
+    expect((await fetch(`${peer.base}/id`)).status).toBe(200)
+  }, { timeout: 30_000, interval: 100 })
+  child.kill('SIGTERM')
+  expect(await exited).toEqual([0, null])
+})

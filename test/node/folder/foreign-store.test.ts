@@ -1,0 +1,192 @@
+/** Folders in which a Go peer has its state: nothing of it is touched, and nobody begins with an empty pinset beside it by mistake. */
+import { spawn } from 'node:child_process'
+import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import type { NodePeer } from '../../../node/peer.ts'
+import { createNodePeer } from '../../../node/peer.ts'
+import { openLevelStore } from '../../../node/store/level-store.ts'
+import type { Output } from '../../processes.ts'
+import { end, programPath, run } from '../../processes.ts'
+
+const pin =
+  '{"cid":"QmT78zSuBmuS4z925WZfrqQ1qHaJ56DQaTfyMUF7F8ff5o","name":"x","replication_factor_min":-1,"replication_factor_max":-1}\n'
+const quiet = { CLUSTER_MDNSINTERVAL: '0s', CLUSTER_LISTENMULTIADDRESS: '/ip4/127.0.0.1/tcp/0' }
+let folder = ''
+beforeEach(async () => {
+  folder = await mkdtemp(join(tmpdir(), 'pinswarm-foreign-'))
+})
+afterEach(async () => {
+  await rm(folder, { recursive: true, force: true })
+})
+
+const service = async (args: readonly string[], stdin = ''): Promise<Output> =>
+  await run('ipfs-cluster-service', ['-c', folder, ...args], { stdin: Buffer.from(stdin), env: quiet })
+const names = async (): Promise<readonly string[]> => (await readdir(folder)).toSorted()
+const peer = async (resync: boolean): Promise<NodePeer> =>
+  await createNodePeer({ folder, restApi: false, environment: quiet, resync })
+
+/** Files as each engine has them from its first start on. */
+const engines: ReadonlyArray<readonly [engine: string, path: string, file: string]> = [
+  ['pebble', 'pebble', 'MANIFEST-000001'],
+  ['badger3', 'badger3', '000001.vlog'],
+  ['badger', 'badger', 'MANIFEST'],
+  ['raft', 'raft', 'raft.db']
+]
+
+test('a store of each engine of Go is refused with the way over, and stays as it is', async () => {
+  expect((await service(['init', '--ipfs', 'helia'])).code).toBe(0)
+  for (const [engine, path, file] of engines) {
+    await mkdir(join(folder, path))
+    await writeFile(join(folder, path, file), engine)
+    const before = await names()
+    await expect((await peer(false)).start(), engine).rejects.toThrow(
+      `${join(folder, path)} holds the state of a Go peer (${engine})`
+    )
+    const refused = await service(['state', 'export'])
+    expect([refused.code, refused.stdout.toString()], engine).toEqual([1, ''])
+    for (const way of [
+      '`ipfs-cluster-service state export -f pins.json` with the Go program',
+      '`ipfs-cluster-service state import pins.json`',
+      '`ipfs-cluster-service daemon --resync`'
+    ]) expect(refused.stderr).toContain(way)
+    expect((await service(['state', 'crdt', 'info'])).code).toBe(1)
+    expect((await service(['state', 'import', '-f'], '{"cid":"x"}')).code).toBe(1)
+    expect(await names(), engine).toEqual(before)
+    expect(await readFile(join(folder, path, file), 'utf8')).toBe(engine)
+    await rm(join(folder, path), { recursive: true })
+  }
+})
+
+test('an import goes beside it, and counts from then on', async () => {
+  expect((await service(['init', '--datastore', 'pebble'])).code).toBe(0)
+  await mkdir(join(folder, 'pebble'))
+  await writeFile(join(folder, 'pebble/MANIFEST-000001'), '')
+  expect((await service(['state', 'import', '-f'], pin)).code).toBe(0)
+  expect((await service(['state', 'export'])).stdout.toString()).toContain('"name":"x"')
+  expect(await readdir(join(folder, 'pebble'))).toEqual(['MANIFEST-000001'])
+})
+
+test('a folder that the section names elsewhere is looked at, too', async () => {
+  expect((await service(['init', '--datastore', 'badger3'])).code).toBe(0)
+  const config = JSON.parse(await readFile(join(folder, 'service.json'), 'utf8')) as Record<string, unknown>
+  await writeFile(
+    join(folder, 'service.json'),
+    JSON.stringify({ ...config, datastore: { badger3: { folder: 'elsewhere' } } })
+  )
+  await mkdir(join(folder, 'elsewhere'))
+  await writeFile(join(folder, 'elsewhere/MANIFEST'), '')
+  expect((await service(['state', 'export'])).stderr).toContain(
+    `${join(folder, 'elsewhere')} holds the state of a Go peer (badger3)`
+  )
+})
+
+test('resync begins empty, once', async () => {
+  expect((await service(['init', '--ipfs', 'helia'])).code).toBe(0)
+  await mkdir(join(folder, 'pebble'))
+  await writeFile(join(folder, 'pebble/MANIFEST-000001'), '')
+  for (const resync of [true, false]) {
+    const started = await peer(resync)
+    await started.start()
+    await started.stop()
+  }
+  expect(await readdir(join(folder, 'pebble'))).toEqual(['MANIFEST-000001'])
+})
+
+/** What Go's LevelDB has in it that ours has not. */
+async function writeGoLevel (): Promise<void> {
+  const store = await openLevelStore(join(folder, 'leveldb'))
+  await store.batch([
+    { type: 'put', key: '/c/crdt_version', value: Uint8Array.of(2) },
+    { type: 'put', key: '/c/h/x', value: Uint8Array.of(1) }
+  ])
+  await store.close()
+}
+
+test('the LevelDB of a Go peer is not ours: it is refused, moved aside for an import or a resync, and back when the import fails', async () => {
+  expect((await service(['init', '--ipfs', 'helia'])).code).toBe(0)
+  await writeGoLevel()
+  await expect((await peer(false)).start()).rejects.toThrow('another IPFS Cluster program')
+  expect((await service(['state', 'import', '-f'], '{"cid":"x"}')).code).toBe(1)
+  expect(await names()).not.toContain('leveldb.go.0')
+  const imported = await service(['state', 'import', '-f'], pin)
+  expect([imported.code, imported.stderr]).toEqual([
+    0,
+    expect.stringContaining(`the LevelDB of a Go peer is kept as ${join(folder, 'leveldb.go.0')}`) as string
+  ])
+  await rm(join(folder, 'leveldb'), { recursive: true })
+  await writeGoLevel()
+  const started = await peer(true)
+  await started.start()
+  await started.stop()
+  expect(await names()).toEqual(expect.arrayContaining(['leveldb', 'leveldb.go.0', 'leveldb.go.1']))
+  const kept = await openLevelStore(join(folder, 'leveldb.go.1'))
+  expect(await kept.has('/c/h/x')).toBe(true)
+  await kept.close()
+})
+
+test("an import that is cut off leaves no empty pinset in the place of a Go peer's", async () => {
+  expect((await service(['init', '--ipfs', 'helia'])).code).toBe(0)
+  const cutOff = async (place: string): Promise<void> => {
+    const program = spawn(process.execPath, [
+      programPath('ipfs-cluster-service'),
+      '-c',
+      folder,
+      'state',
+      'import',
+      '-f'
+    ], { env: { ...process.env, ...quiet }, stdio: ['pipe', 'ignore', 'ignore'] })
+    program.stdin.write(pin)
+    await vi.waitFor(async () => {
+      expect(await readdir(join(folder, place, 'new'))).toContain('CURRENT')
+    }, { timeout: 30_000 })
+    await end(program, 'SIGINT')
+  }
+  await mkdir(join(folder, 'pebble'))
+  await writeFile(join(folder, 'pebble/MANIFEST-000001'), '')
+  await cutOff('leveldb')
+  await expect((await peer(false)).start()).rejects.toThrow(
+    `${join(folder, 'pebble')} holds the state of a Go peer (pebble)`
+  )
+  await rm(join(folder, 'pebble'), { recursive: true })
+  await rm(join(folder, 'leveldb'), { recursive: true })
+  await writeGoLevel()
+  await cutOff('leveldb.new')
+  await expect((await peer(false)).start()).rejects.toThrow('another IPFS Cluster program')
+  expect((await service(['state', 'import', '-f'], pin)).code).toBe(0)
+  expect((await service(['state', 'export'])).stdout.toString()).toContain('"name":"x"')
+  expect((await names()).filter((name) => name.startsWith('leveldb'))).toEqual(['leveldb', 'leveldb.go.0'])
+})
+
+test('resync leaves a pinset of this program as it is', async () => {
+  expect((await service(['init', '--ipfs', 'helia'])).code).toBe(0)
+  expect((await service(['state', 'import', '-f'], pin)).code).toBe(0)
+  const started = await peer(true)
+  await started.start()
+  await started.stop()
+  expect((await service(['state', 'export'])).stdout.toString()).toContain('"name":"x"')
+})
+
+test('the folder of another engine is refused by name, and a store of a newer version too', async () => {
+  expect((await service(['init', '--ipfs', 'helia'])).code).toBe(0)
+  for (const name of ['pebble', './badger3/', 'data/badger', 'raft']) {
+    const { code, stderr } = await run('ipfs-cluster-service', ['-c', folder, 'state', 'export'], {
+      env: { ...quiet, CLUSTER_LEVELDB_FOLDER: name }
+    })
+    expect([code, stderr], name).toEqual([
+      1,
+      expect.stringContaining('CLUSTER_LEVELDB_FOLDER: is the name of another engine') as string
+    ])
+  }
+  const store = await openLevelStore(join(folder, 'leveldb'))
+  await store.batch([{ type: 'put', key: '/c/format', value: new TextEncoder().encode('{"store":2,"view":1}') }])
+  await store.close()
+  const newer = await service(['state', 'export'])
+  expect([newer.code, newer.stderr]).toEqual([
+    1,
+    expect.stringContaining(
+      'written by another version of this program: it has format 2, this version reads 1'
+    ) as string
+  ])
+})

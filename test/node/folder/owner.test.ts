@@ -1,0 +1,40 @@
+/** What root makes in the folder of a service: the service must be able to use it. */
+import { chown, mkdtemp, readdir, rm, stat } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { runService } from '../../../node/commands/service/program.ts'
+import { lockFolder } from '../../../node/folder/lock.ts'
+import { runInside } from '../commands/run-inside.ts'
+
+const pin = JSON.stringify({ cid: 'QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn', allocations: [] })
+
+test.skipIf(process.getuid?.() !== 0)('all of it belongs to the owner of the folder [as root only]', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-owner-'))
+  onTestFinished(async () => {
+    await rm(folder, { recursive: true, force: true })
+  })
+  await chown(folder, 1234, 1235)
+  const expectOwner = async (after: string): Promise<void> => {
+    for (const name of await readdir(folder, { recursive: true })) {
+      expect(await stat(join(folder, name)), `${name} after ${after}`).toMatchObject({ uid: 1234, gid: 1235 })
+    }
+  }
+  for (
+    const args of [
+      ['init'],
+      ['identity', 'new'],
+      ['state', 'import', '--force'],
+      ['state', 'import', '--force'],
+      ['state', 'export'],
+      ['state', 'crdt', 'repair']
+    ]
+  ) {
+    const { code, stderr } = await runInside(runService, args, { env: { IPFS_CLUSTER_PATH: folder }, stdin: pin })
+    expect(code, stderr).toBe(0)
+    await expectOwner(args.join(' '))
+  }
+  const lock = await lockFolder(folder)
+  await expectOwner('the lock')
+  await lock.release()
+})

@@ -1,0 +1,138 @@
+/** A second peer on one machine: free ports, and a name of its own. */
+import { multiaddr } from '@multiformats/multiaddr'
+import { createSocket } from 'node:dgram'
+import { once } from 'node:events'
+import { mkdtemp, readFile, rm } from 'node:fs/promises'
+import { createServer } from 'node:net'
+import { hostname, tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { runService } from '../../../node/commands/service/program.ts'
+import { takenAddresses, withoutTakenPorts, withRandomPorts } from '../../../node/folder/ports.ts'
+import { createNodePeer } from '../../../node/peer.ts'
+import type { Config } from '../../../src/config/config.ts'
+import { defaultConfig } from '../../../src/config/config.ts'
+import { freePort } from '../../processes.ts'
+import { runInside } from '../commands/run-inside.ts'
+
+const listening = (...addresses: string[]): Config => {
+  const config = defaultConfig({ peername: hostname(), secret: 'ab'.repeat(32), ipfs: 'helia' })
+  return {
+    ...config,
+    cluster: { ...config.cluster, listenMultiaddress: addresses.map((address) => multiaddr(address)) },
+    api: {}
+  }
+}
+
+async function takeTcp (): Promise<number> {
+  const port = await freePort()
+  const server = createServer().listen(port, '127.0.0.1')
+  await once(server, 'listening')
+  onTestFinished(() => {
+    server.close()
+  })
+  return port
+}
+
+async function takeUdp (): Promise<number> {
+  const socket = createSocket('udp4').bind(0, '127.0.0.1')
+  await once(socket, 'listening')
+  onTestFinished(() => {
+    socket.close()
+  })
+  return socket.address().port
+}
+
+test('ports that another program has are found, by TCP and by UDP, and replaced alone', async () => {
+  const [tcp, udp, free] = [await takeTcp(), await takeUdp(), await freePort()]
+  const config = listening(
+    `/ip4/127.0.0.1/tcp/${tcp}/ws`,
+    `/ip4/0.0.0.0/udp/${udp}/webrtc-direct`,
+    `/ip4/127.0.0.1/tcp/${free}`,
+    `/ip4/127.0.0.1/udp/${udp}/quic`,
+    '/ip4/127.0.0.1/tcp/0'
+  )
+  expect(await takenAddresses(config)).toEqual([
+    ['cluster.listen_multiaddress', `/ip4/127.0.0.1/tcp/${tcp}/ws`],
+    ['cluster.listen_multiaddress', `/ip4/0.0.0.0/udp/${udp}/webrtc-direct`]
+  ])
+  const changed = await withoutTakenPorts(config)
+  expect(await takenAddresses(changed)).toEqual([])
+  const [first, second, ...others] = changed.cluster.listenMultiaddress.map(String)
+  expect(first).toMatch(/^\/ip4\/127\.0\.0\.1\/tcp\/\d+\/ws$/)
+  expect(second).toMatch(/^\/ip4\/0\.0\.0\.0\/udp\/\d+\/webrtc-direct$/)
+  expect(others).toEqual(config.cluster.listenMultiaddress.slice(2).map(String))
+  expect(changed.cluster.peername).toMatch(new RegExp(`^${hostname()}-\\d+$`))
+  expect((await withoutTakenPorts(changed)).cluster).toEqual(changed.cluster)
+})
+
+test('a name that somebody has chosen stays', async () => {
+  const config = listening('/ip4/127.0.0.1/tcp/9096')
+  expect((await withRandomPorts({ ...config, cluster: { ...config.cluster, peername: 'ana' } })).cluster.peername).toBe(
+    'ana'
+  )
+  const names = await Promise.all([1, 2].map(async () => (await withRandomPorts(config)).cluster.peername))
+  expect(new Set([hostname(), ...names]).size).toBe(3)
+})
+
+test('a peer that a program makes beside another one gets free ports, too', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-ports-'))
+  onTestFinished(async () => {
+    await rm(folder, { recursive: true, force: true })
+  })
+  const [taken, free] = [await takeTcp(), await freePort()]
+  await createNodePeer({
+    folder,
+    environment: { CLUSTER_LISTENMULTIADDRESS: `/ip4/127.0.0.1/tcp/${taken},/ip4/127.0.0.1/tcp/${free}` }
+  })
+  const { cluster } = JSON.parse(await readFile(join(folder, 'service.json'), 'utf8')) as {
+    cluster: { listen_multiaddress: string[] }
+  }
+  expect(cluster.listen_multiaddress).toEqual([
+    expect.stringMatching(/^\/ip4\/127\.0\.0\.1\/tcp\/[1-9]\d*$/),
+    `/ip4/127.0.0.1/tcp/${free}`
+  ])
+  expect(cluster.listen_multiaddress[0]).not.toBe(`/ip4/127.0.0.1/tcp/${taken}`)
+})
+
+test('a start that finds its port taken names it and the way out, which works', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-ports-'))
+  onTestFinished(async () => {
+    await rm(folder, { recursive: true })
+  })
+  const port = await takeUdp()
+  const env = {
+    IPFS_CLUSTER_PATH: folder,
+    CLUSTER_MDNSINTERVAL: '0s',
+    CLUSTER_LISTENMULTIADDRESS: `/ip4/127.0.0.1/tcp/${await freePort()},/ip4/127.0.0.1/udp/${port}/webrtc-direct`,
+    CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: '/ip4/127.0.0.1/tcp/0',
+    CLUSTER_IPFSPROXY_LISTENMULTIADDRESS: '/ip4/127.0.0.1/tcp/0',
+    CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS: '/ip4/127.0.0.1/tcp/0'
+  }
+  expect((await runInside(runService, ['init', '--ipfs', 'helia'], { env })).code).toBe(0)
+  const own = { IPFS_CLUSTER_PATH: folder }
+  const refused = await runInside(runService, ['daemon'], { env: own })
+  expect(refused.code).toBe(1)
+  expect(refused.stderr).toContain(
+    `Another program has the port of /ip4/127.0.0.1/udp/${port}/webrtc-direct (cluster.listen_multiaddress)`
+  )
+  expect(refused.stderr).toContain('daemon --randomports')
+  // What the environment says cannot be changed here: the start ends as before, with the file mended.
+  const again = await runInside(runService, ['daemon', '--randomports'], {
+    env: { ...own, CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: `/ip4/127.0.0.1/tcp/${await takeTcp()}` }
+  })
+  expect(again.stderr).toContain('listens on free ports instead')
+  expect(again.stderr).toContain('(api.restapi.http_listen_multiaddress)')
+  const { cluster } = JSON.parse(await readFile(join(folder, 'service.json'), 'utf8')) as {
+    cluster: { listen_multiaddress: readonly string[] }
+  }
+  expect(cluster.listen_multiaddress.join()).not.toContain(`/udp/${port}/`)
+})
+
+test('looking at a port that is taken leaves nothing open, which would keep the process alive', async () => {
+  const config = listening(`/ip4/127.0.0.1/udp/${await takeUdp()}/webrtc-direct`)
+  const open = (): readonly string[] => process.getActiveResourcesInfo().filter((kind) => kind === 'UDPWrap')
+  const before = open()
+  expect(await takenAddresses(config)).toHaveLength(1)
+  await expect.poll(open).toEqual(before)
+})

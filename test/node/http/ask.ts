@@ -1,0 +1,43 @@
+/** Asks an API over a connection of its own. */
+import { once } from 'node:events'
+import type { IncomingMessage, RequestOptions } from 'node:http'
+import { request } from 'node:http'
+import { request as secureRequest } from 'node:https'
+import { text } from 'node:stream/consumers'
+import { pairsOf } from '../../../node/http/request.ts'
+import type { Answered } from '../../contract/described-answers.ts'
+import type { Question } from '../../contract/rest-api-cases.ts'
+
+const lower = (pairs: ReadonlyArray<readonly [string, string]>): Answered['headers'] =>
+  pairs.map(([name, value]) => [name.toLowerCase(), value])
+
+/** Asks a server. */
+export async function ask (
+  where: RequestOptions,
+  isSecure: boolean,
+  { method, path, headers, body, isEndless = false }: Question,
+  signal?: AbortSignal
+): Promise<Answered> {
+  const outgoing = (isSecure ? secureRequest : request)({
+    ...where,
+    method,
+    path,
+    headers: { ...headers, ...method === 'POST' && body === undefined ? { 'content-length': '0' } : {} },
+    agent: false,
+    rejectUnauthorized: false,
+    ...signal === undefined ? {} : { signal }
+  })
+  outgoing.end(body)
+  const [incoming] = await once(outgoing, 'response') as [IncomingMessage]
+  const answer = (content: string): Answered => ({
+    status: incoming.statusCode ?? 0,
+    headers: lower(pairsOf(incoming.rawHeaders)),
+    text: content,
+    trailers: lower(pairsOf(incoming.rawTrailers))
+  })
+  if (!isEndless || incoming.statusCode !== 200) return answer(await text(incoming))
+  const [chunk] = await once(incoming, 'data') as [Buffer]
+  incoming.on('error', () => {})
+  outgoing.destroy()
+  return answer(chunk.toString())
+}

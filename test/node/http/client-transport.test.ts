@@ -1,0 +1,25 @@
+import { getEventListeners, once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { text } from 'node:stream/consumers'
+import { expect, it, onTestFinished } from 'vitest'
+import { nodeTransport } from '../../../node/http/client-transport.ts'
+
+it('leaves nothing on the signal of its caller, after an answer or a failure', async () => {
+  const server = createServer(({ url }, response) => url === '/cut' ? response.destroy() : response.end('fine'))
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => {
+    server.close()
+  })
+  const { port } = server.address() as AddressInfo
+  const transport = nodeTransport({ endpoints: [{ protocol: 'http', host: '127.0.0.1', port }], timeout: 600_000 })
+  const { signal } = new AbortController()
+  const get = (path: string) =>
+    transport({ method: 'GET', url: `http://127.0.0.1:${port}${path}`, headers: {}, body: undefined, signal })
+
+  const { body } = await get('/')
+  expect(getEventListeners(signal, 'abort')).toHaveLength(1)
+  expect(await text(body)).toBe('fine')
+  await expect(get('/cut')).rejects.toThrow('socket hang up')
+  expect(getEventListeners(signal, 'abort')).toEqual([])
+})

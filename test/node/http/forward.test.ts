@@ -1,0 +1,148 @@
+/** Requests that are sent on: over TCP and Unix sockets, both ways as they come. */
+import { once } from 'node:events'
+import { mkdtemp, rm } from 'node:fs/promises'
+import type { IncomingMessage, RequestListener } from 'node:http'
+import { createServer, request as httpRequest } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { expect, onTestFinished, test } from 'vitest'
+import { createForwarder } from '../../../node/http/forward.ts'
+import { createHttpServer } from '../../../node/http/server.ts'
+import { silentLogger } from '../../../src/component.ts'
+
+/** A server behind, and before it one that sends everything on. */
+async function serve (listener: RequestListener, socketPath?: string): Promise<number> {
+  const behind = createServer(listener)
+  await new Promise<void>((resolve) => {
+    if (socketPath === undefined) behind.listen(0, '127.0.0.1', resolve)
+    else behind.listen(socketPath, resolve)
+  })
+  const { forward, close } = createForwarder(
+    socketPath === undefined
+      ? { host: '127.0.0.1', port: (behind.address() as AddressInfo).port, secure: false }
+      : { socketPath }
+  )
+  const server = createHttpServer(
+    { api: { fetch: forward, close: () => {} }, logger: silentLogger },
+    { listen: ['/ip4/127.0.0.1/tcp/0'], accessLog: () => {}, stopTimeout: 100 }
+  )
+  await server.start()
+  onTestFinished(async () => {
+    await server.stop()
+    close()
+    behind.closeAllConnections()
+    behind.close()
+  })
+  return Number(server.addresses()[0]?.split('/')[4])
+}
+
+async function call (
+  port: number,
+  method: string,
+  path: string,
+  headers: Record<string, string> = {},
+  body?: string
+): Promise<IncomingMessage & { readonly text: string }> {
+  const outgoing = httpRequest({ host: '127.0.0.1', port, method, path, headers })
+  outgoing.end(body)
+  const [incoming] = await once(outgoing, 'response') as [IncomingMessage]
+  return Object.assign(incoming, { text: await text(incoming) })
+}
+
+const echo: RequestListener = (incoming, outgoing) => {
+  void text(incoming).then((body) => {
+    outgoing.writeHead(299, { 'X-Own': ['a', 'b'], Trailer: 'X-Stream-Error', 'Set-Cookie': ['one', 'two'] })
+    outgoing.write(JSON.stringify({ method: incoming.method, url: incoming.url, headers: incoming.headers, body }))
+    outgoing.addTrailers({ 'X-Stream-Error': 'half of it' })
+    outgoing.end()
+  })
+}
+
+test('method, path, headers and body arrive as they were sent; status, headers, body and trailers come back as they are', async () => {
+  const port = await serve(echo)
+  const answer = await call(port, 'POST', '/api/v0//x/../y?arg=%2Fa+b&arg=%C3%BC', {
+    'X-Given': 'yes',
+    Host: 'cluster.example',
+    Connection: 'close, X-Hop',
+    'X-Hop': 'no'
+  }, 'hello')
+  expect([answer.statusCode, answer.headers['x-own'], answer.headers['set-cookie'], answer.trailers]).toEqual([
+    299,
+    'a, b',
+    ['one', 'two'],
+    { 'x-stream-error': 'half of it' }
+  ])
+  const seen = JSON.parse(answer.text) as { url: string, body: string, headers: Record<string, string> }
+  expect(seen).toMatchObject({
+    method: 'POST',
+    url: '/api/v0//x/../y?arg=%2Fa+b&arg=%C3%BC',
+    body: 'hello',
+    headers: { 'x-given': 'yes', host: 'cluster.example', 'x-forwarded-for': '127.0.0.1' }
+  })
+  expect(seen.headers['x-hop']).toBeUndefined()
+})
+
+test('requests without a body, and answers without one, keep what they say of it', async () => {
+  const port = await serve((incoming, outgoing) => {
+    if (incoming.method === 'HEAD') outgoing.writeHead(200, { 'Content-Length': '12345' })
+    else if (incoming.method === 'DELETE') outgoing.writeHead(304, { Etag: '"x"' })
+    else {
+      outgoing.writeHead(200, {
+        'Content-Length': String(Buffer.byteLength(incoming.headers['content-length'] ?? 'none'))
+      }).write(incoming.headers['content-length'] ?? 'none')
+    }
+    outgoing.end()
+  })
+  expect((await call(port, 'HEAD', '/')).headers['content-length']).toBe('12345')
+  expect(await call(port, 'DELETE', '/')).toMatchObject({ statusCode: 304, text: '', headers: { etag: '"x"' } })
+  expect((await call(port, 'POST', '/', { 'Content-Length': '0' })).text).toBe('0')
+})
+
+test('a Unix socket is as good', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-forward-'))
+  onTestFinished(async () => {
+    await rm(folder, { recursive: true, force: true })
+  })
+  const port = await serve(echo, join(folder, 'api'))
+  expect(JSON.parse((await call(port, 'PUT', '/x', {}, 'over a socket')).text)).toMatchObject({
+    method: 'PUT',
+    url: '/x',
+    body: 'over a socket'
+  })
+})
+
+test('an answer is read while the upload still runs', async () => {
+  const port = await serve((incoming, outgoing) => {
+    outgoing.flushHeaders()
+    incoming.on('data', (data: Buffer) => outgoing.write(data))
+    incoming.on('end', () => outgoing.end())
+  })
+  const outgoing = httpRequest({ host: '127.0.0.1', port, method: 'POST', path: '/' })
+  outgoing.write('one')
+  const [incoming] = await once(outgoing, 'response') as [IncomingMessage]
+  const reader = incoming[Symbol.asyncIterator]()
+  expect(String((await reader.next()).value)).toBe('one')
+  outgoing.end('two')
+  expect(String((await reader.next()).value)).toBe('two')
+})
+
+test('when the client leaves, the request behind ends; when the server behind breaks off, the client learns it', async () => {
+  const left = Promise.withResolvers<void>()
+  const port = await serve((incoming, outgoing) => {
+    outgoing.write('first')
+    if (incoming.url === '/break') {
+      setImmediate(() => {
+        outgoing.destroy()
+      })
+    } else outgoing.on('close', left.resolve)
+  })
+  const outgoing = httpRequest({ host: '127.0.0.1', port, method: 'POST', path: '/wait' }).on('error', () => {})
+  outgoing.end()
+  const [incoming] = await once(outgoing, 'response') as [IncomingMessage]
+  incoming.on('error', () => {})
+  outgoing.destroy()
+  await left.promise
+  await expect(call(port, 'POST', '/break')).rejects.toThrow()
+})

@@ -1,0 +1,216 @@
+/** The API over libp2p: a host of its own, asked by the client and by `ipfs-cluster-ctl`. */
+import { generateKeyPair } from '@libp2p/crypto/keys'
+import { multiaddr } from '@multiformats/multiaddr'
+import { expect, onTestFinished, test } from 'vitest'
+import { nodeTransport } from '../../../node/http/client-transport.ts'
+import { connectLibp2pHttp, openLibp2pHttp } from '../../../node/http/libp2p-http.ts'
+import { createHttpServer } from '../../../node/http/server.ts'
+import { createApi } from '../../../src/api/api.ts'
+import { loginWith } from '../../../src/api/auth/auth.ts'
+import { ClusterClient } from '../../../src/api/client.ts'
+import type { Invitation } from '../../../src/api/routes/route.ts'
+import { silentLogger } from '../../../src/component.ts'
+import { MemoryCluster } from '../../api/memory-cluster.ts'
+import { run } from '../../processes.ts'
+
+const secret = '5b'.repeat(32)
+
+async function serve (
+  { credentials, idleTimeout }: {
+    readonly credentials?: Readonly<Record<string, string>>,
+    readonly idleTimeout?: number
+  } = {}
+) {
+  const cluster = new MemoryCluster()
+  const log: string[] = []
+  const invitation = (): Invitation => ({
+    clusterName: 'photos',
+    secret,
+    addresses: [multiaddr('/ip4/127.0.0.1/tcp/1/ws')],
+    trustedPeers: '*',
+    allowLightPeers: true
+  })
+  const server = createHttpServer(
+    {
+      api: createApi(cluster, { login: credentials === undefined ? undefined : loginWith(credentials), invitation }),
+      logger: silentLogger
+    },
+    {
+      listen: [],
+      accessLog: (line) => {
+        log.push(line)
+      },
+      stopTimeout: 200,
+      idleTimeout
+    }
+  )
+  const host = await openLibp2pHttp({
+    privateKey: await generateKeyPair('Ed25519'),
+    listen: [multiaddr('/ip4/127.0.0.1/tcp/0'), multiaddr('/ip4/127.0.0.1/udp/0/quic-v1')],
+    listenKey: 'k',
+    onSocket: (socket) => {
+      server.accept(socket)
+    }
+  })
+  await host.start()
+  onTestFinished(async () => {
+    await host.stop()
+    await server.stop()
+  })
+  const [address = ''] = host.addresses()
+  return { cluster, server, log, address, peer: address.split('/').at(-1) ?? '' }
+}
+
+async function clientOf (address: string) {
+  const client = await connectLibp2pHttp(address, undefined)
+  onTestFinished(async () => {
+    await client.close()
+  })
+  return new ClusterClient({
+    transport: nodeTransport({ endpoints: [{ protocol: 'libp2p', peer: 'peer', open: client.open }] })
+  })
+}
+
+async function all<T> (items: AsyncIterable<T>): Promise<T[]> {
+  const found: T[] = []
+  for await (const item of items) found.push(item)
+  return found
+}
+
+test('calls, listings with trailers, uploads', async () => {
+  const { cluster, address, log } = await serve()
+  const client = await clientOf(address)
+  expect(await client.version()).toBe('1.1.6')
+  const added = await all(
+    client.add([{ kind: 'file', path: 'big.bin', content: new Blob([new Uint8Array(3_000_000)]) }], { progress: true })
+  )
+  expect(added.at(-1)?.name).toBe('big.bin')
+  expect((await all(client.pins())).map(({ cid }) => cid.toString())).toEqual([String(added.at(-1)?.cid)])
+  await client.pin('bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky')
+  cluster.breakAfter = 1
+  await expect(all(client.pins())).rejects.toMatchObject({ code: 500, message: 'the listing broke' })
+  await expect(client.pinGet('QmX9skq5gAxy9CNxAtR66rw4paPNtTjkb5EmjkSqYPSZke')).rejects.toMatchObject({ code: 404 })
+  expect(log[0]).toMatch(/^12D3Koo\w+ - - \[.*\] "GET \/version HTTP\/1.1" 200 /)
+})
+
+test('whoever asks over libp2p without a login is not told the secret', async () => {
+  const { address } = await serve()
+  expect(await (await clientOf(address)).invite()).toMatchObject({ hasSecret: false })
+})
+
+test('credentials are asked for', async () => {
+  const { address } = await serve({ credentials: { user: 'pass' } })
+  await expect((await clientOf(address)).id()).rejects.toMatchObject({ code: 401 })
+})
+
+test('who stops in the middle, or sends no HTTP, leaves nothing behind', async () => {
+  const { address, cluster } = await serve()
+  const raw = await connectLibp2pHttp(address, undefined)
+  onTestFinished(async () => {
+    await raw.close()
+  })
+  const { signal } = new AbortController()
+  const nonsense = await raw.open(signal)
+  nonsense.on('error', () => {})
+  nonsense.write('\0\0\0 not HTTP\r\n\r\n')
+  await new Promise((resolve) => {
+    nonsense.once('close', resolve).resume()
+  })
+  const gone = await raw.open(signal)
+  gone.on('error', () => {})
+  gone.write('GET /monitor/events HTTP/1.1\r\nHost: x\r\n\r\n')
+  gone.write('')
+  const half = await raw.open(signal)
+  half.on('error', () => {})
+  half.write(
+    'POST /add HTTP/1.1\r\nHost: x\r\nContent-Type: multipart/form-data; boundary=B\r\nTransfer-Encoding: chunked\r\n\r\n4\r\n--B\r'
+  )
+  half.destroy(new Error('gone'))
+  gone.destroy(new Error('gone'))
+  const client = await clientOf(address)
+  expect(await client.version()).toBe('1.1.6')
+  expect(cluster.pinset.size).toBe(0)
+})
+
+test('a stream on which no request follows is given up', async () => {
+  const { address, log } = await serve({ idleTimeout: 50 })
+  const raw = await connectLibp2pHttp(address, undefined)
+  onTestFinished(async () => {
+    await raw.close()
+  })
+  const idle = await raw.open(new AbortController().signal)
+  idle.on('error', () => {})
+  idle.write('GET /version HTTP/1.1\r\nHost: x\r\n\r\n')
+  await new Promise((resolve) => {
+    idle.once('close', resolve).resume()
+  })
+  expect(log).toHaveLength(1)
+})
+
+test('a name that did not resolve is asked for again, one that did is not', async () => {
+  const { address } = await serve()
+  let asked = 0
+  const raw = await connectLibp2pHttp('/dnsaddr/api.example', undefined, async () => {
+    if (asked++ === 0) throw new Error('no such name')
+    return [multiaddr(address)]
+  })
+  onTestFinished(async () => {
+    await raw.close()
+  })
+  const { signal } = new AbortController()
+  await expect(raw.open(signal)).rejects.toThrow('/dnsaddr/api.example names no peer: no such name')
+  const streams = [await raw.open(signal), await raw.open(signal)]
+  expect(asked).toBe(2)
+  for (const stream of streams) stream.on('error', () => {}).destroy(new Error('enough'))
+})
+
+test('a request that is given up leaves the look-up of its name to the others', async () => {
+  const { address } = await serve()
+  const { promise: named, resolve: name } = Promise.withResolvers<void>()
+  const raw = await connectLibp2pHttp('/dnsaddr/api.example', undefined, async (_name, { signal } = {}) => {
+    await named
+    signal?.throwIfAborted()
+    return [multiaddr(address)]
+  })
+  onTestFinished(async () => {
+    await raw.close()
+  })
+  const first = new AbortController()
+  const given = expect(raw.open(first.signal)).rejects.toThrow('no more')
+  const other = raw.open(new AbortController().signal)
+  first.abort(new Error('no more'))
+  await given
+  name()
+  const stream = await other
+  stream.on('error', () => {}).destroy(new Error('enough'))
+})
+
+test('sends no request to a peer other than the RSA peer ID in the address', async () => {
+  const { address, peer, log } = await serve()
+  const client = await clientOf(address.replace(peer, 'QmX9skq5gAxy9CNxAtR66rw4paPNtTjkb5EmjkSqYPSZke'))
+  await expect(client.id()).rejects.toThrow(`but connected to ${peer}`)
+  expect(log).toEqual([])
+})
+
+test('ipfs-cluster-ctl: --host …/p2p/<ID>, a wrong ID, and a secret that is none', async () => {
+  const { address, peer } = await serve()
+  const id = await run('ipfs-cluster-ctl', ['--host', address, 'version'])
+  expect([id.code, id.stdout.toString(), id.stderr]).toEqual([0, '1.1.6\n', ''])
+  const other = '12D3KooWFykm5gndKjXgNgAF2shsNfKvoDhEunPQF2XeWSkQrX4H'
+  const wrong = await run('ipfs-cluster-ctl', ['--host', address.replace(peer, other), 'version'])
+  expect([wrong.code, wrong.stdout.toString()]).toEqual([1, expect.stringContaining('does not match')])
+  const bad = await run('ipfs-cluster-ctl', ['--host', address, '--secret', 'topsecret', 'version'])
+  expect([bad.code, bad.stdout.toString()]).toEqual([1, ''])
+  expect(bad.stderr).toBe('error : --secret must be 64 hexadecimal characters\n')
+})
+
+test('only QUIC addresses are refused', async () => {
+  await expect(
+    openLibp2pHttp({
+      privateKey: await generateKeyPair('Ed25519'),
+      listen: [multiaddr('/ip4/127.0.0.1/udp/0/quic-v1')],
+      listenKey: 'api.restapi.libp2p_listen_multiaddress',
+      onSocket: () => {}
+    })
+  ).rejects.toMatchObject({ name: 'InvalidConfigError', key: 'api.restapi.libp2p_listen_multiaddress' })
+})

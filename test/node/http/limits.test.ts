@@ -1,0 +1,45 @@
+/** Refusals at the limits of docs/limits.md name the limit. */
+import * as dagCbor from '@ipld/dag-cbor'
+import { CID } from 'multiformats/cid'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { folderAt } from '../../../node/folder/folder.ts'
+import { changeTokens, readTokens } from '../../../node/folder/tokens.ts'
+import { createApi } from '../../../src/api/api.ts'
+import { newToken } from '../../../src/api/auth/tokens.ts'
+import { ClusterClient } from '../../../src/api/client.ts'
+import { localTransport } from '../../../src/api/client/transport.ts'
+import { runningCluster } from '../../cluster/test-cluster.ts'
+import { collect } from '../../contract/values.ts'
+
+test('a link target, a file name, a block and a pin that are too large', async () => {
+  const client = new ClusterClient({ transport: localTransport(createApi((await runningCluster(1)).at(0).peer)) })
+  const content = new Uint8Array(1)
+  await expect(collect(client.add([{ kind: 'symlink', path: 'a', target: 'x'.repeat(4097) }]))).rejects.toThrow(
+    '4096 bytes'
+  )
+  await expect(collect(client.add([{ kind: 'file', path: 'x'.repeat(17_000), content }]))).rejects.toThrow(
+    '16384 bytes'
+  )
+  const header = dagCbor.encode({ version: 1, roots: [CID.parse('bafkqaaa')] })
+  // A section that announces 8 MiB.
+  const car = Uint8Array.of(header.length, ...header, 0x80, 0x80, 0x80, 0x04)
+  await expect(collect(client.add([{ kind: 'file', path: 'a', content: car }], { format: 'car' }))).rejects.toThrow(
+    '4194304 bytes'
+  )
+  await expect(client.pin('bafkqaaa', { name: 'x'.repeat(2 ** 20) })).rejects.toThrow('1044480 bytes')
+})
+
+test('a token beyond the limit is refused, and the others stay readable', async () => {
+  const path = await mkdtemp(join(tmpdir(), 'pinswarm-limits-'))
+  onTestFinished(async () => {
+    await rm(path, { recursive: true })
+  })
+  const folder = folderAt(path)
+  const { record } = await newToken({ owner: 'ana', scopes: ['read'] }, Date.now(), undefined)
+  await changeTokens(folder, () => [record])
+  await expect(changeTokens(folder, () => Array.from({ length: 10_001 }, () => record))).rejects.toThrow('10000')
+  expect(await readTokens(folder)).toHaveLength(1)
+})

@@ -1,0 +1,276 @@
+/** When uploads are answered: proxies stop sending when the answer begins, some clients read nothing before they have sent all. */
+import { once } from 'node:events'
+import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http'
+import { request } from 'node:http'
+import { connect } from 'node:net'
+import { text } from 'node:stream/consumers'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { nodeTransport } from '../../../node/http/client-transport.ts'
+import { createHttpServer } from '../../../node/http/server.ts'
+import type { Api } from '../../../src/api/api.ts'
+import { createApi } from '../../../src/api/api.ts'
+import { loginWith } from '../../../src/api/auth/auth.ts'
+import { ClusterClient } from '../../../src/api/client.ts'
+import { ApiResponse } from '../../../src/api/http/response.ts'
+import { createProxy } from '../../../src/api/proxy/proxy.ts'
+import { silentLogger } from '../../../src/component.ts'
+import { MemoryCluster } from '../../api/memory-cluster.ts'
+import { ManualClock } from '../../contract/values.ts'
+import { collect } from '../../contract/values.ts'
+import { nginxStandIn } from './mock-nginx.ts'
+
+async function serve (
+  create: (cluster: MemoryCluster) => Pick<Api, 'fetch'> = createApi
+): Promise<{ readonly cluster: MemoryCluster, readonly port: number }> {
+  const cluster = new MemoryCluster()
+  const server = createHttpServer(
+    { api: { close: () => {}, ...create(cluster) }, logger: silentLogger },
+    { listen: ['/ip4/127.0.0.1/tcp/0'], accessLog: () => {}, stopTimeout: 200 }
+  )
+  await server.start()
+  onTestFinished(async () => {
+    await server.stop()
+  })
+  return { cluster, port: Number(server.addresses()[0]?.split('/')[4]) }
+}
+
+const part = (name: string, content: string): string =>
+  `--B\r\nContent-Disposition: form-data; name="file"; filename="${name}"\r\n\r\n${content}\r\n`
+const end = '--B--\r\n'
+const type = 'multipart/form-data; boundary=B'
+/** More than sockets hold by themselves. */
+const files = Array.from({ length: 24 }, (_, index) => part(`d/${index}`, `${index}`.padEnd(600_000))).join('')
+/** Of what was added; lines about progress name nothing. */
+const namesIn = (answer: string): readonly string[] =>
+  answer.trim().split('\n').flatMap((line) => {
+    const { name, Name } = JSON.parse(line) as { readonly name?: string, readonly Name?: string }
+    return name ?? Name ?? ''
+  }).filter((name) => name !== '')
+const allNames = [...Array.from({ length: 24 }, (_, index) => `d/${index}`), 'd']
+
+async function upload (
+  port: number,
+  path: string,
+  body: string,
+  headers: OutgoingHttpHeaders = {}
+): Promise<IncomingMessage> {
+  const outgoing = request({
+    host: '127.0.0.1',
+    port,
+    path,
+    method: 'POST',
+    agent: false,
+    headers: { 'content-type': type, 'content-length': Buffer.byteLength(body), ...headers }
+  })
+  outgoing.on('error', () => {})
+  outgoing.end(body)
+  return (await once(outgoing, 'response') as [IncomingMessage])[0]
+}
+
+const settings = [
+  { version: '1.0', isBuffering: true },
+  { version: '1.0', isBuffering: false },
+  { version: '1.1', isBuffering: true },
+  { version: '1.1', isBuffering: false }
+] as const
+
+describe.each(settings)('behind nginx, HTTP/$version, buffering $isBuffering', (given) => {
+  test('takes what is larger than any buffer', async () => {
+    const { port, cluster } = await serve()
+    const answer = await upload(await nginxStandIn(port, given), '/add', files + end)
+    expect([answer.statusCode, namesIn(await text(answer))]).toEqual([200, allNames])
+    expect(cluster.pinset.size).toBe(1)
+  })
+
+  test('what fails says so, however early or late', async () => {
+    const { port } = await serve()
+    for (const body of [part('a', 'x') + end, files + end]) {
+      const answer = await upload(await nginxStandIn(port, given), '/add?replication-min=9&replication-max=9', body, {
+        'x-forwarded-for': '192.0.2.1'
+      })
+      expect([answer.statusCode, JSON.parse(await text(answer))]).toEqual([
+        500,
+        expect.objectContaining({ code: 500, message: expect.stringContaining('not enough peers') as string })
+      ])
+    }
+  })
+
+  test('a refusal does not wait for the upload', async () => {
+    const { port } = await serve((cluster) => createApi(cluster, { login: loginWith(() => ({ ana: 'secret' })) }))
+    const answer = await upload(await nginxStandIn(port, given), '/add', files + end)
+    expect([answer.statusCode, JSON.parse(await text(answer))]).toEqual([401, {
+      code: 401,
+      message: 'unauthorized: no auth provided'
+    }])
+  })
+})
+
+test.each([{}, { 'x-forwarded-for': '192.0.2.1' }, { via: '1.1 front' }])(
+  "kubo's add through a proxy that sends %o, also where progress is asked for",
+  async (headers) => {
+    const { port } = await serve((cluster) =>
+      createProxy(
+        cluster,
+        {
+          forward: async () => new ApiResponse({ status: 404 }),
+          resolve: async () => {
+            throw new Error('no path')
+          }
+        },
+        { logger: silentLogger }
+      )
+    )
+    const version = Object.keys(headers).length === 0 ? '1.0' : '1.1'
+    const answer = await upload(
+      await nginxStandIn(port, { version, isBuffering: true }),
+      '/api/v0/add?progress=true',
+      files + end,
+      headers
+    )
+    expect([answer.statusCode, namesIn(await text(answer))]).toEqual([200, allNames])
+  }
+)
+
+test('a failure after the answer has begun is in its last line, over HTTP/1.0 too', async () => {
+  const { port, cluster } = await serve()
+  const failed = Promise.withResolvers<void>()
+  cluster.add = async function* (entries) {
+    for await (const entry of entries) if (entry.kind === 'file') { for await (const _ of entry.content); }
+    await failed.promise
+    yield { name: 'a', allocations: [] }
+    throw new Error('the disk is full')
+  }
+  const socket = connect(port, '127.0.0.1')
+  const body = part('a', 'x') + end
+  socket.write(
+    `POST /add HTTP/1.0\r\nAccept: application/x-ndjson; status=line\r\nContent-Type: ${type}\r\nContent-Length: ${body.length}\r\n\r\n${body}`
+  )
+  // The answer begins before the outcome is known.
+  const [begin] = await once(socket, 'data') as [Buffer]
+  expect(begin.toString()).toContain('200 OK')
+  failed.resolve()
+  expect(await text(socket)).toContain('{"stream_status":"failed","code":500,"message":"the disk is full"')
+})
+
+test('the answer begins with the last byte of the upload: not before, and at once', async () => {
+  const { port, cluster } = await serve()
+  const added = Promise.withResolvers<void>()
+  const add = cluster.add.bind(cluster)
+  let read = 0
+  cluster.add = async function* (entries, options) {
+    for await (const one of add(entries, options)) {
+      read++
+      yield one
+    }
+    await added.promise
+  }
+  const outgoing = request({ host: '127.0.0.1', port, path: '/add', method: 'POST', headers: { 'content-type': type } })
+  let answer: IncomingMessage | undefined
+  outgoing.once('response', (incoming) => {
+    answer = incoming
+  })
+  outgoing.write(files)
+  await vi.waitFor(() => {
+    expect(read).toBe(23)
+  }, 20_000)
+  expect(answer).toBeUndefined()
+  outgoing.end(end)
+  await vi.waitFor(() => {
+    expect(answer?.statusCode).toBe(200)
+  })
+  added.resolve()
+  if (answer !== undefined) expect(namesIn(await text(answer))).toEqual(allNames)
+})
+
+test('who reads nothing before all is sent gets all of a long answer', async () => {
+  const { port, cluster } = await serve()
+  cluster.add = async function* (entries) {
+    for await (const entry of entries) {
+      if (entry.kind !== 'file') continue
+      await collect(entry.content)
+      for (let line = 0; line < 12; line++) yield { name: 'x'.repeat(65_536), allocations: [] }
+    }
+  }
+  const socket = connect(port, '127.0.0.1').pause()
+  const body = Buffer.from(files + end)
+  socket.write(
+    `POST /add?progress=true HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Type: ${type}\r\nContent-Length: ${body.length}\r\n\r\n`
+  )
+  for (let at = 0; at < body.length; at += 65_536) {
+    if (!socket.write(body.subarray(at, at + 65_536))) await once(socket, 'drain')
+  }
+  const answer = await text(socket)
+  expect(answer.length).toBeGreaterThan(16 * 2 ** 20)
+  expect(answer).toMatch(/\r\n0\r\n(?:.*\r\n)*\r\n$/)
+})
+
+test('one answer at the end where no stream is asked for', async () => {
+  const asked: string[] = []
+  const { port } = await serve((cluster) => {
+    const api = createApi(cluster)
+    return {
+      fetch: async (given) => {
+        asked.push(given.url)
+        return await api.fetch(given)
+      }
+    }
+  })
+  const client = new ClusterClient({
+    transport: nodeTransport({ endpoints: [{ protocol: 'http', host: '127.0.0.1', port }] })
+  })
+  const entries = [
+    { kind: 'file', path: 'a', content: new Uint8Array(3) },
+    { kind: 'file', path: 'b', content: new Uint8Array(4) }
+  ] as const
+  const streamed = await collect(client.add(entries))
+  expect(await collect(client.add(entries, { streamChannels: false }))).toEqual(streamed)
+  expect(asked.map((url) => new URL(url).searchParams.get('stream-channels'))).toEqual(['true', 'false'])
+  await expect(
+    collect(client.add(entries, { streamChannels: false, replicationFactorMin: 9, replicationFactorMax: 9 }))
+  ).rejects.toMatchObject({ code: 500, message: expect.stringContaining('not enough peers') as string })
+})
+
+test('who waits for a word before an upload is refused without it, or asked for it', async () => {
+  const { port } = await serve((cluster) => createApi(cluster, { login: loginWith(() => ({ ana: 'secret' })) }))
+  const ask = (headers: OutgoingHttpHeaders): ReturnType<typeof request> => {
+    const outgoing = request({
+      host: '127.0.0.1',
+      port,
+      path: '/add',
+      method: 'POST',
+      headers: { 'content-type': type, expect: '100-continue', ...headers }
+    })
+    outgoing.flushHeaders()
+    return outgoing
+  }
+  const refused = ask({})
+  const isAsked = vi.fn()
+  refused.on('continue', isAsked).on('error', () => {})
+  const [refusal] = await once(refused, 'response') as [IncomingMessage]
+  expect([refusal.statusCode, refusal.headers.connection, isAsked.mock.calls.length]).toEqual([401, 'close', 0])
+  refused.destroy()
+  const welcome = ask({ authorization: `Basic ${btoa('ana:secret')}` })
+  await once(welcome, 'continue')
+  welcome.end(part('a', 'x') + end)
+  const [answer] = await once(welcome, 'response') as [IncomingMessage]
+  expect(namesIn(await text(answer))).toEqual(['a'])
+})
+
+test('an answer that has begun shows signs of life while nothing more is added', async () => {
+  const clock = new ManualClock()
+  const { port, cluster } = await serve((given) => createApi(given, { clock }))
+  const pinned = Promise.withResolvers<void>()
+  cluster.add = async function* (entries) {
+    for await (const entry of entries) if (entry.kind === 'file') { for await (const _ of entry.content); }
+    await pinned.promise
+    yield { name: 'a', allocations: [] }
+  }
+  const answer = await upload(port, '/add', part('a', 'x') + end)
+  const silence = once(answer, 'data')
+  await vi.waitFor(async () => {
+    await clock.advance(20_000)
+  })
+  expect(String((await silence)[0])).toMatch(/^\n+$/)
+  pinned.resolve()
+  expect(namesIn(await text(answer))).toEqual(['a'])
+})

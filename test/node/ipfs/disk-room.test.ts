@@ -1,0 +1,83 @@
+/** What a peer announces as free when its disk has less than its limit allows. */
+import { spawnSync } from 'node:child_process'
+import { mkdir, mkdtemp, rename, rm, symlink, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { TestContext } from 'vitest'
+import { expect, it, onTestFinished } from 'vitest'
+import { openHelia } from '../../../node/ipfs/helia-node.ts'
+import { diskFree } from '../../../node/system/disk-free.ts'
+import { silentLogger } from '../../../src/component.ts'
+import { diskInformer } from '../../../src/informer/disk.ts'
+import { KuboConnector } from '../../../src/ipfs/kubo/kubo.ts'
+import { has, needs } from '../../prerequisites.ts'
+import { mountSmall } from '../../small-file-system.ts'
+import { startKubo } from './kubo/daemon.ts'
+
+/** A folder on a disk of its own. */
+async function smallDisk (context: TestContext, mebibytes: number): Promise<string> {
+  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-room-'))
+  const isMounted = mountSmall(folder, mebibytes)
+  onTestFinished(async () => {
+    if (isMounted) spawnSync('umount', ['--lazy', folder])
+    await rm(folder, { recursive: true, force: true })
+  })
+  if (!isMounted) context.skip('this user may not mount a small file system')
+  return folder
+}
+
+it('an embedded store tells what its disk has left, and is no place for pins when that is full', async (context) => {
+  const folder = await smallDisk(context, 32)
+  const connector = await openHelia(join(folder, 'ipfs'), { logger: silentLogger })
+  onTestFinished(() => connector.stop())
+  const [before] = await diskInformer({ connector }).metrics()
+  expect(before?.valid).toBe(true)
+  expect(Number(before?.weight)).toBeLessThan(32 * 2 ** 20)
+  await writeFile(join(folder, 'others'), new Uint8Array(31 * 2 ** 20))
+  expect(await diskInformer({ connector }).metrics()).toMatchObject([{ valid: false, weight: 0n }])
+})
+
+it.runIf(has('kubo'))(`so does a kubo, whose blocks may be on another disk${needs('kubo')}`, async (context) => {
+  const [small, large] = [await smallDisk(context, 64), await smallDisk(context, 256)]
+  const first = await startKubo()
+  await first.stop({ keep: true })
+  const repository = join(small, 'repository')
+  spawnSync('cp', ['-r', first.folder, repository])
+  await rm(first.folder, { recursive: true })
+  const here = await startKubo({ ...first, folder: repository })
+  const connector = (freeAt = diskFree): KuboConnector =>
+    new KuboConnector(here.api, { logger: silentLogger }, { freeAt })
+  const room = async (kubo: KuboConnector): Promise<number> =>
+    Number((await diskInformer({ connector: kubo }).metrics())[0]?.weight)
+  for (const kubo of [connector(), connector(async () => undefined)]) {
+    expect(await room(kubo)).toBeGreaterThan(2 ** 20)
+    expect(await room(kubo)).toBeLessThan(64 * 2 ** 20)
+  }
+  await here.stop({ keep: true })
+  await mkdir(join(large, 'ipfs'))
+  spawnSync('cp', ['-r', join(repository, 'blocks'), join(large, 'ipfs')])
+  await rename(join(repository, 'blocks'), join(repository, 'former'))
+  await symlink(join(large, 'ipfs/blocks'), join(repository, 'blocks'))
+  const moved = await startKubo(here)
+  onTestFinished(() => moved.stop())
+  expect(await room(connector())).toBeGreaterThan(128 * 2 ** 20)
+})
+
+it.runIf(has('kubo'))(`a kubo with --repo-dir reports the disk of that folder${needs('kubo')}`, async (context) => {
+  const [home, disk] = [await smallDisk(context, 16), await smallDisk(context, 256)]
+  const first = await startKubo()
+  await first.stop({ keep: true })
+  const folder = join(disk, 'repository')
+  spawnSync('cp', ['-r', first.folder, folder])
+  await rm(first.folder, { recursive: true })
+  const kubo = await startKubo({ ...first, folder }, home)
+  onTestFinished(() => kubo.stop())
+  const free = async (freeAt = diskFree): Promise<number> =>
+    Number((await new KuboConnector(kubo.api, { logger: silentLogger }, { freeAt }).repoStat()).storageMax) / 2 ** 20
+  // `diag/sys` fails without ~/.ipfs, and reports the wrong disk with it.
+  expect(await free()).toBeCloseTo(256, -2)
+  await mkdir(join(home, '.ipfs'))
+  expect(await free()).toBeCloseTo(256, -2)
+  // From another machine the disk is unknown, so only StorageMax applies.
+  expect(await free(async () => undefined)).toBe(10e9 / 2 ** 20)
+})

@@ -1,0 +1,131 @@
+/** Whom the embedded store of a Node peer gives blocks to, over real connections: nodes that speak bitswap as a kubo does. */
+import { generateKeyPair } from '@libp2p/crypto/keys'
+import type { Ed25519PrivateKey } from '@libp2p/interface'
+import { tcp } from '@libp2p/tcp'
+import type { Multiaddr } from '@multiformats/multiaddr'
+import { multiaddr } from '@multiformats/multiaddr'
+import type { CID } from 'multiformats/cid'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { openHelia } from '../../../node/ipfs/helia-node.ts'
+import { silentLogger } from '../../../src/component.ts'
+import type { BitswapExchange } from '../../../src/exchange/bitswap.ts'
+import { bitswapExchange } from '../../../src/exchange/bitswap.ts'
+import type { HeliaConnector } from '../../../src/ipfs/embedded/helia.ts'
+import type { IpfsId } from '../../../src/ipfs/ipfs.ts'
+import type { Block } from '../../../src/ipfs/ipfs.ts'
+import { pinWith } from '../../../src/pin/pin.ts'
+import { createLibp2pTransport } from '../../../src/transport/libp2p/libp2p.ts'
+import { putAll, sampleDag } from '../../contract/ipfs-connector.ts'
+
+interface Node {
+  readonly exchange: BitswapExchange
+  readonly id: IpfsId
+  readonly address: Multiaddr
+  readonly connections: () => number
+  readonly stop: () => Promise<void>
+}
+
+async function openNode (
+  { blocks = [], key = generateKeyPair('Ed25519'), listen = '/ip4/127.0.0.1/tcp/0' }: {
+    readonly blocks?: readonly Block[],
+    readonly key?: Promise<Ed25519PrivateKey>,
+    readonly listen?: string
+  } = {}
+): Promise<Node> {
+  const transport = await createLibp2pTransport(
+    { privateKey: await key, transports: [tcp()], logger: silentLogger },
+    { secret: '', listen: [multiaddr(listen)] }
+  )
+  const exchange = bitswapExchange({
+    transport,
+    logger: silentLogger,
+    blocks: { get: async (cid) => blocks.find((block) => block.cid.equals(cid))?.bytes }
+  })
+  let connections = 0
+  transport.onConnect(() => {
+    connections++
+  })
+  await transport.start()
+  await exchange.start()
+  const stop = async (): Promise<void> => {
+    await exchange.stop()
+    await transport.stop()
+  }
+  onTestFinished(stop)
+  const [address] = transport.addresses()
+  if (address === undefined) throw new Error('no address')
+  return {
+    exchange,
+    address,
+    id: { id: transport.peerId, addresses: [address], error: '' },
+    connections: () => connections,
+    stop
+  }
+}
+
+async function openStore (): Promise<HeliaConnector> {
+  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-feeding-'))
+  const store = await openHelia(folder, { logger: silentLogger }, { pinTimeout: 20_000 })
+  onTestFinished(async () => {
+    await store.stop()
+    await rm(folder, { recursive: true })
+  })
+  return store
+}
+
+const soon = (): { signal: AbortSignal } => ({ signal: AbortSignal.timeout(15_000) })
+const getsNothing = async ({ exchange }: Node, cid: CID): Promise<void> => {
+  await expect(exchange.fetch(cid, { signal: AbortSignal.timeout(700) })).rejects.toMatchObject({
+    name: 'TimeoutError'
+  })
+}
+
+it('gives blocks to those that it is told to feed, by one connection, and to no stranger that it asked itself', async () => {
+  const store = await openStore()
+  const [here, there] = [await sampleDag('of the cluster'), await sampleDag('of an origin')]
+  await putAll(store, here.blocks)
+  const [kubo, stranger] = [await openNode(), await openNode({ blocks: there.blocks })]
+  await store.pin(pinWith(there.root.cid, { origins: [stranger.address] }))
+  for (let i = 0; i < 20; i++) store.feed([kubo.id])
+  for (const { cid, bytes } of here.blocks) expect(await kubo.exchange.fetch(cid, soon())).toEqual(bytes)
+  expect(kubo.connections()).toBe(1)
+  await getsNothing(stranger, here.root.cid)
+  store.feed([])
+  await getsNothing(kubo, here.root.cid)
+})
+
+it('gives what is wanted from the moment at which it is here, or may be given', async () => {
+  const store = await openStore()
+  const [late, own] = [await sampleDag('comes later'), await sampleDag('of the kubo')]
+  const kubo = await openNode({ blocks: own.blocks })
+  const other = await openNode()
+  store.feed([other.id])
+  const [inVain, waiting] = [kubo.exchange.fetch(late.root.cid, soon()), other.exchange.fetch(late.root.cid, soon())]
+  await store.pin(pinWith(own.root.cid, { origins: [kubo.address] }))
+  await putAll(store, late.blocks)
+  expect(await waiting).toEqual(late.root.bytes)
+  store.feed([kubo.id, other.id])
+  expect(await inVain).toEqual(late.root.bytes)
+})
+
+it('comes back to a kubo that was restarted', async () => {
+  const store = await openStore()
+  const { root, blocks } = await sampleDag('after the restart')
+  await putAll(store, blocks)
+  const key = generateKeyPair('Ed25519')
+  const before = await openNode({ key })
+  store.feed([before.id])
+  await vi.waitFor(async () => {
+    expect(await store.swarmPeers()).toHaveLength(1)
+  }, 10_000)
+  await before.stop()
+  await vi.waitFor(async () => {
+    expect(await store.swarmPeers()).toHaveLength(0)
+  }, 10_000)
+  const after = await openNode({ key, listen: before.address.toString().replace(/\/p2p\/.*/, '') })
+  store.feed([after.id])
+  expect(await after.exchange.fetch(root.cid, soon())).toEqual(root.bytes)
+})

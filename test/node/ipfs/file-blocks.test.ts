@@ -1,0 +1,231 @@
+import type { CID } from 'multiformats/cid'
+import { spawnSync } from 'node:child_process'
+import { existsSync } from 'node:fs'
+import { mkdir, mkdtemp, readdir, rm, utimes, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { FileBlocks } from '../../../node/ipfs/file-blocks.ts'
+import { FileSync } from '../../../node/ipfs/file-sync.ts'
+import { openLevelStore } from '../../../node/store/level-store.ts'
+import { silentLogger } from '../../../src/component.ts'
+import { blockKey } from '../../../src/ipfs/embedded/block-storage.ts'
+import { HeliaConnector } from '../../../src/ipfs/embedded/helia.ts'
+import type { ContentNetwork } from '../../../src/ipfs/embedded/remote-blocks.ts'
+import { pinWith } from '../../../src/pin/pin.ts'
+import { MemoryStore } from '../../../src/store/memory.ts'
+import { blockStorageContract, numberedBlock } from '../../contract/block-storage.ts'
+import { mountSmall } from '../../small-file-system.ts'
+import { writerBlock } from './helia-blocks.ts'
+
+/** Nobody is there. */
+const network: ContentNetwork = {
+  id: async () => {
+    throw new Error('none')
+  },
+  fetch: async () => {
+    throw new Error('nobody has it')
+  },
+  connect: async () => {},
+  peers: () => [],
+  stop: async () => {}
+}
+
+blockStorageContract('files', async (storageMax = 10_000_000_000n) => {
+  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-blocks-'))
+  onTestFinished(async () => {
+    await rm(folder, { recursive: true, force: true })
+  })
+  return await FileBlocks.open(folder, storageMax, silentLogger.forComponent('test'))
+})
+
+blockStorageContract('files, and a store for small blocks', async (storageMax = 10_000_000_000n) => {
+  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-blocks-'))
+  const store = await openLevelStore(join(folder, 'pins'))
+  onTestFinished(async () => {
+    await store.close()
+    await rm(folder, { recursive: true, force: true })
+  })
+  return await FileBlocks.open(join(folder, 'blocks'), storageMax, silentLogger.forComponent('test'), { store })
+})
+
+it('finds the blocks that were files before small ones were not, and counts small ones after a crash', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-blocks-'))
+  onTestFinished(async () => {
+    await rm(folder, { recursive: true, force: true })
+  })
+  const log = silentLogger.forComponent('test')
+  const [old, small, large] = [await numberedBlock(1), await numberedBlock(2), await numberedBlock(3, 10_000)]
+  const before = await FileBlocks.open(folder, 1_000_000n, log)
+  await before.put(old)
+  await before.close()
+  const store = new MemoryStore()
+  const crashed = await FileBlocks.open(folder, 1_000_000n, log, { store })
+  for (const block of [small, large]) await crashed.put(block)
+  const after = await FileBlocks.open(folder, 1_000_000n, log, { store })
+  // One more, while it counts.
+  await after.put(await numberedBlock(4))
+  for (const { cid, bytes } of [old, small, large]) expect(await after.get(cid)).toEqual(bytes)
+  expect(await after.size()).toBe(10_300n)
+  expect([await after.delete(old.cid), await after.delete(small.cid), await after.has(small.cid), await after.size()])
+    .toEqual([true, true, false, 10_100n])
+  await after.close()
+})
+
+it('counts what a crash left, also where the clock is behind, and removes what is half written', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-blocks-'))
+  onTestFinished(async () => {
+    await rm(folder, { recursive: true, force: true })
+  })
+  const log = silentLogger.forComponent('test')
+  await (await FileBlocks.open(folder, 1_000_000n, log)).put(await numberedBlock(1))
+  const [file = ''] = (await readdir(folder, { recursive: true })).filter((name) => name.includes('/'))
+  const halfWritten = join(folder, `${process.pid}-0.tmp`)
+  await writeFile(halfWritten, 'half')
+  const tomorrow = Date.now() / 1000 + 86_400
+  await utimes(join(folder, file), tomorrow, tomorrow)
+  const again = await FileBlocks.open(folder, 1_000_000n, log)
+  onTestFinished(() => again.close())
+  await again.put(await numberedBlock(2))
+  expect(await again.size()).toBe(200n)
+  expect(existsSync(halfWritten)).toBe(false)
+})
+
+it('opens a bounded number of files, however many blocks come at once', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-blocks-'))
+  onTestFinished(async () => {
+    await rm(folder, { recursive: true, force: true })
+  })
+  const script = `ulimit -n 256; exec "${process.execPath}" "${
+    join(import.meta.dirname, 'many-blocks.ts')
+  }" "${folder}"`
+  const { stdout, stderr } = spawnSync('sh', ['-c', script], { encoding: 'utf8' })
+  expect([stdout, stderr]).toEqual(['3000 written, 3000 read\n', ''])
+})
+
+it('names blocks that are added, and records a pin, only when the disk itself has them', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-blocks-'))
+  const storage = await FileBlocks.open(folder, 10_000_000n, silentLogger.forComponent('test'))
+  const store = new MemoryStore()
+  const steps: string[] = []
+  const [sync, batch] = [storage.sync.bind(storage), store.batch.bind(store)]
+  storage.sync = async () => {
+    await sync()
+    steps.push('synced')
+  }
+  store.batch = async (operations) => {
+    await batch(operations)
+    steps.push('recorded')
+  }
+  const ipfs = new HeliaConnector({ storage, store, network, logger: silentLogger })
+  onTestFinished(async () => {
+    await ipfs.stop()
+    await rm(folder, { recursive: true, force: true })
+  })
+  const block = await writerBlock(1)
+  for await (const cid of ipfs.blockPutStream(async function* () {
+    yield block
+  }())) steps.push(String(cid))
+  await ipfs.pin(pinWith(block.cid))
+  expect(steps).toEqual(['synced', String(block.cid), 'synced', 'recorded'])
+})
+
+describe('files that are synced together', () => {
+  const write = async (folder: string, names: readonly string[]): Promise<readonly string[]> =>
+    await Promise.all(names.map(async (name) => {
+      await writeFile(join(folder, name), name)
+      return join(folder, name)
+    }))
+
+  it('are those that were added before, whoever asks; what was removed needs nothing', async () => {
+    const folder = await mkdtemp(join(tmpdir(), 'pinswarm-sync-'))
+    onTestFinished(async () => {
+      await rm(folder, { recursive: true, force: true })
+    })
+    const files = new FileSync(folder)
+    for (const file of await write(folder, ['a', 'b', 'c'])) files.add(folder, file)
+    await rm(join(folder, 'b'))
+    await Promise.all([files.run(), files.run(), files.run()])
+    await files.run()
+  })
+
+  it('stay to be synced where that failed', async () => {
+    const folder = await mkdtemp(join(tmpdir(), 'pinswarm-sync-'))
+    onTestFinished(async () => {
+      await rm(folder, { recursive: true, force: true })
+    })
+    const files = new FileSync(folder)
+    const [file = ''] = await write(folder, ['a'])
+    await rm(file)
+    await mkdir(file)
+    files.add(folder, file)
+    for (let tries = 0; tries < 2; tries++) await expect(files.run()).rejects.toMatchObject({ code: 'EISDIR' })
+    await rm(file, { recursive: true })
+    await files.run()
+  })
+})
+
+it('a block that a crash left broken at its full size is written anew when it is put', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-blocks-'))
+  onTestFinished(async () => {
+    await rm(folder, { recursive: true, force: true })
+  })
+  const block = await writerBlock(1)
+  const log = silentLogger.forComponent('test')
+  await (await FileBlocks.open(folder, 10_000_000n, log)).put(block)
+  const [file = ''] = (await readdir(folder, { recursive: true })).filter((name) => name.includes('/'))
+  await writeFile(join(folder, file), new Uint8Array(block.bytes.length))
+  const again = await FileBlocks.open(folder, 10_000_000n, log)
+  onTestFinished(() => again.close())
+  await again.put(block)
+  expect(await again.get(block.cid)).toEqual(block.bytes)
+  expect(await again.size()).toBe(BigInt(block.bytes.length))
+})
+
+it('a broken block that is removed while the others are counted was not in use', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-blocks-'))
+  onTestFinished(async () => {
+    await rm(folder, { recursive: true, force: true })
+  })
+  const log = silentLogger.forComponent('test')
+  const blocks = await Promise.all(Array.from({ length: 500 }, async (_, number) => await writerBlock(number)))
+  const before = await FileBlocks.open(folder, 100_000_000n, log, { sync: false })
+  for (const block of blocks) await before.put(block)
+  // The last that is counted.
+  const last = join(folder, (await readdir(folder)).at(-1) ?? '')
+  const name = (await readdir(last)).at(-1) ?? ''
+  const broken = blocks.find(({ cid }) => blockKey(cid) === name)
+  if (broken === undefined) throw new Error(`${name} is no block`)
+  await writeFile(join(last, name), new Uint8Array(broken.bytes.length))
+  const again = await FileBlocks.open(folder, 100_000_000n, log, { sync: false })
+  onTestFinished(() => again.close())
+  expect(await again.get(broken.cid)).toBeUndefined()
+  expect(await again.size()).toBe(
+    BigInt(blocks.reduce((sum, { bytes }) => sum + bytes.length, 0) - broken.bytes.length)
+  )
+})
+
+it('a full disk is a full store: content of others can still be read', async (context) => {
+  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-blocks-'))
+  if (!mountSmall(folder, 1)) context.skip('this user may not mount a small file system')
+  onTestFinished(async () => {
+    spawnSync('umount', ['--lazy', folder])
+    await rm(folder, { recursive: true, force: true })
+  })
+  const storage = await FileBlocks.open(folder, 10_000_000_000n, silentLogger.forComponent('test'))
+  const blocks = await Promise.all(Array.from({ length: 100 }, async (_, number) => await writerBlock(number)))
+  const refused = await (async () => {
+    for (const block of blocks) await storage.put(block)
+  })().catch((error: unknown) => error)
+  expect(refused).toMatchObject({ name: 'StorageFullError', message: expect.stringContaining('ENOSPC') as unknown })
+  const last = blocks.at(-1)
+  const members = {
+    fetchNow: async () => last?.bytes,
+    fetch: async () => {
+      throw new Error('asked twice')
+    }
+  }
+  const ipfs = new HeliaConnector({ storage, store: new MemoryStore(), network, members, logger: silentLogger })
+  onTestFinished(() => ipfs.stop().catch(() => {}))
+  expect(await ipfs.blockGet(last?.cid as CID)).toEqual(last?.bytes)
+})

@@ -1,0 +1,354 @@
+/** The embedded store with damaged block files: garbage collection, pin status and repair. */
+import * as dagCbor from '@ipld/dag-cbor'
+import fc from 'fast-check'
+import { CID } from 'multiformats/cid'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { FileBlocks } from '../../../node/ipfs/file-blocks.ts'
+import { silentLogger } from '../../../src/component.ts'
+import { blockKey } from '../../../src/ipfs/embedded/block-storage.ts'
+import { tidy } from '../../../src/ipfs/embedded/evict.ts'
+import type { Block } from '../../../src/ipfs/ipfs.ts'
+import { MemoryStore } from '../../../src/store/memory.ts'
+import { collect, nodeBlock, putAll, rawBlock, sampleDag } from '../../contract/ipfs-connector.ts'
+import { blockOf, gitDag, jws, utf8 } from '../../ipfs/codec-blocks.ts'
+import type { Dag } from './damaged-peer.ts'
+import { DamagedPeer, damageKinds } from './damaged-peer.ts'
+
+async function open (storageMax?: bigint): Promise<DamagedPeer> {
+  const peer = new DamagedPeer(storageMax)
+  onTestFinished(() => peer.remove())
+  return await peer.start()
+}
+
+async function over (...children: readonly Dag[]): Promise<Dag> {
+  const root = await nodeBlock(children.map((child) => child.root))
+  return { root, blocks: [...children.flatMap(({ blocks }) => blocks), root] }
+}
+const single = (root: Block): Dag => ({ root, blocks: [root] })
+const leaf = async (text: string): Promise<Dag> => single(await rawBlock(text))
+const gc = async (peer: DamagedPeer): Promise<number> => (await collect(peer.connector.repoGc())).length
+
+describe('garbage collection', () => {
+  it.each(damageKinds)('deletes nothing and names the pin if a root is unreadable: %s', async (kind) => {
+    const peer = await open()
+    const dag = await over(...await Promise.all(Array.from({ length: 100 }, (_, index) => leaf(`leaf ${index}`))))
+    await peer.add(dag)
+    await peer.start()
+    await peer.damage(dag.root, kind)
+    const message = `garbage collection deleted nothing because pin ${dag.root.cid} is unreadable`
+    await expect(gc(peer)).rejects.toThrow(message)
+    await peer.reaches(dag, 'pin_error')
+    // The failed pin still protects its blocks, also from automatic collection and after a restart.
+    await peer.start()
+    await expect(tidy(peer.connector, {})).rejects.toThrow(message)
+    expect(await peer.lacking(dag.blocks)).toEqual([dag.root.cid.toString()])
+
+    peer.pinset.delete(dag.root.cid)
+    await peer.connector.unpin(dag.root.cid)
+    await gc(peer)
+    expect(await peer.lacking(dag.blocks)).toHaveLength(101)
+  })
+
+  it.each(damageKinds)('continues if another member has the unreadable block: %s', async (kind) => {
+    const peer = await open()
+    const inner = await sampleDag('inner')
+    const dag = await over(inner)
+    await peer.add(dag)
+    await putAll(peer.connector, [await rawBlock('garbage')])
+    peer.othersHave([inner.root])
+    await peer.damage(inner.root, kind)
+    expect(await gc(peer)).toBe(1)
+    await vi.waitFor(async () => {
+      expect(await peer.lacking(dag.blocks)).toEqual([])
+    })
+    await peer.reaches(dag, 'pinned')
+  })
+
+  it('frees a full store although the lost root does not fit', async () => {
+    const peer = await open(2000n)
+    const dag = await sampleDag('full')
+    await peer.add(dag)
+    await peer.damage(dag.root, 'flipped bit')
+    await peer.connector.blockGetLocal(dag.root.cid)
+    await peer.reaches(dag, 'pin_error')
+    const free = 2000 - Number((await peer.connector.repoStat()).repoSize)
+    await putAll(peer.connector, [await rawBlock('x'.repeat(free))])
+    peer.othersHave([dag.root])
+    await peer.start()
+    await peer.reaches(dag, 'pinned')
+    expect(await peer.lacking(dag.blocks)).toEqual([])
+  })
+
+  it('stops at a pinned block that does not decode', async () => {
+    const peer = await open()
+    const [root, other] = [await blockOf(dagCbor.code, Uint8Array.of(0x82, 1)), await rawBlock('maybe linked')]
+    await putAll(peer.connector, [root, other])
+    await peer.store.batch([{ type: 'put', key: `pin/${root.cid}`, value: utf8('-1') }])
+    await expect(gc(peer)).rejects.toThrow(`pin ${root.cid} is unreadable: block ${root.cid} does not parse`)
+    expect(await peer.lacking([root, other])).toEqual([])
+  })
+
+  it('is not stopped by lost blocks whose links it does not need', async () => {
+    const peer = await open()
+    const [lost, direct] = [await leaf('lost'), await sampleDag('direct')]
+    await peer.add(await over(lost))
+    await peer.add(direct, 0)
+    for (const { root } of [lost, direct]) await peer.damage(root, 'missing')
+    expect(await gc(peer)).toBe(direct.blocks.length - 1)
+  })
+
+  it('follows a block that is linked both as raw and as dag-pb', async () => {
+    const peer = await open()
+    const inner = await sampleDag('twice')
+    const asRaw = single({ ...inner.root, cid: CID.createV1(0x55, inner.root.cid.multihash) })
+    await peer.add(await over(asRaw, await over(inner)))
+    expect(await gc(peer)).toBe(0)
+  })
+})
+
+describe('a corrupt block', () => {
+  async function sharing () {
+    const peer = await open()
+    const shared = await leaf('shared')
+    const dags = [await over(shared), await over(await over(shared, await leaf('deep')))]
+    const unrelated = await sampleDag('unrelated')
+    for (const dag of [...dags, unrelated]) await peer.add(dag)
+    return { peer, shared: shared.root, dags, unrelated }
+  }
+
+  it.each<[string, (peer: DamagedPeer, cid: CID) => Promise<unknown>]>([
+    ['a read', (peer, cid) => peer.connector.blockGet(cid).catch(() => {})],
+    ['serving a member', (peer, cid) => peer.connector.blockGetLocal(cid)],
+    ['verify', (peer) => peer.verify(false)]
+  ])('found by %s puts every pin that contains it into pin_error', async (_, find) => {
+    const { peer, shared, dags, unrelated } = await sharing()
+    await peer.damage(shared, 'flipped bit')
+    await find(peer, shared.cid)
+    for (const dag of dags) await peer.reaches(dag, 'pin_error')
+    await peer.reaches(unrelated, 'pinned')
+    expect(await gc(peer)).toBe(0)
+
+    peer.othersHave([shared])
+    await peer.start()
+    for (const dag of dags) await peer.reaches(dag, 'pinned')
+    expect(await peer.lacking([shared])).toEqual([])
+  })
+
+  it.each(['flipped bit', 'I/O error'] as const)('is reported and fetched again automatically: %s', async (kind) => {
+    const { peer, shared } = await sharing()
+    peer.othersHave([shared])
+    await peer.damage(shared, kind)
+    expect(await peer.connector.blockGetLocal(shared.cid)).toBeUndefined()
+    await vi.waitFor(async () => {
+      expect(await peer.lacking([shared])).toEqual([])
+    })
+    expect(peer.events).toContainEqual(expect.stringContaining(`pin_error block ${shared.cid} was not found`))
+  })
+
+  it('is not forgotten if the peer stops before it has found the affected pins', async () => {
+    const { peer, shared, dags } = await sharing()
+    await peer.damage(shared, 'flipped bit')
+    const listing = vi.spyOn(peer.store, 'entries').mockImplementation(() => {
+      throw new Error('killed')
+    })
+    await peer.connector.blockGetLocal(shared.cid)
+    await peer.stop()
+    listing.mockRestore()
+    expect(peer.events).toEqual([])
+    await peer.start()
+    for (const dag of dags) await peer.reaches(dag, 'pin_error')
+  })
+
+  it('is noticed by a pin in progress that had already read it', async () => {
+    const peer = await open()
+    const first = await leaf('first')
+    const dag = await over(first)
+    await putAll(peer.connector, dag.blocks)
+    const batch = peer.store.batch.bind(peer.store)
+    vi.spyOn(peer.store, 'batch').mockImplementation(async (operations) => {
+      if (operations[0]?.key === `pin/${dag.root.cid}` && peer.events.length === 0) {
+        await peer.damage(first.root, 'flipped bit')
+        await peer.connector.blockGetLocal(first.root.cid)
+        await vi.waitFor(async () => {
+          expect(await peer.store.get('check/after')).toEqual(utf8('done'))
+        }, { interval: 2 })
+      }
+      await batch(operations)
+    })
+    await peer.connector.pin(peer.allocate(dag))
+    await peer.reaches(dag, 'pin_error')
+  })
+
+  it('is replaced when the same content is added again', async () => {
+    const { peer, shared } = await sharing()
+    await peer.start()
+    await peer.damage(shared, 'flipped bit')
+    await putAll(peer.connector, [shared])
+    expect(await peer.lacking([shared])).toEqual([])
+  })
+
+  it('is replaced in the store of small blocks, too', async () => {
+    const [folder, store] = [await mkdtemp(join(tmpdir(), 'pinswarm-small-')), new MemoryStore()]
+    onTestFinished(() => rm(folder, { recursive: true, force: true }))
+    const block = await rawBlock('small')
+    await store.batch([{ type: 'put', key: `block/${blockKey(block.cid)}`, value: utf8('sm') }])
+    const storage = await FileBlocks.open(folder, 100n, silentLogger.forComponent(''), { store })
+    expect(await storage.size()).toBe(2n)
+    await storage.put(block)
+    expect([await storage.get(block.cid), await storage.size()]).toEqual([block.bytes, 5n])
+    await storage.close()
+  })
+})
+
+describe('an unsupported codec', () => {
+  it('gives pin_error with its name, keeps the blocks, and does not block garbage collection', async () => {
+    const peer = await open()
+    const dag = await over(single(await blockOf(0x90, utf8('header'))), await sampleDag('beside'))
+    peer.othersHave(dag.blocks)
+    peer.tracker.track(peer.allocate(dag))
+    await peer.reaches(dag, 'pin_error')
+    expect((await peer.tracker.status(dag.root.cid)).error).toContain('unsupported codec eth-block (0x90)')
+    peer.othersHave([])
+    await putAll(peer.connector, [await rawBlock('garbage')])
+    await peer.start()
+    await peer.reaches(dag, 'pin_error')
+    expect(await gc(peer)).toBe(1)
+    expect(await peer.lacking(dag.blocks)).toEqual([])
+  })
+
+  it('can be pinned directly', async () => {
+    const peer = await open()
+    const dag = single(await blockOf(0x90, utf8('header')))
+    await peer.add(dag, 0)
+    await peer.reaches(dag, 'pinned')
+  })
+})
+
+describe('pins of versions 0.1.0 and 0.2.0', () => {
+  /** Returns a stopped peer whose store has only these blocks and pin records, as those versions wrote them. */
+  async function earlier (dags: readonly Dag[]): Promise<DamagedPeer> {
+    const peer = await open()
+    for (const dag of dags) await putAll(peer.connector, dag.blocks)
+    await peer.stop()
+    for (const key of (await collect(peer.store.keys({}))).flat()) await peer.store.batch([{ type: 'del', key }])
+    for (const dag of dags) {
+      await peer.store.batch([{ type: 'put', key: `pin/${peer.allocate(dag).cid}`, value: utf8('-1') }])
+    }
+    return peer
+  }
+
+  it('are completed, or go to pin_error, and lose no block meanwhile', async () => {
+    const [git, payload, whole] = [await gitDag('old'), await sampleDag('payload'), await gitDag('whole')]
+    const [signed, unknown] = [single(await jws(payload.root.cid.bytes)), single(await blockOf(0xb0, utf8('header')))]
+    // Some blocks below the git root are stored, but cannot be reached yet.
+    const partial = { root: git.root, blocks: [git.root, ...git.blocks.slice(0, 3)] }
+    const stored = [partial, signed, unknown, whole]
+    const peer = await earlier(stored)
+    await peer.start()
+    await expect(gc(peer)).rejects.toThrow('is unreadable')
+    for (const dag of [git, signed, unknown]) await peer.reaches(dag, 'pin_error')
+    await peer.reaches(whole, 'pinned')
+    expect(await peer.lacking(stored.flatMap(({ blocks }) => blocks))).toEqual([])
+
+    peer.othersHave([...git.blocks, ...payload.blocks])
+    await peer.start()
+    for (const dag of [git, signed]) await peer.reaches(dag, 'pinned')
+    expect(await gc(peer)).toBe(0)
+    expect(await peer.lacking([...git.blocks, ...payload.blocks, unknown.root])).toEqual([])
+  })
+
+  it('are walked only once, also if the walk is interrupted', async () => {
+    const dags = await Promise.all(Array.from({ length: 40 }, async (_, index) => await over(await leaf(`${index}`))))
+    const peer = await earlier(dags)
+    const reads = vi.spyOn(FileBlocks.prototype, 'get')
+    onTestFinished(() => {
+      reads.mockRestore()
+    })
+    const batch = peer.store.batch.bind(peer.store)
+    const stopped = Promise.withResolvers<void>()
+    // The first write is the progress after the first group of pins.
+    vi.spyOn(peer.store, 'batch').mockImplementationOnce(async (operations) => {
+      stopped.resolve(peer.connector.stop())
+      await batch(operations)
+    })
+    await peer.start()
+    await stopped.promise
+    expect(reads.mock.calls.length).toBeLessThan(40)
+    await peer.start()
+    await vi.waitFor(async () => {
+      expect(await peer.store.get('check/after')).toEqual(utf8('done'))
+    })
+    await peer.start()
+    await peer.stop()
+    expect(reads.mock.calls.map(([cid]) => cid.toString()).sort()).toEqual(dags.map(({ root }) => `${root.cid}`).sort())
+  })
+})
+
+// fast-check prints the seed of a failure. Set DAMAGE_SEED to repeat it, or to try other cases.
+it('never deletes an intact block of a pin or returns a wrong byte, in any order of events', async () => {
+  const [shared, git] = [await sampleDag('shared'), await gitDag('property')]
+  const list = await blockOf(dagCbor.code, dagCbor.encode([shared.root.cid, git.root.cid]))
+  const signed = await jws(list.cid.bytes)
+  const dags = [
+    shared,
+    await over(shared, await sampleDag('own')),
+    { root: signed, blocks: [signed, list, ...shared.blocks, ...git.blocks] }
+  ]
+  const blocks = [...new Map(dags.flatMap((dag) => dag.blocks).map((block) => [`${block.cid}`, block])).values()]
+  // Keeps counterexamples readable.
+  for (const block of blocks) Object.assign(block, { [fc.toStringMethod]: () => block.cid.toString() })
+  const anyBlock = fc.constantFrom(...blocks)
+  const step = fc.oneof(
+    { weight: 3, arbitrary: fc.tuple(fc.constant('damage' as const), anyBlock, fc.constantFrom(...damageKinds)) },
+    { weight: 4, arbitrary: fc.tuple(fc.constantFrom('gc' as const, 'gc', 'verify', 'repair', 'restart')) },
+    fc.tuple(fc.constant('read' as const), anyBlock),
+    fc.tuple(fc.constant('others have' as const), fc.subarray(blocks))
+  )
+  const property = fc.asyncProperty(fc.array(step, { minLength: 4, maxLength: 14, size: 'max' }), async (steps) => {
+    const peer = await new DamagedPeer().start()
+    const expectBytes = (read: Uint8Array | undefined, { bytes }: Block): void => {
+      if (read !== undefined) expect([...read]).toEqual([...bytes])
+    }
+    try {
+      for (const dag of dags) await peer.add(dag)
+      // Repairs run in the background, so a block counts as intact from the moment it is seen intact.
+      let damaged: readonly string[] = []
+      for (const event of steps) {
+        if (event[0] === 'damage') {
+          damaged = [...damaged, event[1].cid.toString()]
+          // A repair may write the file at the same time.
+          await peer.damage(event[1], event[2]).catch(() => {})
+        } else if (event[0] === 'read') {
+          expectBytes(await peer.connector.blockGetLocal(event[1].cid), event[1])
+          expectBytes(await peer.connector.blockGet(event[1].cid).catch(() => undefined), event[1])
+        } else if (event[0] === 'others have') peer.othersHave(event[1])
+        else if (event[0] === 'restart') await peer.start()
+        else if (event[0] === 'gc') {
+          await gc(peer).catch((error: unknown) => {
+            expect(error).toMatchObject({ name: 'UnreadablePinError' })
+          })
+        } else await peer.verify(event[0] === 'repair')
+        const lacking = await peer.lacking(blocks)
+        expect(lacking.filter((cid) => !damaged.includes(cid)), `deleted by ${event[0]}`).toEqual([])
+        damaged = lacking
+      }
+      // The damaged blocks alone are enough to repair all pins.
+      peer.othersHave(blocks.filter(({ cid }) => damaged.includes(cid.toString())))
+      await vi.waitFor(async () => {
+        await peer.verify(true)
+        expect(await peer.lacking(blocks)).toEqual([])
+        for (const { root } of dags) expect((await peer.tracker.status(root.cid)).status).toBe('pinned')
+      }, { interval: 2, timeout: 10_000 })
+    } finally {
+      await peer.remove()
+    }
+  })
+  await fc.assert(property, {
+    seed: Number(process.env['DAMAGE_SEED'] ?? 24),
+    numRuns: Number(process.env['DAMAGE_RUNS'] ?? 25),
+    endOnFailure: true
+  })
+})

@@ -1,0 +1,309 @@
+/** Traces of a daemon, taken by a stand-in for a collector; and what a collector that is not there, or refuses, costs: nothing. */
+import { expect, onTestFinished, test, vi } from 'vitest'
+import type { Tracing } from '../../../node/observations/tracing.ts'
+import { openTracing, tracesUrl } from '../../../node/observations/tracing.ts'
+import type { ComponentLogger } from '../../../src/component.ts'
+import { defaultsOf } from '../../../src/config/schema/schema.ts'
+import { tracingSchema } from '../../../src/config/sections/observations.ts'
+import { traced, tracedEach } from '../../../src/observations/tracer.ts'
+import { createPeerProcess, freePort } from '../../processes.ts'
+import type { CollectedSpan, Collector } from './collector.ts'
+import { openCollector } from './collector.ts'
+
+const cid = 'bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy'
+const traceId = '0af7651916cd43dd8448eb211c80319c'
+const parentId = 'b7ad6b7169203331'
+const traceparent = `00-${traceId}-${parentId}-01`
+
+function setup (endpoint: string, samplingProb = 1): Tracing & { readonly lines: string[] } {
+  const lines: string[] = []
+  const write = (message: string, ...values: unknown[]): void => {
+    lines.push([message, ...values].join(' '))
+  }
+  const logger: ComponentLogger = { forComponent: () => ({ debug: write, info: write, warn: write, error: write }) }
+  const tracing = openTracing(
+    { ...defaultsOf(tracingSchema), otlpEndpoint: endpoint, samplingProb },
+    { peername: 'alpha', clusterId: '12D3Koo', logger }
+  )
+  return { ...tracing, lines }
+}
+async function collector (status?: number): Promise<Collector> {
+  const opened = await openCollector(status)
+  onTestFinished(async () => {
+    await opened.close()
+  })
+  return opened
+}
+const parentOf = (span: CollectedSpan | undefined, spans: readonly CollectedSpan[]): CollectedSpan | undefined =>
+  spans.find(({ spanId, traceId: id }) => spanId === span?.parentSpanId && id === span.traceId)
+const pause = async (): Promise<void> => {
+  await new Promise((resolve) => {
+    setImmediate(resolve)
+  })
+}
+
+test('an address of a collector gets the path that collectors have, unless it has one', () => {
+  expect(['http://a:4318', 'https://a:4318/', 'http://a/otlp/v1/traces?x=1'].map(tracesUrl)).toEqual([
+    'http://a:4318/v1/traces',
+    'https://a:4318/v1/traces',
+    'http://a/otlp/v1/traces?x=1'
+  ])
+})
+
+test('what is begun in the work is below it, over everything that waits, each task for itself', async () => {
+  const { endpoint, spans, problems, named } = await collector()
+  const { tracer, stop } = setup(endpoint)
+  const outer = async (name: string): Promise<void> => {
+    await traced(tracer, name, {}, async () => {
+      await pause()
+      await traced(
+        tracer,
+        `${name} inner`,
+        { kind: 'client', attributes: { text: 'x', number: 1.5, flag: true } },
+        pause
+      )
+    })
+  }
+  await Promise.all([outer('one'), outer('two')])
+  async function* source (): AsyncGenerator<number> {
+    await pause()
+    await traced(tracer, 'step', {}, pause)
+    yield 1
+  }
+  for await (const number of tracedEach(tracer, 'each', {}, source)) {
+    expect([number, tracer.current()]).toEqual([1, undefined])
+  }
+  await traced(tracer, 'failed', {}, async () => {
+    throw new Error('for a reason')
+  }).catch(() => {})
+  expect(tracer.current()).toBeUndefined()
+  await stop()
+  expect(problems).toEqual([])
+  for (const [inner, around] of [['one inner', 'one'], ['two inner', 'two'], ['step', 'each']] as const) {
+    expect(parentOf(named(inner)[0], spans)?.name).toBe(around)
+  }
+  expect(named('one inner')[0]).toMatchObject({ kind: 'client', attributes: { text: 'x', number: 1.5, flag: true } })
+  expect(named('failed')[0]).toMatchObject({ kind: 'internal', parentSpanId: '', failed: 'for a reason' })
+  expect(new Set(spans.map((span) => span.traceId)).size).toBe(4)
+  expect(spans[0]?.service).toMatchObject({ 'service.name': 'cluster-daemon-alpha', cluster_id: '12D3Koo' })
+})
+
+test('continues a W3C context; one that is broken is none', async () => {
+  const { endpoint, named } = await collector()
+  const { tracer, stop } = setup(endpoint)
+  const begin = (name: string, headers: Record<string, string>): void => {
+    tracer.start(name, { kind: 'server', headers: new Headers(headers) }).end()
+  }
+  begin('continued', { traceparent, tracestate: 'a=b' })
+  begin('not sampled there', { traceparent: `00-${traceId}-${parentId}-00` })
+  const broken = [
+    '',
+    'x',
+    `ff-${traceId}-${parentId}-01`,
+    `00-${'0'.repeat(32)}-${parentId}-01`,
+    `00-${traceId}-${'0'.repeat(16)}-01`,
+    `00-${traceId.toUpperCase()}-${parentId}-01`,
+    `00-${traceId}-${parentId}-01-more`,
+    `00-${traceId}-${parentId}-01`.repeat(100)
+  ]
+  for (const text of broken) begin('broken', { traceparent: text })
+  await stop()
+  for (const name of ['continued', 'not sampled there']) {
+    expect(named(name)).toMatchObject([{ traceId, parentSpanId: parentId, kind: 'server' }])
+  }
+  expect(named('broken')).toHaveLength(broken.length)
+  for (const span of named('broken')) expect([span.traceId === traceId, span.parentSpanId]).toEqual([false, ''])
+})
+
+test('causes: the first is the parent, the others are linked; none begins a trace', async () => {
+  const { endpoint, named } = await collector()
+  const { tracer, stop } = setup(endpoint)
+  const places = ['a', 'b'].map((name) => tracer.start(name).run(() => tracer.current()))
+  const causes = places.flatMap((place) => place ?? [])
+  tracer.start('around').run(() => {
+    tracer.start('caused', { causes }).end()
+    tracer.start('by nothing', { causes: [] }).end()
+  })
+  await stop()
+  expect(causes).toHaveLength(2)
+  expect(named('caused')).toMatchObject([{
+    traceId: causes[0]?.traceId,
+    parentSpanId: causes[0]?.spanId,
+    links: [causes[1]?.spanId]
+  }])
+  expect(named('by nothing')).toMatchObject([{ parentSpanId: '', links: [] }])
+})
+
+test('what a request leaves behind does not belong to it', async () => {
+  const { endpoint, named } = await collector()
+  const { tracer, stop } = setup(endpoint)
+  let later: Promise<void> | undefined
+  await traced(tracer, 'request', {}, async () => {
+    later = (async () => {
+      await new Promise((resolve) => {
+        setTimeout(resolve, 20)
+      })
+      expect(tracer.current()).toBeUndefined()
+      await traced(tracer, 'later', {}, pause)
+    })()
+  })
+  await later
+  await stop()
+  expect(named('later')).toMatchObject([{ parentSpanId: '' }])
+})
+
+test('sampling_prob decides, but not over a caller that samples', async () => {
+  const { endpoint, spans } = await collector()
+  const { tracer, stop } = setup(endpoint, 0)
+  await traced(tracer, 'own', {}, async () => {
+    await traced(tracer, 'inner', {}, pause)
+  })
+  await traced(tracer, 'asked for', { headers: new Headers({ traceparent }) }, async () => {
+    await traced(tracer, 'below', {}, pause)
+  })
+  await stop()
+  expect(spans.map(({ name }) => name).toSorted()).toEqual(['asked for', 'below'])
+})
+
+for (
+  const [what, status] of [
+    ['is not there', undefined],
+    ['refuses', 400],
+    ['is overloaded', 503],
+    ['never answers', 0]
+  ] as const
+) {
+  test(`a collector that ${what} blocks nothing, fills nothing, and is told of once`, async () => {
+    const endpoint = status === undefined ? `http://127.0.0.1:${await freePort()}` : (await collector(status)).endpoint
+    const { tracer, stop, lines } = setup(endpoint)
+    for (let number = 0; number < 20_000; number++) tracer.start('span').end()
+    await stop()
+    expect(lines.filter((line) => line.includes('does not take traces'))).toHaveLength(1)
+    expect(lines).toHaveLength(2)
+    // Nothing is left that sends.
+    tracer.start('late').end()
+    await stop()
+  }, 30_000)
+}
+
+test('a daemon traces requests of each API down to the IPFS, and sends what is left when it stops', async () => {
+  const { endpoint, spans, problems, named } = await collector()
+  const peer = await createPeerProcess({
+    name: 'traced',
+    secret: '7a'.repeat(32),
+    ipfs: 'helia',
+    env: {
+      CLUSTER_TRACING_OTLPENDPOINT: endpoint,
+      CLUSTER_TRACING_SAMPLINGPROB: '1',
+      CLUSTER_TRACING_SERVICENAME: 'pins',
+      CLUSTER_TRACING_JAEGERAGENTENDPOINT: '/ip4/127.0.0.1/udp/1',
+      CLUSTER_HELIA_PINTIMEOUT: '1s'
+    }
+  })
+  onTestFinished(async () => {
+    await peer.stop('SIGKILL')
+    await peer.remove()
+  })
+  await peer.start(['--tracing'])
+  const address = (marker: RegExp): string => {
+    const [, port = ''] = marker.exec(peer.log()) ?? []
+    return `http://127.0.0.1:${port}`
+  }
+  await vi.waitFor(() => {
+    expect(peer.log()).toContain('IPFS Proxy: ')
+  }, { timeout: 20_000 })
+  const [proxy, pinsvc] = [
+    address(/IPFS Proxy: \/ip4\/127\.0\.0\.1\/tcp\/(\d+)/),
+    address(/PINSVCAPI \(HTTP\): \/ip4\/127\.0\.0\.1\/tcp\/(\d+)/)
+  ]
+  const ask = async (
+    url: string,
+    method: string,
+    body?: BodyInit,
+    headers: Record<string, string> = {}
+  ): Promise<number> => {
+    const answer = await fetch(url, {
+      method,
+      headers: { traceparent, ...headers },
+      ...body === undefined ? {} : { body }
+    })
+    await answer.arrayBuffer()
+    return answer.status
+  }
+  const form = new FormData()
+  form.append('file', new Blob(['hello']), 'hello.txt')
+  expect(await ask(`${peer.base}/pins/ipfs/${cid}?name=hidden-name&replication-min=1&replication-max=1`, 'POST')).toBe(
+    200
+  )
+  expect(await ask(`${peer.base}/add`, 'POST', form)).toBe(200)
+  expect(await ask(`${peer.base}/peers`, 'GET')).toBe(200)
+  expect(await ask(`${peer.base}/nothing`, 'GET')).toBe(404)
+  expect(await ask(`${proxy}/api/v0/pin/ls`, 'POST')).toBe(200)
+  expect(
+    await ask(`${pinsvc}/pins`, 'POST', JSON.stringify({ cid, name: 'again' }), { 'content-type': 'application/json' })
+  ).toBe(202)
+  await vi.waitFor(async () => {
+    expect(await (await fetch(`${peer.base}/pins/${cid}?local=true`)).text()).toContain('pin_error')
+  }, { timeout: 20_000 })
+  await peer.stop()
+  expect(problems).toEqual([])
+
+  const host = new URL(peer.base).host
+  const requests = [
+    `${host}:/pins/ipfs/${cid}:POST`,
+    `${host}:/add:POST`,
+    `${host}:/peers:GET`,
+    `${host}:/nothing:GET`,
+    `proxy:${new URL(proxy).host}:/api/v0/pin/ls:POST`,
+    `${new URL(pinsvc).host}:/pins:POST`
+  ]
+  for (const name of requests) {
+    expect(named(name), name).toMatchObject([{ traceId, parentSpanId: parentId, kind: 'server' }])
+  }
+  expect(named(requests[3] ?? '')[0]?.attributes['http.response.status_code']).toBe(404)
+  const chainOf = (span: CollectedSpan | undefined): readonly string[] =>
+    span === undefined ? [] : [span.name, ...chainOf(parentOf(span, spans))]
+  const pinned = named('ipfsconn/Pin').filter(({ attributes }) => attributes['ipfs.cid'] === cid)
+  expect(chainOf(pinned[0])).toEqual(['ipfsconn/Pin', 'crdt/commit', 'consensus/LogPin', 'cluster/Pin', requests[0]])
+  expect(pinned[0]?.failed).toBeDefined()
+  expect(chainOf(named('cluster/allocate')[0])).toEqual(['cluster/allocate', 'cluster/Pin', requests[0]])
+  expect(chainOf(named('adder/Add')[0])).toEqual(['adder/Add', requests[1]])
+  expect(named('consensus/LogPin').some((span) => chainOf(span).includes('adder/Add'))).toBe(true)
+  expect(named('IPFSConnector.BlockStream').map((span) => [span.kind, ...chainOf(span).slice(-2)])).toEqual([[
+    'client',
+    'adder/Add',
+    requests[1]
+  ]])
+  for (const { service } of spans) {
+    expect(service).toMatchObject({
+      'service.name': 'pins-traced',
+      cluster_id: expect.stringMatching(/^12D3Koo/) as string
+    })
+  }
+  const told = JSON.stringify(spans)
+  for (const hidden of ['hidden-name', '7a'.repeat(32)]) expect(told).not.toContain(hidden)
+  expect(peer.log()).toContain(`traces are sent to ${endpoint}/v1/traces`)
+  expect(peer.log()).toContain('observations.tracing.jaeger_agent_endpoint has no effect')
+}, 60_000)
+
+test('a daemon whose collector is not there works, stops, and says so once', async () => {
+  const peer = await createPeerProcess({
+    name: 'untraced',
+    secret: '7b'.repeat(32),
+    ipfs: 'helia',
+    env: {
+      CLUSTER_TRACING_ENABLETRACING: 'true',
+      CLUSTER_TRACING_OTLPENDPOINT: `http://127.0.0.1:${await freePort()}`,
+      CLUSTER_TRACING_SAMPLINGPROB: '1'
+    }
+  })
+  onTestFinished(async () => {
+    await peer.stop('SIGKILL')
+    await peer.remove()
+  })
+  await peer.start()
+  for (let number = 0; number < 100; number++) expect((await fetch(`${peer.base}/version`)).status).toBe(200)
+  await peer.stop()
+  expect(peer.log().match(/does not take traces/g)).toHaveLength(1)
+  expect(peer.log()).toContain('Cluster shutdown complete')
+}, 60_000)

@@ -1,0 +1,26 @@
+/** What a browser downloads has a budget. */
+import { readFile } from 'node:fs/promises'
+import { expect, it } from 'vitest'
+import { scoreCalls } from '../../../node/build/bundle-patches.ts'
+import { bundleSizes } from '../../bench/browser/size.ts'
+
+it('the peer takes at most 360 kB gzipped, the dashboard at most 150 kB more', async () => {
+  const { peer, dashboard } = await bundleSizes()
+  process.stdout.write(
+    `gzipped: peer ${(peer / 1000).toFixed(0)} kB, dashboard ${(dashboard / 1000).toFixed(0)} kB more\n`
+  )
+  expect(peer).toBeGreaterThan(50_000)
+  expect(peer).toBeLessThanOrEqual(360_000)
+  expect(dashboard).toBeGreaterThan(10_000)
+  expect(dashboard).toBeLessThanOrEqual(150_000)
+})
+
+it('what is left out of gossipsub has all methods that are called', async () => {
+  const code = await readFile(
+    new URL('../../../node_modules/@libp2p/gossipsub/dist/src/gossipsub.js', import.meta.url),
+    'utf8'
+  )
+  const called = new Set(Array.from(code.matchAll(/this\.score\.(\w+)\(/g), ([, name]) => name))
+  expect(called.size).toBeGreaterThan(10)
+  expect([...called].filter((name = '') => name !== 'score' && !scoreCalls.includes(name))).toEqual([])
+})

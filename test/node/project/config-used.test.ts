@@ -1,0 +1,27 @@
+import { readdir, readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import type { Fields, Schema } from '../../../src/config/schema/schema.ts'
+import { sections } from '../../../src/config/sections.ts'
+
+const root = join(import.meta.dirname, '../../..')
+
+/** Properties that do something; those without effect are declared so, and warned about. */
+const active = ({ fields }: Schema<Fields>): string[] =>
+  Object.entries(fields).flatMap(([property, field]) =>
+    'fields' in field ? active(field) : field.unused === undefined ? [property] : []
+  )
+
+test('every key of the configuration is used, or says that it has no effect', async () => {
+  let code = ''
+  for (const room of ['src', 'node']) {
+    for (const entry of await readdir(join(root, room), { recursive: true, withFileTypes: true })) {
+      if (entry.isFile() && entry.name.endsWith('.ts') && !entry.parentPath.includes('src/config')) {
+        code += await readFile(join(entry.parentPath, entry.name), 'utf8')
+      }
+    }
+  }
+  for (const { schema } of sections) {
+    for (const property of active(schema)) expect(new RegExp(`\\b${property}\\b`).test(code), property).toBe(true)
+  }
+})

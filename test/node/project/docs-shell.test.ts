@@ -1,0 +1,162 @@
+/**
+ * The shell blocks of the README and of the pages under docs/ run, one after the other, in a home and a network of their own.
+ *
+ * A comment before a block says why it does not: `<!-- not run: needs Docker -->`. Where that names a test, the test exists.
+ */
+import { spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import { existsSync } from 'node:fs'
+import { chmod, copyFile, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { delimiter, join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { expect, onTestFinished, test } from 'vitest'
+import { alone, canBeAlone } from '../../namespace.ts'
+import { programs as own } from '../../processes.ts'
+
+const root = join(import.meta.dirname, '../../..')
+
+/**
+ * Programs as an installation has them, and what readers do besides: they start a peer before they ask it, stop it where a page says so, and give the API a login before they make tokens.
+ * A peer is started when it tells systemd that it is ready. What a command prints is kept under the name of the command.
+ */
+const programs: Readonly<Record<string, string>> = {
+  'ipfs-cluster-service': `case $1 in
+daemon) exec run-peer ipfs-cluster-service "$@" ;;
+invite) [ -e ~/peers ] || ipfs-cluster-service daemon ;;
+init) stop-peer KILL; rm -rf ~/.ipfs-cluster ;;
+# There should be something in it.
+state) [ -e ~/peers ] && ipfs-cluster-ctl add ~/README.md && stop-peer ;;
+token) export CLUSTER_RESTAPI_BASICAUTHCREDENTIALS=USER:PASSWORD ;;
+esac
+"$NODE" "$PROGRAMS/ipfs-cluster-service$KIND" "$@" | tee ~/"$1.txt"`,
+  'ipfs-cluster-ctl': `[ -e ~/peers ] || ipfs-cluster-service daemon
+"$NODE" "$PROGRAMS/ipfs-cluster-ctl$KIND" "$@" | tee ~/"$1.txt"`,
+  pinswarm: `case $1 in
+'' | -c | join) exec run-peer pinswarm "$@" ;;
+--help) ;;
+*) [ -e ~/peers ] || pinswarm ;;
+esac
+"$NODE" "$PROGRAMS/pinswarm$KIND" "$@" | tee ~/"$1.txt"`,
+  // The clone is installed already, and the tests of the dashboard build that.
+  npm: `case "$1 $2 $3" in
+'ci  ') ;;
+start*) shift; [ "$1" = -- ] && shift; exec run-peer pinswarm "$@" ;;
+'run -s ctl' | 'run -s service') program=ipfs-cluster-$3; shift 4; exec "$program" "$@" ;;
+*) echo "npm $*: say in a comment before the block why it is not run" >&2; exit 1 ;;
+esac`,
+  'run-peer': `program=$1; shift
+rm -f ~/ready
+NOTIFY_SOCKET=$HOME "$NODE" "$PROGRAMS/$program$KIND" "$@" > ~/peer.log 2>&1 &
+echo $! >> ~/peers
+until [ -e ~/ready ]; do kill -0 $! 2> /dev/null || { cat ~/peer.log >&2; exit 1; }; sleep 0.1; done`,
+  'systemd-notify': 'touch ~/ready',
+  'stop-peer': `[ -e ~/peers ] || exit 0
+kill "-\${1:-TERM}" $(cat ~/peers)
+while kill -0 $(cat ~/peers) 2> /dev/null; do sleep 0.1; done
+rm ~/peers`
+}
+
+/** What readers put in themselves. */
+const filledIn: ReadonlyArray<readonly [RegExp, string]> = [
+  [/\bCID\b/g, '$(cut -d " " -f 2 ~/add.txt)'],
+  [/^(?:ipfs-cluster-service|pinswarm) join eyJ2Ijox…/gm, 'IPFS_CLUSTER_PATH=$(mktemp -d -p ~) $&'],
+  [/eyJ2Ijox…/g, '$(grep -om 1 "eyJ[^ ]*" ~/invite.txt)'],
+  // Readers answer its question.
+  [/\bstate (?:import|cleanup)\b(?! -)/g, '$& --force'],
+  [/5f0c…/g, '$(grep -Eom 1 "^[0-9a-f]{8,}" ~/token.txt)']
+]
+
+/** Blocks that other tests run, or that are tests. */
+const elsewhere: ReadonlyArray<readonly [page: RegExp, begin: RegExp]> = [
+  // test/interop/from-go.test.ts
+  [/from-go/, /^/],
+  [/README/, /^\$GO\//],
+  [/README|development/, /^(?:npm (?:test|run (?:check|test|bench|size|fuzz))|GO_CLUSTER_BIN)/]
+]
+
+interface Block {
+  readonly at: string
+  readonly commands: string
+  readonly reason: string | undefined
+}
+
+const blocksOf = (name: string, page: string): readonly Block[] =>
+  [...page.matchAll(/(?:^ *<!-- not run: ([^\n]+) -->\n)?^ *```(?:sh|bash|shell|console)\n([\s\S]*?)^ *```$/gm)].map((
+    { index, 1: reason, 2: commands = '' }
+  ) => ({
+    at: `${name}:${page.slice(0, index).split('\n').length}`,
+    commands: commands.replaceAll(/^ +/gm, ''),
+    reason
+  }))
+
+const names = [
+  'README.md',
+  ...(await readdir(join(root, 'docs'))).filter((name) => name.endsWith('.md')).map((name) => `docs/${name}`).sort()
+]
+const blocks = (await Promise.all(names.map(async (name) => blocksOf(name, await readFile(join(root, name), 'utf8')))))
+  .flat()
+
+test('what is said to be tried elsewhere is', () => {
+  const named = blocks.flatMap(({ reason }) => /\btest\/\S+\.test\.ts/.exec(reason ?? '') ?? [])
+  expect(named.length).toBeGreaterThan(0)
+  expect(named.filter((path) => !existsSync(join(root, path)))).toEqual([])
+})
+
+const canRun = canBeAlone && ['bash', 'curl'].every((program) => spawnSync(program, ['--version']).status === 0)
+test.skipIf(!canRun)(
+  'every shell block of the documentation runs [skipped where absent: unshare, ip, bash, curl]',
+  async () => {
+    const script = blocks
+      .filter(({ at, commands, reason }) =>
+        reason === undefined && !elsewhere.some(([page, begin]) => page.test(at) && begin.test(commands))
+      )
+      // Bash goes on after a failure before &&.
+      .map(({ at, commands }) =>
+        `at=${at}\n${
+          filledIn.reduce((before, [from, to]) => before.replaceAll(from, to), commands).replaceAll(' && ', '\n')
+        }`
+      )
+    const home = await mkdtemp(join(tmpdir(), 'pinswarm-docs-'))
+    onTestFinished(async () => {
+      await rm(home, { recursive: true, force: true })
+    })
+    await mkdir(join(home, 'bin'))
+    for (const [program, lines] of Object.entries(programs)) {
+      await writeFile(join(home, 'bin', program), `#!/usr/bin/env bash\nset -o pipefail\n${lines}\n`)
+      await chmod(join(home, 'bin', program), 0o755)
+    }
+    await copyFile(join(root, 'README.md'), join(home, 'README.md'))
+    const [program, ...args] = alone([
+      'bash',
+      '-eE',
+      '-o',
+      'pipefail',
+      '-c',
+      `trap 'echo "$at: $BASH_COMMAND" >&2' ERR\ntrap 'stop-peer KILL' EXIT\ncd\n${script.join('\n')}`
+    ])
+    const { IPFS_CLUSTER_PATH: _, ...environment } = process.env
+    const child = spawn(program, args, {
+      detached: true,
+      stdio: ['pipe', 'pipe', 'pipe'],
+      env: {
+        ...environment,
+        HOME: home,
+        PATH: [join(home, 'bin'), process.env['PATH'] ?? ''].join(delimiter),
+        NODE: process.execPath,
+        PROGRAMS: own.folder,
+        KIND: own.extension,
+        NODE_COMPILE_CACHE: join(home, 'compiled')
+      }
+    })
+    // Where it is given up, the peers that it started end, too.
+    onTestFinished(() => {
+      if (child.pid !== undefined && child.exitCode === null) process.kill(-child.pid, 'SIGKILL')
+    })
+    // For those that ask: a cluster secret.
+    child.stdin.on('error', () => {}).end(`${'5e'.repeat(32)}\n`)
+    const [stdout, stderr, [code]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')])
+    expect(code, `${stdout.slice(-2000)}\n${stderr.slice(-4000)}`).toBe(0)
+  },
+  600_000
+)

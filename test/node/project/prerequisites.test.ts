@@ -1,0 +1,73 @@
+/** Runs test/run.ts on a small suite, with a PATH on which kubo is the only prerequisite. */
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { has, needs } from '../../prerequisites.ts'
+
+const suite = `
+import { has, needs } from ${JSON.stringify(join(import.meta.dirname, '../../prerequisites.ts'))}
+test.runIf(has('kubo'))('with kubo' + needs('kubo'), () => {})
+describe.runIf(has('go', 'kubo'))('with Go' + needs('go', 'kubo'), () => { test('one', () => {}) })
+`
+const undeclaredSkip = "test('on a small disk', (context) => { context.skip() })"
+
+async function runSuite (requires: string, source: string): Promise<{ code: unknown, output: string }> {
+  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-prerequisites-'))
+  onTestFinished(async () => {
+    await rm(folder, { recursive: true, force: true })
+  })
+  await writeFile(join(folder, 'ipfs'), '')
+  await writeFile(join(folder, 'suite.test.mjs'), source)
+  const child = spawn(process.execPath, [join(import.meta.dirname, '../../run.ts'), `--root=${folder}`, '--globals'], {
+    // The suite starts no browser, so any program that accepts --version will do.
+    env: { PATH: folder, CHROMIUM_PATH: process.execPath, TEST_REQUIRES: requires }
+  })
+  const [stdout, stderr, [code]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')])
+  return { code, output: stdout + stderr }
+}
+
+test('without TEST_REQUIRES, a run passes and names the skipped tests and what to install', async () => {
+  const { code, output } = await runSuite('', suite + undeclaredSkip)
+  expect(output).toMatch(/^skipped: .*: with Go \[missing: go\]$/m)
+  expect(output).toMatch(/^skipped: .*: on a small disk$/m)
+  expect(output).toContain('to run the tests that need go: set GO_CLUSTER_BIN')
+  expect(output).toContain('1 passed, 0 failed, 2 skipped')
+  expect(code).toBe(0)
+})
+
+test('a test may be skipped for a prerequisite that TEST_REQUIRES does not list', async () => {
+  const { code, output } = await runSuite('kubo', suite)
+  expect(output).toContain('1 passed, 0 failed, 1 skipped')
+  expect(code).toBe(0)
+})
+
+test('with TEST_REQUIRES, any other skip fails the run', async () => {
+  const { code, output } = await runSuite('kubo', suite + undeclaredSkip)
+  expect(output).toMatch(/^failed: .*: on a small disk\n {2}TEST_REQUIRES forbids this skip/m)
+  expect(code).toBe(1)
+})
+
+test.each([
+  ['kubo,go', 'go: set GO_CLUSTER_BIN'],
+  ['network', 'network: install iproute2 and nftables'],
+  ['kobo', 'unknown name "kobo"']
+])('TEST_REQUIRES=%s fails before the first test', async (requires, message) => {
+  const { code, output } = await runSuite(requires, suite)
+  expect(output).toContain(message)
+  expect(output).toContain('0 passed, 0 failed, 0 skipped')
+  expect(code).toBe(1)
+})
+
+test('a test file that runs without test/run.ts also fails on a missing required prerequisite', () => {
+  onTestFinished(() => {
+    vi.unstubAllEnvs()
+  })
+  vi.stubEnv('PATH', '/nonexistent').stubEnv('TEST_REQUIRES', '')
+  expect([has('kubo'), needs('kubo', 'network')]).toEqual([false, ' [missing: kubo, network]'])
+  vi.stubEnv('TEST_REQUIRES', 'kubo')
+  expect(() => has('kubo')).toThrow('kubo: install kubo')
+})

@@ -1,0 +1,99 @@
+/** README and docs say what works: examples run, commands exist, links lead somewhere. */
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { existsSync } from 'node:fs'
+import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { dirname, join, relative, resolve } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import manifest from '../../../package.json' with { type: 'json' }
+import type { Fields, Schema } from '../../../src/config/schema/schema.ts'
+import { keyOf } from '../../../src/config/schema/schema.ts'
+import { sections } from '../../../src/config/sections.ts'
+import { run } from '../../processes.ts'
+
+const root = join(import.meta.dirname, '../../..')
+const names = [
+  'README.md',
+  ...(await readdir(join(root, 'docs'))).filter((name) => name.endsWith('.md')).map((name) => `docs/${name}`)
+]
+const pages = new Map(
+  await Promise.all(names.map(async (name) => [name, await readFile(join(root, name), 'utf8')] as const))
+)
+const all = [...pages.values()].join('\n')
+const blocks = (language: string): string[] =>
+  [...all.matchAll(new RegExp(`\`\`\`${language}\n([\\s\\S]*?)\`\`\``, 'g'))].map(([, text = '']) => text)
+const commands = blocks('sh').flatMap((block) => block.split('\n')).flatMap((line) =>
+  line.replace(/\s+#.*$/, '').split(' && ')
+).map((line) => line.trim()).filter((line) => line !== '')
+
+test('the example of the library runs', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-readme-'))
+  onTestFinished(async () => {
+    await rm(folder, { recursive: true, force: true })
+  })
+  const env = { IPFS_CLUSTER_PATH: join(folder, 'peer'), CLUSTER_MDNSINTERVAL: '0s' }
+  expect((await run('ipfs-cluster-service', ['init', '--ipfs', 'helia', '--randomports'], { env })).code).toBe(0)
+  const example = blocks('ts').find((block) => block.includes("'pinswarm/node'")) ?? ''
+  expect(example).toContain("from 'pinswarm/node'")
+  await writeFile(
+    join(folder, 'example.ts'),
+    example.replace("'pinswarm/node'", JSON.stringify(join(root, 'node/index.ts')))
+  )
+  const child = spawn(process.execPath, ['example.ts'], { cwd: folder, stdio: ['ignore', 'pipe', 'inherit'] })
+  let out = ''
+  child.stdout.on('data', (data: Buffer) => {
+    out += data.toString()
+  })
+  const [code] = await once(child, 'close') as [number | null]
+  expect([code, out]).toEqual([0, expect.stringMatching(/^hello\.txt Qm\w{44}\nQm\w{44} \n$/)])
+})
+
+test('its scripts exist', () => {
+  const scripts = commands.flatMap((command) => /^npm (?:run (?:-s )?)?([a-z:]+)/.exec(command)?.[1] ?? []).filter((
+    script
+  ) => !['ci', 'install'].includes(script))
+  expect(scripts).toEqual(expect.arrayContaining(['test', 'check', 'bench', 'size']))
+  for (const script of scripts) expect(Object.keys(manifest.scripts)).toContain(script)
+})
+
+test('its commands of the service exist', async () => {
+  const lines = commands.flatMap((command) =>
+    /^(?:ipfs-cluster-service|npm run -s service --) (.+)$/.exec(command)?.[1] ?? []
+  )
+  const named = new Set(
+    lines.map((line) => line.split(' ').filter((word) => /^[a-z][a-z-]+$/.test(word) && word !== 'helia').join(' '))
+  )
+  expect(named.size).toBeGreaterThan(4)
+  for (const name of named) {
+    const { code, stderr } = await run('ipfs-cluster-service', [...name.split(' '), '--help'])
+    expect(code, `${name}: ${stderr}`).toBe(0)
+  }
+})
+
+test('it lists every key that is accepted and changes nothing', () => {
+  const unused = (section: Schema<Fields>): readonly string[] =>
+    Object.entries(section.fields).flatMap(([property, field]) =>
+      'fields' in field ? unused(field) : field.unused === undefined ? [] : [keyOf(property)]
+    )
+  const keys = sections.flatMap(({ schema }) => unused(schema)).filter((key) => key !== 'enable_tracing')
+  expect(keys.length).toBeGreaterThan(4)
+  for (const key of keys) expect(pages.get('docs/configuration.md')).toContain(key)
+})
+
+test('its links lead to a file, and to a heading in it', () => {
+  const anchors = (page: string): readonly string[] =>
+    [...page.matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) =>
+      heading.toLowerCase().replaceAll(/[^\p{L}\p{N} -]/gu, '').replaceAll(' ', '-')
+    )
+  const broken = [...pages].flatMap(([name, page]) =>
+    [...page.matchAll(/\]\(([^)\s]+)\)/g)].map(([, link = '']) => link).filter((link) => {
+      if (/^https?:/.test(link)) return false
+      const [path = '', anchor] = link.split('#')
+      const target = path === '' ? name : relative(root, resolve(root, dirname(name), path))
+      return !existsSync(join(root, target))
+        || (anchor !== undefined && !anchors(pages.get(target) ?? '').includes(anchor))
+    }).map((link) => `${name}: ${link}`)
+  )
+  expect(broken).toEqual([])
+})

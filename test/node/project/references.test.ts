@@ -1,0 +1,66 @@
+/** What comments name in the documentation exists, and what the documentation says of the code is so. */
+import { existsSync } from 'node:fs'
+import { readdir, readFile } from 'node:fs/promises'
+import { join, matchesGlob } from 'node:path'
+import { expect, test } from 'vitest'
+import { bitswapProtocols } from '../../../src/exchange/bitswap-message.ts'
+import { contentProtocol } from '../../../src/exchange/content-frames.ts'
+import { trackerStatusBits } from '../../../src/pin/status.ts'
+import { methodSchemas } from '../../../src/rpc/method-schemas.ts'
+import { rpcPolicy } from '../../../src/rpc/methods.ts'
+
+const root = join(import.meta.dirname, '../../..')
+const filesIn = async (folder: string): Promise<readonly string[]> =>
+  (await readdir(join(root, folder), { recursive: true, withFileTypes: true }))
+    .filter((entry) => entry.isFile())
+    .map((entry) => join(entry.parentPath, entry.name).slice(root.length + 1))
+const code = (await Promise.all(['src', 'node', 'web', 'test'].map(filesIn))).flat().filter((file) =>
+  /\.(?:[cm]?[jt]sx?|html|css|proto)$/.test(file)
+)
+const pages = new Map(
+  await Promise.all(
+    (await filesIn('docs')).filter((file) => file.endsWith('.md')).map(async (file) =>
+      [file, await readFile(join(root, file), 'utf8')] as const
+    )
+  )
+)
+
+test('every page that the code names is there, by its path in the repository', async () => {
+  const missing: string[] = []
+  let named = 0
+  for (const file of code.filter((path) => !path.startsWith('test/'))) {
+    const text = await readFile(join(root, file), 'utf8')
+    // Not within the address of something else, as in `Qm…/docs/readme.md`.
+    for (const [page] of text.matchAll(/(?<![\w…/.-])[\w.-]+(?:\/[\w.-]+)*\.md\b/g)) {
+      named++
+      if (!existsSync(join(root, page))) missing.push(`${file}: ${page}`)
+    }
+  }
+  expect(missing).toEqual([])
+  expect(named).toBeGreaterThan(0)
+})
+
+test('every source file that a page names is there', () => {
+  const missing = [...pages].flatMap(([page, text]) =>
+    [...text.matchAll(/`([\w./*{},-]+\.tsx?)`/g)].map(([, name = '']) => name)
+      .filter((name) => !code.some((file) => matchesGlob(file, name) || matchesGlob(file, `**/${name}`)))
+      .map((name) => `${page}: ${name}`)
+  )
+  expect(missing).toEqual([])
+})
+
+test('docs/protocol.md has every protocol, status and method, with who may call it', () => {
+  const page = pages.get('docs/protocol.md') ?? ''
+  for (const protocol of [contentProtocol, bitswapProtocols[0]]) expect(page).toContain(`\`${protocol}\``)
+  for (const [name, bit] of Object.entries(trackerStatusBits)) {
+    if (bit !== 0) expect(page).toContain(`${bit} \`${name}\``)
+  }
+  const rows = [...page.matchAll(/^\| (`\w+\.\w+`.*?) \| (unary|stream) \|.*\| (open|trusted) \|$/gm)]
+  const told = rows.flatMap(([, names = '', kind, who]) =>
+    [...names.matchAll(/`(\w+\.\w+)`/g)].map(([, name = '']) => `${name} ${kind} ${who}`)
+  )
+  const methods = Object.entries(methodSchemas).map(([name, { kind, inParts }]) =>
+    `${name} ${inParts === undefined ? kind : 'unary'} ${rpcPolicy[name as keyof typeof rpcPolicy]}`
+  )
+  expect(told.toSorted()).toEqual(methods.toSorted())
+})

@@ -1,0 +1,23 @@
+/** A short run of `npm run lab:cheats`. */
+import { expect, it } from 'vitest'
+import { cheats, losing, lostShare, measure } from '../../rewards/lab/cheats.ts'
+import { isWithin } from '../../rewards/lab/law.ts'
+
+it.each(cheats)('$name', { timeout: 60_000 }, async (cheat) => {
+  const { seen, pay } = await measure(cheat, 1, 1)
+  expect(seen).toBe(cheat.predicted.seen)
+  if (cheat.name === 'answers late') expect(pay).toBeLessThan(0.2)
+  else expect(pay).toBeCloseTo(cheat.predicted.pay, 9)
+})
+
+it.each([1, 5, 10, 50])(
+  'a loss of %i in 100 is found as the sampling law says',
+  { timeout: 120_000 },
+  async (percent) => {
+    const days = 10
+    const { seen, asked, missed } = await measure(losing(percent), days, percent)
+    expect(asked).toBe(96 * days)
+    expect(missed).toSatisfy((hits: number) => isWithin(hits, asked, lostShare(percent), 1e-5))
+    expect(seen).toSatisfy((hits: number) => isWithin(hits, days, losing(percent).predicted.seen, 1e-5))
+  }
+)

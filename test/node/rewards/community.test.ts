@@ -1,0 +1,171 @@
+/** The rules of rewards among whole peers, in simulated time. */
+import { CID } from 'multiformats/cid'
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { claimsPerDay, Desk } from '../../../src/rewards/claim-intake.ts'
+import { signRecord } from '../../../src/rewards/ledger/records.ts'
+import type { Terms } from '../../../src/rewards/policy.ts'
+import type { Rewards } from '../../../src/rewards/rewards.ts'
+import { collect } from '../../contract/values.ts'
+import { MemoryCommunity } from '../../rewards/in-memory.ts'
+import { clusterName, contentOf, idOfKey, keyNamed, leavesOf } from '../../rewards/values.ts'
+
+const content = contentOf(leavesOf('content', 20))
+const { size } = content
+const pin = content.root.cid.toString()
+
+/** With one owner, who holds the content from epoch 0 on. */
+async function open (terms: Partial<Terms> = {}) {
+  const community = new MemoryCommunity()
+  onTestFinished(async () => await community.stop())
+  await community.found({ slots: 8, ...terms })
+  const owner = await community.admit('owner', { payTo: `eth:0x${'1'.repeat(40)}` })
+  await community.pin(content, [owner])
+  const paid = async (epoch: number, { id } = owner): Promise<number> =>
+    Number((await community.closed(epoch)).lines.find(({ peer }) => peer === id)?.amountMicro ?? 0)
+  return { community, owner, paid, payer: community.payer }
+}
+
+const problemsOf = async (rewards: Rewards): Promise<string> =>
+  (await rewards.overview(new Map(), {})).problems.join('\n')
+
+describe('paid bytes', { timeout: 60_000 }, () => {
+  it('count two CIDs of the same bytes once, and a pin everywhere `copies` times in all', async () => {
+    const { community, owner, paid } = await open({ copies: 1 })
+    const other = await community.admit('other')
+    await community.pin({ ...content, root: { ...content.root, cid: CID.parse(pin).toV0() } }, [owner])
+    await community.pin(contentOf(leavesOf('everywhere', 20)), [owner, other], true)
+    expect([await paid(0), await paid(0, other)]).toEqual([size * 1.5, size / 2])
+  })
+
+  it('leave out young pins, and without blame what a peer says it lacks', async () => {
+    const { community, owner, paid } = await open({ minAgeSeconds: 30 })
+    expect(await paid(0)).toBe(size / 2)
+    owner.connector.losePin(content.root.cid)
+    owner.connector.fail('pin', new Error('no room'))
+    expect((await community.closed(2)).lines).toMatchObject([{
+      amountMicro: '0',
+      missed: 0,
+      why: 'no paid pins in 8 of 8 slots'
+    }])
+  })
+})
+
+describe('the policy', { timeout: 60_000 }, () => {
+  it('counts from the next epoch when it changes in the middle of one', async () => {
+    const { community, paid } = await open()
+    await community.runTo(0, 4)
+    community.terms = { ...community.terms, rateMicroPerTiB: 2 ** 41 }
+    expect(await paid(0)).toBe(size)
+    community.terms = { ...community.terms, unpaid: [pin] }
+    expect([await paid(1), await paid(2)]).toEqual([2 * size, 0])
+  })
+
+  it('keeps its calendar', async () => {
+    const { community, payer } = await open()
+    community.terms = { ...community.terms, slots: 9 }
+    await community.clock.advance(5000)
+    expect(await problemsOf(payer)).toMatch('rewards.json: start, slots and slotSeconds never change')
+  })
+})
+
+describe('claims', { timeout: 60_000 }, () => {
+  it('count from the epoch after the admission, and need a vouch for an address that is taken', async () => {
+    const { community, owner, payer } = await open()
+    const next = await community.join('next', { payTo: `eth:0x${'1'.repeat(40)}` })
+    await expect(payer.admit(next.id, undefined)).rejects.toThrow('has sent no claim')
+    await community.runTo(2, 1)
+    await expect(owner.rewards.admit(next.id, undefined)).rejects.toThrow('only the payer')
+    await expect(payer.admit(next.id, undefined)).rejects.toThrow('rewards vouch')
+    await owner.rewards.vouch(next.id, {})
+    await payer.admit(next.id, undefined)
+    expect([(await community.closed(2)).lines.length, (await community.closed(3)).lines.length]).toEqual([1, 2])
+  })
+
+  it('tell the owner where the adapter cannot pay', async () => {
+    const { community } = await open({ adapter: 'merkle' })
+    const { rewards } = await community.join('banked', { payTo: 'iban:DE89370400440532013000' })
+    await community.runTo(2)
+    expect(await problemsOf(rewards)).toMatch('cannot be paid by a Merkle distributor')
+  })
+
+  it('are refused when replayed, passed on, too frequent, or a flood', async () => {
+    const desk = new Desk((await open()).payer.context)
+    const claim = async (name: string, seq: number, from = name): Promise<void> => {
+      const key = await keyNamed(name)
+      const { bytes } = await signRecord(key, clusterName, 'claim', { peer: idOfKey(key), operator: 'a:b', seq })
+      await desk.take(bytes, idOfKey(await keyNamed(from)))
+    }
+    await claim('0', 5)
+    await expect(claim('0', 4)).rejects.toThrow('a newer claim')
+    await expect(claim('0', 6)).rejects.toThrow('once in an epoch')
+    await expect(claim('1', 1, '0')).rejects.toThrow('from its signer only')
+    for (let name = 1; name < claimsPerDay; name++) await claim(String(name), 1)
+    await expect(claim('one more', 1)).rejects.toThrow('newcomers have claimed today')
+  })
+})
+
+describe('the ledger', { timeout: 60_000 }, () => {
+  it('takes nothing from an unknown writer, and leaves the pinset alone', async () => {
+    const { community, owner, payer } = await open()
+    const { ledger } = owner.rewards.context
+    await ledger.put(await ledger.sign('day', { epoch: 0, slots: 8, rows: {}, findings: [] }))
+    await community.closed(1)
+    expect((await payer.context.ledger.list('day', 0)).map(({ signer }) => signer)).toEqual(
+      community.terms.auditors.toSorted()
+    )
+    expect(await collect(payer.context.consensus.log.pinset.pins())).toHaveLength(1)
+  })
+
+  it.each(['owner', 'payer'])('is rebuilt from scratch at the %s', async (name) => {
+    const { community } = await open()
+    const before = await community.closed(0)
+    const { rewards } = await community.join(name, { payTo: '' })
+    await community.runTo(4)
+    expect(await rewards.reader.epoch(0)).toEqual(before)
+  })
+
+  it('pays in full where auditors restart or are cut off', async () => {
+    const { community, paid } = await open()
+    await community.runTo(0, 3)
+    await community.join('payer', { payTo: '', store: community.member('payer').store })
+    community.network.partition(
+      ...['second', 'third'].map((name) => [community.member(name).rewards.context.transport.peerId])
+    )
+    await community.runTo(0, 6)
+    community.network.heal()
+    expect(await paid(0)).toBe(size)
+  })
+})
+
+describe('slices', { timeout: 60_000 }, () => {
+  it('are asked for once two trusted peers have signed a root, and show a loss', async () => {
+    const { community, owner, paid } = await open({ sliceMinBytes: 1 })
+    const kinds = async (epoch: number): Promise<unknown> =>
+      new Set(
+        (await owner.rewards.reader.peer(owner.id, epoch, {})).audits.map(({ question }) => question.split(' ')[0])
+      )
+    await community.pin(content, [owner, community.member('second')])
+    expect([await paid(0), await kinds(0)]).toEqual([size, new Set(['byte'])])
+    await community.pin(content, [owner, community.member('second'), community.member('third')])
+    expect([await paid(3), await kinds(3)]).toEqual([size, new Set(['piece'])])
+    for (const { cid } of content.leaves) owner.connector.loseBlock(cid)
+    expect([await paid(5), await kinds(5)]).toEqual([0, new Set(['piece'])])
+  })
+
+  it('drop a false root and name the signers who could be asked', async () => {
+    const { community, owner } = await open({ sliceMinBytes: 1 })
+    const plotters = [owner, community.member('second'), community.member('third')]
+    // They make the tree of bytes that need no disk.
+    await community.pin(
+      { ...content, leaves: content.leaves.map(({ cid }) => ({ cid, bytes: new Uint8Array(4096) })) },
+      plotters
+    )
+    await community.runTo(0, 4)
+    for (const block of content.leaves) owner.connector.addBlock(block)
+    await community.member('third').stop()
+    await community.join('payer', { payTo: '', store: community.member('payer').store })
+    expect((await community.closed(0)).remarks.join('\n')).toMatch(
+      new RegExp(`false slice root: ${pin}.*signed by ${plotters[1]?.id}$`, 'm')
+    )
+  })
+})

@@ -1,0 +1,73 @@
+/** Rewards as a payer and an owner meet them: programs, folders and files. */
+import { readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { expect, it, onTestFinished } from 'vitest'
+import { createPeerProcess, type PeerProcess, run } from '../../processes.ts'
+import { eventually } from '../../raft/processes.ts'
+import { addFor, deleteBlocks, foundPair, rewardsAt } from '../../rewards/processes.ts'
+
+async function create (name: string): Promise<PeerProcess> {
+  const peer = await createPeerProcess({ name, secret: '18'.repeat(32), ipfs: 'helia' })
+  onTestFinished(peer.remove)
+  onTestFinished(async () => await peer.stop('SIGKILL'))
+  return peer
+}
+
+async function ctl (peer: PeerProcess, ...args: string[]): Promise<string> {
+  const { stdout, stderr } = await peer.ctl('rewards', ...args)
+  return stdout.toString() + stderr
+}
+
+it(
+  'an owner joins, is admitted, and is paid to the last unit until he loses the content',
+  { timeout: 240_000 },
+  async () => {
+    const [payer, owner] = [await create('payer'), await create('owner')]
+    const account = `0x${'ab'.repeat(20)}`
+    const id = await foundPair(payer, owner, account)
+    expect(await ctl(payer)).toContain(`${id} | owner | eth:${account} | waits to be admitted`)
+    const size = await addFor(payer, [])
+    expect(await ctl(payer, 'admit', id)).toContain(`is paid at eth:${account} from epoch`)
+
+    const { epoch } = await eventually(async () =>
+      (await rewardsAt(owner).peer(id)).epochs.find(({ why }) => why === 'paid in full') ?? false
+    )
+    const csv = `epoch,operator,amount,unit,amount_micro\n${epoch},eth:${account},${
+      (size / 1e6).toFixed(6)
+    },EUR,${size}\n`
+    expect(await eventually(async () => await readFile(join(payer.folder, `rewards/${epoch}/payout.csv`), 'utf8')))
+      .toBe(csv)
+    expect(await ctl(owner, 'payout', String(epoch))).toBe(csv)
+    expect(await ctl(owner)).toMatch(/the 500 MB that you give are full, they earn up to 500.00 EUR.*paid in full/s)
+    expect(await ctl(owner, 'verify', String(epoch))).toContain('follow from the records')
+    expect(await ctl(owner, 'report', '99999')).toContain('epoch 99999 is not closed')
+    const merkle = join(owner.folder, 'payout.json')
+    await writeFile(merkle, await ctl(owner, 'payout', '--format', 'merkle', String(epoch)))
+    expect(await ctl(owner, 'verify', merkle)).toContain('lead to the root 0x')
+
+    await deleteBlocks(owner, 100)
+    await expect.poll(async () => await ctl(payer, 'audit', id), { timeout: 60_000 }).toMatch(
+      /^missed: byte \d+ of \w+: it does not have block/
+    )
+    await payer.stop('SIGKILL')
+    await payer.start()
+    expect(await ctl(payer, 'payout', String(epoch))).toBe(csv)
+  }
+)
+
+it('what cannot work is refused with the way out, and changes nothing', { timeout: 120_000 }, async () => {
+  const { env, folder } = await create('alone')
+  const before = await readFile(join(folder, 'service.json'), 'utf8')
+  const refusal = async (line: string, more = {}): Promise<string> => {
+    const { code, stdout, stderr } = await run('ipfs-cluster-service', line.split(' '), { env: { ...env, ...more } })
+    expect(code).toBe(1)
+    return stdout.toString() + stderr
+  }
+  const { id } = JSON.parse(await readFile(join(folder, 'identity.json'), 'utf8')) as { id: string }
+  expect(await refusal('rewards init --rate 1 --pool 1 --unit EUR')).toContain('Add --only-this-peer-pins')
+  expect(await refusal('rewards init --rate 0,08 --pool 1 --unit EUR --only-this-peer-pins')).toContain('is no amount')
+  expect(await refusal('daemon', { CLUSTER_REWARDS_PAYER: id })).toContain('everybody could pin for himself')
+  expect(await refusal(`join /ip4/127.0.0.1/tcp/1/p2p/${id} --pay-to a:b`)).toContain('names no payer')
+  expect(await refusal(`join /ip4/127.0.0.1/tcp/1/p2p/${id} --max-storage 500`)).toContain('as 500GB')
+  expect(await readFile(join(folder, 'service.json'), 'utf8')).toBe(before)
+})

@@ -1,0 +1,115 @@
+import { cp, mkdir, mkdtemp, readdir, rename, rm, symlink, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { openLevelStore } from '../../../node/store/level-store.ts'
+import { finishReplacing, replaceStore } from '../../../node/store/replace-store.ts'
+
+const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
+
+async function newFolder (): Promise<string> {
+  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-replace-'))
+  onTestFinished(async () => {
+    await rm(folder, { recursive: true, force: true })
+  })
+  return folder
+}
+
+/** A closed store of this one value, in several files. */
+async function write (folder: string, value: string): Promise<void> {
+  for (let round = 0; round < 3; round++) {
+    const store = await openLevelStore(folder)
+    await store.batch([
+      { type: 'put', key: 'value', value: bytes(value) },
+      { type: 'put', key: `only ${value}`, value: bytes('') }
+    ])
+    await store.close()
+  }
+}
+
+async function read (folder: string): Promise<string[]> {
+  const store = await openLevelStore(folder)
+  try {
+    const keys: string[] = []
+    for await (const chunk of store.keys({})) keys.push(...chunk)
+    return [new TextDecoder().decode(await store.get('value')), ...keys.filter((key) => key.startsWith('only'))]
+  } finally {
+    await store.close()
+  }
+}
+
+/** As `read`, of a copy: what was cut off there is still to be ended here. */
+async function readCopy (folder: string): Promise<string[]> {
+  const copy = join(await newFolder(), 'copy')
+  await cp(folder, copy, { recursive: true })
+  const found = await read(copy)
+  expect((await readdir(copy)).filter((name) => ['new', 'complete', 'moving'].includes(name))).toEqual([])
+  return found
+}
+
+const was = ['old', 'only old']
+const is = ['new', 'only new']
+
+describe('replacing a store', () => {
+  it('puts the new one in the place of the old one, and leaves other files', async () => {
+    const folder = await newFolder()
+    await write(folder, 'old')
+    await mkdir(join(folder, 'lost'))
+    await writeFile(join(folder, 'notes.txt'), 'mine')
+    expect(
+      await replaceStore(folder, async (path) => {
+        await write(path, 'new')
+        return 7
+      })
+    ).toBe(7)
+    expect(await read(folder)).toEqual(is)
+    expect(await readdir(folder)).toEqual(expect.arrayContaining(['lost', 'notes.txt']))
+    await replaceStore(folder, async (path) => {
+      await write(path, 'old')
+    })
+    expect(await read(folder)).toEqual(was)
+  })
+
+  it('makes one where there was none, also behind a link', async () => {
+    const folder = await newFolder()
+    const link = join(await newFolder(), 'link')
+    await symlink(folder, link)
+    await replaceStore(link, async (path) => {
+      await write(path, 'new')
+    })
+    expect(await read(folder)).toEqual(is)
+  })
+
+  it('leaves the old one when the new one cannot be made', async () => {
+    const folder = await newFolder()
+    await write(folder, 'old')
+    await expect(replaceStore(folder, async (path) => {
+      await write(path, 'new')
+      throw new Error('disk full')
+    })).rejects.toThrow('disk full')
+    expect(await readdir(folder)).not.toContain('new')
+    expect(await read(folder)).toEqual(was)
+  })
+
+  it('is ended by the next open, wherever it was cut off', async () => {
+    const folder = await newFolder()
+    await write(folder, 'old')
+    await write(join(folder, 'new'), 'new')
+    expect(await readCopy(folder)).toEqual(was)
+    await rename(join(folder, 'new'), join(folder, 'complete'))
+    expect(await readCopy(folder)).toEqual(is)
+    for (const name of await readdir(folder)) {
+      if (name === 'complete') continue
+      await rm(join(folder, name))
+      expect(await readCopy(folder), `without ${name}`).toEqual(is)
+    }
+    await rename(join(folder, 'complete'), join(folder, 'moving'))
+    expect(await readCopy(folder)).toEqual(is)
+    for (const name of await readdir(join(folder, 'moving'))) {
+      await rename(join(folder, 'moving', name), join(folder, name))
+      expect(await readCopy(folder), `with ${name}`).toEqual(is)
+    }
+    await finishReplacing(folder)
+    expect(await read(folder)).toEqual(is)
+  })
+})

@@ -1,0 +1,138 @@
+/** What has to go on for as long as members run: also where an answer failed late, or half of a connection is gone. */
+import { multiaddr } from '@multiformats/multiaddr'
+import { once } from 'node:events'
+import { createServer } from 'node:net'
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { stopAll } from '../../../src/component.ts'
+import type { Libp2pTransport } from '../../../src/transport/libp2p/libp2p.ts'
+import type { MemberNode } from '../../../src/transport/libp2p/node.ts'
+import { relayReservations } from '../../../src/transport/relay-reservations.ts'
+import { newHiddenMember, newMember } from './network.ts'
+
+async function start (...members: Libp2pTransport[]): Promise<void> {
+  onTestFinished(() => stopAll(members))
+  for (const member of members) await member.start()
+}
+
+const address = (member: Libp2pTransport) => member.addresses()[0] ?? multiaddr('/ip4/127.0.0.1/tcp/1')
+
+/** Two members on one topic; `hear` resolves once each has heard the other say something new. */
+async function gossiping (...[one, other]: readonly [Libp2pTransport, Libp2pTransport]): Promise<() => Promise<void>> {
+  const heard = new Map<Libp2pTransport, number>()
+  let said = 0
+  for (const member of [one, other]) {
+    member.pubsub.subscribe('topic', ({ data }) => {
+      heard.set(member, data[0] ?? 0)
+    })
+  }
+  return async () => {
+    const before = ++said
+    await vi.waitFor(async () => {
+      said++
+      for (const member of [one, other]) await member.pubsub.publish('topic', Uint8Array.of(said))
+      for (const member of [one, other]) expect(heard.get(member)).toBeGreaterThan(before)
+    }, { timeout: 10_000, interval: 100 })
+  }
+}
+
+it('neighbours hear each other although both were too slow to say who they are, and after a stream between them broke', async () => {
+  const [one, other] = [await newMember(), await newMember()]
+  for (const { node } of [one, other]) {
+    vi.spyOn((node as MemberNode).services.identify, 'identify').mockRejectedValueOnce(new Error('no answer in time'))
+  }
+  await start(one, other)
+  const hear = await gossiping(one, other)
+  await one.connect(address(other))
+  await hear()
+  for (const { streams } of one.node.getConnections()) {
+    for (const stream of streams) if (stream.protocol.includes('meshsub')) stream.abort(new Error('broken'))
+  }
+  await hear()
+})
+
+it('a member is reached by the address that works, also where one before that never answers', async () => {
+  const silent = createServer(() => {}).listen(0, '127.0.0.1')
+  await once(silent, 'listening')
+  onTestFinished(() => {
+    silent.close()
+  })
+  const { port } = silent.address() as { readonly port: number }
+  const [one, other] = [
+    await newMember({ dialTimeout: 500 }),
+    await newMember({ listen: [multiaddr('/ip4/127.0.0.2/tcp/0')] })
+  ]
+  await start(one, other)
+  await one.remember([multiaddr(`/ip4/127.0.0.1/tcp/${port}/p2p/${other.peerId.toString()}`), address(other)])
+  await vi.waitFor(async () => {
+    await one.connect(other.peerId)
+  }, { timeout: 10_000 })
+})
+
+it('an address where another cluster was is dialled at once in another network', async () => {
+  const [one, stranger] = [await newMember(), await newMember({ secret: 'fedcba9876543210'.repeat(4) })]
+  await start(one, stranger)
+  const where = address(stranger).decapsulate('/p2p')
+  await expect(one.connect(where)).rejects.toMatchObject({ name: 'DifferentSecretError' })
+  await stranger.stop()
+  const member = await newMember({ listen: [where] })
+  await start(member)
+  one.forgetPauses()
+  expect((await one.connect(where)).equals(member.peerId)).toBe(true)
+})
+
+it('a member that was full when it was asked to relay is asked again', async () => {
+  const [relay, hidden] = [
+    await newMember(),
+    await newHiddenMember({}, [multiaddr('/p2p-circuit')], {
+      services: { relayReservations: relayReservations({ interval: 500 }) }
+    })
+  ]
+  await start(relay, hidden)
+  const { reservationStore: places } = (relay.node.services as unknown as {
+    readonly relay: { readonly reservationStore: { reserve: (...parts: unknown[]) => unknown } }
+  }).relay
+  const reserve = vi.spyOn(places, 'reserve').mockReturnValue({ status: 'RESERVATION_REFUSED' })
+  await hidden.connect(address(relay))
+  await vi.waitFor(() => {
+    expect(reserve).toHaveBeenCalledTimes(1)
+  }, { timeout: 10_000 })
+  reserve.mockRestore()
+  await vi.waitFor(() => {
+    expect(hidden.addresses().map(String).join()).toContain('/p2p-circuit')
+  }, { timeout: 10_000 })
+})
+
+it('knows where members are, however long ago it first heard of them', async () => {
+  const [one, other] = [await newMember(), await newMember()]
+  await start(one, other)
+  await one.connect(address(other))
+  vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 30 * 86_400_000 })
+  onTestFinished(() => {
+    vi.useRealTimers()
+  })
+  expect((await one.known()).flatMap(({ addresses }) => addresses.map(String))).toContain(address(other).toString())
+  expect((await one.addressesOf([other.peerId])).map(String)).toContain(address(other).toString())
+})
+
+it.each(['/dns4/localhost/tcp/1', '/dnsaddr/peer.invalid'])('keeps %s after identify', async (name) => {
+  const [one, other] = [await newMember(), await newMember()]
+  await start(one, other)
+  const named = multiaddr(`${name}/p2p/${other.peerId.toString()}`)
+  await one.remember([named])
+  const identified = once(one.node as unknown as EventTarget, 'peer:identify')
+  await other.connect(address(one))
+  await identified
+  await vi.waitFor(async () => {
+    expect((await one.addressesOf([other.peerId])).map(String).toSorted()).toEqual([named, address(other)].map(String))
+  })
+})
+
+it('forgets a removed peer until it connects again', async () => {
+  const [one, other] = [await newMember(), await newMember()]
+  await start(one, other)
+  one.forget?.(other.peerId)
+  await one.node.peerStore.merge(other.peerId, { multiaddrs: [address(other)] })
+  expect(await one.known()).toEqual([])
+  await one.connect(address(other))
+  expect((await one.known()).map(({ peer }) => peer.toString())).toEqual([other.peerId.toString()])
+})

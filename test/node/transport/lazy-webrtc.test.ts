@@ -1,0 +1,76 @@
+import { generateKeyPair } from '@libp2p/crypto/keys'
+import { tcp } from '@libp2p/tcp'
+import { multiaddr } from '@multiformats/multiaddr'
+import { spawnSync } from 'node:child_process'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { lazyWebRtc } from '../../../node/transport/lazy-webrtc.ts'
+import { silentLogger } from '../../../src/component.ts'
+import type { Libp2pTransport } from '../../../src/transport/libp2p/libp2p.ts'
+import { createLibp2pTransport } from '../../../src/transport/libp2p/libp2p.ts'
+import { freeUdpPort, secret } from './network.ts'
+
+interface Tried {
+  readonly transport: Libp2pTransport
+  readonly loads: () => number
+  readonly warnings: readonly string[]
+}
+
+/** A member on a platform that has no addon; started. */
+async function withoutAddon (...addresses: readonly string[]): Promise<Tried> {
+  let loads = 0
+  const warnings: string[] = []
+  const listen = addresses.map((address) => multiaddr(address))
+  const log = {
+    ...silentLogger.forComponent('cluster'),
+    warn: (...parts: unknown[]) => {
+      warnings.push(parts.join(' '))
+    }
+  }
+  const transports = lazyWebRtc({
+    listen,
+    log,
+    load: async () => {
+      loads++
+      throw new Error("/lib64/libc.so.6: version `GLIBC_2.30' not found\nRequire stack: …")
+    }
+  })
+  const transport = await createLibp2pTransport(
+    { transports: [tcp(), ...transports], privateKey: await generateKeyPair('Ed25519'), logger: silentLogger },
+    { secret, listen }
+  )
+  onTestFinished(async () => {
+    await transport.stop()
+  })
+  await transport.start()
+  return { transport, loads: () => loads, warnings }
+}
+
+test('a peer that listens by TCP does not load the addon of WebRTC', async () => {
+  const { loads, warnings } = await withoutAddon('/ip4/127.0.0.1/tcp/0')
+  expect([loads(), warnings]).toEqual([0, []])
+})
+
+test('without the addon a peer starts, reaches others and says in one line what it lacks', async () => {
+  const direct = `/ip4/127.0.0.1/udp/${await freeUdpPort()}/webrtc-direct`
+  const { transport, warnings } = await withoutAddon('/ip4/127.0.0.1/tcp/0', direct)
+  expect(transport.addresses().map(String)).toEqual([expect.stringContaining('/tcp/')])
+  expect(warnings).toEqual([
+    `WebRTC is not available here, so this peer does not listen on ${direct} for browsers. Everything else works. The package node-datachannel cannot be loaded: /lib64/libc.so.6: version \`GLIBC_2.30' not found`
+  ])
+  const other = await withoutAddon('/ip4/127.0.0.1/tcp/0')
+  const [address] = transport.addresses()
+  if (address === undefined) throw new Error('it listens nowhere')
+  expect((await other.transport.connect(address)).equals(transport.peerId)).toBe(true)
+})
+
+test('the public IPFS network, whose library asks for the addon, can do without it', () => {
+  const { stdout, stderr, status } = spawnSync(process.execPath, [join(import.meta.dirname, 'without-addon.ts')], {
+    encoding: 'utf8'
+  })
+  expect({ stdout, stderr, status }).toEqual({
+    stdout: "false: Cannot find package 'node-datachannel'\npublicHelia is loaded\n",
+    stderr: '',
+    status: 0
+  })
+})

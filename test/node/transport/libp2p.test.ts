@@ -1,0 +1,376 @@
+import { generateKeyPair } from '@libp2p/crypto/keys'
+import type { PeerDiscoveryEvents } from '@libp2p/interface'
+import { TypedEventEmitter } from '@libp2p/interface'
+import { noise } from '@libp2p/noise'
+import { preSharedKey } from '@libp2p/pnet'
+import { tcp } from '@libp2p/tcp'
+import { yamux } from '@libp2p/yamux'
+import { multiaddr } from '@multiformats/multiaddr'
+import { createLibp2p } from 'libp2p'
+import { once } from 'node:events'
+import type { AddressInfo, Socket } from 'node:net'
+import { connect, createServer } from 'node:net'
+import { format } from 'node:util'
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { nodeTransports } from '../../../node/transport/node-transports.ts'
+import type { ComponentLogger } from '../../../src/component.ts'
+import { silentLogger, stopAll } from '../../../src/component.ts'
+import type { Libp2pTransport } from '../../../src/transport/libp2p/libp2p.ts'
+import { createLibp2pTransport } from '../../../src/transport/libp2p/libp2p.ts'
+import { newMember, secret, webSocketListen } from './network.ts'
+
+const otherSecret = 'fedcba9876543210'.repeat(4)
+
+async function start (...members: Libp2pTransport[]): Promise<void> {
+  onTestFinished(() => stopAll(members))
+  for (const member of members) await member.start()
+}
+
+const address = (member: Libp2pTransport) => member.addresses()[0] ?? multiaddr('/ip4/127.0.0.1/tcp/1')
+
+function collectingLogger (): { logger: ComponentLogger, lines: string[] } {
+  const lines: string[] = []
+  const note = (...values: unknown[]): void => {
+    lines.push(format(...values))
+  }
+  return { lines, logger: { forComponent: () => ({ debug: () => {}, info: note, warn: note, error: note }) } }
+}
+
+it('speaks with a node that guards its swarm by @libp2p/pnet', async () => {
+  const library = await createLibp2p({
+    addresses: { listen: ['/ip4/127.0.0.1/tcp/0'] },
+    transports: [tcp()],
+    connectionEncrypters: [noise()],
+    streamMuxers: [yamux()],
+    connectionProtector: preSharedKey({ psk: new TextEncoder().encode(`/key/swarm/psk/1.0.0/\n/base16/\n${secret}\n`) })
+  })
+  onTestFinished(() => library.stop())
+  const ours = await newMember()
+  await start(ours)
+  const got = Promise.withResolvers<string>()
+  await library.handle('/test/1.0.0', (stream) => {
+    stream.addEventListener('message', ({ data }) => {
+      got.resolve(new TextDecoder().decode(data.subarray()))
+    })
+  })
+  const [there] = library.getMultiaddrs()
+  if (there === undefined) throw new Error('no address')
+  const stream = await ours.openStream(await ours.connect(there), '/test/1.0.0')
+  await stream.write(new TextEncoder().encode('through the same keystream'))
+  expect(await got.promise).toBe('through the same keystream')
+  const inbound = await newMember()
+  await start(inbound)
+  await library.dial(address(inbound))
+  await vi.waitFor(() => {
+    expect(inbound.connectedPeers().map(String)).toEqual([library.peerId.toString()])
+  })
+})
+
+it.each([['TCP', {}], ['WebSocket', { listen: webSocketListen }]])(
+  'refuses another secret over %s at once, logs it once on each side, and dials no more for a while',
+  async (_, options) => {
+    const [here, there] = [collectingLogger(), collectingLogger()]
+    const one = await newMember({ ...options, secret: otherSecret }, here.logger)
+    const other = await newMember(options, there.logger)
+    await start(one, other)
+    for (let attempt = 0; attempt < 3; attempt++) {
+      const before = Date.now()
+      await expect(one.connect(address(other))).rejects.toMatchObject({ name: 'DifferentSecretError' })
+      expect(Date.now() - before).toBeLessThan(2000)
+    }
+    expect(await one.refusals?.()).toEqual([])
+    await one.remember(other.addresses())
+    await expect(one.connect(other.peerId)).rejects.toMatchObject({ name: 'DialError' })
+    expect((await one.refusals?.())?.map(String)).toEqual([other.peerId.toString()])
+    expect([one.connectedPeers(), other.connectedPeers()]).toEqual([[], []])
+    expect(here.lines).toEqual([
+      expect.stringContaining(
+        `connection to ${address(other).decapsulate('/p2p').toString()} refused: different cluster secret? `
+      )
+    ])
+    await vi.waitFor(() => {
+      expect(there.lines.length).toBeLessThanOrEqual(1)
+    })
+    for (const line of [...here.lines, ...there.lines]) {
+      expect(line).toMatch(/different cluster secret\? .* ipfs-cluster-service join$/)
+    }
+  }
+)
+
+it('refuses a peer without a secret, and one with a secret in an open swarm', async () => {
+  const [closed, open] = [await newMember({ dialTimeout: 1500 }), await newMember({ secret: '', dialTimeout: 1500 })]
+  await start(closed, open)
+  await expect(closed.connect(address(open))).rejects.toThrow()
+  await expect(open.connect(address(closed))).rejects.toThrow()
+  expect([closed.connectedPeers(), open.connectedPeers()]).toEqual([[], []])
+})
+
+it('names the key of a malformed secret, and never the secret', async () => {
+  const failure = await newMember({ secret: `${secret}00` }).catch((error: unknown) => error)
+  expect(failure).toMatchObject({ name: 'InvalidConfigError', key: 'cluster.secret' })
+  expect(String(failure)).not.toContain(secret)
+})
+
+it('names address and key when the port is taken', async () => {
+  const server = createServer()
+  await new Promise<void>((resolve) => {
+    server.listen(0, '127.0.0.1', resolve)
+  })
+  onTestFinished(() =>
+    new Promise<void>((resolve) => {
+      server.close(() => {
+        resolve()
+      })
+    })
+  )
+  const taken = server.address()
+  if (taken === null || typeof taken === 'string') throw new Error('no port')
+  const where = `/ip4/127.0.0.1/tcp/${taken.port}`
+  const member = await newMember({ listen: [multiaddr(where)] })
+  const failure = await member.start().catch((error: unknown) => error)
+  expect(failure).toMatchObject({ name: 'InvalidConfigError', key: 'cluster.listen_multiaddress' })
+  expect(String(failure)).toContain(where)
+  expect(String(failure)).toContain('another program uses the port')
+})
+
+it('skips QUIC addresses, announces what it is told to, and hides what it is told to', async () => {
+  const member = await newMember({
+    listen: [
+      '/ip4/127.0.0.1/udp/0/quic',
+      '/ip4/127.0.0.1/udp/0/quic-v1',
+      '/ip4/127.0.0.1/tcp/0',
+      '/ip4/127.0.0.1/tcp/0/ws'
+    ].map((text) => multiaddr(text))
+  })
+  const announcing = await newMember({
+    announce: ['/dns4/cluster.example/tcp/443/wss', '/ip4/10.1.2.3/tcp/9096', '/ip4/9.9.9.9/tcp/1'].map((text) =>
+      multiaddr(text)
+    ),
+    noAnnounce: [multiaddr('/ip4/10.0.0.0/ipcidr/8'), multiaddr('/ip4/9.9.9.9/tcp/1')]
+  })
+  await start(member, announcing)
+  expect(member.addresses().length).toBe(2)
+  expect(announcing.addresses().map(String)).toEqual([
+    `/dns4/cluster.example/tcp/443/wss/p2p/${announcing.peerId.toString()}`
+  ])
+})
+
+it('finds a member through another one, by the DHT of the members', async () => {
+  const [hub, one, other] = [await newMember(), await newMember(), await newMember()]
+  await start(hub, one, other)
+  // Of whom it trusts it has an entry in its address book, without an address.
+  one.protect(other.peerId)
+  await one.connect(address(hub))
+  await other.connect(address(hub))
+  await vi.waitFor(async () => {
+    expect((await one.connect(other.peerId, { signal: AbortSignal.timeout(3000) })).equals(other.peerId)).toBe(true)
+  }, { timeout: 20_000, interval: 200 })
+})
+
+it('says who it is, and protects connections by tags', async () => {
+  const [one, other] = [await newMember({ agentVersion: 'pinswarm/9.9.9' }), await newMember()]
+  await start(one, other)
+  other.protect(one.peerId)
+  await one.connect(address(other))
+  await vi.waitFor(async () => {
+    const peer = await other.node.peerStore.get(one.peerId)
+    expect(new TextDecoder().decode(peer.metadata.get('AgentVersion'))).toBe('pinswarm/9.9.9')
+    expect([...peer.tags.keys()]).toEqual(expect.arrayContaining(['keep-alive-pinswarm', 'pinswarm-protected']))
+    expect((await other.known()).map(({ peer }) => peer.toString())).toEqual([one.peerId.toString()])
+  }, { timeout: 10_000 })
+})
+
+it('comes back to a protected member by itself', async () => {
+  const [one, other] = [await newMember(), await newMember()]
+  await start(one, other)
+  one.protect(other.peerId)
+  await one.connect(address(other))
+  await vi.waitFor(async () => {
+    expect((await one.node.peerStore.get(other.peerId)).tags.has('keep-alive-pinswarm')).toBe(true)
+  })
+  await other.node.hangUp(one.peerId)
+  const connects: string[] = []
+  one.onConnect((peer) => connects.push(peer.toString()))
+  await vi.waitFor(() => {
+    expect(one.connectedPeers().length).toBe(1)
+  }, { timeout: 20_000 })
+})
+
+it('tells of who begins to hear a topic, and only so often of who begins again and again', async () => {
+  const [one, other] = [await newMember(), await newMember()]
+  await start(one, other)
+  await one.connect(address(other))
+  const heard: string[] = []
+  const stop = one.onHearer('topic', (peer) => {
+    heard.push(peer.toString())
+  })
+  let quiet = other.pubsub.subscribe('topic', () => {})
+  await vi.waitFor(() => {
+    expect(heard).toContain(other.peerId.toString())
+  }, { timeout: 5_000 })
+  const atOnce: string[] = []
+  one.onHearer('topic', (peer) => {
+    atOnce.push(peer.toString())
+  })()
+  expect(atOnce).toEqual([other.peerId.toString()])
+  for (let time = 0; time < 20; time++) {
+    quiet()
+    quiet = other.pubsub.subscribe('topic', () => {})
+  }
+  // What is said on the topic comes after all of that.
+  const said = Promise.withResolvers<void>()
+  one.pubsub.subscribe('topic', () => {
+    said.resolve()
+  })
+  await vi.waitFor(async () => {
+    await other.pubsub.publish('topic', new Uint8Array(1))
+    await Promise.race([said.promise, Promise.reject(new Error('not heard yet'))])
+  }, { timeout: 5_000 })
+  stop()
+  expect(heard).toHaveLength(8)
+})
+
+/** Both subscribe; the function waits until each has heard the other say this number. */
+function subscribed (...members: readonly [Libp2pTransport, Libp2pTransport]): (number: number) => Promise<void> {
+  const heard: string[] = []
+  for (const [index, { pubsub }] of members.entries()) {
+    pubsub.subscribe('topic', ({ data }) => {
+      heard.push(`${index} ${data[0]}`)
+    })
+  }
+  return async (number) => {
+    await vi.waitFor(async () => {
+      for (const { pubsub } of members) await pubsub.publish('topic', Uint8Array.of(number))
+      expect(heard).toEqual(expect.arrayContaining([`0 ${number}`, `1 ${number}`]))
+    }, { timeout: 5_000 })
+  }
+}
+
+it('goes on with broadcasts over the newer of two connections when the older one ends', async () => {
+  const [one, other] = [await newMember(), await newMember()]
+  await start(one, other)
+  // With each identification the library looks for missing streams, and some come late.
+  let identifiedAt = 0
+  for (const { node } of [one, other]) {
+    node.addEventListener('peer:identify', () => {
+      identifiedAt = performance.now()
+    })
+  }
+  const expectHeard = subscribed(one, other)
+  await one.connect(address(other))
+  await expectHeard(1)
+  const [older] = one.node.getConnections(other.peerId)
+  await one.node.dial(address(other), { force: true })
+  await vi.waitFor(() => {
+    expect(performance.now() - identifiedAt).toBeGreaterThan(1_500)
+  }, { timeout: 20_000 })
+  await expectHeard(2)
+  await older?.close()
+  await vi.waitFor(() => {
+    expect(other.node.getConnections(one.peerId)).toHaveLength(1)
+  })
+  await expectHeard(3)
+})
+
+it('goes on with broadcasts of a member that sent too long a frame', async () => {
+  const [one, other] = [await newMember(), await newMember()]
+  await start(one, other)
+  const expectHeard = subscribed(one, other)
+  await one.connect(address(other))
+  await expectHeard(1)
+  const [connection] = one.node.getConnections(other.peerId)
+  await one.pubsub.publish('topic', new Uint8Array(1_100_000).fill(2))
+  await expectHeard(3)
+  expect(one.node.getConnections(other.peerId)).toEqual([connection])
+})
+
+it('speaks over the newer of two connections when nothing comes through the older one', async () => {
+  const [one, other] = [await newMember(), await newMember()]
+  await start(one, other)
+  await other.handle('/echo', (stream) => {
+    void stream.write(Uint8Array.of(7))
+  })
+  const port = Number(address(other).getComponents().find(({ name }) => name === 'tcp')?.value)
+  const sockets: Socket[] = []
+  const wire = createServer((near) => {
+    const far = connect(port, '127.0.0.1')
+    sockets.push(near, far)
+    near.pipe(far).pipe(near)
+    for (const socket of [near, far]) socket.on('error', () => {})
+  }).listen(0, '127.0.0.1')
+  onTestFinished(() => {
+    wire.close()
+    for (const socket of sockets) socket.destroy()
+  })
+  await once(wire, 'listening')
+  await one.connect(
+    multiaddr(`/ip4/127.0.0.1/tcp/${(wire.address() as AddressInfo).port}/p2p/${other.peerId.toString()}`)
+  )
+  for (const socket of sockets) socket.unpipe().pause()
+  await one.node.dial(address(other), { force: true })
+  const stream = await one.openStream(other.peerId, '/echo', { signal: AbortSignal.timeout(5_000) })
+  for await (const bytes of stream.source) {
+    expect([...bytes]).toEqual([7])
+    break
+  }
+})
+
+it('trims old connections above the high water, but no protected ones', async () => {
+  const hub = await newMember({ highWater: 4, lowWater: 2, gracePeriod: 0 })
+  const others = await Promise.all(Array.from({ length: 5 }, async () => await newMember()))
+  await start(hub, ...others)
+  const [first] = others
+  if (first === undefined) throw new Error('no member')
+  hub.protect(first.peerId)
+  for (const other of others) await other.connect(address(hub))
+  await vi.waitFor(() => {
+    expect(hub.connectedPeers().length).toBe(2)
+  })
+  expect(hub.connectedPeers().map(String)).toContain(first.peerId.toString())
+})
+
+it('dials whom a discovery finds', async () => {
+  const found = new TypedEventEmitter<PeerDiscoveryEvents>()
+  const listen = [multiaddr('/ip4/127.0.0.1/tcp/0')]
+  const one = await createLibp2pTransport(
+    {
+      ...nodeTransports({ listen, secret }),
+      peerDiscovery: [() => found],
+      privateKey: await generateKeyPair('Ed25519'),
+      logger: silentLogger
+    },
+    { listen, secret }
+  )
+  const other = await newMember()
+  await start(one, other)
+  found.dispatchEvent(
+    new CustomEvent('peer', {
+      detail: { id: other.peerId, multiaddrs: other.node.getMultiaddrs().map((there) => there.decapsulate('/p2p')) }
+    })
+  )
+  await vi.waitFor(() => {
+    expect(one.connectedPeers().map(String)).toEqual([other.peerId.toString()])
+  })
+})
+
+it('reaches a member through a relay, and counts it once there is a direct connection beside that', async () => {
+  const [relay, caller] = [await newMember(), await newMember()]
+  await start(relay, caller)
+  const hidden = await newMember({ listen: [address(relay).encapsulate('/p2p-circuit')] })
+  await start(hidden)
+  await hidden.handle('/test/1.0.0', () => {})
+  const through = await vi.waitFor(() => {
+    const [there] = hidden.addresses()
+    if (there === undefined) throw new Error('no place at the relay yet')
+    return there
+  })
+  expect(through.toString()).toContain('/p2p-circuit/')
+  expect((await caller.connect(through, { signal: AbortSignal.timeout(10_000) })).equals(hidden.peerId)).toBe(true)
+  const stream = await caller.openStream(hidden.peerId, '/test/1.0.0', { signal: AbortSignal.timeout(10_000) })
+  stream.abort(new Error('seen'))
+  expect(caller.connectedPeers().map(String)).toContain(hidden.peerId.toString())
+  // The relay limits what goes over it; what the two have found instead is not limited: WebRTC, or the hidden one has dialled the other by TCP.
+  await vi.waitFor(() => {
+    expect(caller.node.getConnections(hidden.peerId).some(({ limits }) => limits === undefined)).toBe(true)
+  }, { timeout: 30_000 })
+})

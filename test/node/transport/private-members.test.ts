@@ -1,0 +1,14 @@
+/** As test/transport/private-members.test.ts, for what only a Node peer uses. */
+import type { CreateListenerOptions, Listener, Transport, Upgrader } from '@libp2p/interface'
+import { expect, it } from 'vitest'
+import { lastingListener, listenerMembers } from '../../../node/transport/lasting-listener.ts'
+import { testedVersions } from '../../../src/transport/private-members.ts'
+
+it.each(listenerMembers)('the listener of webrtc-direct without %s', (member) => {
+  const listener = new EventTarget() as Listener
+  const transport = lastingListener(() => ({ createListener: () => listener }) as unknown as Transport)({})
+  const options: CreateListenerOptions = { upgrader: {} as Upgrader }
+  expect(() => transport.createListener(options)).toThrow(
+    `@libp2p/webrtc has no ${member}, which this peer needs. Version ${testedVersions['@libp2p/webrtc']}`
+  )
+})

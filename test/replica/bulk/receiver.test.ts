@@ -1,0 +1,31 @@
+import { expect, it } from 'vitest'
+import { silentLogger } from '../../../src/component.ts'
+import type { DeltaBlock } from '../../../src/crdt/block.ts'
+import { Incoming } from '../../../src/replica/bulk/receiver.ts'
+import { MemoryStore } from '../../../src/store/memory.ts'
+import { Model } from '../../crdt/model.ts'
+import { keyOf, valueOf } from '../../crdt/random-dag.ts'
+import { PinReplica } from '../pin-replica.ts'
+
+const chain = (length: number, first = 0): DeltaBlock[] => {
+  const author = new Model()
+  return Array.from(
+    { length },
+    (_, index) => author.commit([[keyOf(first + index), valueOf(first + index, 'x')]]) as DeltaBlock
+  )
+}
+
+it('does not blame a member for what others announced meanwhile', async () => {
+  const replica = new PinReplica({ store: new MemoryStore(), logger: silentLogger.forComponent('crdt') })
+  await replica.open()
+  const [theirs, others] = [chain(3), chain(3, 10)]
+  const incoming = new Incoming(replica, 100)
+  await incoming.take({ kind: 'plan', blocks: theirs.length })
+  // A head of somebody else, merged while the member's own is waiting for its turn.
+  const merging = replica.merge(others.slice(-1))
+  await incoming.take({ kind: 'heads', blocks: theirs.slice(-1).map(({ bytes }) => bytes) })
+  await merging
+  await incoming.take({ kind: 'blocks', blocks: theirs.map(({ bytes }) => bytes) })
+  expect(await incoming.end()).toBe(3)
+  expect([...replica.wanted.keys()]).toEqual([others[1]?.id])
+})

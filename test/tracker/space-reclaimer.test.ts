@@ -1,0 +1,151 @@
+/** Who waits for room gets it as soon as there is some. */
+import type { CID } from 'multiformats/cid'
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { silentLogger } from '../../src/component.ts'
+import { MemoryBlockStorage } from '../../src/ipfs/embedded/block-storage.ts'
+import { HeliaConnector } from '../../src/ipfs/embedded/helia.ts'
+import type { Block } from '../../src/ipfs/ipfs.ts'
+import type { Pin } from '../../src/pin/pin.ts'
+import { pinWith } from '../../src/pin/pin.ts'
+import { MemoryStore } from '../../src/store/memory.ts'
+import { RoomMaker } from '../../src/tracker/space-reclaimer.ts'
+import type { StatelessTrackerOptions } from '../../src/tracker/stateless.ts'
+import { statelessTracker } from '../../src/tracker/stateless.ts'
+import { nodeBlock, rawBlock } from '../contract/ipfs-connector.ts'
+import { TestPinset } from '../contract/tracker.ts'
+import { collect, ManualClock, settle, testPeer } from '../contract/values.ts'
+import { MemoryConnector } from '../doubles/memory-connector.ts'
+
+function setup () {
+  const [connector, clock] = [new MemoryConnector(), new ManualClock()]
+  const room = new RoomMaker({ connector, clock, log: silentLogger.forComponent('test') })
+  const stop = new AbortController()
+  onTestFinished(() => {
+    stop.abort()
+  })
+  const isReady = async (): Promise<boolean> =>
+    await Promise.race([room.ready().then(() => true), settle(5).then(() => false)])
+  return {
+    connector,
+    clock,
+    isReady,
+    room,
+    full: () => {
+      room.full(stop.signal)
+    }
+  }
+}
+
+it('an unpin while what is left over is removed is not forgotten', async () => {
+  const { connector, isReady, room, full } = setup()
+  const removing = Promise.withResolvers<void>()
+  connector.before('repoGc', () => removing.promise)
+  full()
+  room.freed()
+  expect(await isReady()).toBe(false)
+  removing.resolve()
+  expect(await isReady()).toBe(true)
+})
+
+it('where nothing can be removed nobody tries again at once', async () => {
+  const { clock, connector, isReady, full } = setup()
+  connector.fail('repoGc', new Error('input/output error'))
+  full()
+  expect(await isReady()).toBe(false)
+  await clock.advance(60_000)
+  expect(await isReady()).toBe(true)
+})
+
+const everywhere = ({ cid }: Block): Pin => pinWith(cid, { replicationFactorMin: -1, replicationFactorMax: -1 })
+
+/** A tracker with an embedded IPFS of so many bytes, to which the members send these blocks. */
+async function embedded (blocks: readonly Block[], storageMax: bigint, options?: StatelessTrackerOptions) {
+  const fetch = async (cid: CID): Promise<Uint8Array> => {
+    await settle(1)
+    return blocks.find((block) => block.cid.equals(cid))?.bytes ?? new Uint8Array()
+  }
+  const connector = new HeliaConnector({
+    storage: new MemoryBlockStorage(storageMax),
+    store: new MemoryStore(),
+    logger: silentLogger,
+    members: { fetch, fetchNow: fetch },
+    network: {
+      id: async () => ({ id: testPeer(2), addresses: [], error: '' }),
+      fetch,
+      connect: async () => {},
+      peers: () => [],
+      stop: async () => {}
+    }
+  })
+  const [pinset, clock] = [new TestPinset(), new ManualClock()]
+  const tracker = statelessTracker({
+    peerId: testPeer(1),
+    pinset,
+    connector,
+    clock,
+    identity: () => ({ peerName: 'tab', ipfsAddresses: [] })
+  }, options)
+  await tracker.start()
+  onTestFinished(() => tracker.stop())
+  const track = (pin: Pin): void => {
+    tracker.track(pinset.put(pin))
+  }
+  const untrack = ({ cid }: Pin): void => {
+    pinset.delete(cid)
+    tracker.untrack(cid)
+  }
+  return { connector, clock, tracker, track, untrack }
+}
+
+/** Two pins of 600 bytes, one of them pinned, and an embedded IPFS that has room for only one. */
+async function fullStore (options?: StatelessTrackerOptions) {
+  const blocks = await Promise.all(['one', 'two'].map(async (text) => await rawBlock(text.repeat(200))))
+  const { connector, tracker, track, untrack } = await embedded(blocks, 1000n, options)
+  const [one, other] = blocks.map(everywhere) as [Pin, Pin]
+  const has = async ({ cid }: Pin, status: string): Promise<void> => {
+    await vi.waitFor(async () => {
+      expect((await tracker.status(cid)).status).toBe(status)
+    })
+  }
+  track(one)
+  await has(one, 'pinned')
+  return { connector, one, other, has, track, untrack }
+}
+
+it('what did not fit is fetched as soon as something is unpinned', async () => {
+  const { connector, one, other, has, track, untrack } = await fullStore({ light: { keepEverywhere: true } })
+  const collected = vi.spyOn(connector, 'repoGc')
+  track(other)
+  await vi.waitFor(() => {
+    expect(collected).toHaveBeenCalled()
+  })
+  await settle(5)
+  untrack(one)
+  await has(other, 'pinned')
+})
+
+it('what was unpinned makes way for a pin of any peer', async () => {
+  const { one, other, has, track, untrack } = await fullStore()
+  untrack(one)
+  await has(one, 'unpinned')
+  track(other)
+  await has(other, 'pinned')
+})
+
+it('pins that fill the store together are fetched one by one, so that some are whole', async () => {
+  const leaves = await Promise.all(
+    [1, 2, 3, 4, 5].map(async (pin) =>
+      await Promise.all(Array.from({ length: 40 }, async (_, leaf) => await rawBlock(`${pin} ${leaf}`.padEnd(500))))
+    )
+  )
+  const roots = await Promise.all(leaves.map(async (below) => await nodeBlock(below)))
+  const { clock, tracker, track } = await embedded([...roots, ...leaves.flat()], 50_000n)
+  for (const root of roots) track(everywhere(root))
+  const pinned = async (): Promise<number> =>
+    (await collect(tracker.statusAll(0))).filter(({ status }) => status === 'pinned').length
+  for (let minute = 0; minute < 5 && await pinned() < 2; minute++) {
+    await settle(200)
+    await clock.advance(60_000)
+  }
+  expect(await pinned()).toBe(2)
+})

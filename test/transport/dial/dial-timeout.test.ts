@@ -1,0 +1,68 @@
+/** How long an address may take depends on where it leads. */
+import { generateKeyPair } from '@libp2p/crypto/keys'
+import type { Transport } from '@libp2p/interface'
+import { transportSymbol } from '@libp2p/interface'
+import { multiaddr } from '@multiformats/multiaddr'
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { alarm } from '../../../src/async/signals.ts'
+import { silentLogger, systemClock } from '../../../src/component.ts'
+import { createLibp2pTransport } from '../../../src/transport/libp2p/libp2p.ts'
+import { ManualClock, testPeer } from '../../contract/values.ts'
+
+let dialled = Promise.withResolvers<AbortSignal>()
+
+/** Nobody answers its dials. Each ends with its signal. */
+const silent = (): Transport => ({
+  [transportSymbol]: true,
+  [Symbol.toStringTag]: 'silent',
+  dial: async (_, { signal }) =>
+    await new Promise((_resolve, reject) => {
+      dialled.resolve(signal)
+      signal.addEventListener('abort', () => {
+        reject(new Error('nobody answers'))
+      })
+    }),
+  createListener: () => {
+    throw new Error('it only dials')
+  },
+  listenFilter: () => [],
+  dialFilter: (addresses) => addresses
+})
+
+it.each([
+  ['gives a dead address up soon', `/ip4/127.0.0.1/tcp/1/p2p/${testPeer(2)}`, 100],
+  [
+    'has patience with a peer that is met at a relay',
+    `/ip4/127.0.0.1/tcp/1/p2p/${testPeer(1)}/p2p-circuit/webrtc/p2p/${testPeer(2)}`,
+    8_000
+  ]
+])('%s', async (_, address, limit) => {
+  const transport = await createLibp2pTransport(
+    { transports: [silent], privateKey: await generateKeyPair('Ed25519'), logger: silentLogger },
+    { secret: '', listen: [], dialTimeout: 100 }
+  )
+  await transport.start()
+  onTestFinished(() => transport.stop())
+  const clock = new ManualClock()
+  // libp2p has limits of its own, which must not end the dial sooner.
+  vi.spyOn(AbortSignal, 'timeout').mockImplementation((ms) => {
+    const late = new AbortController()
+    alarm(clock, ms, () => {
+      late.abort()
+    })
+    return late.signal
+  })
+  vi.spyOn(systemClock, 'sleep').mockImplementation(clock.sleep)
+  onTestFinished(() => {
+    vi.restoreAllMocks()
+  })
+  for (const options of [undefined, { signal: new AbortController().signal }]) {
+    dialled = Promise.withResolvers()
+    const outcome = transport.connect(multiaddr(address), options).then(() => 'connected', () => 'given up')
+    const signal = await dialled.promise
+    await clock.advance(limit - 1)
+    expect(signal.aborted).toBe(false)
+    await clock.advance(1)
+    expect([signal.aborted, await outcome]).toEqual([true, 'given up'])
+  }
+})

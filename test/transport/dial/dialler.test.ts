@@ -1,0 +1,109 @@
+import type { Connection } from '@libp2p/interface'
+import { multiaddr } from '@multiformats/multiaddr'
+import type { Libp2p } from 'libp2p'
+import { expect, it, onTestFinished } from 'vitest'
+import { silentLogger } from '../../../src/component.ts'
+import { Connections } from '../../../src/transport/connections.ts'
+import { Dialler } from '../../../src/transport/dial/dialler.ts'
+import { SecretWatch } from '../../../src/transport/pnet/wrong-secret.ts'
+import { ManualClock, testPeer } from '../../contract/values.ts'
+
+/** A node that has a relayed connection to one peer, and a direct one where there is a way. */
+function open () {
+  const clock = new ManualClock()
+  const log = silentLogger.forComponent('test')
+  const peer = testPeer(2)
+  const address = multiaddr('/ip4/127.0.0.1/tcp/1')
+  const events = new EventTarget()
+  const open = new Set<Connection>()
+  let hasWay = true
+  const connect = (limits?: object, remoteAddr = address): Connection => {
+    const connection = { remotePeer: peer, remoteAddr, status: 'open', limits } as unknown as Connection
+    open.add(connection)
+    events.dispatchEvent(new CustomEvent('connection:open', { detail: connection }))
+    return connection
+  }
+  const node = {
+    status: 'started',
+    peerStore: { has: async () => true, get: async () => ({ addresses: [{ multiaddr: address }], protocols: [] }) },
+    addEventListener: events.addEventListener.bind(events),
+    getConnections: () => [...open],
+    dial: async () => {
+      if (!hasWay) throw new Error('there is no way')
+      return connect()
+    }
+  } as unknown as Libp2p
+  const connections = new Connections(node, { high: 10, low: 5, grace: 0 }, clock)
+  const dialler = new Dialler({ node, connections, watch: new SecretWatch(clock, log), clock, log }, 1000)
+  onTestFinished(() => dialler.stop())
+  return {
+    clock,
+    dialler,
+    peer,
+    relayed: () => connect({ seconds: 7200 }),
+    webRtc: () => connect(undefined, multiaddr(`/webrtc/p2p/${peer.toString()}`)),
+    isDirect: () => {
+      const connection = connections.to(peer)
+      return connection?.remoteAddr === address && connection.limits === undefined
+    },
+    /** Direct connections end, and there are no others for now. */
+    cut: () => {
+      hasWay = false
+      for (const connection of open) {
+        if (connection.limits !== undefined) continue
+        open.delete(connection)
+        events.dispatchEvent(new CustomEvent('connection:close', { detail: connection }))
+      }
+    },
+    mend: () => {
+      hasWay = true
+    }
+  }
+}
+
+it('looks for a direct way while there is only the relay, also after there was one', async () => {
+  const { clock, dialler, peer, relayed, isDirect, cut, mend } = open()
+  relayed()
+  await clock.advance(5_000)
+  expect(isDirect()).toBe(true)
+  await clock.advance(120_000)
+  expect(clock.waiting).toBe(0)
+  cut()
+  expect((await dialler.dial(peer)).limits).toBeDefined()
+  mend()
+  await clock.advance(5_000)
+  expect(isDirect()).toBe(true)
+})
+
+it.each([['counted before', true], ['did not count', false]])(
+  'looks for a direct way again after it was lost, though nobody asks and the relayed one %s',
+  async (_, isSettled) => {
+    const { clock, dialler, peer, relayed, isDirect, cut, mend } = open()
+    if (isSettled) cut()
+    relayed()
+    if (isSettled) {
+      expect((await dialler.dial(peer)).limits).toBeDefined()
+      mend()
+    }
+    await clock.advance(5_000)
+    expect(isDirect()).toBe(true)
+    await clock.advance(120_000)
+    cut()
+    mend()
+    expect(isDirect()).toBe(false)
+    await clock.advance(5_000)
+    expect(isDirect()).toBe(true)
+  }
+)
+
+it('replaces a WebRTC connection with a direct one, and backs off while that fails', async () => {
+  const { clock, webRtc, isDirect, cut, mend } = open()
+  cut()
+  webRtc()
+  await clock.advance(5_000 + 120_000)
+  mend()
+  await clock.advance(120_000)
+  expect(isDirect()).toBe(false)
+  await clock.advance(120_000)
+  expect(isDirect()).toBe(true)
+})

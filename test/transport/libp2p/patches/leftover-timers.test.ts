@@ -1,0 +1,19 @@
+import { expect, it, vi } from 'vitest'
+import { leftoverTimers } from '../../../../src/transport/libp2p/patches/leftover-timers.ts'
+
+it('ends the timers of a stopped node, and those that it would set afterwards', async () => {
+  const stopped = vi.fn()
+  const set = vi.fn()
+  const debounced = (): (() => void) & { readonly stop: () => void } => Object.assign(() => set(), { stop: stopped })
+  const addressManager = { _updatePeerStoreAddresses: debounced() }
+  const identifyPush = { _push: debounced() }
+  const end = leftoverTimers({ components: { addressManager }, services: { identifyPush } })
+  addressManager._updatePeerStoreAddresses()
+  identifyPush._push()
+  expect(set).toHaveBeenCalledTimes(2)
+  end()
+  expect(stopped).toHaveBeenCalledTimes(2)
+  addressManager._updatePeerStoreAddresses()
+  identifyPush._push()
+  expect(set).toHaveBeenCalledTimes(2)
+})

@@ -1,0 +1,175 @@
+/** A cluster that changes its secret: who has both is reached by those that have either. */
+import type { MultiaddrConnection } from '@libp2p/interface'
+import { multiaddrConnectionPair } from '@libp2p/utils'
+import fc from 'fast-check'
+import { describe, expect, it, vi } from 'vitest'
+import { KeyStream } from '../../../src/transport/pnet/key-stream.ts'
+import { pnetProtector } from '../../../src/transport/pnet/library-protector.ts'
+import { pskProtector } from '../../../src/transport/pnet/psk.ts'
+import { dialInTurn, opening, SecretChoice } from '../../../src/transport/pnet/secret-choice.ts'
+
+const secret = (fill: number): Uint8Array => new Uint8Array(32).fill(fill)
+const [older, old, next, foreign] = [secret(1), secret(2), secret(3), secret(4)]
+const nonce = new Uint8Array(24).fill(9)
+const enciphered = (by: Uint8Array, bytes = opening): Uint8Array => new KeyStream(by, nonce).xor(bytes)
+
+describe('the choice', () => {
+  it('is made at the last byte of the opening, in whatever pieces it comes', () => {
+    fc.assert(
+      fc.property(
+        fc.constantFrom(older, old, next),
+        fc.array(fc.integer({ min: 0, max: 7 }), { minLength: 1, maxLength: 60 }),
+        fc.uint8Array({ maxLength: 50 }),
+        (used, sizes, rest) => {
+          const bytes = enciphered(used, Uint8Array.from([...opening, ...rest]))
+          const choice = new SecretChoice([next, old, older], nonce)
+          let at = 0
+          for (const size of [...sizes, bytes.length]) {
+            const made = choice.hear(bytes.subarray(at, at + size))
+            at = Math.min(at + size, bytes.length)
+            if (at < opening.length) {
+              expect(made.state).toBe('open')
+            } else {
+              expect(made).toEqual({ state: 'found', secret: used })
+              return
+            }
+          }
+        }
+      )
+    )
+  })
+
+  it('is none for what no secret makes an opening, at the first byte that tells', () => {
+    fc.assert(fc.property(fc.uint8Array({ minLength: 1, maxLength: 64 }), (bytes) => {
+      const fits = [next, old].some((each) =>
+        enciphered(each).subarray(0, bytes.length).every((byte, index) => byte === bytes[index])
+      )
+      const made = new SecretChoice([next, old], nonce).hear(bytes)
+      expect(made.state === 'none').toBe(!fits)
+    }))
+    const broken = enciphered(old)
+    broken[19] = (broken[19] ?? 0) ^ 1
+    const choice = new SecretChoice([next, old], nonce)
+    expect(choice.hear(broken.subarray(0, 19)).state).toBe('open')
+    expect(choice.hear(broken.subarray(19)).state).toBe('none')
+    expect(new SecretChoice([next, old], nonce).hear(enciphered(foreign)).state).toBe('none')
+  })
+})
+
+describe('dialling in turn', () => {
+  it('goes on after a refusal, and only then', async () => {
+    const tried: Uint8Array[] = []
+    expect(
+      await dialInTurn([next, old, older], async (attempt) => {
+        if (attempt === undefined) throw new Error('there are several')
+        tried.push(attempt.secret)
+        attempt.refused = attempt.secret !== old
+        if (attempt.refused) throw new Error('refused')
+        return await Promise.resolve('there')
+      }, undefined)
+    ).toBe('there')
+    expect(tried).toEqual([next, old])
+    let dials = 0
+    await expect(dialInTurn([next, old], async () => {
+      dials++
+      return await Promise.reject(new Error('nobody listens'))
+    }, undefined)).rejects.toThrow('nobody listens')
+    expect(dials).toBe(1)
+  })
+
+  it('does not go on after its signal, nor past the last', async () => {
+    const refusing = vi.fn(async (attempt: { refused: boolean } | undefined): Promise<never> => {
+      if (attempt !== undefined) attempt.refused = true
+      return await Promise.reject(new Error('refused'))
+    })
+    await expect(dialInTurn([next, old], refusing, AbortSignal.abort())).rejects.toThrow('refused')
+    expect(refusing).toHaveBeenCalledTimes(1)
+    await expect(dialInTurn([next, old], refusing, undefined)).rejects.toThrow('refused')
+    expect(refusing).toHaveBeenCalledTimes(3)
+  })
+})
+
+interface Side {
+  readonly secret: Uint8Array
+  readonly previous?: readonly Uint8Array[]
+  readonly library?: boolean
+}
+
+/** What a dialler and a listener with these secrets exchange. */
+async function meet (dialler: Side, listener: Side) {
+  const [near, far] = multiaddrConnectionPair()
+  const told: string[] = []
+  const protect = ({ library, ...side }: Side, connection: MultiaddrConnection) =>
+    (library === true ? pnetProtector : pskProtector)({
+      ...side,
+      onDifferentSecret: (_, direction) => {
+        told.push(`different, ${direction}`)
+      },
+      onPreviousSecret: (_, direction) => {
+        told.push(`previous, ${direction}`)
+      }
+    })().protect(connection)
+  const [one, other] = await Promise.all([protect(dialler, near), protect(listener, far)])
+  const at = { one: '', other: '' }
+  one.addEventListener('message', ({ data }) => {
+    at.one += new TextDecoder().decode(data.subarray())
+  })
+  other.addEventListener('message', ({ data }) => {
+    at.other += new TextDecoder().decode(data.subarray())
+  })
+  return { one, other, at, told }
+}
+
+const header = new TextDecoder().decode(opening)
+
+describe.each(
+  [
+    ['the next secret', { secret: next, previous: [old] }, { secret: next, previous: [old] }, []],
+    ['the old secret', { secret: old }, { secret: next, previous: [old] }, ['previous, inbound']],
+    ['the old secret, of the library', { secret: old, library: true }, { secret: next, previous: [old] }, [
+      'previous, inbound'
+    ]],
+    ['an older secret', { secret: older }, { secret: next, previous: [old, older] }, ['previous, inbound']],
+    ['the next secret by which the old one is left', { secret: next }, { secret: next, previous: [old] }, []]
+  ] as const
+)('a listener that has both is reached by %s', (_, dialler, listener, told) => {
+  it('and answers by the same', async () => {
+    const pair = await meet(dialler, listener)
+    pair.one.send(opening.subarray(0, 5))
+    pair.one.send(opening.subarray(5))
+    pair.one.send(new TextEncoder().encode('hello'))
+    // A listener of Go speaks without having heard anything.
+    pair.other.send(opening)
+    pair.other.send(new TextEncoder().encode('welcome'))
+    await vi.waitFor(() => {
+      expect(pair.at).toEqual({ one: `${header}welcome`, other: `${header}hello` })
+    })
+    expect(pair.told).toEqual(told)
+  })
+})
+
+it('refuses a foreign secret, none and noise, and says so once', async () => {
+  const pair = await meet({ secret: foreign }, { secret: next, previous: [old] })
+  pair.one.send(opening)
+  await vi.waitFor(() => {
+    expect([pair.one.status, pair.other.status]).not.toContain('open')
+  })
+  expect(pair.told.filter((line) => line.endsWith('inbound'))).toEqual(['different, inbound'])
+
+  const [near, far] = multiaddrConnectionPair()
+  const told: string[] = []
+  const protecting = pskProtector({
+    secret: next,
+    previous: [old],
+    onDifferentSecret: (_, direction) => {
+      told.push(direction)
+    }
+  })().protect(far)
+  near.send(opening)
+  near.send(new TextEncoder().encode('\u0007/noise\n'))
+  await protecting
+  await vi.waitFor(() => {
+    expect(far.status).not.toBe('open')
+  })
+  expect(told).toEqual(['inbound'])
+})

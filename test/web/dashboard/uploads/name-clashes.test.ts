@@ -1,0 +1,20 @@
+/** What the dashboard says of two files of one name. */
+import { expect, it } from 'vitest'
+import type { UploadEntry } from '../../../../src/api/client.ts'
+import { clashIn } from '../../../../web/dashboard/uploads/name-clashes.ts'
+
+const entry = (path: string, content: string): UploadEntry => ({
+  kind: 'file',
+  path,
+  content: new File([content], path.split('/').at(-1) ?? '', { lastModified: 1_700_000_000_000 })
+})
+
+it('names two different ones, whether their sizes differ or not, and lets the same file come twice', async () => {
+  expect(await clashIn([entry('x.txt', 'one'), entry('y.txt', 'two'), entry('x.txt', 'one'), entry('d/x.txt', 'two')]))
+    .toBeUndefined()
+  for (const other of ['two', 'three']) {
+    expect(await clashIn([entry('d/x.txt', 'one'), entry('d/x.txt', other)])).toMatch(
+      new RegExp(`^Two different files are named d/x.txt: one of 3 B, changed .*2023.*, and one of ${other.length} B`)
+    )
+  }
+})

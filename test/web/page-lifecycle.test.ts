@@ -1,0 +1,80 @@
+/** What a page tells of its life: events of the browser, as it dispatches them. */
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { watchLife } from '../../web/page-lifecycle.ts'
+
+function setHidden (isHidden: boolean): void {
+  Object.defineProperty(document, 'visibilityState', { configurable: true, get: () => isHidden ? 'hidden' : 'visible' })
+  document.dispatchEvent(new Event('visibilitychange'))
+}
+
+it('wakes up when the page is seen again, resumed, shown or online, and not when it is hidden', async () => {
+  const woken = vi.fn<() => void>()
+  const hidden = vi.fn<(isHidden: boolean) => void>()
+  const life = watchLife({ woken, hidden })
+  onTestFinished(async () => {
+    await life.stop()
+    Reflect.deleteProperty(document, 'visibilityState')
+  })
+  await life.start()
+  expect(hidden.mock.calls).toEqual([[false]])
+  setHidden(true)
+  await expect.poll(() => hidden.mock.lastCall, { timeout: 5_000 }).toEqual([true])
+  expect(woken).not.toHaveBeenCalled()
+  setHidden(false)
+  expect(hidden).toHaveBeenLastCalledWith(false)
+  expect(woken).toHaveBeenCalledTimes(1)
+  globalThis.dispatchEvent(new Event('online'))
+  globalThis.dispatchEvent(new Event('pageshow'))
+  document.dispatchEvent(new Event('resume'))
+  expect(woken).toHaveBeenCalledTimes(4)
+
+  await life.stop()
+  setHidden(true)
+  globalThis.dispatchEvent(new Event('online'))
+  expect(woken).toHaveBeenCalledTimes(4)
+  expect(hidden).toHaveBeenCalledTimes(3)
+})
+
+it('a page that closes is not taken for one that is hidden and lives on', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
+  const hidden = vi.fn<(isHidden: boolean) => void>()
+  const closing = vi.fn<() => void>()
+  const life = watchLife({ woken: () => {}, hidden, closing })
+  onTestFinished(async () => {
+    await life.stop()
+    Reflect.deleteProperty(document, 'visibilityState')
+    vi.useRealTimers()
+  })
+  await life.start()
+  // Kept for the way back.
+  globalThis.dispatchEvent(new PageTransitionEvent('pagehide', { persisted: true }))
+  expect(closing).not.toHaveBeenCalled()
+  // In this order a page ends; no timer of it runs any more.
+  globalThis.dispatchEvent(new PageTransitionEvent('pagehide', { persisted: false }))
+  setHidden(true)
+  expect(closing).toHaveBeenCalledTimes(1)
+  expect(hidden.mock.calls).toEqual([[false]])
+  // It is seen again at once: nobody need know.
+  setHidden(false)
+  vi.advanceTimersByTime(60_000)
+  expect(hidden).not.toHaveBeenCalledWith(true)
+  setHidden(true)
+  vi.advanceTimersByTime(60_000)
+  expect(hidden).toHaveBeenLastCalledWith(true)
+})
+
+it('notices that the page stood still, or the machine slept', async () => {
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'Date'] })
+  const woken = vi.fn<() => void>()
+  const life = watchLife({ woken, hidden: () => {} })
+  onTestFinished(async () => {
+    await life.stop()
+    vi.useRealTimers()
+  })
+  await life.start()
+  vi.advanceTimersByTime(60_000)
+  expect(woken).not.toHaveBeenCalled()
+  vi.setSystemTime(Date.now() + 120_000)
+  vi.advanceTimersByTime(5_000)
+  expect(woken).toHaveBeenCalledTimes(1)
+})

@@ -1,0 +1,129 @@
+/** Which cluster a page is in where it names no store: apps of one origin are told apart, and what version 0.1.0 joined stays whole. */
+import { multiaddr } from '@multiformats/multiaddr'
+import { beforeEach, expect, it, onTestFinished } from 'vitest'
+import type { JoinLink, WebPeer, WebPeerOptions } from '../../../web/index.ts'
+import { createWebPeer, joinedBefore, NotJoinedError, SecretNeededError } from '../../../web/index.ts'
+
+const link = (digit: string, change: Partial<JoinLink> = {}): JoinLink => ({
+  // Nobody listens there.
+  addresses: [multiaddr('/ip4/127.0.0.1/tcp/1/ws/p2p/12D3KooWPjceQrSwdWXPyLLeABRXmuqt69Rg3sBYbU1Nft9HyQ6X')],
+  clusterName: `cluster ${digit}`,
+  secret: digit.repeat(64),
+  role: 'member',
+  trustedPeers: '*',
+  allowLightPeers: false,
+  ...change
+})
+const cids = [
+  'QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn',
+  'bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy'
+] as const
+
+const { href } = location
+/** The page moves to this path of the same origin. */
+const visit = (path: string): void => {
+  history.replaceState(null, '', path)
+}
+const databases = async (): Promise<readonly string[]> =>
+  (await indexedDB.databases()).flatMap(({ name = '' }) => name.startsWith('pinswarm') ? [name] : [])
+
+async function create (options: WebPeerOptions = {}): Promise<WebPeer> {
+  const peer = await createWebPeer(options)
+  onTestFinished(async () => {
+    await peer.stop()
+  })
+  return peer
+}
+
+async function started (options?: WebPeerOptions): Promise<WebPeer> {
+  const peer = await create(options)
+  await peer.start()
+  return peer
+}
+
+async function pinsOf (peer: WebPeer): Promise<readonly string[]> {
+  const found: string[] = []
+  for await (const pin of peer.client.pins()) found.push(pin.cid.toString())
+  return found
+}
+
+beforeEach(async () => {
+  expect(await databases()).toEqual([])
+  onTestFinished(() => {
+    visit(href)
+  })
+})
+
+it('two apps of one origin are two peers, each in its own cluster, and find it again', async () => {
+  visit('/a/')
+  const one = await started({ join: link('a') })
+  await one.client.pin(cids[0])
+  visit('/b/')
+  await expect(createWebPeer()).rejects.toThrow(NotJoinedError)
+  await expect(createWebPeer({ join: '#/photos/7' })).rejects.toThrow('Other pages of this site are in cluster a')
+  const two = await started({ join: link('b') })
+  expect([one.role, two.role, one.peerId.equals(two.peerId), await pinsOf(two)]).toEqual([
+    'leader',
+    'leader',
+    false,
+    []
+  ])
+
+  // Reloaded, deeper in the app, and by a link without the secret that is known.
+  visit('/a/photos/7')
+  const again = await started({ join: '' })
+  expect([again.role, again.joined.clusterName, again.peerId.equals(one.peerId), await pinsOf(again)]).toEqual([
+    'follower',
+    'cluster a',
+    true,
+    [cids[0]]
+  ])
+  expect((await joinedBefore())?.link.clusterName).toBe('cluster a')
+  expect((await joinedBefore('pinswarm'))?.link.clusterName).toBe('cluster a')
+  expect((await create({ join: link('b', { secret: undefined }) })).peerId.equals(two.peerId)).toBe(true)
+  await expect(createWebPeer({ join: link('c', { secret: undefined }) })).rejects.toThrow(SecretNeededError)
+
+  await again.stop()
+  await one.leave()
+  visit('/b/')
+  expect([two.role, (await create()).peerId.equals(two.peerId)]).toEqual(['leader', true])
+  await two.leave()
+  expect(await databases()).toEqual([])
+})
+
+it('what version 0.1.0 joined keeps its identity and pins; its clusters run side by side, and are left one by one', async () => {
+  // It knew this store only, and one cluster at a time.
+  const [one, two] = [
+    await started({ store: 'pinswarm', join: link('a') }),
+    await create({ store: 'pinswarm', join: link('b') })
+  ]
+  await one.client.pin(cids[0])
+  await one.stop()
+  await two.start()
+  await two.client.pin(cids[1])
+  await two.stop()
+  const before = await databases()
+
+  // It did not say who joined: the last one is opened.
+  const last = await started()
+  expect([last.joined.clusterName, last.peerId.equals(one.peerId), await pinsOf(last)]).toEqual(['cluster b', true, [
+    cids[1]
+  ]])
+  const first = await started({ join: link('a') })
+  expect([first.role, last.role, first.peerId.equals(one.peerId), await pinsOf(first)]).toEqual([
+    'leader',
+    'leader',
+    true,
+    [cids[0]]
+  ])
+  expect(await databases()).toEqual(before)
+  const third = await create({ join: link('c') })
+  expect(third.peerId.equals(one.peerId)).toBe(false)
+
+  await third.leave()
+  await first.leave()
+  expect([last.role, await pinsOf(last)]).toEqual(['leader', [cids[1]]])
+  expect((await databases()).length).toBe(before.length - 3)
+  await last.leave()
+  expect(await databases()).toEqual([])
+})

@@ -1,0 +1,36 @@
+/** Things of one name that go into one folder: of two different ones, one would be lost. */
+import type { UploadEntry } from '../../../src/api/client.ts'
+import { formatBytes, formatTime } from '../format.ts'
+
+const pieceSize = 2 ** 20
+
+async function isSame (one: Blob, other: Blob): Promise<boolean> {
+  if (one.size !== other.size) return false
+  for (let at = 0; at < one.size; at += pieceSize) {
+    const [a, b] = await Promise.all(
+      [one, other].map(async (blob) => new Uint8Array(await blob.slice(at, at + pieceSize).arrayBuffer()))
+    )
+    if (a?.every((byte, index) => byte === b?.[index]) !== true) return false
+  }
+  return true
+}
+
+/** Browsers do not tell where a file was. */
+const told = (file: Blob): string =>
+  `one of ${formatBytes(file.size)}${file instanceof File ? `, changed ${formatTime(file.lastModified)}` : ''}`
+
+/** What is wrong, for people; undefined where each path is one file. */
+export async function clashIn (entries: readonly UploadEntry[]): Promise<string | undefined> {
+  const files = new Map<string, Blob>()
+  for (const entry of entries) {
+    if (entry.kind !== 'file' || !(entry.content instanceof Blob)) continue
+    const other = files.get(entry.path)
+    if (other === undefined) files.set(entry.path, entry.content)
+    else if (!await isSame(other, entry.content)) {
+      return `Two different files are named ${entry.path}: ${told(other)}, and ${
+        told(entry.content)
+      }. One folder can hold only one of them.`
+    }
+  }
+  return undefined
+}

@@ -1,0 +1,248 @@
+/** Uploads under way: they go on while other views are shown, and after a peer that restarts is back. */
+import type { PinRequest, UploadEntry } from '../../../src/api/client.ts'
+import { pauseFor, withTimeout } from '../../../src/async/signals.ts'
+import { systemClock } from '../../../src/component.ts'
+import { pinListOf } from '../pin-list/pin-list.ts'
+import { isAway, problemText } from '../problem.ts'
+import type { Session } from '../session/session.ts'
+import { holdPage } from './before-unload.ts'
+
+/** `held`: it was cut off, and is sent again once the peer answers. */
+export type UploadState =
+  | { readonly kind: 'waiting' | 'sending' | 'held' | 'cancelled' }
+  | { readonly kind: 'done', readonly cid: string }
+  | { readonly kind: 'failed', readonly error: string }
+
+/** One pin to be: a file, a folder, or several together. */
+export interface Upload {
+  readonly id: number
+  readonly title: string
+  readonly isFolder: boolean
+  readonly totalBytes: number
+  readonly entries: number
+  readonly sentBytes: number
+  readonly addedEntries: number
+  readonly state: UploadState
+}
+
+/** What was dropped or chosen. */
+export interface UploadItem {
+  readonly title: string
+  readonly isFolder: boolean
+  readonly bytes: number
+  readonly entries: readonly UploadEntry[]
+}
+
+/** Whether it is still to be sent, or being sent. */
+export const isUnderWay = ({ state: { kind } }: Upload): boolean =>
+  kind === 'waiting' || kind === 'sending' || kind === 'held'
+
+/** A peer that answers and yet breaks the connection so often in a row does not take it. */
+const mostTries = 4
+/** Ms between questions whether a peer is back. */
+const askEvery = 1_000
+const answersWithin = 5_000
+
+/** What is read only once cannot be sent again. */
+const isLasting = ({ entries }: UploadItem): boolean =>
+  entries.every((entry) =>
+    entry.kind !== 'file' || entry.content instanceof Blob || entry.content instanceof Uint8Array
+  )
+
+/** Browsers tell of a file that they cannot read as of a connection that broke. Undefined where all can be read. */
+async function unreadableIn ({ entries }: UploadItem): Promise<string | undefined> {
+  for (const entry of entries) {
+    if (entry.kind !== 'file' || !(entry.content instanceof Blob)) continue
+    try {
+      await entry.content.slice(0, 1).arrayBuffer()
+    } catch {
+      return entry.path
+    }
+  }
+  return undefined
+}
+
+interface Task extends Upload {
+  readonly item: UploadItem
+  readonly request: PinRequest & { readonly wrapWithDirectory?: boolean }
+  readonly abort: AbortController
+}
+
+export class Uploads {
+  readonly #session: Session
+  readonly #listeners = new Set<() => void>()
+  #tasks: readonly Task[] = []
+  #next = 1
+  #isRunning = false
+  #isAnnounced = false
+  /** ID of the first one since nothing was under way. */
+  #first = 0
+
+  constructor (session: Session) {
+    this.#session = session
+  }
+
+  get all (): readonly Upload[] {
+    return this.#tasks
+  }
+  /** Those since nothing was under way. */
+  get latest (): readonly Upload[] {
+    return this.#tasks.filter(({ id, state }) => id >= this.#first && state.kind !== 'cancelled')
+  }
+  get isBusy (): boolean {
+    return this.#tasks.some(isUnderWay)
+  }
+
+  readonly onChange = (listener: () => void): () => void => {
+    this.#listeners.add(listener)
+    return () => {
+      this.#listeners.delete(listener)
+    }
+  }
+
+  /** Queues one pin; they go one after the other. */
+  add (item: UploadItem, request: Task['request']): void {
+    const id = this.#next++
+    if (!this.isBusy) this.#first = id
+    const entries = item.entries.filter(({ kind }) => kind === 'file').length
+    this.#tasks = [...this.#tasks, {
+      id,
+      title: item.title,
+      isFolder: item.isFolder,
+      totalBytes: item.bytes,
+      entries,
+      sentBytes: 0,
+      addedEntries: 0,
+      state: { kind: 'waiting' },
+      item,
+      request,
+      abort: new AbortController()
+    }]
+    this.#announce()
+    void this.#run()
+  }
+
+  cancel (id: number): void {
+    this.#tasks.find((task) => task.id === id)?.abort.abort(new Error('cancelled'))
+    this.#set(id, { state: { kind: 'cancelled' } })
+  }
+
+  retry (id: number): void {
+    const task = this.#tasks.find((known) => known.id === id)
+    if (task === undefined) return
+    this.#tasks = this.#tasks.filter((known) => known.id !== id)
+    this.add(task.item, task.request)
+  }
+
+  end (): void {
+    for (const { id } of this.#tasks.filter(isUnderWay)) this.cancel(id)
+  }
+
+  /** Takes those that ended off the list. */
+  clear (): void {
+    this.#tasks = this.#tasks.filter(isUnderWay)
+    this.#announce()
+  }
+
+  async #run (): Promise<void> {
+    if (this.#isRunning) return
+    this.#isRunning = true
+    for (let task = this.#waiting(); task !== undefined; task = this.#waiting()) await this.#send(task)
+    this.#isRunning = false
+  }
+
+  #waiting (): Task | undefined {
+    return this.#tasks.find(({ state }) => state.kind === 'waiting')
+  }
+
+  async #send (task: Task): Promise<void> {
+    const { id, item, abort: { signal } } = task
+    for (let tries = 1; !signal.aborted; tries++) {
+      this.#set(id, { state: { kind: 'sending' }, sentBytes: 0, addedEntries: 0 })
+      try {
+        return this.#set(id, { state: { kind: 'done', cid: await this.#upload(task) } })
+      } catch (error) {
+        const lost = await unreadableIn(item)
+        if (signal.aborted) return
+        if (lost !== undefined) {
+          return this.#fail(id, `${lost} cannot be read any more: it was changed or removed. Choose it again`)
+        }
+        if (!isAway(error) || !isLasting(item) || tries === mostTries) return this.#fail(id, problemText(error))
+        this.#set(id, { state: { kind: 'held' } })
+        // Who was away starts with a clean sheet.
+        if (await this.#back(signal)) tries = 0
+      }
+    }
+  }
+
+  /** Resolves once the peer answers; true where it did not at first. */
+  async #back (signal: AbortSignal): Promise<boolean> {
+    for (let hasMissed = false; !signal.aborted; hasMissed = true) {
+      await pauseFor(systemClock, askEvery, signal)
+      try {
+        await withTimeout(
+          systemClock,
+          answersWithin,
+          { signal },
+          async (options) => await this.#session.client.version(options)
+        )
+        return hasMissed
+      } catch (error) {
+        if (!isAway(error)) return hasMissed
+      }
+    }
+    return false
+  }
+
+  /** Returns the CID of the root. */
+  async #upload ({ id, item, request, abort }: Task): Promise<string> {
+    let cid = ''
+    let addedEntries = 0
+    let size: number | undefined
+    const onUpload = (sentBytes: number): void => {
+      this.#set(id, { sentBytes })
+    }
+    for await (
+      const added of this.#session.add(item.entries, { ...request, cidVersion: 1, onUpload, signal: abort.signal })
+    ) {
+      if (added.cid === undefined) continue
+      cid = added.cid.toString()
+      size = added.size
+      this.#set(id, { addedEntries: ++addedEntries })
+    }
+    if (size !== undefined) pinListOf(this.#session).sizes.set(cid, size)
+    return cid
+  }
+
+  #fail (id: number, error: string): void {
+    this.#set(id, { state: { kind: 'failed', error } })
+  }
+
+  #set (id: number, change: Partial<Upload>): void {
+    this.#tasks = this.#tasks.map((task) => task.id === id ? { ...task, ...change } : task)
+    this.#announce()
+  }
+
+  #announce (): void {
+    holdPage(this, this.isBusy)
+    if (this.#isAnnounced) return
+    this.#isAnnounced = true
+    setTimeout(() => {
+      this.#isAnnounced = false
+      for (const listener of this.#listeners) listener()
+    }, 60)
+  }
+}
+
+const known = new WeakMap<Session, Uploads>()
+
+export function uploadsOf (session: Session): Uploads {
+  const uploads = known.get(session) ?? new Uploads(session)
+  known.set(session, uploads)
+  return uploads
+}
+
+/** Ends what the session of this browser's own peer was sending: nobody takes it any more. */
+export function endUploads (session: Session): void {
+  if (session.mode === 'tab') known.get(session)?.end()
+}

@@ -1,0 +1,67 @@
+/** That uploads run, for those who look at something else. */
+import type { JSX } from 'preact'
+import { useEffect, useState } from 'preact/hooks'
+import type { Session } from '../../session/session.ts'
+import { plural, toast } from '../../ui/index.ts'
+import type { Upload, Uploads } from '../../uploads/uploads.ts'
+import { isUnderWay, uploadsOf } from '../../uploads/uploads.ts'
+
+/** The uploads of a session, as they go on. */
+export function useUploads (session: Session): Uploads {
+  const uploads = uploadsOf(session)
+  const [, setRound] = useState(0)
+  useEffect(() =>
+    uploads.onChange(() => {
+      setRound((round) => round + 1)
+    }), [uploads])
+  return uploads
+}
+
+/** What is sent of all, in percent; 99 until the last one is added. */
+export function percentOf (latest: readonly Upload[]): number {
+  // An empty file is a step, too.
+  const [total, sent] = latest.reduce(([all, gone], { totalBytes, sentBytes, state }) => {
+    const bytes = Math.max(1, totalBytes)
+    return [all + bytes, gone + (state.kind === 'done' || state.kind === 'failed' ? bytes : Math.min(sentBytes, bytes))]
+  }, [0, 0])
+  return total === 0 ? 0 : Math.min(99, Math.floor(100 * sent / total))
+}
+
+/** How the latest ones ended. */
+export function endText (
+  latest: readonly Upload[]
+): { readonly text: string, readonly tone: 'note' | 'error' } | undefined {
+  const failed = latest.filter(({ state }) => state.kind === 'failed')
+  const [only] = latest
+  if (only === undefined) return undefined
+  if (failed.length > 0) {
+    return {
+      text: latest.length === 1
+        ? `${only.title} was not added: see Add`
+        : `${failed.length} of ${latest.length} were not added: see Add`,
+      tone: 'error'
+    }
+  }
+  return { text: latest.length === 1 ? `Added ${only.title}` : `Added ${plural(latest.length, 'pin')}`, tone: 'note' }
+}
+
+/** A mark at the way to the uploads. `isShown`: they are in sight themselves. */
+export function Uploading (
+  { session, isShown }: { readonly session: Session, readonly isShown: boolean }
+): JSX.Element | null {
+  const { isBusy, latest } = useUploads(session)
+  const [wasBusy, setWasBusy] = useState(isBusy)
+  useEffect(() => {
+    setWasBusy(isBusy)
+    const end = wasBusy && !isBusy && !isShown ? endText(latest) : undefined
+    if (end !== undefined) toast(end)
+  }, [isBusy])
+  if (!isBusy) return null
+  const isHeld = latest.filter(isUnderWay).some(({ state }) => state.kind === 'held')
+  return (
+    <span class={isHeld ? 'nav-mark held num' : 'nav-mark num'}>
+      <span class="sr-only">, uploading: </span>
+      {percentOf(latest)} %
+    </span>
+  )
+}

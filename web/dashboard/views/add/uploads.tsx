@@ -1,0 +1,113 @@
+/** Uploads with their progress. */
+import type { JSX } from 'preact'
+import { hrefOf } from '../../route.ts'
+import type { Session } from '../../session/session.ts'
+import { Badge, Button, formatBytes, formatCount, Icon, MiddleText, Progress } from '../../ui/index.ts'
+import type { Upload, Uploads } from '../../uploads/uploads.ts'
+import { isUnderWay, uploadsOf } from '../../uploads/uploads.ts'
+import { useUploads } from './uploading.tsx'
+
+function Outcome ({ upload, uploads }: { readonly upload: Upload, readonly uploads: Uploads }): JSX.Element {
+  const { id, title, state, totalBytes, sentBytes, addedEntries, entries, isFolder } = upload
+  const sent = Math.min(sentBytes, totalBytes)
+  switch (state.kind) {
+    case 'waiting':
+      return <Badge tone="idle">waiting</Badge>
+    case 'held':
+      return <Badge tone="busy" title="It goes on once the peer answers">waits for the peer</Badge>
+    case 'cancelled':
+      return <Badge tone="idle">cancelled</Badge>
+    case 'failed':
+      return (
+        <p class="upload-error" role="alert">
+          <span>{state.error}</span>{' '}
+          <Button
+            icon="recover"
+            onClick={() => {
+              uploads.retry(id)
+            }}
+          >
+            Try again
+          </Button>
+        </p>
+      )
+    case 'done':
+      return (
+        <a href={hrefOf('pins', state.cid)}>
+          <MiddleText text={state.cid} />
+        </a>
+      )
+    case 'sending':
+      return (
+        <Progress
+          label={`Upload of ${title}`}
+          value={totalBytes === 0 ? undefined : sent < totalBytes ? sent / totalBytes : undefined}
+          text={sent < totalBytes
+            ? `${formatBytes(sent)} of ${formatBytes(totalBytes)}`
+            : isFolder
+            ? `${formatCount(addedEntries)} of ${formatCount(entries)} files added`
+            : 'adding'}
+        />
+      )
+  }
+}
+
+/** Rows of a list of files; thousands would hold up the page, and with it the uploads. */
+export const mostRows = 100
+
+/** Newest first; of many those that go on or failed, and then the newest. */
+function listed (all: readonly Upload[]): readonly Upload[] {
+  const newest = all.toReversed()
+  if (all.length <= mostRows) return newest
+  const matters = ({ state }: Upload): boolean =>
+    state.kind === 'sending' || state.kind === 'held' || state.kind === 'failed'
+  return [...newest.filter(matters), ...newest.filter((upload) => !matters(upload))].slice(0, mostRows)
+}
+
+export function UploadList ({ session }: { readonly session: Session }): JSX.Element | null {
+  const uploads = uploadsOf(session)
+  const { all } = useUploads(session)
+  if (all.length === 0) return null
+  const ended = all.filter((upload) => !isUnderWay(upload)).length
+  const done = all.filter(({ state }) => state.kind === 'done').length
+  return (
+    <section class="uploads" aria-label="Uploads">
+      <p class="sr-only" role="status">{done} of {all.length} added</p>
+      <div class="uploads-head">
+        <h3 class="num">{done} of {all.length} added</h3>
+        {ended > 0 && (
+          <Button
+            tone="quiet"
+            onClick={() => {
+              uploads.clear()
+            }}
+          >
+            Clear list
+          </Button>
+        )}
+      </div>
+      <ul>
+        {listed(all).map((upload) => (
+          <li key={upload.id} class="upload">
+            <Icon name={upload.state.kind === 'done' ? 'check' : upload.isFolder ? 'folder' : 'file'} />
+            <span class="upload-name">{upload.title}</span>
+            <div class="upload-outcome">
+              <Outcome upload={upload} uploads={uploads} />
+            </div>
+            {isUnderWay(upload) && (
+              <Button
+                tone="quiet"
+                icon="close"
+                label={`Cancel ${upload.title}`}
+                onClick={() => {
+                  uploads.cancel(upload.id)
+                }}
+              />
+            )}
+          </li>
+        ))}
+      </ul>
+      {all.length > mostRows && <p class="muted">And {formatCount(all.length - mostRows)} more.</p>}
+    </section>
+  )
+}
