@@ -5,17 +5,15 @@
 export { createPeer } from './cluster/peer.ts'
 export type { Peer } from './cluster/peer.ts'
 export type { PeerComponents, PeerOptions } from './cluster/components.ts'
-export type {
-  Cluster,
-  ClusterEvents,
-  ContentNode,
-  LocalOptions,
-  RemoveOptions,
-  RepoGcOptions
-} from './cluster/cluster.ts'
+export type { Cluster, ClusterEvents, RemoveOptions } from './cluster/cluster.ts'
+export type { RepoGcOptions } from './cluster/types.ts'
+export type { LocalOptions } from './cluster/types.ts'
+export type { ContentNode } from './ipfs/dag/content-reader.ts'
 export type { IpfsId, RepoStat } from './ipfs/ipfs.ts'
 export type { Bandwidth } from './transport/transport.ts'
-export type { ConnectGraph, PeerInfo, RepoGc } from './cluster/types.ts'
+export type { ConnectGraph } from './cluster/types.ts'
+export type { RepoGc } from './rpc/methods.ts'
+export type { PeerInfo } from './rpc/methods.ts'
 
 export { createApi } from './api/api.ts'
 export { loginWith } from './api/auth/auth.ts'

@@ -2,7 +2,6 @@
 import type { Readable } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { TextPieces } from '../../src/input/text.ts'
-import type { Streams } from './service/context.ts'
 
 /**
  * Text from a stream. All callers for one stream share it, so each continues where the last one stopped, and nothing is
@@ -76,4 +75,13 @@ export async function confirm (streams: Streams, question: string): Promise<bool
     if (/^\s*(?:no?)?\s*$/i.test(line)) return false
   }
   return false
+}
+
+export interface Streams {
+  readonly stdin: Readable
+  readonly out: (text: string) => void
+  /** Results in bulk: resolves when stdout takes more. */
+  readonly write: (bytes: Uint8Array) => Promise<void>
+  /** Talk: never results. */
+  readonly tell: (text: string) => void
 }

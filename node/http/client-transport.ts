@@ -10,19 +10,12 @@ import type { ClientRequest, ClientResponse, Transport } from '../../src/api/cli
 import { failingAs } from '../../src/api/client/transport.ts'
 import { anySignal } from '../../src/async/signals.ts'
 import { asError, errorText, longestTimer } from '../../src/component.ts'
+import type { ProxiedEndpoint } from './proxied-exchange.ts'
 import { drained, pairsOf } from './request.ts'
 
 // An `import` of `node:http` reads all its exports. One of them loads Node's fetch, which takes longer than everything
 // else.
 const { request: httpRequest } = process.getBuiltinModule('node:http')
-
-/** A host behind an HTTP proxy. */
-export interface ProxiedEndpoint {
-  readonly protocol: 'http' | 'https'
-  readonly host: string
-  readonly port: number
-  readonly proxy: URL
-}
 
 /** One address of an API. */
 export type Endpoint =

@@ -6,7 +6,6 @@ import { Readable } from 'node:stream'
 import { ProxyAgent, request as send } from 'undici'
 import type { ClientRequest, ClientResponse } from '../../src/api/client/transport.ts'
 import { errorText } from '../../src/component.ts'
-import type { ProxiedEndpoint } from './client-transport.ts'
 import { trustedCertificates } from './trusted-certificates.ts'
 
 export interface ProxiedOptions {
@@ -62,4 +61,12 @@ export async function proxiedExchange (
     if (signal.aborted || !unreached.test(code)) throw cause
     throw failed(errorText(cause), cause)
   }
+}
+
+/** A host behind an HTTP proxy. */
+export interface ProxiedEndpoint {
+  readonly protocol: 'http' | 'https'
+  readonly host: string
+  readonly port: number
+  readonly proxy: URL
 }

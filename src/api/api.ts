@@ -3,7 +3,7 @@ import type { Cluster } from '../cluster/cluster.ts'
 import type { JsonObject } from '../encoding/go/json.ts'
 import { restScopes } from './auth/scopes.ts'
 import { clusterOf } from './auth/token-gate.ts'
-import type { OperationName } from './openapi/operations.ts'
+import type { Endpoint } from './openapi/operations.ts'
 import { addRoutes } from './routes/add.ts'
 import { contentRoutes } from './routes/content.ts'
 import { eventRoutes } from './routes/events.ts'
@@ -31,9 +31,6 @@ export interface ApiOptions extends ServiceOptions {
     | ((endpoints: readonly Endpoint[], options: { readonly isSecured: boolean }) => JsonObject)
     | undefined
 }
-
-/** A method and a path pattern of the router, with the name of what is said of it. */
-export type Endpoint = readonly [method: string, pattern: string, operation: OperationName]
 
 const restRoutes: readonly RestRoute[] = [
   ...peerRoutes,

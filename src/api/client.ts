@@ -6,18 +6,19 @@
  * for await (const added of client.add([{ kind: 'file', path: 'hello.txt', content: new Blob(['hello']) }])) console.log(added.cid)
  */
 import type { Added } from '../adder/adder.ts'
-import type { RemoveOptions, RepoGcOptions } from '../cluster/cluster.ts'
+import type { RemoveOptions } from '../cluster/cluster.ts'
 import type { VerifyOptions, VerifyStep } from '../cluster/ipfs/verify.ts'
-import type { ConnectGraph, Lacking, Member, PeerInfo, RepoGc, StorageState, SyncState } from '../cluster/types.ts'
+import type { ConnectGraph, Lacking, Member, RepoGcOptions, StorageState, SyncState } from '../cluster/types.ts'
 import type { AbortOptions } from '../component.ts'
 import type { Json, JsonObject } from '../encoding/go/json.ts'
 import { asText, parseJson } from '../encoding/go/json.ts'
 import type { Alert, Metric } from '../monitor/metric.ts'
 import type { GlobalPinInfo } from '../pin/pin-info.ts'
 import { pinFromJson } from '../pin/pin-json.ts'
-import type { Pin, PinType } from '../pin/pin.ts'
+import type { Identifier, Pin, PinRequest, PinType } from '../pin/pin.ts'
 import type { StatusFilter } from '../pin/status.ts'
 import { formatStatusFilter } from '../pin/status.ts'
+import type { PeerInfo, RepoGc } from '../rpc/methods.ts'
 import type { RetainedCopy } from '../tracker/tracker.ts'
 import type { Bandwidth } from '../transport/transport.ts'
 import type { ContentOptions, RemoteNode } from './client/content.ts'
@@ -25,7 +26,7 @@ import { nodeOf } from './client/content.ts'
 import type { AddCallOptions, ClientOptions, ScopeOptions } from './client/json-client.ts'
 import { JsonClient } from './client/json-client.ts'
 import { named } from './client/named.ts'
-import type { EventsRequest, Identifier, InviteRequest, PinRequest, SelectionRequest } from './client/query.ts'
+import type { EventsRequest, InviteRequest, SelectionRequest } from './client/query.ts'
 import type { WaitOptions } from './client/wait.ts'
 import { waitForStatus } from './client/wait.ts'
 import { ApiError } from './errors.ts'
@@ -49,14 +50,9 @@ export { ApiError } from './errors.ts'
 export type { ApiEvent } from './events.ts'
 export type { AddCallOptions, ClientOptions, ScopeOptions } from './client/json-client.ts'
 export type { ContentOptions, DirectoryEntry, RemoteNode } from './client/content.ts'
-export type {
-  AddRequest,
-  EventsRequest,
-  Identifier,
-  InviteRequest,
-  PinRequest,
-  SelectionRequest
-} from './client/query.ts'
+export type { AddRequest, EventsRequest, InviteRequest, SelectionRequest } from './client/query.ts'
+export type { Identifier } from '../pin/pin.ts'
+export type { PinRequest } from '../pin/pin.ts'
 export type { Invite } from './json/invite.ts'
 export type { ClientRequest, ClientResponse, Transport } from './client/transport.ts'
 export type { WaitOptions } from './client/wait.ts'

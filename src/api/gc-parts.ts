@@ -1,6 +1,7 @@
 /** The report of a garbage collection as answers need it. */
-import type { Cluster, RepoGcOptions } from '../cluster/cluster.ts'
-import type { RepoGc } from '../cluster/types.ts'
+import type { Cluster } from '../cluster/cluster.ts'
+import type { RepoGcOptions } from '../cluster/types.ts'
+import type { RepoGc } from '../rpc/methods.ts'
 
 /** In parts as they come, or at its end from a cluster that gives none. */
 export async function* gcPartsOf (

@@ -4,7 +4,7 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
 import type { Added, AddEntry, AddOptions } from '../adder/adder.ts'
 import type { AbortOptions } from '../component.ts'
-import type { FileMetadata } from '../ipfs/dag/unixfs-node.ts'
+import type { ContentNode } from '../ipfs/dag/content-reader.ts'
 import type { RepoStat } from '../ipfs/ipfs.ts'
 import type { Alert, Metric } from '../monitor/metric.ts'
 import type { GlobalPinInfo, PinInfo } from '../pin/pin-info.ts'
@@ -12,40 +12,11 @@ import type { Pin, PinOptions } from '../pin/pin.ts'
 import type { PinSelection } from '../pin/selection.ts'
 import type { StatusFilter } from '../pin/status.ts'
 import type { PinsFilter } from '../pinset/pinset.ts'
+import type { PeerInfo, RepoGc } from '../rpc/methods.ts'
 import type { PinProgress, RetainedCopy } from '../tracker/tracker.ts'
 import type { Bandwidth } from '../transport/transport.ts'
 import type { VerifyOptions, VerifyStep } from './ipfs/verify.ts'
-import type { ConnectGraph, Lacking, Member, PeerInfo, RepoGc, StorageState, SyncState } from './types.ts'
-
-/** A file, or a directory listing, below a CID that the cluster keeps. */
-export type ContentNode =
-  & FileMetadata
-  & (
-    | {
-      readonly kind: 'file',
-      readonly cid: CID,
-      readonly name: string,
-      readonly size: bigint,
-      readonly content: (range?: { readonly offset: bigint, readonly length: bigint }) => AsyncIterable<Uint8Array>
-    }
-    | {
-      readonly kind: 'directory',
-      readonly cid: CID,
-      readonly name: string,
-      readonly entries: () => AsyncIterable<
-        {
-          readonly name: string,
-          readonly cid: CID,
-          /** Length of the file or of the link target; 0 for a directory. */
-          readonly size: bigint,
-          readonly kind: 'file' | 'directory' | 'symlink' | 'raw',
-          /** The target of a symbolic link. */
-          readonly target?: string | undefined
-        }
-      >
-    }
-    | { readonly kind: 'symlink', readonly cid: CID, readonly name: string, readonly target: string }
-  )
+import type { ConnectGraph, Lacking, LocalOptions, Member, RepoGcOptions, StorageState, SyncState } from './types.ts'
 
 export interface ClusterEvents {
   'pin:added': CustomEvent<Pin>
@@ -59,16 +30,6 @@ export interface ClusterEvents {
   'member:changed': CustomEvent<Member>
   /** At most a few times a second while something changes. */
   'sync:progressed': CustomEvent<SyncState>
-}
-
-/** Scope of a status or recover call. @default false: the whole cluster */
-export interface LocalOptions extends AbortOptions {
-  readonly local?: boolean | undefined
-}
-
-export interface RepoGcOptions extends LocalOptions {
-  /** Do not wait for adds in progress on peers with kubo. Their content may be lost. @default false */
-  readonly force?: boolean | undefined
 }
 
 export interface RemoveOptions extends AbortOptions {

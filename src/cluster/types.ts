@@ -1,25 +1,8 @@
 /** Values a peer tells about itself and its cluster. */
 import type { PeerId } from '@libp2p/interface'
-import type { Multiaddr } from '@multiformats/multiaddr'
-import type { IpfsId, RepoGcKey, RepoStat } from '../ipfs/ipfs.ts'
+import type { AbortOptions } from '../component.ts'
+import type { RepoStat } from '../ipfs/ipfs.ts'
 import type { LogProgress } from '../records/progress.ts'
-
-/** A peer as `id` and `peers ls` show it. A peer that did not answer has only `id` and `error`. */
-export interface PeerInfo {
-  readonly id: PeerId
-  readonly addresses: readonly Multiaddr[]
-  /** Its peerset, itself included. */
-  readonly clusterPeers: readonly PeerId[]
-  readonly clusterPeersAddresses: readonly Multiaddr[]
-  readonly version: string
-  readonly commit: string
-  readonly rpcProtocolVersion: string
-  readonly error: string
-  readonly ipfs?: IpfsId | undefined
-  readonly peerName: string
-  /** A browser tab, which may vanish at any moment: its copies are not durable. @default false */
-  readonly light?: boolean | undefined
-}
 
 /** Who is in the cluster, or was until lately. */
 export interface Member {
@@ -48,13 +31,6 @@ export interface ConnectGraph {
   readonly clusterToIpfs: ReadonlyMap<string, PeerId>
 }
 
-export interface RepoGc {
-  readonly peer: PeerId
-  readonly peerName: string
-  readonly keys: readonly RepoGcKey[]
-  readonly error: string
-}
-
 /** How far the pinset here has come, and what is still to do. Counts. */
 export interface SyncState extends LogProgress {
   readonly pins: number
@@ -74,4 +50,14 @@ export interface StorageState extends RepoStat {
   readonly kind: 'helia' | 'kubo' | 'tab'
   /** The browser promised not to evict it; undefined where nothing evicts. */
   readonly persisted?: boolean | undefined
+}
+
+/** Scope of a status or recover call. @default false: the whole cluster */
+export interface LocalOptions extends AbortOptions {
+  readonly local?: boolean | undefined
+}
+
+export interface RepoGcOptions extends LocalOptions {
+  /** Do not wait for adds in progress on peers with kubo. Their content may be lost. @default false */
+  readonly force?: boolean | undefined
 }

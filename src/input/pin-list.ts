@@ -2,7 +2,7 @@
  * Reads a list of pins: CIDs in text, a table, or the export of a pinning service. Every CID in the input is taken,
  * ignored for a stated reason, or reported as unexplained. docs/pins.md describes the rules.
  */
-import type { PinRequest } from '../api/client/query.ts'
+import type { PinRequest } from '../pin/pin.ts'
 import type { FoundCid } from './list/cids.ts'
 import { cidsIn, looksLikeCid, reasonWithoutCid } from './list/cids.ts'
 import { entriesIn } from './list/entries.ts'

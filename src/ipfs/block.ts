@@ -1,6 +1,7 @@
 /** What a block shows by itself: whether it hashes to its CID, and what it links to. */
 import * as dagCbor from '@ipld/dag-cbor'
 import * as dagPb from '@ipld/dag-pb'
+import { base32 } from 'multiformats/bases/base32'
 import { equals } from 'multiformats/bytes'
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
@@ -113,3 +114,6 @@ function dagJsonLinks (bytes: Uint8Array): CID[] {
   }
   return found
 }
+
+/** The name of a block: its multihash in base32. */
+export const blockKey = (cid: CID): string => base32.encode(cid.multihash.bytes)

@@ -1,7 +1,6 @@
 /** Metrics as they travel on the `monitor.metrics` topic. */
-import { decode, encode } from '../encoding/msgpack/msgpack.ts'
+import { bool, decode, encode, int64, peerId, type Schema, str, struct } from '../encoding/msgpack/msgpack.ts'
 import { DecodeError } from '../errors.ts'
-import { metric as metricSchema } from '../rpc/types.ts'
 import type { Metric } from './metric.ts'
 
 const maxMetricBytes = 1024 * 1024
@@ -17,3 +16,14 @@ export function decodeMetric (bytes: Uint8Array): Metric {
   const prefixed = legacyPrefix.every((byte, i) => bytes[i] === byte)
   return decode(metricSchema, prefixed ? bytes.subarray(legacyPrefix.length) : bytes)
 }
+
+export const metricSchema: Schema<Metric> = struct<Metric>('Metric', {
+  name: ['n', str],
+  peer: ['p', peerId],
+  value: ['v', str],
+  expire: ['e', int64],
+  valid: ['d', bool],
+  weight: ['w', int64],
+  partitionable: ['o', bool],
+  receivedAt: ['t', int64]
+})

@@ -79,3 +79,26 @@ export const isAllocatedTo = (
   pin: Pick<Pin, 'allocations' | 'replicationFactorMin' | 'replicationFactorMax'>,
   peer: PeerId
 ): boolean => isEverywhere(pin) || pin.allocations.some((allocation) => allocation.equals(peer))
+
+/** Options of a pin as a request takes them; `Partial<PinOptions>` is one. */
+export interface PinRequest {
+  /** 0 = the cluster's default, -1 = everywhere. @default 0 */
+  readonly replicationFactorMin?: number | undefined
+  /** 0 = the cluster's default, -1 = everywhere. @default 0 */
+  readonly replicationFactorMax?: number | undefined
+  readonly name?: string | undefined
+  /** @default 'recursive' */
+  readonly mode?: 'recursive' | 'direct' | undefined
+  readonly shardSize?: number | undefined
+  readonly userAllocations?: readonly Identifier[] | undefined
+  /** Unix ms. @default never */
+  readonly expireAt?: number | undefined
+  readonly metadata?: Readonly<Record<string, string>> | undefined
+  readonly pinUpdate?: Identifier | undefined
+  readonly origins?: readonly Identifier[] | undefined
+}
+
+/** Anything whose text is the identifier: a CID, a PeerId, a Multiaddr, or the text itself. */
+export interface Identifier {
+  readonly toString: () => string
+}

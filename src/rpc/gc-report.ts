@@ -3,7 +3,6 @@
  * be many millions, so it is written and read in parts. Each part is a report with some of the keys, and the last one
  * has the error.
  */
-import type { RepoGc } from '../cluster/types.ts'
 import { concat } from '../encoding/bytes.ts'
 import {
   cid,
@@ -20,6 +19,7 @@ import {
 import type { ValueReader } from '../encoding/msgpack/value-reader.ts'
 import { DecodeError } from '../errors.ts'
 import type { RepoGcKey } from '../ipfs/ipfs.ts'
+import type { RepoGc } from './methods.ts'
 
 const gcKey: Schema<RepoGcKey> = struct<RepoGcKey>('IPFSRepoGC', { key: ['k', optional(cid)], error: ['e', str] })
 const reportWith = <Keys>(keys: Schema<Keys>) =>

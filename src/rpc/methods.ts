@@ -1,8 +1,8 @@
 /** Every RPC method: what it takes, what it answers, and who may call it. */
 import type { PeerId } from '@libp2p/interface'
+import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
-import type { PeerInfo, RepoGc } from '../cluster/types.ts'
-import type { RepoStat } from '../ipfs/ipfs.ts'
+import type { IpfsId, RepoGcKey, RepoStat } from '../ipfs/ipfs.ts'
 import type { Block } from '../ipfs/ipfs.ts'
 import type { PinInfo } from '../pin/pin-info.ts'
 import type { Pin } from '../pin/pin.ts'
@@ -174,3 +174,27 @@ export const rpcPolicy = {
   'PeerMonitor.LatestMetrics': 'closed',
   'PeerMonitor.MetricNames': 'closed'
 } as const satisfies Record<RpcMethodName | ClosedMethodName, Access>
+
+/** A peer as `id` and `peers ls` show it. A peer that did not answer has only `id` and `error`. */
+export interface PeerInfo {
+  readonly id: PeerId
+  readonly addresses: readonly Multiaddr[]
+  /** Its peerset, itself included. */
+  readonly clusterPeers: readonly PeerId[]
+  readonly clusterPeersAddresses: readonly Multiaddr[]
+  readonly version: string
+  readonly commit: string
+  readonly rpcProtocolVersion: string
+  readonly error: string
+  readonly ipfs?: IpfsId | undefined
+  readonly peerName: string
+  /** A browser tab, which may vanish at any moment: its copies are not durable. @default false */
+  readonly light?: boolean | undefined
+}
+
+export interface RepoGc {
+  readonly peer: PeerId
+  readonly peerName: string
+  readonly keys: readonly RepoGcKey[]
+  readonly error: string
+}

@@ -2,9 +2,9 @@
  * Serves `/ipfscluster/1.0/rpc`. Each call has its own stream, and the caller's rights are checked before its arguments
  * are read.
  */
+import type { PeerId } from '@libp2p/interface'
 import { onAbort } from '../async/signals.ts'
 import { type Clock, type ComponentLogger, errorText, type Logger, systemClock } from '../component.ts'
-import type { Trust } from '../consensus/consensus.ts'
 import { decode, encode, encodeAfter } from '../encoding/msgpack/msgpack.ts'
 import { ValueReader } from '../encoding/msgpack/value-reader.ts'
 import { RpcError } from '../errors.ts'
@@ -39,7 +39,7 @@ const nil = Uint8Array.of(0xc0)
 export interface RpcServerComponents {
   readonly transport: Pick<Transport, 'handle' | 'unhandle' | 'penalize'>
   readonly handlers: RpcHandlers
-  readonly trust: Pick<Trust, 'isTrusted'>
+  readonly trust: { readonly isTrusted: (peer: PeerId) => boolean }
   readonly logger: ComponentLogger
   readonly clock?: Clock | undefined
   /** @default nothing is traced */
@@ -124,7 +124,7 @@ const serverError = (text: string): CallError => new CallError(text, 'server')
 
 class Server {
   readonly #handlers: RpcHandlers
-  readonly #trust: Pick<Trust, 'isTrusted'>
+  readonly #trust: RpcServerComponents['trust']
   readonly #clock: Clock
   readonly #log: Logger
   readonly #tracer: Tracer | undefined

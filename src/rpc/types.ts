@@ -1,12 +1,10 @@
 /** Schemas of every type that travels on RPC and the metrics topic. */
-import type { PeerInfo } from '../cluster/types.ts'
 import {
   bool,
   bytes,
   cid,
   type Fields,
   int,
-  int64,
   list,
   mapped,
   metadata,
@@ -22,11 +20,10 @@ import {
   uint64
 } from '../encoding/msgpack/msgpack.ts'
 import type { IpfsId, RepoStat } from '../ipfs/ipfs.ts'
-import type { Metric } from '../monitor/metric.ts'
 import type { PinInfo } from '../pin/pin-info.ts'
 import { type Pin, type PinMode, type PinType, pinTypeFlag, pinTypes } from '../pin/pin.ts'
 import { statusFromBits, type TrackerStatus, trackerStatusBits } from '../pin/status.ts'
-import type { NodeWithMeta } from './methods.ts'
+import type { NodeWithMeta, PeerInfo } from './methods.ts'
 
 /** One bit on the wire; anything unknown reads as `bad-type`. */
 const pinType: Schema<PinType> = {
@@ -114,17 +111,6 @@ export const version: Schema<string> = mapped(
   (value) => value.version,
   (text) => ({ version: text })
 )
-
-export const metric: Schema<Metric> = struct<Metric>('Metric', {
-  name: ['n', str],
-  peer: ['p', peerId],
-  value: ['v', str],
-  expire: ['e', int64],
-  valid: ['d', bool],
-  weight: ['w', int64],
-  partitionable: ['o', bool],
-  receivedAt: ['t', int64]
-})
 
 export const repoStat: Schema<RepoStat> = struct<RepoStat>('IPFSRepoStat', {
   repoSize: ['r', uint64],

@@ -6,7 +6,6 @@ import type { MultiaddrResolveOptions, PeerDiscovery, PrivateKey, Transport } fr
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Datastore } from 'interface-datastore'
 import type { Uint8ArrayList } from 'uint8arraylist'
-import type { StreamLimits } from './libp2p/stream-limits.ts'
 
 /**
  * A factory as libp2p packages export it. It has the type of a method, so that each factory may name the components
@@ -101,4 +100,15 @@ export interface Libp2pTransportOptions {
   readonly seek?: number | undefined
   readonly pubsub?: PubSubOptions | undefined
   readonly streamLimits?: Partial<StreamLimits> | undefined
+}
+
+export interface StreamLimits {
+  /** Bytes of one peer, both ways. @default 67_108_864 */
+  readonly bytesPerPeer: number
+  /** Bytes of all peers; the one with most of them goes. @default 268_435_456 */
+  readonly bytes: number
+  /** Streams that one peer opened. @default 2048 */
+  readonly streamsPerPeer: number
+  /** Connections to one peer; the newest go. @default 8 */
+  readonly connectionsPerPeer: number
 }

@@ -1,11 +1,11 @@
 /** Go's JSON of each type, from our values: what the golden vectors compare with. */
-import type { PeerInfo, RepoGc } from '../../src/cluster/types.ts'
 import { nilList } from '../../src/encoding/go/nil.ts'
 import { formatGoTime } from '../../src/encoding/go/time.ts'
 import type { IpfsId } from '../../src/ipfs/ipfs.ts'
 import type { Metric } from '../../src/monitor/metric.ts'
 import type { PinInfo, PinInfoShort } from '../../src/pin/pin-info.ts'
 import { metadataToJson } from '../../src/pin/pin-json.ts'
+import type { PeerInfo, RepoGc } from '../../src/rpc/methods.ts'
 
 type Printable = { toString: () => string }
 export const texts = (list: readonly Printable[]): readonly string[] | null =>

@@ -2,7 +2,7 @@
 import type { CID } from 'multiformats/cid'
 import { LruMap } from '../../src/collections/bounded-map.ts'
 import type { AbortOptions } from '../../src/component.ts'
-import { blockKey } from '../../src/ipfs/embedded/block-storage.ts'
+import { blockKey } from '../../src/ipfs/block.ts'
 import type { HeliaComponents } from '../../src/ipfs/embedded/helia.ts'
 import { HeliaConnector } from '../../src/ipfs/embedded/helia.ts'
 import type { Block, PinProgressOptions } from '../../src/ipfs/ipfs.ts'

@@ -104,3 +104,9 @@ export const command = <const F extends Flags>(parts: Command<F>): Command => pa
 
 /** `replicationMin` is written `--replication-min`. */
 export const dashed = (name: string): string => name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
+
+export interface CommandEntry {
+  readonly name: string
+  readonly summary: string
+  readonly load: () => Promise<Command>
+}

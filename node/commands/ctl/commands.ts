@@ -1,11 +1,5 @@
 /** The commands of the program: their names, one line on each, and where they are. Loaded one at a time. */
-import type { Command } from './command.ts'
-
-interface CommandEntry {
-  readonly name: string
-  readonly summary: string
-  readonly load: () => Promise<Command>
-}
+import type { Command, CommandEntry } from './command.ts'
 
 /** Groups of commands, in the order of help. */
 export const groups: Readonly<Record<string, string>> = {
@@ -138,7 +132,7 @@ export const commands: readonly CommandEntry[] = [
   {
     name: 'completion',
     summary: 'Print the completion of this program for a shell',
-    load: async () => (await import('./commands/completion.ts')).completion
+    load: async () => (await import('./commands/completion.ts')).completion(commands, groups)
   }
 ]
 

@@ -1,7 +1,7 @@
 /** Flags that every way of pinning shares. */
-import type { PinRequest } from '../../../src/api/client/query.ts'
 import { errorText } from '../../../src/component.ts'
 import { parseDuration } from '../../../src/encoding/go/duration.ts'
+import type { PinRequest } from '../../../src/pin/pin.ts'
 import type { Flag, Values } from './command.ts'
 import { integer, repeated, text, UsageError } from './command.ts'
 import { parsePeers } from './ids.ts'

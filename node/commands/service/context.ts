@@ -1,18 +1,9 @@
 /** What a command of the service program gets from the process it runs in. */
-import type { Readable } from 'node:stream'
 import { errorText } from '../../../src/component.ts'
 import type { Environment } from '../../../src/config/config.ts'
 import type { Folder } from '../../folder/folder.ts'
 import type { NodeLogger } from '../../observations/logger.ts'
-
-export interface Streams {
-  readonly stdin: Readable
-  readonly out: (text: string) => void
-  /** Results in bulk: resolves when stdout takes more. */
-  readonly write: (bytes: Uint8Array) => Promise<void>
-  /** Talk: never results. */
-  readonly tell: (text: string) => void
-}
+import type { Streams } from '../prompt.ts'
 
 export interface ServiceContext extends Streams {
   readonly environment: Environment

@@ -2,30 +2,8 @@
 import type { AddOptions } from '../../adder/adder.ts'
 import { formatGoTime } from '../../encoding/go/time.ts'
 import type { JoinRole } from '../../join/join-link.ts'
+import type { Identifier, PinRequest } from '../../pin/pin.ts'
 import type { ApiEvent } from '../events.ts'
-
-/** Anything whose text is the identifier: a CID, a PeerId, a Multiaddr, or the text itself. */
-export interface Identifier {
-  readonly toString: () => string
-}
-
-/** Options of a pin as a request takes them; `Partial<PinOptions>` is one. */
-export interface PinRequest {
-  /** 0 = the cluster's default, -1 = everywhere. @default 0 */
-  readonly replicationFactorMin?: number | undefined
-  /** 0 = the cluster's default, -1 = everywhere. @default 0 */
-  readonly replicationFactorMax?: number | undefined
-  readonly name?: string | undefined
-  /** @default 'recursive' */
-  readonly mode?: 'recursive' | 'direct' | undefined
-  readonly shardSize?: number | undefined
-  readonly userAllocations?: readonly Identifier[] | undefined
-  /** Unix ms. @default never */
-  readonly expireAt?: number | undefined
-  readonly metadata?: Readonly<Record<string, string>> | undefined
-  readonly pinUpdate?: Identifier | undefined
-  readonly origins?: readonly Identifier[] | undefined
-}
 
 export type AddRequest =
   & PinRequest

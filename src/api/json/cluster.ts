@@ -2,7 +2,7 @@
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { Added } from '../../adder/adder.ts'
-import type { ConnectGraph, Lacking, RepoGc } from '../../cluster/types.ts'
+import type { ConnectGraph, Lacking } from '../../cluster/types.ts'
 import { base58 } from '../../encoding/base58.ts'
 import type { Json, JsonObject } from '../../encoding/go/json.ts'
 import {
@@ -16,6 +16,7 @@ import {
   encodeJson
 } from '../../encoding/go/json.ts'
 import type { RepoGcKey } from '../../ipfs/ipfs.ts'
+import type { RepoGc } from '../../rpc/methods.ts'
 import type { Bandwidth } from '../../transport/transport.ts'
 import { cidOf, entriesOf, idsToJson, mapToJson, optionalCidOf, peerIdOf, peerIdsOf } from './ids.ts'
 

@@ -1,8 +1,8 @@
 /** GlobalRepoGC as text while it comes: `{"peer_map":{ID:{"peer","peername","keys":[…],"error"}}}`. */
-import type { RepoGc } from '../../cluster/types.ts'
 import type { JsonObject } from '../../encoding/go/json.ts'
 import { encodeJson } from '../../encoding/go/json.ts'
 import type { RepoGcKey } from '../../ipfs/ipfs.ts'
+import type { RepoGc } from '../../rpc/methods.ts'
 
 /** Some keys of one peer. Its parts follow each other, and its error is in the last one. */
 export interface GcPart {

@@ -1,11 +1,10 @@
 /** The OpenAPI 3.1 description of the REST API, made of the same table that serves it. */
 import type { JsonObject } from '../../encoding/go/json.ts'
 import { ownVersion } from '../../version.ts'
-import type { Endpoint } from '../api.ts'
 import { statusLineType } from '../http/stream.ts'
 import type { Answer, Parameter } from './operation.ts'
 import { jsonOf } from './operation.ts'
-import type { OperationName } from './operations.ts'
+import type { Endpoint, OperationName } from './operations.ts'
 import { operations } from './operations.ts'
 import { ref, values } from './values.ts'
 

@@ -20,3 +20,6 @@ const all = {
 }
 export type OperationName = keyof typeof all
 export const operations: Readonly<Record<OperationName, Operation>> = all
+
+/** A method and a path pattern of the router, with the name of what is said of it. */
+export type Endpoint = readonly [method: string, pattern: string, operation: OperationName]

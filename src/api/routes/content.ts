@@ -12,11 +12,11 @@
  * `filename=` gives a file a name and a type, and with `download=true` browsers save it.
  */
 import { abortWith, alarm } from '../../async/signals.ts'
-import type { ContentNode } from '../../cluster/cluster.ts'
 import { errorText } from '../../component.ts'
 import { decodeCid } from '../../encoding/content-name.ts'
 import { bytesOfName } from '../../encoding/file-names.ts'
 import { parseDuration } from '../../encoding/go/duration.ts'
+import type { ContentNode } from '../../ipfs/dag/content-reader.ts'
 import type { BlockGet } from '../../ipfs/dag/resolve.ts'
 import { resolvePath } from '../../ipfs/dag/resolve.ts'
 import { ApiError, badRequest } from '../errors.ts'

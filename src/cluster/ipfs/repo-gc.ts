@@ -5,10 +5,10 @@ import { errorText } from '../../component.ts'
 import { InvalidValueError } from '../../errors.ts'
 import type { RepoGcKey } from '../../ipfs/ipfs.ts'
 import { packKeys, unpackKeys } from '../../rpc/gc-report.ts'
-import type { RepoGcOptions } from '../cluster.ts'
+import type { RepoGc } from '../../rpc/methods.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
-import type { RepoGc } from '../types.ts'
+import type { RepoGcOptions } from '../types.ts'
 
 type Parts = Pick<PeerContext, 'self' | 'options' | 'connector' | 'consensus' | 'monitor' | 'rpc' | 'log'>
 

@@ -3,9 +3,10 @@ import type { PeerId } from '@libp2p/interface'
 import { within } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
+import type { PeerInfo } from '../../rpc/methods.ts'
 import { answerTimeout } from '../../rpc/rpc.ts'
 import type { PeerContext } from '../components.ts'
-import type { ConnectGraph, PeerInfo } from '../types.ts'
+import type { ConnectGraph } from '../types.ts'
 import type { PeersService } from './peers.ts'
 
 type Parts = Pick<PeerContext, 'self' | 'connector' | 'consensus' | 'rpc' | 'clock' | 'log'> & {

@@ -7,12 +7,12 @@ import { errorText } from '../../component.ts'
 import { InvalidValueError } from '../../errors.ts'
 import type { IpfsId } from '../../ipfs/ipfs.ts'
 import { limitedLog } from '../../observations/rate-limited-log.ts'
+import type { PeerInfo } from '../../rpc/methods.ts'
 import { rpcProtocol } from '../../rpc/rpc.ts'
 import { answerTimeout } from '../../rpc/rpc.ts'
 import { version } from '../../version.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
-import type { PeerInfo } from '../types.ts'
 
 /** Addresses of one member's IPFS that ours is connected to: members may name as many as they like. */
 const maxIpfsAddresses = 32

@@ -1,5 +1,5 @@
 /** The common form of a table row, a JSON record and a line of text, and the meaning of their field names. */
-import type { PinRequest } from '../../api/client/query.ts'
+import type { PinRequest } from '../../pin/pin.ts'
 
 export interface Value {
   /** Identifies the field in the whole list: `column 2 (cid)` or `rows.pin.cid`. */

@@ -1,8 +1,8 @@
 /** Finds the entries in a parsed JSON or YAML value, at any depth. */
-import type { PinRequest } from '../../api/client/query.ts'
 import { errorText } from '../../component.ts'
 import { isObject } from '../../encoding/object-fields.ts'
 import { pinFromJson } from '../../pin/pin-json.ts'
+import type { PinRequest } from '../../pin/pin.ts'
 import { hasCid, isCid } from './cids.ts'
 import type { Entry, Value } from './entry.ts'
 import { isCidKey, isNameKey, isNoName } from './entry.ts'

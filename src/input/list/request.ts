@@ -1,5 +1,5 @@
 /** Combines the options that a list gives for a pin with those that the user gives for the whole list. */
-import type { PinRequest } from '../../api/client/query.ts'
+import type { PinRequest } from '../../pin/pin.ts'
 
 const isSet = (value: unknown): boolean =>
   Array.isArray(value) ? value.length > 0 : value !== undefined && value !== '' && value !== 0

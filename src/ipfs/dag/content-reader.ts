@@ -1,13 +1,13 @@
 /** Reads back what the cluster keeps: files with ranges, directories (sharded ones too), symbolic links. */
+import type { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
-import type { ContentNode } from '../../cluster/cluster.ts'
 import type { AbortOptions } from '../../component.ts'
 import { bytesOfName } from '../../encoding/file-names.ts'
 import { DecodeError } from '../../errors.ts'
 import { fileContent } from './file-content.ts'
 import type { BlockGet } from './resolve.ts'
 import { parsePath, resolvePath } from './resolve.ts'
-import type { FolderLink, UnixFsNode } from './unixfs-node.ts'
+import type { FileMetadata, FolderLink, UnixFsNode } from './unixfs-node.ts'
 import { unixFsNode } from './unixfs-node.ts'
 
 type Directory = Extract<ContentNode, { readonly kind: 'directory' }>
@@ -105,3 +105,33 @@ async function entryOf (link: FolderLink, blockGet: BlockGet, options: AbortOpti
     return { ...link, kind: 'file' }
   }
 }
+
+/** A file, or a directory listing, below a CID that the cluster keeps. */
+export type ContentNode =
+  & FileMetadata
+  & (
+    | {
+      readonly kind: 'file',
+      readonly cid: CID,
+      readonly name: string,
+      readonly size: bigint,
+      readonly content: (range?: { readonly offset: bigint, readonly length: bigint }) => AsyncIterable<Uint8Array>
+    }
+    | {
+      readonly kind: 'directory',
+      readonly cid: CID,
+      readonly name: string,
+      readonly entries: () => AsyncIterable<
+        {
+          readonly name: string,
+          readonly cid: CID,
+          /** Length of the file or of the link target; 0 for a directory. */
+          readonly size: bigint,
+          readonly kind: 'file' | 'directory' | 'symlink' | 'raw',
+          /** The target of a symbolic link. */
+          readonly target?: string | undefined
+        }
+      >
+    }
+    | { readonly kind: 'symlink', readonly cid: CID, readonly name: string, readonly target: string }
+  )

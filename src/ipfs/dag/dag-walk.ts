@@ -2,8 +2,7 @@
 import type { CID } from 'multiformats/cid'
 import { abortWith } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
-import { linksOf } from '../block.ts'
-import { blockKey } from '../embedded/block-storage.ts'
+import { blockKey, linksOf } from '../block.ts'
 
 export interface WalkOptions extends AbortOptions {
   /** Links to follow from the root; negative: all. */

@@ -1,8 +1,7 @@
 /** Where an embedded IPFS keeps its blocks. Blocks are found by multihash: CIDv0 and v1 of one content are one block. */
-import { base32 } from 'multiformats/bases/base32'
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
-import { inlineBlock, mayHaveLinks } from '../block.ts'
+import { blockKey, inlineBlock, mayHaveLinks } from '../block.ts'
 import { BlockNotFoundError, StorageFullError } from '../errors.ts'
 import type { Block } from '../ipfs.ts'
 
@@ -41,9 +40,6 @@ export interface BlockStorage {
   readonly onDamage?: ((handler: DamageHandler) => void) | undefined
   close: () => Promise<void>
 }
-
-/** The name of a block: its multihash in base32. */
-export const blockKey = (cid: CID): string => base32.encode(cid.multihash.bytes)
 
 /** Ends when the page or process does. */
 export class MemoryBlockStorage implements BlockStorage {

@@ -1,5 +1,6 @@
 /** Limits what members make us keep: unread and unsent bytes on their streams, streams, and connections. */
 import type { Connection, PeerId, Stream } from '@libp2p/interface'
+import type { StreamLimits } from '../libp2p-options.ts'
 import { misconductLimit } from './peer-bans.ts'
 import { unreadBytes } from './stream.ts'
 
@@ -8,17 +9,6 @@ export interface StreamWatchParts {
   readonly penalize: (peer: PeerId, offence: string, points: number) => void
   /** Ms on a clock that never goes back. @default performance.now */
   readonly now?: (() => number) | undefined
-}
-
-export interface StreamLimits {
-  /** Bytes of one peer, both ways. @default 67_108_864 */
-  readonly bytesPerPeer: number
-  /** Bytes of all peers; the one with most of them goes. @default 268_435_456 */
-  readonly bytes: number
-  /** Streams that one peer opened. @default 2048 */
-  readonly streamsPerPeer: number
-  /** Connections to one peer; the newest go. @default 8 */
-  readonly connectionsPerPeer: number
 }
 
 export const defaultStreamLimits: StreamLimits = {

@@ -5,6 +5,7 @@ import { describe, expect, it } from 'vitest'
 import { concat } from '../../../src/encoding/bytes.ts'
 import { formatGoTime } from '../../../src/encoding/go/time.ts'
 import * as m from '../../../src/encoding/msgpack/msgpack.ts'
+import { metricSchema } from '../../../src/monitor/metric-codec.ts'
 import { pinToJson } from '../../../src/pin/pin-json.ts'
 import { repoGc } from '../../../src/rpc/gc-report.ts'
 import * as t from '../../../src/rpc/types.ts'
@@ -40,8 +41,8 @@ const codecs: Readonly<Record<string, Codec>> = {
   '[]byte': codec(m.bytes, (bytes) => btoa(String.fromCharCode(...bytes))),
   'time.Time': codec(m.time, formatGoTime),
   'api.Pin': codec(t.pin, pinToJson),
-  'api.Metric': codec(t.metric, metricJson),
-  '[]api.Metric': codec(m.list(t.metric), (list) => list.map(metricJson)),
+  'api.Metric': codec(metricSchema, metricJson),
+  '[]api.Metric': codec(m.list(metricSchema), (list) => list.map(metricJson)),
   'api.ID': codec(t.peerInfo, peerInfoJson),
   'api.IPFSID': codec(t.ipfsId, ipfsIdJson),
   'api.Version': codec(t.version, (version) => ({ version })),
@@ -108,7 +109,7 @@ describe('golden msgpack', () => {
       '83a16ea470696e67a37a7a7a8201a3616263920203c0a170da00260024080112208a88e3dd7409f195fd52db2d3cba5d72ca6709bf1d94121bf3748801b40f6f5c'
         .replace('a3616263920203c0', '92a361626302c301')
     )
-    expect(m.decode(t.metric, bytes)).toMatchObject({ name: 'ping', value: '', expire: 0n, valid: false })
+    expect(m.decode(metricSchema, bytes)).toMatchObject({ name: 'ping', value: '', expire: 0n, valid: false })
   })
 })
 

@@ -3,7 +3,7 @@ import { fromHex, toHex } from 'multiformats/bytes'
 import { describe, expect, it } from 'vitest'
 import * as m from '../../../src/encoding/msgpack/msgpack.ts'
 import { ValueReader } from '../../../src/encoding/msgpack/value-reader.ts'
-import * as t from '../../../src/rpc/types.ts'
+import { metricSchema } from '../../../src/monitor/metric-codec.ts'
 import tolerance from '../../vectors/wire/decode-tolerance.json' with { type: 'json' }
 import vectors from '../../vectors/wire/msgpack.json' with { type: 'json' }
 
@@ -138,10 +138,10 @@ describe('value reader', () => {
   })
 
   it('writes values that outgrow the buffer at any place', () => {
-    const metric = m.decode(t.metric, fromHex(vectors.find(({ name }) => name === 'metric-freespace')?.hex ?? ''))
+    const metric = m.decode(metricSchema, fromHex(vectors.find(({ name }) => name === 'metric-freespace')?.hex ?? ''))
     for (let size = 65_400; size < 65_560; size++) {
       const value = { ...metric, value: 'x'.repeat(size) }
-      expect(m.decode(t.metric, m.encode(t.metric, value))).toEqual(value)
+      expect(m.decode(metricSchema, m.encode(metricSchema, value))).toEqual(value)
     }
   })
 

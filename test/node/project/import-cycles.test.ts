@@ -1,43 +1,35 @@
 import { readdir, readFile } from 'node:fs/promises'
-import { dirname, join, relative } from 'node:path'
-import { fileURLToPath } from 'node:url'
+import { dirname, join } from 'node:path'
 import { expect, it } from 'vitest'
 
-const src = fileURLToPath(new URL('../../../src', import.meta.url))
-const statement = /^(?:import|export) (?!type )([^;'"]*?) from '(\.[^']+)'/gm
-/** `{ type A, type B }` */
-const isOfTypes = (names: string): boolean =>
-  /^\{.*\}$/s.test(names.trim()) && names.trim().slice(1, -1).split(',').every((name) => /^\s*(type |$)/.test(name))
+const root = join(import.meta.dirname, '../../..')
 
-/** The folder below `src`; undefined for files of `src` itself, which lint keeps from circles. */
-const roomOf = (path: string): string | undefined => {
-  const [room = '', ...rest] = relative(src, path).split('/')
-  return rest.length === 0 ? undefined : room
-}
-
-async function valuesImported (): Promise<ReadonlyMap<string, ReadonlySet<string>>> {
+/** Returns the imports between the files and subfolders of each folder, including type and dynamic imports. */
+async function importsBetweenSiblings (): Promise<ReadonlyMap<string, ReadonlySet<string>>> {
   const imports = new Map<string, Set<string>>()
-  const files = (await readdir(src, { recursive: true })).filter((file) => file.endsWith('.ts'))
-  for (const file of files) {
-    const room = roomOf(join(src, file))
-    if (room === undefined) continue
-    for (const [, names = '', target = ''] of (await readFile(join(src, file), 'utf8')).matchAll(statement)) {
-      const other = roomOf(join(src, dirname(file), target))
-      if (other === undefined || other === room || isOfTypes(names)) continue
-      imports.set(room, (imports.get(room) ?? new Set()).add(other))
+  for (const top of ['src', 'node', 'web']) {
+    const names = (await readdir(join(root, top), { recursive: true })).filter((name) => /\.tsx?$/.test(name))
+    for (const file of names.map((name) => join(top, name))) {
+      const code = await readFile(join(root, file), 'utf8')
+      for (const [, target = ''] of code.matchAll(/(?:\bfrom |\bimport\()'(\.[^']+)'/g)) {
+        const paths = [file, join(dirname(file), target)].map((path) => path.split('/'))
+        const depth = paths[0]?.findIndex((segment, index) => segment !== paths[1]?.[index]) ?? 0
+        const [from = '', to = ''] = paths.map((segments) => segments.slice(0, depth + 1).join('/'))
+        imports.set(from, (imports.get(from) ?? new Set()).add(to))
+      }
     }
   }
   return imports
 }
 
-it('rooms use each other in one direction', async () => {
-  const imports = await valuesImported()
-  expect(imports.get('cluster')).toContain('tracker')
-  // Rooms that import nothing more are taken away until none is left, or a circle.
+it('there are no import cycles between files or folders', async () => {
+  const imports = await importsBetweenSiblings()
+  expect(imports.get('src/cluster')).toContain('src/tracker')
+  // Remove the nodes whose imports were all removed. Any node that remains is on a cycle or leads to one.
   const left = new Set(imports.keys())
   for (let size = -1; size !== left.size;) {
     size = left.size
-    for (const room of left) if (![...imports.get(room) ?? []].some((other) => left.has(other))) left.delete(room)
+    for (const node of left) if (![...imports.get(node) ?? []].some((other) => left.has(other))) left.delete(node)
   }
   expect([...left]).toEqual([])
 })

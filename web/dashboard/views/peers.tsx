@@ -1,9 +1,9 @@
 /** The members: who they are, how they are connected, what room and work they have. */
 import type { JSX } from 'preact'
 import { useCallback, useEffect, useState } from 'preact/hooks'
+import type { PeerInfo } from '../../../src/rpc/methods.ts'
 import { RaftPanel, useRaft } from './network/raft.tsx'
 import '../styles/peers.css'
-import type { PeerInfo } from '../../../src/cluster/types.ts'
 import { meaningOf } from '../problem.ts'
 import { mayChange } from '../session/permissions.ts'
 import type { Session } from '../session/session.ts'

@@ -1,9 +1,8 @@
 /** `ipfs-cluster-ctl completion`. */
 import { completionScript } from '../../completion/script.ts'
 import type { CompletionCommand, CompletionFlag } from '../../completion/words.ts'
-import type { Flags } from '../command.ts'
+import type { Command, CommandEntry, Flags } from '../command.ts'
 import { command, UsageError } from '../command.ts'
-import { commands, groups } from '../commands.ts'
 import { globalFlags } from '../globals.ts'
 import { flagNames } from '../parse.ts'
 
@@ -14,8 +13,10 @@ const flagsOf = (flags: Flags): readonly CompletionFlag[] => [
   help
 ]
 
+type Groups = Readonly<Record<string, string>>
+
 /** The program, its groups and its commands. */
-async function allCommands (): Promise<readonly CompletionCommand[]> {
+async function allCommands (commands: readonly CommandEntry[], groups: Groups): Promise<readonly CompletionCommand[]> {
   const loaded = await Promise.all(
     commands.map(async ({ name, summary, load }) => ({ path: name, summary, flags: flagsOf((await load()).flags) }))
   )
@@ -26,7 +27,7 @@ async function allCommands (): Promise<readonly CompletionCommand[]> {
   ]
 }
 
-export const completion = command({
+export const completion = (commands: readonly CommandEntry[], groups: Groups): Command => command({
   usage: 'bash|zsh|fish',
   description: 'Prints a script that makes a shell complete commands, options and their values.',
   examples: [
@@ -36,7 +37,7 @@ export const completion = command({
   ],
   flags: {},
   run: async ({ args, out }) => {
-    const program = { name: 'ipfs-cluster-ctl', commands: await allCommands() }
+    const program = { name: 'ipfs-cluster-ctl', commands: await allCommands(commands, groups) }
     let script: string
     try {
       script = completionScript(args[0] ?? '', program)

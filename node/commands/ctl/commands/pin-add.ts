@@ -1,6 +1,6 @@
 /** `ipfs-cluster-ctl pin add`. */
-import type { PinRequest } from '../../../../src/api/client/query.ts'
 import { listedRequest } from '../../../../src/input/list/request.ts'
+import type { PinRequest } from '../../../../src/pin/pin.ts'
 import { command, integer, text, UsageError } from '../command.ts'
 import { parseTargets } from '../ids.ts'
 import { checkListFlags, failOn, listFlags, pinMissing, problemsOf, readList } from '../lists/lists.ts'

@@ -1,6 +1,7 @@
 /** What is known of every member: that it is there, what it answered, its metrics, and the graph. */
-import type { ConnectGraph, PeerInfo } from '../../../../src/cluster/types.ts'
+import type { ConnectGraph } from '../../../../src/cluster/types.ts'
 import type { Metric } from '../../../../src/monitor/metric.ts'
+import type { PeerInfo } from '../../../../src/rpc/methods.ts'
 import type { Member } from '../../session/members.ts'
 import type { Session } from '../../session/session.ts'
 
