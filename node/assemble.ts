@@ -30,7 +30,7 @@ import { diskFree } from './system/disk-free.ts'
 import { directCertificate } from './transport/direct-certificate.ts'
 import { nodeTransports } from './transport/node-transports.ts'
 
-export interface AssembleParts {
+export interface AssembleComponents {
   readonly config: Config
   readonly identity: Identity
   readonly folder: Folder
@@ -59,7 +59,7 @@ interface OpenConnector {
 }
 
 async function openConnector (
-  { config, folder, logger, measures }: AssembleParts,
+  { config, folder, logger, measures }: AssembleComponents,
   { content: members, ipfsAddresses }: MemberNetwork
 ): Promise<OpenConnector> {
   const ipfs = config.ipfsConnector
@@ -111,7 +111,7 @@ async function openConnector (
 }
 
 async function openTransport (
-  { config: { cluster }, identity, folder, logger }: AssembleParts
+  { config: { cluster }, identity, folder, logger }: AssembleComponents
 ): Promise<Libp2pTransport> {
   const { listenMultiaddress: listen, connectionManager, pubsub, tlsCertFile, tlsKeyFile } = cluster
   const tls = await readCertificate(folder, 'cluster.tls', tlsCertFile, tlsKeyFile)
@@ -156,7 +156,7 @@ async function openTransport (
 
 export const peerOptions = (
   { config: { cluster, ipfsConnector: ipfs, pinTracker: { stateless: { maxStorage, ...stateless } } } }: Pick<
-    AssembleParts,
+    AssembleComponents,
     'config'
   >
 ): PeerOptions => ({
@@ -179,15 +179,15 @@ export const peerOptions = (
 })
 
 /** Nothing is started yet; the store stays the caller's. */
-export async function assemble (parts: AssembleParts): Promise<Assembled> {
-  const { config, logger, store, measures, tracing } = parts
+export async function assemble (components: AssembleComponents): Promise<Assembled> {
+  const { config, logger, store, measures, tracing } = components
   const { crdt } = config.consensus
-  const transport = await openTransport(parts)
+  const transport = await openTransport(components)
   const network = memberNetwork(
     { transport, logger },
     { monitor: { checkInterval: config.monitor.pubsubmon.checkInterval } }
   )
-  const { connector, services } = await openConnector(parts, network)
+  const { connector, services } = await openConnector(components, network)
   const { disk, pinqueue, tags } = config.informer
   let context: PeerContext | undefined
   const noteContext = (peer: PeerContext): Startable => {
@@ -201,7 +201,7 @@ export async function assemble (parts: AssembleParts): Promise<Assembled> {
       if (context === undefined) throw new Error('the peer is not made yet')
       return context
     },
-    options: peerOptions(parts),
+    options: peerOptions(components),
     components: memberComponents({
       network,
       store,
@@ -220,7 +220,7 @@ export async function assemble (parts: AssembleParts): Promise<Assembled> {
         { transport, logger },
         {
           peerAddresses: config.cluster.peerAddresses,
-          knownAddresses: parts.knownAddresses,
+          knownAddresses: components.knownAddresses,
           lowWater: config.cluster.connectionManager.lowWater,
           dialTimeout: Math.min(config.cluster.dialPeerTimeout, longestTimer)
         }

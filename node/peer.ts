@@ -138,7 +138,7 @@ export async function createNodePeer (options: NodePeerOptions = {}): Promise<No
   })
 }
 
-interface Parts {
+interface Components {
   readonly options: NodePeerOptions
   readonly folder: Folder
   readonly logger: ComponentLogger
@@ -151,7 +151,7 @@ async function* iterate<T> (items: Iterable<T> | AsyncIterable<T>): AsyncGenerat
 }
 
 class FullPeer implements NodePeer {
-  readonly #parts: Omit<Parts, 'config'>
+  readonly #components: Omit<Components, 'config'>
   readonly #log: Logger
   #config: Config
   readonly #abort = new AbortController()
@@ -162,14 +162,14 @@ class FullPeer implements NodePeer {
   #joining: Promise<void> = Promise.resolve()
   #stopping: Promise<void> | undefined
 
-  constructor ({ config, ...parts }: Parts) {
+  constructor ({ config, ...parts }: Components) {
     this.#config = config
-    this.#parts = parts
+    this.#components = parts
     this.#log = parts.logger.forComponent('service')
   }
 
   get peerId (): PeerId {
-    return this.#parts.identity.peerId
+    return this.#components.identity.peerId
   }
   get name (): string {
     return this.config.cluster.peername
@@ -187,7 +187,7 @@ class FullPeer implements NodePeer {
   }
 
   reconfigure (next: Config): Pick<TakenOver, 'taken' | 'waiting'> {
-    const { config, ...keys } = takeOver(this.config, this.#parts.options.configure?.(next) ?? next)
+    const { config, ...keys } = takeOver(this.config, this.#components.options.configure?.(next) ?? next)
     this.#config = config
     this.#running?.peer.consensus.trust.configure(config.consensus.crdt.trustedPeers)
     return keys
@@ -202,7 +202,7 @@ class FullPeer implements NodePeer {
 
   async #start (abort?: AbortOptions): Promise<void> {
     if (this.#running !== undefined) return
-    const { folder, identity, logger, options: { bootstrap = [], resync = false, restApi = true } } = this.#parts
+    const { folder, identity, logger, options: { bootstrap = [], resync = false, restApi = true } } = this.#components
     this.#running = await runPeer({
       folder,
       identity,
@@ -223,7 +223,7 @@ class FullPeer implements NodePeer {
   }
 
   async #join (): Promise<void> {
-    const { bootstrap = [], trustBootstrap = true } = this.#parts.options
+    const { bootstrap = [], trustBootstrap = true } = this.#components.options
     for (const address of bootstrap) {
       const id = peerIdOf(address)
       if (trustBootstrap && id !== undefined) this.#peer.consensus.trust.trust(id)

@@ -27,7 +27,7 @@ import { codeOf, readIfThere } from './system/files.ts'
 
 const clusterKey = 'cluster.listen_multiaddress'
 
-export interface StartParts {
+export interface StartComponents {
   readonly folder: Folder
   readonly config: Config
   readonly findings: Findings
@@ -37,8 +37,8 @@ export interface StartParts {
  * `resync` is the flag of `daemon`. Resolves with true where a peer runs in the folder. Whether its addresses are free
  * is then not known.
  */
-export async function inspectStart (parts: StartParts, { resync = false } = {}): Promise<boolean> {
-  const { folder, config, findings } = parts
+export async function inspectStart (components: StartComponents, { resync = false } = {}): Promise<boolean> {
+  const { folder, config, findings } = components
   const { cluster, api: { restapi, pinsvcapi, ipfsproxy }, ipfsConnector } = config
   const look = async (key: string, step: () => unknown): Promise<void> => {
     try {

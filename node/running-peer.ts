@@ -180,7 +180,7 @@ async function openPeerTracing (
   return peerTracing(tracer)
 }
 
-interface ServedParts extends Pick<RunningPeer, 'peer' | 'transport'> {
+interface ServedComponents extends Pick<RunningPeer, 'peer' | 'transport'> {
   readonly connector: IpfsConnector
   readonly rewards: Rewards | undefined
   readonly tracing: PeerTracing | undefined
@@ -188,7 +188,7 @@ interface ServedParts extends Pick<RunningPeer, 'peer' | 'transport'> {
 
 /** Those that the configuration has; not listening yet. */
 async function openApis (
-  { peer, transport, connector, tracing, rewards }: ServedParts,
+  { peer, transport, connector, tracing, rewards }: ServedComponents,
   { config, folder, logger }: RunOptions
 ): Promise<Pick<RunningPeer, 'rest' | 'pinsvc' | 'proxy'>> {
   const { api: { restapi, pinsvcapi, ipfsproxy }, ipfsConnector } = config()

@@ -18,7 +18,7 @@ import { createHttpServer } from '../http/server.ts'
 import type { ApiHost } from './http-api.ts'
 import { openAccessLog } from './http-api.ts'
 
-export interface IpfsProxyParts {
+export interface IpfsProxyComponents {
   readonly cluster: Cluster
   readonly connector: IpfsConnector
   /** Whether the IPFS is a kubo; else the connector answers. */
@@ -51,7 +51,7 @@ const loggedIn = (forward: Forwarder['forward'], login: string | undefined): For
 
 /** Not listening yet. */
 export function openIpfsProxy (
-  { cluster, connector, isKubo }: IpfsProxyParts,
+  { cluster, connector, isKubo }: IpfsProxyComponents,
   config: IpfsProxyConfig,
   host: ApiHost
 ): HttpServer {

@@ -10,7 +10,7 @@ import type { MetricsConfig } from '../../src/config/sections/observations.ts'
 import type { Measures } from '../../src/observations/measures.ts'
 import { createHttpServer } from '../http/server.ts'
 
-export interface MetricsParts {
+export interface MetricsComponents {
   readonly cluster: Pick<Cluster, 'sync' | 'bandwidth'>
   readonly measures: Measures
   readonly logger: ComponentLogger
@@ -45,7 +45,7 @@ function register (
 }
 
 /** The figures as text, made for each request out of numbers that are kept anyway. */
-function metricsText ({ cluster, measures }: Pick<MetricsParts, 'cluster' | 'measures'>): () => Promise<string> {
+function metricsText ({ cluster, measures }: Pick<MetricsComponents, 'cluster' | 'measures'>): () => Promise<string> {
   const readings = (): Readings => ({ measures, sync: cluster.sync(), bandwidth: cluster.bandwidth(), now: Date.now() })
   const registry = new Registry()
   const first = readings()
@@ -60,7 +60,7 @@ function metricsText ({ cluster, measures }: Pick<MetricsParts, 'cluster' | 'mea
 
 /** `GET /metrics` on the configured address. Not listening yet. */
 export function openMetricsEndpoint (
-  { cluster, measures, logger }: MetricsParts,
+  { cluster, measures, logger }: MetricsComponents,
   { prometheusEndpoint }: MetricsConfig
 ): Startable {
   const text = metricsText({ cluster, measures })

@@ -21,7 +21,7 @@ import type { TracingConfig } from '../../src/config/sections/observations.ts'
 import type { Span, SpanAttributes, SpanOptions, TracePlace, Tracer } from '../../src/observations/tracer.ts'
 import { version } from '../../src/version.ts'
 
-export interface TracingParts {
+export interface TracingComponents {
   readonly peername: string
   readonly clusterId: string
   readonly logger: ComponentLogger
@@ -56,16 +56,16 @@ export function tracesUrl (endpoint: string): string {
 }
 
 /** Not sending yet: it does once there are spans. */
-export function openTracing (config: TracingConfig, parts: TracingParts): Tracing {
-  const log = parts.logger.forComponent('observations')
+export function openTracing (config: TracingConfig, components: TracingComponents): Tracing {
+  const log = components.logger.forComponent('observations')
   const url = tracesUrl(config.otlpEndpoint)
   const ratio = new TraceIdRatioBasedSampler(config.samplingProb)
   const provider = new TracerProvider({
     resource: resourceFromAttributes({
-      'service.name': `${config.serviceName}-${parts.peername}`,
+      'service.name': `${config.serviceName}-${components.peername}`,
       'service.version': version,
-      'service.instance.id': parts.clusterId,
-      cluster_id: parts.clusterId
+      'service.instance.id': components.clusterId,
+      cluster_id: components.clusterId
     }),
     // Go's client sends a context that is not sampled with each request; that says nothing about what is wanted here.
     sampler: new ParentBasedSampler({ root: ratio, remoteParentNotSampled: ratio }),

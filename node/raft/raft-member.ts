@@ -13,7 +13,7 @@ import type { Folder } from '../folder/folder.ts'
 import type { Identity } from '../folder/identity.ts'
 import { RaftFolder } from './raft-folder.ts'
 
-export interface RaftMemberParts {
+export interface RaftMemberComponents {
   readonly config: Config
   readonly folder: Folder
   readonly identity: Identity
@@ -24,7 +24,7 @@ export interface RaftMemberParts {
 
 /** Refuses what cannot run before anything else is opened. */
 export async function prepareRaft (
-  { config: { cluster }, folder, identity, logger, joinThrough, knownAddresses }: RaftMemberParts,
+  { config: { cluster }, folder, identity, logger, joinThrough, knownAddresses }: RaftMemberComponents,
   raft: RaftConfig
 ): Promise<(components: PeerComponents, addressBook: AddressBook) => PeerComponents> {
   if (cluster.followerMode) throw new InvalidConfigError('cluster.follower_mode', noRaftFollowers)

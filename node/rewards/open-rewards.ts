@@ -13,7 +13,7 @@ import type { Folder } from '../folder/folder.ts'
 import type { Identity } from '../folder/identity.ts'
 import { payerFiles } from './payer-files.ts'
 
-export interface RewardsParts
+export interface RewardsServiceComponents
   extends Pick<RewardsComponents, 'store' | 'isReady'>, Pick<Assembled, 'network' | 'context'>
 {
   readonly folder: Folder
@@ -23,7 +23,7 @@ export interface RewardsParts
 }
 
 export function openRewards (
-  { network, context, store, isReady, folder, identity, logger, config }: RewardsParts,
+  { network, context, store, isReady, folder, identity, logger, config }: RewardsServiceComponents,
   section: RewardsConfig
 ): Rewards {
   return new Rewards({

@@ -6,10 +6,10 @@
  * So the listener stays and refuses connections. It is stopped when nothing else keeps the process alive. The price is
  * that a process can listen at one UDP port only once.
  */
-import type { Libp2pParts } from '../../src/transport/libp2p/libp2p.ts'
+import type { Libp2pComponents } from '../../src/transport/libp2p/libp2p.ts'
 import { needMembers } from '../../src/transport/private-members.ts'
 
-type TransportFactory = Libp2pParts['transports'][number]
+type TransportFactory = Libp2pComponents['transports'][number]
 
 interface StunServer {
   close: () => Promise<void>

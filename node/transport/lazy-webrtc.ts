@@ -17,12 +17,12 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Logger } from '../../src/component.ts'
 import { asError, errorText } from '../../src/component.ts'
 import { isWebRtc, isWebRtcDirect } from '../../src/transport/addresses.ts'
-import type { Libp2pParts } from '../../src/transport/libp2p/libp2p.ts'
+import type { Libp2pComponents } from '../../src/transport/libp2p/libp2p.ts'
 import type { DirectCertificate, webRtcTransports } from '../../src/transport/webrtc/webrtc.ts'
 import { lastingListener } from './lasting-listener.ts'
 import { addonFailure } from './webrtc-addon.ts'
 
-type Factory = Libp2pParts['transports'][number]
+type Factory = Libp2pComponents['transports'][number]
 type StreamHandler = (stream: Stream, connection: Connection) => void | Promise<void>
 interface Registrar {
   handle: (protocol: string, handler: StreamHandler, options?: object) => Promise<void>
@@ -32,7 +32,7 @@ interface Registrar {
 /** Protocol of @libp2p/webrtc. Two members use it to set up a WebRTC connection over a connection that they have. */
 const signalling = '/webrtc-signaling/0.0.1'
 
-interface LazyParts {
+interface LazyComponents {
   readonly name: string
   readonly load: () => Promise<Factory>
   /** Addresses that it dials and listens on. */
@@ -47,13 +47,13 @@ interface LazyParts {
 class LazyTransport implements Transport, Startable {
   readonly [transportSymbol] = true
   readonly #components: object
-  readonly #parts: LazyParts
+  readonly #parts: LazyComponents
   #loading: Promise<Transport & Partial<Startable>> | undefined
   #loaded: Transport | undefined
   /** The library's handler of the signalling protocol. */
   #onSignal: StreamHandler = () => {}
 
-  constructor (components: object, parts: LazyParts) {
+  constructor (components: object, parts: LazyComponents) {
     this.#components = components
     this.#parts = parts
   }

@@ -9,7 +9,7 @@ import { silentLogger } from '../../src/component.ts'
 import { isLoopback, isRelayed, isWebRtc } from '../../src/transport/addresses.ts'
 import type { FullServicesOptions } from '../../src/transport/libp2p/full-services.ts'
 import { fullServices } from '../../src/transport/libp2p/full-services.ts'
-import type { Libp2pParts } from '../../src/transport/libp2p/libp2p.ts'
+import type { Libp2pComponents } from '../../src/transport/libp2p/libp2p.ts'
 import type { DirectCertificate } from '../../src/transport/webrtc/webrtc.ts'
 import { lazyWebRtc } from './lazy-webrtc.ts'
 import { noiseCrypto } from './noise-crypto.ts'
@@ -31,11 +31,12 @@ export interface NodeTransportOptions extends FullServicesOptions {
 }
 
 /** The same transport, but it never dials. */
-const listenOnly = (factory: Libp2pParts['transports'][number]): Libp2pParts['transports'][number] => (components) => {
-  const transport = factory(components)
-  transport.dialFilter = () => []
-  return transport
-}
+const listenOnly =
+  (factory: Libp2pComponents['transports'][number]): Libp2pComponents['transports'][number] => (components) => {
+    const transport = factory(components)
+    transport.dialFilter = () => []
+    return transport
+  }
 
 /**
  * The parts of a Libp2pTransport that only Node has. A peer that listens only on loopback neither maps ports nor
@@ -44,7 +45,7 @@ const listenOnly = (factory: Libp2pParts['transports'][number]): Libp2pParts['tr
 export function nodeTransports (
   { listen, secret, tls, certificate, mdnsInterval = 10_000, portMapping = true, logger = silentLogger, ...full }:
     NodeTransportOptions
-): Pick<Libp2pParts, 'transports' | 'peerDiscovery' | 'services' | 'noiseCrypto'> {
+): Pick<Libp2pComponents, 'transports' | 'peerDiscovery' | 'services' | 'noiseCrypto'> {
   const beyond = listen.some((address) => !isLoopback(address) && !isRelayed(address) && !isWebRtc(address))
   const [webRtc, direct] = lazyWebRtc({ listen, certificate, log: logger.forComponent('cluster') })
   return {

@@ -12,7 +12,7 @@ const interval = 5_000
 /** Number of checks between forced refreshes of the file. Removals and expiry emit no change event. */
 const checksPerRefresh = 12
 
-export interface PeerstoreKeeperParts {
+export interface PeerstoreKeeperComponents {
   readonly path: string
   readonly known: () => Promise<readonly KnownPeer[]>
   /** Subscribes to changes of the known addresses. */
@@ -23,7 +23,7 @@ export interface PeerstoreKeeperParts {
 }
 
 /** Writes the file soon after each change, and at shutdown. */
-export function keepPeerstore ({ path, known, onChange, isReady, log }: PeerstoreKeeperParts): Startable {
+export function keepPeerstore ({ path, known, onChange, isReady, log }: PeerstoreKeeperComponents): Startable {
   const abort = new AbortController()
   let running = Promise.resolve()
   // Starts as the empty list, so that the file is not overwritten until a peer is known.

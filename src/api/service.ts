@@ -34,7 +34,7 @@ export interface ServiceOptions {
   readonly clock?: Clock | undefined
 }
 
-export interface ServiceParts<C> extends ServiceOptions {
+export interface ServiceComponents<C> extends ServiceOptions {
   readonly routes: ReadonlyArray<Route<C>>
   /** What a handler is given, from what is known of the request. */
   readonly context: (parts: RequestParts) => C
@@ -83,7 +83,7 @@ export function createService<C> (
     login,
     tokens,
     clock = systemClock
-  }: ServiceParts<C>
+  }: ServiceComponents<C>
 ): Api {
   const router = createRouter(routes)
   const cors = createCors(corsOptions)

@@ -23,13 +23,13 @@ import type { PeerTracing } from './traced-components.ts'
 import type { StorageState } from './types.ts'
 
 /** What the peer hands to its consensus: where changes go, and who is alive. */
-export interface ConsensusParts {
+export interface ConsensusComponents {
   readonly hooks: PinsetHooks
   readonly monitor: Monitor
 }
 
 /** What the peer hands to its adder. */
-export interface AdderParts {
+export interface PeerAdderComponents {
   readonly self: PeerId
   readonly rpc: RpcClient
   readonly connector: IpfsConnector
@@ -68,7 +68,7 @@ export interface PeerComponents {
     readonly persisted?: (() => Promise<boolean>) | undefined
   } | undefined
   /** Made by the peer, because its hooks end in the peer's tracker. */
-  readonly consensus: (parts: ConsensusParts) => Consensus
+  readonly consensus: (components: ConsensusComponents) => Consensus
   readonly informers: readonly InformerFactory[]
   /** @default balanced by `tag:group` and `freespace` */
   readonly allocator?: Allocator | undefined
@@ -76,7 +76,7 @@ export interface PeerComponents {
   readonly bootstrap?: Bootstrapping | undefined
   /** Where a light peer keeps what members tell it of others. @default it does not ask */
   readonly addressBook?: Pick<AddressBook, 'remember'> | undefined
-  readonly adder: (parts: AdderParts) => Adder
+  readonly adder: (components: PeerAdderComponents) => Adder
   /**
    * Started after the transport and stopped before it: block exchanges, for instance. Given as a function they get the
    * peer's parts.

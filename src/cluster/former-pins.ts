@@ -71,7 +71,7 @@ const hasAny = async (store: Store): Promise<boolean> => {
   return false
 }
 
-export interface FormerPinsParts {
+export interface FormerPinsComponents {
   readonly store: Store
   readonly connector: IpfsConnector
   readonly clock: Clock
@@ -79,26 +79,26 @@ export interface FormerPinsParts {
 }
 
 /** Undefined where there are none. */
-export async function openFormerPins (parts: FormerPinsParts): Promise<FormerPins | undefined> {
-  if (!await hasAny(parts.store)) return undefined
-  const choice = await parts.store.get(choiceKey)
+export async function openFormerPins (components: FormerPinsComponents): Promise<FormerPins | undefined> {
+  if (!await hasAny(components.store)) return undefined
+  const choice = await components.store.get(choiceKey)
   const text = choice === undefined ? undefined : new TextDecoder().decode(choice)
-  return new FormerPins(parts, text === 'keep' || text === 'drop' ? text : undefined)
+  return new FormerPins(components, text === 'keep' || text === 'drop' ? text : undefined)
 }
 
 export class FormerPins {
-  readonly #parts: FormerPinsParts
+  readonly #components: FormerPinsComponents
   readonly #choice: FormerChoice | undefined
   /** For the peer: unpins none of them. */
   readonly connector: IpfsConnector
 
-  constructor (parts: FormerPinsParts, choice: FormerChoice | undefined) {
-    this.#parts = parts
+  constructor (components: FormerPinsComponents, choice: FormerChoice | undefined) {
+    this.#components = components
     this.#choice = choice
     const unpin: IpfsConnector['unpin'] = async (cid, options) => {
-      if (!await parts.store.has(keyOf(cid), options)) await parts.connector.unpin(cid, options)
+      if (!await components.store.has(keyOf(cid), options)) await components.connector.unpin(cid, options)
     }
-    this.connector = replacing(parts.connector, { unpin })
+    this.connector = replacing(components.connector, { unpin })
   }
 
   /** Does in the background what the user has chosen. What fails stays pinned, and is tried again. */
@@ -109,7 +109,7 @@ export class FormerPins {
       start: async () => {
         running = this.#settle(peer, abort.signal).catch((error: unknown) => {
           if (!abort.signal.aborted) {
-            this.#parts.log.error('pins of the former cluster stay as they are:', errorText(error))
+            this.#components.log.error('pins of the former cluster stay as they are:', errorText(error))
           }
         })
         await Promise.resolve()
@@ -122,7 +122,7 @@ export class FormerPins {
   }
 
   async #settle (peer: Peer, signal: AbortSignal): Promise<void> {
-    const { log } = this.#parts
+    const { log } = this.#components
     if (this.#choice === undefined) {
       log.info(
         'content of the cluster that this peer was in before stays pinned here: `join --keep-pins` takes its pins into this cluster, `join --drop-pins` gives it up'
@@ -131,13 +131,13 @@ export class FormerPins {
     }
     await this.#untilSynced(peer, signal)
     for (let failures = 1; !await this.#round(peer, this.#choice, signal); failures++) {
-      await this.#parts.clock.sleep(backoffTime(failures, firstPause, longestPause), { signal })
+      await this.#components.clock.sleep(backoffTime(failures, firstPause, longestPause), { signal })
     }
   }
 
   /** True where none is left. */
   async #round (peer: Peer, choice: FormerChoice, signal: AbortSignal): Promise<boolean> {
-    const { store, log } = this.#parts
+    const { store, log } = this.#components
     let settled = 0
     let [failed, reason] = [0, '']
     const settle = async (pin: Pin): Promise<void> => {
@@ -164,7 +164,7 @@ export class FormerPins {
    * one announces nothing.
    */
   async #untilSynced (peer: Peer, signal: AbortSignal): Promise<void> {
-    const { clock } = this.#parts
+    const { clock } = this.#components
     let metAt: number | undefined
     for (;;) {
       const { queue, wanted, dirty } = peer.consensus.progress()
@@ -180,7 +180,7 @@ export class FormerPins {
     const { log } = peer.consensus
     if (await log.pinset.has(pin.cid, { signal })) return
     const { cid, type, name, mode, metadata, origins, expireAt, replicationFactorMin, replicationFactorMax } = pin
-    const now = this.#parts.clock.now()
+    const now = this.#components.clock.now()
     if (expireAt !== undefined && expireAt <= now) return
     // This peer has the content: the others can take it from here.
     if (type === 'pin') {
@@ -209,6 +209,6 @@ export class FormerPins {
   async #drop (peer: Peer, { cid, type }: Pin, signal: AbortSignal): Promise<void> {
     const current = await peer.consensus.log.pinset.get(cid, { signal })
     if (type === 'meta-pin' || (current !== undefined && isAllocatedTo(current, peer.peerId))) return
-    await this.#parts.connector.unpin(cid, { signal })
+    await this.#components.connector.unpin(cid, { signal })
   }
 }

@@ -21,7 +21,7 @@ import type { PeerInfo, RepoGc } from '../rpc/methods.ts'
 import type { RetainedCopy } from '../tracker/tracker.ts'
 import type { Bandwidth } from '../transport/transport.ts'
 import { version } from '../version.ts'
-import { assemblePeer, type PeerParts } from './assembly/assembly.ts'
+import { assemblePeer, type PeerServices } from './assembly/assembly.ts'
 import type { Cluster, ClusterEvents, RemoveOptions } from './cluster.ts'
 import type { PeerComponents, PeerContext, PeerOptions } from './components.ts'
 import { repoGc, repoGcParts } from './ipfs/repo-gc.ts'
@@ -51,7 +51,7 @@ export const createPeer = (components: PeerComponents, options: PeerOptions): Pe
   new ClusterPeer(components, options)
 
 class ClusterPeer implements Peer {
-  readonly #parts: PeerParts
+  readonly #parts: PeerServices
   readonly #context: PeerContext
   readonly #components: Pick<PeerComponents, 'bootstrap' | 'contentStore' | 'tracing'>
   #life: 'new' | 'started' | 'stopped' = 'new'

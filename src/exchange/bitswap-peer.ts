@@ -36,7 +36,7 @@ const vainPause = 32
 
 const asError = (reason: unknown): Error => reason instanceof Error ? reason : new Error(errorText(reason))
 
-export interface BitswapPeerParts {
+export interface BitswapPeerComponents {
   readonly transport: Pick<Transport, 'openStream'>
   readonly blocks: LocalBlocks
   readonly log: Logger
@@ -47,7 +47,7 @@ export interface BitswapPeerParts {
 /** Both our wants of a peer and its wants of us. */
 export class BitswapPeer {
   readonly peerId: PeerId
-  readonly #parts: BitswapPeerParts
+  readonly #components: BitswapPeerComponents
   /** Our wants and cancels that are not sent yet, the latest of each CID. */
   readonly #outgoing = new Map<string, WantEntry>()
   /** What the peer wants and has not got: kept, because the block may come. */
@@ -63,9 +63,9 @@ export class BitswapPeer {
   #sending: Promise<void> | undefined
   #gone = false
 
-  constructor (peerId: PeerId, parts: BitswapPeerParts) {
+  constructor (peerId: PeerId, components: BitswapPeerComponents) {
     this.peerId = peerId
-    this.#parts = parts
+    this.#components = components
   }
 
   /** Told to the peer with what else is said in this turn of the event loop. */
@@ -125,7 +125,7 @@ export class BitswapPeer {
     if (this.#gone) return
     this.#sending ??= this.#send()
       .catch((error: unknown) => {
-        this.#parts.log.debug('bitswap to %s: %s', this.peerId, errorText(error))
+        this.#components.log.debug('bitswap to %s: %s', this.peerId, errorText(error))
       })
       .finally(() => {
         this.#sending = undefined
@@ -161,7 +161,7 @@ export class BitswapPeer {
    * and asks one by one.
    */
   async #pace (): Promise<void> {
-    const { clock, signal } = this.#parts
+    const { clock, signal } = this.#components
     if (timeSince(clock, this.#burst.since) >= burstTime) this.#burst = { since: clock.now(), messages: 0 }
     if (this.#burst.messages++ < burstMessages) return
     if (this.#inVain >= vainTries && ++this.#inVain % vainPause !== 0) return
@@ -177,7 +177,7 @@ export class BitswapPeer {
       await this.#say(message, used)
     } catch (error) {
       if (
-        used === undefined || this.#parts.signal.aborted || error instanceof TimeoutError
+        used === undefined || this.#components.signal.aborted || error instanceof TimeoutError
       ) throw error
       this.#drop(error)
       await this.#say(message)
@@ -185,11 +185,11 @@ export class BitswapPeer {
   }
 
   async #say (message: BitswapMessage, used?: ByteStream): Promise<void> {
-    const { clock } = this.#parts
+    const { clock } = this.#components
     const stream = this.#stream = used
-      ?? await withTimeout(clock, sendTimeout, this.#parts, async (options) => await this.#open(options))
+      ?? await withTimeout(clock, sendTimeout, this.#components, async (options) => await this.#open(options))
     const bytes = frameMessage(encodeMessage(message, this.#protocol))
-    await withTimeout(clock, sendTimeout + Math.ceil(bytes.length / slowestLine), this.#parts, async (options) => {
+    await withTimeout(clock, sendTimeout + Math.ceil(bytes.length / slowestLine), this.#components, async (options) => {
       await stream.write(bytes, options)
     })
   }
@@ -198,7 +198,7 @@ export class BitswapPeer {
     const stream = this.#stream
     this.#stream = undefined
     if (stream === undefined) return
-    void withTimeout(this.#parts.clock, sendTimeout, {}, async (options) => {
+    void withTimeout(this.#components.clock, sendTimeout, {}, async (options) => {
       await stream.closeWrite(options)
     }).catch((error: unknown) => {
       stream.abort(asError(error))
@@ -221,7 +221,7 @@ export class BitswapPeer {
       if (size >= messageSize || haves.length + dontHaves.length >= maxWants) break
       this.#due.delete(key)
       const asked = this.#ledger.get(key)
-      const data = asked && await this.#parts.blocks.get(asked.cid, { signal: this.#parts.signal })
+      const data = asked && await this.#components.blocks.get(asked.cid, { signal: this.#components.signal })
       // Meanwhile it may want the block itself. Kubo does not ask again for what it has had any answer to.
       const entry = this.#ledger.get(key)
       if (entry === undefined) continue
@@ -245,7 +245,7 @@ export class BitswapPeer {
   async #open (options: AbortOptions): Promise<ByteStream> {
     for (const protocol of this.#protocol === undefined ? bitswapProtocols : [this.#protocol]) {
       try {
-        const stream = await this.#parts.transport.openStream(this.peerId, protocol, options)
+        const stream = await this.#components.transport.openStream(this.peerId, protocol, options)
         this.#protocol = protocol
         return stream
       } catch (error) {

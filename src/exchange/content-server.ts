@@ -48,7 +48,7 @@ export class Rooms {
   }
 }
 
-export interface ServeParts {
+export interface ServeComponents {
   readonly blocks: LocalBlocks
   readonly rooms: Rooms
   readonly clock: Clock
@@ -61,14 +61,16 @@ export interface ServeParts {
  * Serves one stream until the asker closes it. Blocks are read only as fast as they are sent, so an asker that does not
  * read costs little memory.
  */
-export async function serveContent (stream: ByteStream, parts: ServeParts): Promise<void> {
-  const { log, signal, penalize } = parts
+export async function serveContent (stream: ByteStream, components: ServeComponents): Promise<void> {
+  const { log, signal, penalize } = components
   const leave = onAbort(signal, () => {
     stream.abort(stopping)
   })
   try {
     if (signal.aborted) throw stopping
-    for await (const body of framesOf(stream.source, maxRequestLength)) await answer(stream, decodeRequest(body), parts)
+    for await (const body of framesOf(stream.source, maxRequestLength)) {
+      await answer(stream, decodeRequest(body), components)
+    }
     await stream.closeWrite()
   } catch (error) {
     const reason = asError(error)
@@ -84,17 +86,17 @@ export async function serveContent (stream: ByteStream, parts: ServeParts): Prom
 const tooSlow = new Error('content that is asked for is not read')
 const stopping = new Error('this peer is stopping')
 
-async function answer (stream: ByteStream, { want, cids }: ContentRequest, parts: ServeParts): Promise<void> {
+async function answer (stream: ByteStream, { want, cids }: ContentRequest, components: ServeComponents): Promise<void> {
   const reading: Array<Promise<Answer>> = []
   try {
     for (let index = 0; index < cids.length; index++) {
       for (const cid of cids.slice(index + reading.length, index + readAhead)) {
-        reading.push(read(stream, cid, want, parts))
+        reading.push(read(stream, cid, want, components))
       }
       const next = await reading.shift()
       if (next === undefined) continue
       try {
-        await send(stream, next.answer, parts)
+        await send(stream, next.answer, components)
       } finally {
         next.leave()
       }
@@ -109,7 +111,7 @@ async function answer (stream: ByteStream, { want, cids }: ContentRequest, parts
   }
 }
 
-async function send (stream: ByteStream, answer: ContentAnswer, { clock }: ServeParts): Promise<void> {
+async function send (stream: ByteStream, answer: ContentAnswer, { clock }: ServeComponents): Promise<void> {
   const bytes = encodeAnswer(answer)
   for (let start = 0; start < bytes.length; start += partSize) {
     await sendPart(stream, bytes.subarray(start, start + partSize), clock)
@@ -137,7 +139,12 @@ interface Answer {
 }
 
 /** Never rejects: an IPFS that fails has nothing. */
-async function read (stream: ByteStream, cid: CID, want: Want, { blocks, rooms, log }: ServeParts): Promise<Answer> {
+async function read (
+  stream: ByteStream,
+  cid: CID,
+  want: Want,
+  { blocks, rooms, log }: ServeComponents
+): Promise<Answer> {
   const signal = stream.closed
   const leave = await rooms.enter(stream.remotePeer, signal)
   const absent: Answer = { answer: { here: false }, leave: leave ?? (() => {}) }

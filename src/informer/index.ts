@@ -10,7 +10,7 @@ import type { TagsInformerOptions } from './tags.ts'
 import { tagsInformer } from './tags.ts'
 
 /** What the peer hands to informers. */
-export interface InformerParts {
+export interface InformerComponents {
   readonly connector: Pick<IpfsConnector, 'repoStat'>
   readonly pinQueueSize: () => number
   /**
@@ -22,7 +22,7 @@ export interface InformerParts {
 }
 
 /** Made by the peer once the parts exist. */
-export type InformerFactory = (parts: InformerParts) => Informer
+export type InformerFactory = (components: InformerComponents) => Informer
 
 export const informers = {
   disk: (options?: DiskInformerOptions): InformerFactory => (parts) => diskInformer(parts, options),

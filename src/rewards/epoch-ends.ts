@@ -16,7 +16,7 @@ export interface PayerFiles {
   readonly save: (epoch: number, make: () => Promise<readonly FileJson[]>) => Promise<void>
 }
 
-export interface EpochEndParts extends RewardsContext {
+export interface EpochEndComponents extends RewardsContext {
   readonly auditor: Auditor
   readonly reader: RewardsReader
   readonly files: PayerFiles
@@ -26,18 +26,18 @@ export interface EpochEndParts extends RewardsContext {
 const catchUpTime = 120_000
 
 export class EpochEnds {
-  readonly #parts: EpochEndParts
+  readonly #components: EpochEndComponents
   readonly #startedAt: number
   #done = new Set<number>()
 
-  constructor (parts: EpochEndParts) {
-    this.#parts = parts
-    this.#startedAt = parts.clock.now()
+  constructor (components: EpochEndComponents) {
+    this.#components = components
+    this.#startedAt = components.clock.now()
   }
 
   /** One epoch that fails does not hold up the others. */
   async look (newest: Policy): Promise<void> {
-    const { self, ledger, auditor, clock } = this.#parts
+    const { self, ledger, auditor, clock } = this.#components
     if (
       !ledger.writers.includes(self) || timeSince(clock, this.#startedAt) < Math.min(catchUpTime, newest.closeAfterMs)
     ) return
@@ -56,13 +56,13 @@ export class EpochEnds {
 
   /** True once nothing is left to do. */
   async #finish (epoch: number): Promise<boolean> {
-    const { self, community: { payer }, ledger, auditor, reader, files } = this.#parts
+    const { self, community: { payer }, ledger, auditor, reader, files } = this.#components
     const isAuditor = (await ledger.roster()).policyOf(epoch)?.body.auditors.includes(self) === true
     const isAgreed = (await ledger.outcomeOf(epoch))?.state === 'agreed'
-    if (isAuditor) await writeDay(this.#parts, auditor.journal, epoch)
+    if (isAuditor) await writeDay(this.#components, auditor.journal, epoch)
     if (self !== payer) {
-      if (isAuditor) await checkCloses(this.#parts, epoch)
-    } else if (!isAgreed) await closeEpoch(this.#parts, epoch)
+      if (isAuditor) await checkCloses(this.#components, epoch)
+    } else if (!isAgreed) await closeEpoch(this.#components, epoch)
     else {
       await files.save(
         epoch,

@@ -12,7 +12,7 @@ import type { TreeStore } from './slices/tree-store.ts'
 /** Ms between two audits that one owner asks for. */
 const auditPause = 10_000
 
-export interface HandlerParts extends RewardsContext {
+export interface HandlerComponents extends RewardsContext {
   readonly auditor: Auditor
   readonly desk: Desk
   readonly trees: TreeStore
@@ -20,7 +20,7 @@ export interface HandlerParts extends RewardsContext {
 }
 
 export function rewardsHandlers (
-  { self, ledger, tracker, clock, auditor, desk, trees, isReady }: HandlerParts
+  { self, ledger, tracker, clock, auditor, desk, trees, isReady }: HandlerComponents
 ): Handlers {
   const asked = new Backoff(clock, auditPause, auditPause)
   /** Any policy will do, so that the clock of an owner has no part in it. */

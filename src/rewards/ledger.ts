@@ -35,25 +35,25 @@ export async function refusalOf (community: Community, key: string, value?: Uint
   }
 }
 
-export interface LedgerParts extends Omit<ReplicaComponents, 'isTrusted'> {
+export interface LedgerComponents extends Omit<ReplicaComponents, 'isTrusted'> {
   readonly community: Community
   readonly key: PrivateKey
 }
 
 export class Ledger implements Startable {
   readonly blocks: LocalBlocks
-  readonly #parts: LedgerParts
+  readonly #components: LedgerComponents
   readonly #replica: Replica<object>
   readonly #outcomes = new LruMap<string, Promise<Outcome | undefined>>(40)
   #roster = new Roster([], [])
   #reading: Promise<Roster> | undefined
 
-  constructor (parts: LedgerParts) {
-    const { community } = parts
-    const told = limitedLog(parts.logger, parts.clock.now)
-    this.#parts = parts
+  constructor (components: LedgerComponents) {
+    const { community } = components
+    const told = limitedLog(components.logger, components.clock.now)
+    this.#components = components
     this.#replica = new Replica(
-      { ...parts, isTrusted: (peer) => this.writers.includes(peer.toString()) },
+      { ...components, isTrusted: (peer) => this.writers.includes(peer.toString()) },
       {
         topic: topicOf(`${community.clusterName}-ledger`),
         // Another payer has another ledger, since the rules name it.
@@ -87,7 +87,7 @@ export class Ledger implements Startable {
 
   /** The payer, and the auditors since the last epoch, which they still have to close. */
   get writers (): readonly string[] {
-    const { community: { payer }, clock } = this.#parts
+    const { community: { payer }, clock } = this.#components
     const epoch = this.policy === undefined ? 0 : epochAt(this.policy, clock.now())
     const auditors = [epoch - 1, epoch, Infinity].flatMap((each) => this.#roster.policyOf(each)?.body.auditors ?? [])
     return [...new Set([payer, ...auditors])]
@@ -103,7 +103,7 @@ export class Ledger implements Startable {
   }
 
   async sign<T extends RecordType> (type: T, body: Body<T>): Promise<LedgerRecord<T>> {
-    return await signRecord(this.#parts.key, this.#parts.community.clusterName, type, body)
+    return await signRecord(this.#components.key, this.#components.community.clusterName, type, body)
   }
 
   async put (record: LedgerRecord): Promise<void> {
@@ -160,7 +160,7 @@ export class Ledger implements Startable {
   /** Undefined until the payer has closed it. */
   async outcomeOf (epoch: number): Promise<Outcome | undefined> {
     const outcome = this.#outcomes.get(String(epoch))
-      ?? this.recordsOf(epoch).then((records) => judgeEpoch(this.#parts.community, epoch, records))
+      ?? this.recordsOf(epoch).then((records) => judgeEpoch(this.#components.community, epoch, records))
     this.#outcomes.set(String(epoch), outcome)
     outcome.catch(() => this.#outcomes.delete(String(epoch)))
     return await outcome

@@ -16,7 +16,7 @@ import { callTimeout, type RewardsContext, secureRandom } from './context.ts'
 import { EpochEnds, type PayerFiles } from './epoch-ends.ts'
 import { RewardsError } from './errors.ts'
 import { rewardsHandlers } from './handlers.ts'
-import { Ledger, type LedgerParts } from './ledger.ts'
+import { Ledger, type LedgerComponents } from './ledger.ts'
 import type { Body, Community, LedgerRecord } from './ledger/records.ts'
 import { newestByPeer } from './ledger/roster.ts'
 import { admit, nextNumber, publishTerms } from './payer.ts'
@@ -35,7 +35,7 @@ export interface RewardsComponents {
   /** The exchange that replicas share, and what it serves. */
   readonly exchange: BlockExchange
   readonly served: ServedBlocks
-  readonly onConnect?: LedgerParts['onConnect']
+  readonly onConnect?: LedgerComponents['onConnect']
   readonly openLink: OpenLink
   readonly files: PayerFiles
   readonly log: Logger

@@ -52,7 +52,7 @@ export interface Keeper {
 }
 
 /** What a keeper works with. */
-export interface KeeperParts {
+export interface KeeperComponents {
   readonly peerId: PeerId
   readonly pinset: Pick<PinsetReader, 'get' | 'pins'>
   readonly connector: Pick<
@@ -80,7 +80,7 @@ export interface KeeperParts {
 export const taskOf = (pin: Pin, self: PeerId): Task => isAllocatedTo(pin, self) ? 'pin' : 'remote'
 
 /** For a usual peer. */
-export const keepAllocated = ({ peerId }: Pick<KeeperParts, 'peerId'>): Keeper => ({
+export const keepAllocated = ({ peerId }: Pick<KeeperComponents, 'peerId'>): Keeper => ({
   isCountedOn: true,
   has: () => true,
   offer: (pin) => taskOf(pin, peerId),

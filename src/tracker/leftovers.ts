@@ -10,7 +10,7 @@ import { cidKey } from '../pin/keys.ts'
 import { IpfsPins, listIpfs } from './ipfs-pins.ts'
 import type { Operation } from './operation.ts'
 
-export interface LeftoversParts {
+export interface LeftoversComponents {
   readonly connector: Pick<IpfsConnector, 'pins' | 'pinnedKeys'>
   readonly clock: Clock
   readonly log: Logger
@@ -23,7 +23,7 @@ const share = 0.1
 const pause = 60_000
 
 export class Leftovers {
-  readonly #parts: LeftoversParts
+  readonly #components: LeftoversComponents
   /** What the IPFS held, and what came since. We pin no CID while an operation to remove it waits. */
   #held: IpfsPins | undefined
   #came = 0
@@ -31,8 +31,8 @@ export class Leftovers {
   #listedAt = -Infinity
   #pause = 0
 
-  constructor (parts: LeftoversParts) {
-    this.#parts = parts
+  constructor (components: LeftoversComponents) {
+    this.#components = components
   }
 
   /** One more operation waits. Its pin may have been made after the listing. */
@@ -52,7 +52,7 @@ export class Leftovers {
   }
 
   async #list (options: AbortOptions): Promise<void> {
-    const { connector, clock, log } = this.#parts
+    const { connector, clock, log } = this.#components
     if (timeSince(clock, this.#listedAt) < this.#pause) return
     const begun = clock.now()
     const held = new IpfsPins()

@@ -22,7 +22,7 @@ import { listOperations } from './operation-listing.ts'
 import { statusOf } from './operation.ts'
 import type { Operations } from './operations.ts'
 
-export interface ListingParts {
+export interface ListingComponents {
   readonly peerId: PeerId
   readonly pinset: Pick<PinsetReader, 'get' | 'listed'>
   readonly connector: Pick<IpfsConnector, 'pins' | 'pinnedKeys'>
@@ -38,14 +38,14 @@ const lostBits = trackerStatusBits.pin_error | trackerStatusBits.unexpectedly_un
 type Recent = Map<string, 'pinned' | 'unpinned'>
 
 export class StatusListing {
-  readonly #parts: ListingParts
+  readonly #components: ListingComponents
   readonly #self: string
   /** Of each listing that runs. A reader that pauses must not change what later listings say. */
   readonly #running = new Set<Recent>()
 
-  constructor (parts: ListingParts) {
-    this.#parts = parts
-    this.#self = parts.peerId.toString()
+  constructor (components: ListingComponents) {
+    this.#components = components
+    this.#self = components.peerId.toString()
   }
 
   /** A pin, or an unpin, has ended. */
@@ -59,14 +59,14 @@ export class StatusListing {
    */
   async *pins (filter: StatusFilter, options: PinRange & AbortOptions): AsyncGenerator<Iterable<Listed>> {
     if (isOfOperations(filter)) {
-      yield* listOperations(this.#parts, filter, options)
+      yield* listOperations(this.#components, filter, options)
       return
     }
     const recent: Recent = new Map()
     this.#running.add(recent)
     try {
       const held = await this.#held(filter, options)
-      for await (const chunk of this.#parts.pinset.listed(options)) {
+      for await (const chunk of this.#components.pinset.listed(options)) {
         options.signal?.throwIfAborted()
         yield this.#matching(chunk, held, recent, filter)
       }
@@ -90,7 +90,7 @@ export class StatusListing {
   ): Generator<Listed> {
     for (const pin of chunk) {
       const key = textKey(pin.cid)
-      const state = this.#parts.operations.byText(pin.cid) ?? this.#derived(pin, key, held, recent)
+      const state = this.#components.operations.byText(pin.cid) ?? this.#derived(pin, key, held, recent)
       if (state === undefined) continue
       if (matchesFilter(isOperation(state) ? statusOf(state) : state.status, filter)) yield { pin, key, state }
     }
@@ -99,7 +99,7 @@ export class StatusListing {
   /** Undefined when the IPFS was not listed, because no status that needs it is asked for. */
   #derived (pin: PinJson, key: string, held: IpfsPins | undefined, recent: Recent): Derived | undefined {
     if (pin.type === 'meta-pin') return sharded
-    const { keeper } = this.#parts
+    const { keeper } = this.#components
     const everywhere = isEverywhere({
       replicationFactorMin: pin.replication_factor_min,
       replicationFactorMax: pin.replication_factor_max
@@ -114,13 +114,13 @@ export class StatusListing {
 
   /** What the IPFS holds, where the filter needs it. */
   async #held (filter: StatusFilter, options: AbortOptions): Promise<IpfsPins | undefined> {
-    if (filter === 0 || (filter & ipfsBits) !== 0) return await listIpfs(this.#parts.connector, options)
-    if (this.#parts.keeper.isCountedOn || (filter & trackerStatusBits.remote) === 0) return undefined
+    if (filter === 0 || (filter & ipfsBits) !== 0) return await listIpfs(this.#components.connector, options)
+    if (this.#components.keeper.isCountedOn || (filter & trackerStatusBits.remote) === 0) return undefined
     try {
-      return await listIpfs(this.#parts.connector, options)
+      return await listIpfs(this.#components.connector, options)
     } catch (error) {
       options.signal?.throwIfAborted()
-      this.#parts.log.debug('what the IPFS holds is not known: %s', errorText(error))
+      this.#components.log.debug('what the IPFS holds is not known: %s', errorText(error))
       return new IpfsPins()
     }
   }

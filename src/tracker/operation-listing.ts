@@ -13,7 +13,7 @@ import type { OperationState } from './operation.ts'
 import { statusOf } from './operation.ts'
 import type { Operations } from './operations.ts'
 
-export interface OperationListingParts {
+export interface OperationListingComponents {
   readonly pinset: Pick<PinsetReader, 'get' | 'listed'>
   readonly operations: Operations
 }
@@ -25,7 +25,7 @@ const pinStatuses = ['pin_queued', 'pinning', 'pin_error'] as const
 
 /** The operations that match, in chunks. Pins that wait to be pinned but have left the pinset are not among many. */
 export async function* listOperations (
-  { pinset, operations }: OperationListingParts,
+  { pinset, operations }: OperationListingComponents,
   filter: StatusFilter,
   options: PinRange & AbortOptions
 ): AsyncGenerator<readonly Listed[]> {

@@ -10,7 +10,7 @@ import type { Pin } from '../pin/pin.ts'
 import type { Operation } from './operation.ts'
 import type { Operations } from './operations.ts'
 
-export interface JointPinsParts {
+export interface JointPinsComponents {
   readonly operations: Operations
   readonly pinLocal: (cids: readonly CID[], options: AbortOptions) => Promise<void>
   /** What the operation is to pin; undefined when nothing any more. */
@@ -31,23 +31,23 @@ export const gather = async (): Promise<void> => {
 }
 
 export class JointPins {
-  readonly #parts: JointPinsParts
+  readonly #components: JointPinsComponents
   readonly #size = new JointSize()
 
-  constructor (parts: JointPinsParts) {
-    this.#parts = parts
+  constructor (components: JointPinsComponents) {
+    this.#components = components
   }
 
   /** Takes others that may go with this pin, where enough wait. */
   company (operation: Operation): readonly Operation[] {
-    const { operations } = this.#parts
+    const { operations } = this.#components
     const size = fits(operation) ? this.#size.next(operations.waiting('pin')) : 1
     return size < 2 ? [] : operations.takeMore('pin', size - 1)
   }
 
   /** Never rejects: what is not pinned so waits again, to go alone. */
   async run (taken: readonly Operation[]): Promise<void> {
-    const { operations, pinLocal, pinned, log } = this.#parts
+    const { operations, pinLocal, pinned, log } = this.#components
     const group = taken.filter(fits)
     for (const operation of taken) if (!group.includes(operation)) operations.putBack(operation, operation.alone)
     const ended = Promise.withResolvers<void>()
@@ -75,7 +75,7 @@ export class JointPins {
 
   /** Those that can go together; one that is cancelled ends the call, and the others wait again. */
   async #begin (group: readonly Operation[], abort: AbortController): Promise<readonly Operation[]> {
-    const { operations, wanted, keeps, clock } = this.#parts
+    const { operations, wanted, keeps, clock } = this.#components
     const known = await Promise.all(group.map(async (operation) => ({ operation, pin: await wanted(operation) })))
     return known.flatMap(({ operation, pin }) => {
       if (operation.cancelled) return []

@@ -21,7 +21,7 @@ export interface Settled {
 }
 export type StatusListener = (info: PinInfo, progress?: PinProgress) => void
 
-export interface ReportsParts {
+export interface ReportsComponents {
   readonly peerId: PeerId
   /** What this peer tells of itself: its name, its IPFS and where that is. */
   readonly identity: () => PingValue
@@ -30,11 +30,11 @@ export interface ReportsParts {
 }
 
 export class Reports {
-  readonly #parts: ReportsParts
+  readonly #components: ReportsComponents
   readonly #listeners = new Set<StatusListener>()
 
-  constructor (parts: ReportsParts) {
-    this.#parts = parts
+  constructor (components: ReportsComponents) {
+    this.#components = components
   }
 
   get isHeard (): boolean {
@@ -61,13 +61,13 @@ export class Reports {
     const short = isOperation(state)
       ? this.#shortOf(state)
       : this.#short({ ...state, timestamp: timeOfPinJson(pin) ?? 0, attempts: 0, priority: false })
-    return { ...short, ...summaryOfPinJson(pin, this.#parts.clock.now()), peer: this.#parts.peerId }
+    return { ...short, ...summaryOfPinJson(pin, this.#components.clock.now()), peer: this.#components.peerId }
   }
 
   /** The same as texts, for listings of millions. */
   textsOf (chunk: Iterable<Listed>): readonly StatusText[] {
-    const now = this.#parts.clock.now()
-    const shorts = new ShortTexts(this.#parts.identity())
+    const now = this.#components.clock.now()
+    const shorts = new ShortTexts(this.#components.identity())
     const texts: StatusText[] = []
     for (const { pin, key, state } of chunk) {
       const short = isOperation(state)
@@ -80,12 +80,14 @@ export class Reports {
 
   /** A pin is this now; made up only where somebody listens. */
   announce (pin: Pin, status: TrackerStatus, progress?: PinProgress): void {
-    if (this.isHeard) this.#tell(this.settled(pin, { status, timestamp: this.#parts.clock.now() }), progress)
+    if (this.isHeard) this.#tell(this.settled(pin, { status, timestamp: this.#components.clock.now() }), progress)
   }
 
   /** Reports that a pin failed outside an operation. */
   announceError (pin: Pin, error: string): void {
-    if (this.isHeard) this.#tell(this.settled(pin, { status: 'pin_error', error, timestamp: this.#parts.clock.now() }))
+    if (this.isHeard) {
+      this.#tell(this.settled(pin, { status: 'pin_error', error, timestamp: this.#components.clock.now() }))
+    }
   }
 
   /** An operation has got here; made up only where somebody listens. */
@@ -100,7 +102,7 @@ export class Reports {
   #short (
     { status, error = '', timestamp, attempts, priority }: Settled & Pick<OperationState, 'attempts' | 'priority'>
   ): PinInfoShort {
-    return { ...this.#parts.identity(), status, timestamp, error, attemptCount: attempts, priorityPin: priority }
+    return { ...this.#components.identity(), status, timestamp, error, attemptCount: attempts, priorityPin: priority }
   }
 
   #about ({ cid, name, allocations, origins, metadata, timestamp }: Pin, short: PinInfoShort): PinInfo {
@@ -111,8 +113,8 @@ export class Reports {
       allocations,
       origins,
       metadata,
-      created: timestamp ?? this.#parts.clock.now(),
-      peer: this.#parts.peerId
+      created: timestamp ?? this.#components.clock.now(),
+      peer: this.#components.peerId
     }
   }
 
@@ -121,7 +123,7 @@ export class Reports {
       try {
         listener(info, progress)
       } catch (error) {
-        this.#parts.log.error('status listener failed', errorText(error))
+        this.#components.log.error('status listener failed', errorText(error))
       }
     }
   }

@@ -10,14 +10,14 @@ import { tidy } from '../ipfs/embedded/evict.ts'
 import { isStorageFull } from '../ipfs/errors.ts'
 import type { IpfsConnector } from '../ipfs/ipfs.ts'
 
-export interface RoomMakerParts {
+export interface RoomMakerComponents {
   readonly connector: Pick<IpfsConnector, 'repoGc'>
   readonly clock: Clock
   readonly log: Logger
 }
 
 export class RoomMaker {
-  readonly #parts: RoomMakerParts
+  readonly #components: RoomMakerComponents
   readonly #pause: number
   readonly #waiting: Wakeable
   /** Pins that found no room, by the text of the CID. */
@@ -34,10 +34,10 @@ export class RoomMaker {
    * `pause` in ms. It doubles while nothing fits, up to 128 times the first. It begins short because a disk may be
    * tidied, and because browsers refuse for half a minute after there is room again.
    */
-  constructor (parts: RoomMakerParts, pause = 60_000) {
-    this.#parts = parts
+  constructor (components: RoomMakerComponents, pause = 60_000) {
+    this.#components = components
     this.#pause = pause
-    this.#waiting = new Wakeable(parts.clock)
+    this.#waiting = new Wakeable(components.clock)
   }
 
   /** Resolves when there may be room; never rejects. */
@@ -88,7 +88,7 @@ export class RoomMaker {
     if (removed > 0 && !this.#triedAgain) this.#triedAgain = true
     else if (!this.#isFreed) {
       const pause = backoffTime(++this.#failures, this.#pause, 128 * this.#pause)
-      this.#parts.log.info('no room for more of what is to be pinned: next look in %d s', pause / 1000)
+      this.#components.log.info('no room for more of what is to be pinned: next look in %d s', pause / 1000)
       await this.#waiting.sleep(pause, signal)
     }
     if (this.#isFreed) await this.#tidy(signal)
@@ -97,9 +97,9 @@ export class RoomMaker {
   /** How many blocks were removed; never rejects. */
   async #tidy (signal: AbortSignal): Promise<number> {
     try {
-      return await tidy(this.#parts.connector, { signal })
+      return await tidy(this.#components.connector, { signal })
     } catch (error) {
-      if (!signal.aborted) this.#parts.log.warn('could not make room: %s', errorText(error))
+      if (!signal.aborted) this.#components.log.warn('could not make room: %s', errorText(error))
       return 0
     }
   }

@@ -16,7 +16,7 @@ import { matchesFilter, trackerStatusBits } from '../pin/status.ts'
 import type { PinsetReader } from '../pinset/pinset.ts'
 import type { Store } from '../store/store.ts'
 import type { Transport } from '../transport/transport.ts'
-import type { Keeper, KeeperParts } from './keeper.ts'
+import type { Keeper, KeeperComponents } from './keeper.ts'
 import { keepAllocated } from './keeper.ts'
 import type { LightOptions } from './light/light-keeper.ts'
 import { LightKeeper } from './light/light-keeper.ts'
@@ -77,7 +77,7 @@ export interface StatelessTrackerOptions {
    * code stays out of the bundle for tabs. A light peer has no such budget.
    * @default no limit
    */
-  readonly share?: ((parts: KeeperParts) => Keeper) | undefined
+  readonly share?: ((components: KeeperComponents) => Keeper) | undefined
   /**
    * Makes this a light peer. Of the pins for all peers it keeps those that it can, and reports the others as `remote`.
    * @default not light
@@ -357,7 +357,7 @@ class StatelessTracker implements PinTracker {
       && this.#keeper.makeWay?.(cid) === undefined
   }
 
-  #keeperParts (): KeeperParts {
+  #keeperParts (): KeeperComponents {
     const { peerId, connector, pinset, store } = this.#components
     return {
       peerId,

@@ -20,7 +20,7 @@ import type { Reports } from './reports.ts'
 import { RetainedError, type Retention } from './retention.ts'
 import type { RoomMaker } from './space-reclaimer.ts'
 
-export interface WorkersParts {
+export interface WorkersComponents {
   readonly peerId: PeerId
   readonly pinset: Pick<PinsetReader, 'get'>
   readonly connector: Pick<IpfsConnector, 'pin' | 'pinLocal' | 'unpin' | 'pinStatus' | 'pins' | 'pinnedKeys'>
@@ -49,16 +49,16 @@ export interface WorkersOptions {
 const progressInterval = 250
 
 export class Workers {
-  readonly #parts: WorkersParts
+  readonly #components: WorkersComponents
   readonly #options: WorkersOptions
   readonly #leftovers: Leftovers
   /** Where the IPFS pins several in one call. */
   readonly #joint: JointPins | undefined
 
-  constructor (parts: WorkersParts, options: WorkersOptions) {
-    this.#parts = parts
+  constructor (components: WorkersComponents, options: WorkersOptions) {
+    this.#components = components
     this.#options = options
-    const { connector, operations, clock, log } = parts
+    const { connector, operations, clock, log } = components
     this.#leftovers = new Leftovers({ connector, clock, log })
     const pinLocal = connector.pinLocal?.bind(connector)
     if (pinLocal !== undefined) {
@@ -68,7 +68,7 @@ export class Workers {
         clock,
         log,
         wanted: async (operation) => await this.#wanted(operation),
-        keeps: (pin) => this.#parts.keeper.has(pin.cid.toString()),
+        keeps: (pin) => this.#components.keeper.has(pin.cid.toString()),
         pinned: (operation) => {
           this.#ended(operation, 'pinned')
         }
@@ -87,28 +87,28 @@ export class Workers {
 
   /** The new operation; undefined when one of this type is under way already. */
   enqueue (type: OperationType, pin: Pin): OperationState | undefined {
-    const now = this.#parts.clock.now()
+    const now = this.#components.clock.now()
     const { priorityPinMaxAge, priorityPinMaxRetries } = this.#options
     if (type === 'remote') this.#leftovers.came(pin.cid)
-    else this.#parts.retention.forget(pin.cid)
-    return this.#parts.operations.enqueue(type, pin, {
+    else this.#components.retention.forget(pin.cid)
+    return this.#components.operations.enqueue(type, pin, {
       now,
       priority: (attempts) =>
         type === 'pin' && now < (pin.timestamp ?? 0) + priorityPinMaxAge && attempts <= priorityPinMaxRetries,
-      after: this.#parts.keeper.makeWay?.(pin.cid)
+      after: this.#components.keeper.makeWay?.(pin.cid)
     })
   }
 
   /** Retries the failed unpins of content that is allocated to other peers, retained copies included. */
   retryRemote (): void {
-    for (const [cid, { type, phase }] of this.#parts.operations.entries()) {
+    for (const [cid, { type, phase }] of this.#components.operations.entries()) {
       if (type === 'remote' && phase === 'failed') this.enqueue('remote', pinWith(cid))
     }
   }
 
   /** Unpins a retained copy without checking its replicas. */
   async release (cid: CID, options?: AbortOptions): Promise<void> {
-    const { connector, operations, pinset, retention, room } = this.#parts
+    const { connector, operations, pinset, retention, room } = this.#components
     await connector.unpin(cid, options)
     retention.forget(cid)
     room.freed(cid.toString())
@@ -120,18 +120,18 @@ export class Workers {
 
   /** Whether the pin's allocations name this peer. Such a pin is never `remote`, even outside the storage budget. */
   owes (pin: Pin): boolean {
-    return !isEverywhere(pin) && isAllocatedTo(pin, this.#parts.peerId)
+    return !isEverywhere(pin) && isAllocatedTo(pin, this.#components.peerId)
   }
 
   /** Allocated here, and kept. */
   keeps (pin: Pin): boolean {
-    return isAllocatedTo(pin, this.#parts.peerId) && this.#parts.keeper.has(pin.cid.toString())
+    return isAllocatedTo(pin, this.#components.peerId) && this.#components.keeper.has(pin.cid.toString())
   }
 
   async #work (type: OperationType, signal: AbortSignal): Promise<void> {
     const joint = type === 'pin' ? this.#joint : undefined
     for (;;) {
-      const operation = await this.#parts.operations.take(type, signal, joint && gather)
+      const operation = await this.#components.operations.take(type, signal, joint && gather)
       if (operation === undefined) return
       const others = joint?.company(operation) ?? []
       if (others.length > 0) {
@@ -151,7 +151,9 @@ export class Workers {
       const pin = await this.#wanted(operation)
       if (
         operation.type === 'remote'
-        && await this.#leftovers.hasNothing(operation, this.#parts.operations.waiting('remote'), { signal: stopped })
+        && await this.#leftovers.hasNothing(operation, this.#components.operations.waiting('remote'), {
+          signal: stopped
+        })
       ) {
         this.#ended(operation, undefined)
         return
@@ -159,9 +161,9 @@ export class Workers {
       if (operation.cancelled) return
       const signal = pin === undefined
         ? undefined
-        : this.#parts.operations.begin(operation, pin, this.#parts.clock.now())
+        : this.#components.operations.begin(operation, pin, this.#components.clock.now())
       if (signal === undefined) {
-        this.#parts.operations.finish(operation)
+        this.#components.operations.finish(operation)
         return
       }
       const done = operation.type === 'pin'
@@ -172,28 +174,28 @@ export class Workers {
     } catch (error) {
       if (operation.cancelled) return
       if (!(error instanceof RetainedError)) {
-        this.#parts.log.error(`${operation.type} of ${operation.key} failed:`, errorText(error))
+        this.#components.log.error(`${operation.type} of ${operation.key} failed:`, errorText(error))
       }
-      this.#parts.operations.fail(operation, errorText(error), this.#parts.clock.now())
+      this.#components.operations.fail(operation, errorText(error), this.#components.clock.now())
       if (isStorageFull(error)) this.#noRoom(operation, stopped)
     }
   }
 
   #ended (operation: Operation, done: 'pinned' | 'unpinned' | undefined): void {
-    this.#parts.retention.forget(operation.cid)
-    if (done !== undefined) this.#parts.onEnded(operation, done)
-    if (this.#parts.operations.finish(operation) && done !== undefined) this.#emitDone(operation, done)
+    this.#components.retention.forget(operation.cid)
+    if (done !== undefined) this.#components.onEnded(operation, done)
+    if (this.#components.operations.finish(operation) && done !== undefined) this.#emitDone(operation, done)
     if (done === undefined) return
-    this.#parts.keeper.ended?.(operation.cid, done)
-    if (done === 'unpinned') this.#parts.room.freed(operation.key)
-    else this.#parts.room.fitted()
+    this.#components.keeper.ended?.(operation.cid, done)
+    if (done === 'unpinned') this.#components.room.freed(operation.key)
+    else this.#components.room.fitted()
   }
 
   /** What is to be pinned, as the pinset has it now; undefined when it is not to be pinned here any more. */
   async #wanted (operation: Operation): Promise<Pin | undefined> {
     if (operation.pin !== undefined) return operation.pin
     if (operation.type !== 'pin') return operation.pin = pinWith(operation.cid)
-    const pin = await this.#parts.pinset.get(operation.cid)
+    const pin = await this.#components.pinset.get(operation.cid)
     // New options may have come meanwhile.
     if (operation.pin === undefined && pin !== undefined && (this.keeps(pin) || this.owes(pin))) operation.pin = pin
     return operation.pin
@@ -203,10 +205,10 @@ export class Workers {
     for (;;) {
       const { pin } = operation
       if (pin === undefined) throw new TypeError('a pin that is not known cannot be pinned')
-      const { keeper } = this.#parts
+      const { keeper } = this.#components
       if (keeper.refusal !== undefined && !keeper.has(operation.key)) throw new Error(keeper.refusal(pin.cid))
-      await this.#parts.room.fit(operation.key, async () => {
-        await this.#parts.connector.pin(pin, {
+      await this.#components.room.fit(operation.key, async () => {
+        await this.#components.connector.pin(pin, {
           signal,
           onProgress: (blocks, bytes) => {
             if (keeper.takes?.(pin.cid, bytes ?? 0) !== false) this.#progress(operation, blocks, bytes)
@@ -224,7 +226,7 @@ export class Workers {
    */
   async #unpin (operation: Operation, signal: AbortSignal, stopped: AbortSignal): Promise<'unpinned' | undefined> {
     const { cid, type } = operation
-    const { pinset, connector } = this.#parts
+    const { pinset, connector } = this.#components
     const current = await pinset.get(cid, { signal: stopped })
     if (current !== undefined && current.type !== 'meta-pin') {
       if (this.keeps(current)) return undefined
@@ -233,7 +235,7 @@ export class Workers {
         this.enqueue('pin', current)
         return undefined
       }
-      if (type === 'remote' && !isEverywhere(current)) await this.#parts.retention.check(current, { signal })
+      if (type === 'remote' && !isEverywhere(current)) await this.#components.retention.check(current, { signal })
       if (operation.cancelled) return undefined
     }
     await connector.unpin(cid, { signal: stopped })
@@ -242,18 +244,18 @@ export class Workers {
 
   /** Removes leftovers from the embedded store. A peer that others count on then tries again. */
   #noRoom (operation: Operation, signal: AbortSignal): void {
-    this.#parts.room.full(signal)
-    if (!this.#parts.keeper.isCountedOn) return
-    void this.#parts.room.ready().then(async () => {
-      if (!signal.aborted) await this.#parts.onRoom(operation.cid, { signal })
+    this.#components.room.full(signal)
+    if (!this.#components.keeper.isCountedOn) return
+    void this.#components.room.ready().then(async () => {
+      if (!signal.aborted) await this.#components.onRoom(operation.cid, { signal })
     }).catch((error: unknown) => {
-      if (!signal.aborted) this.#parts.log.warn('%s is not tried again: %s', operation.cid, errorText(error))
+      if (!signal.aborted) this.#components.log.warn('%s is not tried again: %s', operation.cid, errorText(error))
     })
   }
 
   #progress (operation: Operation, blocks: number, bytes: number | undefined): void {
     const { cid, cancelled, pin, progressShownAt } = operation
-    const { clock, operations, reports } = this.#parts
+    const { clock, operations, reports } = this.#components
     if (
       cancelled || pin === undefined || !reports.isHeard || timeSince(clock, progressShownAt) < progressInterval
       || operations.get(cid) !== operation
@@ -263,6 +265,6 @@ export class Workers {
   }
 
   #emitDone ({ type, cid, pin = pinWith(cid) }: Operation, done: 'pinned' | 'unpinned'): void {
-    this.#parts.reports.announce(pin, type === 'remote' ? 'remote' : done)
+    this.#components.reports.announce(pin, type === 'remote' ? 'remote' : done)
   }
 }

@@ -55,7 +55,7 @@ export interface PubSubOptions {
 }
 
 /** What the platform brings. */
-export interface Libp2pParts {
+export interface Libp2pComponents {
   readonly privateKey: PrivateKey
   /** TCP, WebSocket…; the relay client is added here. */
   readonly transports: Array<Factory<Transport>>

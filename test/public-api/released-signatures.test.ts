@@ -7,7 +7,7 @@ import { file } from '../adder/fake-cluster.ts'
 import { runningCluster } from '../cluster/test-cluster.ts'
 import { collect } from '../contract/values.ts'
 
-type AdderParts = Parameters<PeerComponents['adder']>[0]
+type PeerAdderComponents = Parameters<PeerComponents['adder']>[0]
 
 /** Aborts a sharded add after some shards were pinned. Returns the number of pins before and after. */
 async function abortShardedAdd (adder: PeerComponents['adder']): Promise<{ before: number, after: number }> {
@@ -56,7 +56,7 @@ describe('unpinPart removes the shards of an aborted add', () => {
 })
 
 it('Cluster.RepoGCLocal works with call (0.1.0) and with stream (0.2.0), locally and remotely', async () => {
-  const clients: Array<AdderParts['rpc']> = []
+  const clients: Array<PeerAdderComponents['rpc']> = []
   const adder: PeerComponents['adder'] = (parts) => {
     clients.push(parts.rpc)
     return createAdder(parts)

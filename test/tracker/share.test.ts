@@ -39,7 +39,7 @@ async function blockOf (number: number, size: number): Promise<Block> {
   return { cid: CID.create(1, raw.code, await sha256.digest(bytes)), bytes }
 }
 
-interface Parts {
+interface Components {
   readonly store: MemoryStore
   readonly pinset: TestPinset
   readonly connector: MemoryConnector
@@ -47,7 +47,7 @@ interface Parts {
 }
 
 /** Blocks in the network, of 100 bytes each where nothing else is said, pinned everywhere. */
-async function network (count: number, sizeOf = (_number: number): number => 100): Promise<Parts> {
+async function network (count: number, sizeOf = (_number: number): number => 100): Promise<Components> {
   const blocks = await Promise.all(
     Array.from({ length: count }, async (_, number) => await blockOf(number, sizeOf(number)))
   )
@@ -61,7 +61,7 @@ async function network (count: number, sizeOf = (_number: number): number => 100
 }
 
 async function open (
-  { store, pinset, connector }: Parts,
+  { store, pinset, connector }: Components,
   maxStorage: number,
   { peerId = self, clock = systemClock }: { readonly peerId?: PeerId, readonly clock?: Clock } = {}
 ) {
@@ -98,7 +98,7 @@ const first = (blocks: readonly Block[], count: number, peer = self): readonly C
 /** So many pins, in the order in which this peer wants them; the first is yet to come. */
 async function withNewcomer (
   count: number
-): Promise<{ readonly parts: Parts, readonly newest: CID, readonly others: readonly CID[] }> {
+): Promise<{ readonly parts: Components, readonly newest: CID, readonly others: readonly CID[] }> {
   const parts = await network(count)
   const [newest, ...others] = first(parts.blocks, count)
   if (newest === undefined) throw new Error('there are pins')

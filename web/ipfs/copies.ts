@@ -9,7 +9,7 @@ import { UnreadablePinError } from '../../src/ipfs/errors.ts'
 import { MadeRoom } from '../store/reserve.ts'
 import type { TabConnector } from './tab-connector.ts'
 
-export interface CopiesParts {
+export interface CopiesComponents {
   readonly connector: TabConnector
   /** Whether another member has all of it. */
   readonly isElsewhere: (cid: CID) => Promise<boolean>
@@ -20,16 +20,16 @@ const atOnce = 8
 
 export class Copies {
   readonly #room = new MadeRoom()
-  #parts: CopiesParts | undefined
+  #components: CopiesComponents | undefined
   #making: Promise<boolean> | undefined
 
-  begin (parts: CopiesParts): void {
-    this.#parts = parts
+  begin (components: CopiesComponents): void {
+    this.#components = components
   }
 
   /** For a block that found no room, for the first time or again: only what is added here is worth it. */
   async makeWayForBlock (isFirst: boolean): Promise<boolean> {
-    if (this.#parts?.connector.isAdding !== true) return false
+    if (this.#components?.connector.isAdding !== true) return false
     if (await this.makeWay()) return true
     // For a second after a refusal the storage counts as full without asking the browser.
     if (isFirst) await systemClock.sleep(1000)
@@ -38,14 +38,14 @@ export class Copies {
 
   /** Lets go of some copies; true where there may be room now. */
   async makeWay (): Promise<boolean> {
-    if (this.#parts === undefined) return false
-    this.#making ??= this.#make(this.#parts).finally(() => {
+    if (this.#components === undefined) return false
+    this.#making ??= this.#make(this.#components).finally(() => {
       this.#making = undefined
     })
     return await this.#making
   }
 
-  async #make ({ connector, isElsewhere }: CopiesParts): Promise<boolean> {
+  async #make ({ connector, isElsewhere }: CopiesComponents): Promise<boolean> {
     if (await this.#room.comes()) return true
     let count = 0
     for await (const { cid } of connector.pins()) {

@@ -90,7 +90,7 @@ type Found = Uint8Array | typeof unreadable | undefined
 /** The one stored key of a block, whatever its size. */
 const stored = (key: string): IDBKeyRange => IDBKeyRange.bound(`${key}.`, `${key}/`, false, true)
 
-interface BlocksParts extends Pick<IdbBlocksOptions, 'makeRoom'> {
+interface BlocksComponents extends Pick<IdbBlocksOptions, 'makeRoom'> {
   readonly database: Database
   readonly budget: StorageBudget
   readonly reserve: Reserve
@@ -108,7 +108,7 @@ class IdbBlocks implements IdbBlockStorage {
   #used = 0
   #closing: Promise<void> | undefined
 
-  constructor ({ database, budget, reserve, makeRoom }: BlocksParts, log: Logger) {
+  constructor ({ database, budget, reserve, makeRoom }: BlocksComponents, log: Logger) {
     this.#database = database
     this.#budget = budget
     this.#reserve = reserve

@@ -104,7 +104,7 @@ export async function plainBody (body: ClientRequest['body']): Promise<string | 
 
 type Answer = Extract<TabMessage, { kind: 'head' | 'data' | 'end' | 'fail' }>
 
-interface CallParts {
+interface CallComponents {
   readonly id: string
   readonly tab: string
   readonly channel: TabChannel
@@ -114,7 +114,7 @@ interface CallParts {
 }
 
 class Call {
-  readonly #parts: CallParts
+  readonly #components: CallComponents
   readonly #head = Promise.withResolvers<ClientResponse>()
   readonly #trailers = Promise.withResolvers<HeaderList>()
   readonly #chunks: Uint8Array[] = []
@@ -126,14 +126,14 @@ class Call {
   #wake: () => void = () => {}
   #read = 0
 
-  constructor (parts: CallParts) {
-    this.#parts = parts
+  constructor (components: CallComponents) {
+    this.#components = components
     this.#head.promise.catch(() => {})
     this.#trailers.promise.catch(() => {})
   }
 
   async response (): Promise<ClientResponse> {
-    const { channel, request: { signal } } = this.#parts
+    const { channel, request: { signal } } = this.#components
     const leave = onAbort(signal, (reason) => {
       this.#give(reason as Error)
     })
@@ -154,7 +154,7 @@ class Call {
   handOver (next: Transport): void {
     if (this.#ended) return
     if (!this.#mayAsk) return this.fail(new LeaderGoneError())
-    const { request, body } = this.#parts
+    const { request, body } = this.#components
     this.#finish()
     this.#trailers.resolve([])
     next({ ...request, body }).then(this.#head.resolve, this.#head.reject)
@@ -195,11 +195,11 @@ class Call {
    * Whether a new leader may get this call: it was sent to nobody before, or it changes nothing and has no answer yet.
    */
   get #mayAsk (): boolean {
-    return this.#leader === undefined || (this.#parts.request.method === 'GET' && !this.#answered)
+    return this.#leader === undefined || (this.#components.request.method === 'GET' && !this.#answered)
   }
 
   #ask (): void {
-    const { id, tab, channel, body, request: { method, url, headers } } = this.#parts
+    const { id, tab, channel, body, request: { method, url, headers } } = this.#components
     const message = { kind: 'request', id, from: tab, to: this.#leader, method, url, headers, body } as const
     // Nobody would take it, and nobody answer.
     if (decodeTabMessage(message) === undefined) {
@@ -210,13 +210,13 @@ class Call {
   /** Nobody here wants the rest. */
   #give (reason: Error): void {
     if (this.#ended) return
-    this.#parts.channel.send({ kind: 'abort', id: this.#parts.id })
+    this.#components.channel.send({ kind: 'abort', id: this.#components.id })
     this.fail(reason)
   }
 
   #finish (): void {
     this.#ended = true
-    this.#parts.done()
+    this.#components.done()
     this.#wake()
   }
 
@@ -226,7 +226,7 @@ class Call {
         const chunk = this.#chunks.shift()
         if (chunk !== undefined) {
           if (++this.#read % acknowledgeEvery === 0) {
-            this.#parts.channel.send({ kind: 'read', id: this.#parts.id, chunks: acknowledgeEvery })
+            this.#components.channel.send({ kind: 'read', id: this.#components.id, chunks: acknowledgeEvery })
           }
           yield chunk
           continue

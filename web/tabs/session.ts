@@ -29,7 +29,7 @@ export interface RunOptions {
   readonly onLost: (error: Error) => void
 }
 
-export interface SessionParts<R extends Running> {
+export interface SessionComponents<R extends Running> {
   readonly channel: TabChannel
   readonly election: Election
   /** What the peer is a member of. */
@@ -60,7 +60,7 @@ interface Lead<R> {
 }
 
 export class TabSession<R extends Running> {
-  readonly #parts: SessionParts<R>
+  readonly #components: SessionComponents<R>
   readonly #ended = new AbortController()
   /** Everything that has to end before the session has. */
   readonly #work = new Set<Promise<unknown>>()
@@ -75,17 +75,17 @@ export class TabSession<R extends Running> {
   #asked = Promise.withResolvers<void>()
   #isLooking = false
 
-  constructor (parts: SessionParts<R>) {
-    this.#parts = parts
+  constructor (components: SessionComponents<R>) {
+    this.#components = components
     this.signal.addEventListener('abort', () => {
       this.#known.resolve()
     })
-    parts.channel.listen((message) => {
-      if (message.kind === 'leader' && message.cluster === parts.cluster) this.#known.resolve()
-      if ((message.kind === 'leader' || message.kind === 'soon') && message.cluster === parts.cluster) {
+    components.channel.listen((message) => {
+      if (message.kind === 'leader' && message.cluster === components.cluster) this.#known.resolve()
+      if ((message.kind === 'leader' || message.kind === 'soon') && message.cluster === components.cluster) {
         this.#sign.resolve()
       } else if (message.kind === 'who' && this.#lead !== undefined && this.#lead.stopServing === undefined) {
-        parts.channel.send({ kind: 'soon', cluster: parts.cluster })
+        components.channel.send({ kind: 'soon', cluster: components.cluster })
       }
     })
   }
@@ -111,7 +111,7 @@ export class TabSession<R extends Running> {
     const ending = this.#lead === undefined ? undefined : this.#end(this.#lead)
     await Promise.allSettled([ending, ...this.#work])
     this.#lead = undefined
-    this.#parts.channel.close()
+    this.#components.channel.close()
     await ending
   }
 
@@ -134,7 +134,7 @@ export class TabSession<R extends Running> {
   }
 
   async #begin ({ signal }: AbortOptions = {}): Promise<void> {
-    const turn = await this.#parts.election.now()
+    const turn = await this.#components.election.now()
     if (this.signal.aborted) await turn?.release()
     this.signal.throwIfAborted()
     if (turn !== undefined) return await this.#run(turn, signal)
@@ -153,14 +153,14 @@ export class TabSession<R extends Running> {
 
   /** Uses the peer of another tab until it is the turn of this one. */
   #follow (): void {
-    this.#others = tabClient(this.#parts.channel, this.#parts)
-    this.#parts.onRole('follower')
+    this.#others = tabClient(this.#components.channel, this.#components)
+    this.#components.onRole('follower')
     void this.#during(
-      this.#parts.election.next(this.signal).then(async (turn) => {
+      this.#components.election.next(this.signal).then(async (turn) => {
         await this.#run(turn)
       })
     ).catch((error: unknown) => {
-      if (!this.signal.aborted) this.#parts.onFailed(error)
+      if (!this.signal.aborted) this.#components.onFailed(error)
     })
     this.#look()
   }
@@ -170,28 +170,28 @@ export class TabSession<R extends Running> {
     this.#lead = lead
     const lose = (error: Error): void => {
       if (error instanceof TurnLostError) void this.#during(this.#yield(lead))
-      else this.#parts.onFailed(error)
+      else this.#components.onFailed(error)
     }
     void turn.lost.then(() => {
       lose(new TurnLostError())
     })
     try {
-      const running = lead.running = await this.#parts.run({
+      const running = lead.running = await this.#components.run({
         turn,
         onLost: lose,
         signal: AbortSignal.any([this.signal, lead.abort.signal, ...signal === undefined ? [] : [signal]])
       })
       if (this.signal.aborted || this.#lead !== lead) return await running.stop()
       this.#confirmedAt = Date.now()
-      lead.stopServing = serveTabs(this.#parts.channel, running.api, {
+      lead.stopServing = serveTabs(this.#components.channel, running.api, {
         leader: crypto.randomUUID(),
-        cluster: this.#parts.cluster,
+        cluster: this.#components.cluster,
         confirm: () => this.#confirm()
       })
       // Calls that the former tab did not answer are finished in this tab, and so are new ones.
       this.#others?.close(localTransport(running.api))
       this.#others = undefined
-      this.#parts.onRole('leader')
+      this.#components.onRole('leader')
       this.#known.resolve()
     } catch (error) {
       if (this.#lead === lead) throw error
@@ -203,11 +203,11 @@ export class TabSession<R extends Running> {
   /** Another tab has taken over: this one uses it from now on. */
   async #yield (lead: Lead<R>): Promise<void> {
     if (this.#lead !== lead || this.signal.aborted) return
-    this.#parts.log.info('another tab took over while this one slept')
+    this.#components.log.info('another tab took over while this one slept')
     this.#lead = undefined
     this.#follow()
     await this.#end(lead).catch((error: unknown) => {
-      this.#parts.log.debug('its peer did not end cleanly: %s', errorText(error))
+      this.#components.log.debug('its peer did not end cleanly: %s', errorText(error))
     })
   }
 
@@ -261,7 +261,7 @@ export class TabSession<R extends Running> {
   async #answers (times: number): Promise<boolean> {
     for (let left = times; left > 0; left--) {
       const sign = this.#sign = Promise.withResolvers<void>()
-      this.#parts.channel.send({ kind: 'who' })
+      this.#components.channel.send({ kind: 'who' })
       if (
         await Promise.race([
           sign.promise.then(() => true),
@@ -273,7 +273,7 @@ export class TabSession<R extends Running> {
   }
 
   async #takeOver (others: TabClient): Promise<void> {
-    const { election, takeOverLock, log } = this.#parts
+    const { election, takeOverLock, log } = this.#components
     const alone = await hold(takeOverLock, { signal: this.signal })
     try {
       // Another tab may have done it meanwhile.

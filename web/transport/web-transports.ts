@@ -2,7 +2,7 @@
 import { webSockets } from '@libp2p/websockets'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
-import type { Libp2pParts } from '../../src/transport/libp2p/libp2p.ts'
+import type { Libp2pComponents } from '../../src/transport/libp2p/libp2p.ts'
 import type { WebRtcOptions } from '../../src/transport/webrtc/webrtc.ts'
 import { webRtcTransports } from '../../src/transport/webrtc/webrtc.ts'
 
@@ -15,6 +15,6 @@ export const webListen: readonly Multiaddr[] = ['/p2p-circuit', ...hasWebRtc ? [
 )
 
 /** The parts of a Libp2pTransport that a tab has. */
-export const webTransports = (options: WebRtcOptions): Pick<Libp2pParts, 'transports'> => ({
+export const webTransports = (options: WebRtcOptions): Pick<Libp2pComponents, 'transports'> => ({
   transports: [webSockets(), ...hasWebRtc ? webRtcTransports(options) : []]
 })

@@ -7,7 +7,7 @@ import type { Loaded } from '../../folder/folder.ts'
 import type { NodePeer } from '../../peer.ts'
 import { fileVersion } from '../../system/files.ts'
 
-export interface ReloaderParts {
+export interface ReloaderComponents {
   readonly peer: Pick<NodePeer, 'config' | 'reconfigure'>
   /** The file whose changes are noticed. */
   readonly path: string
@@ -46,7 +46,7 @@ function trustText (before: TrustedPeers, now: TrustedPeers): string {
 }
 
 export class Reloader implements Startable {
-  readonly #parts: ReloaderParts
+  readonly #components: ReloaderComponents
   readonly #abort = new AbortController()
   /** Of the file that was read last, and of the one that was seen last. */
   #read: string
@@ -55,15 +55,15 @@ export class Reloader implements Startable {
   #turn = Promise.resolve()
 
   /** `version`: that of the file (`fileVersion`) when the configuration was read that the peer runs with. */
-  constructor (parts: ReloaderParts, version: string) {
-    this.#parts = parts
+  constructor (components: ReloaderComponents, version: string) {
+    this.#components = components
     this.#read = version
     this.#seen = version
   }
 
   async start (): Promise<void> {
     const onError = (error: unknown): void => {
-      this.#parts.log.warn(`${this.#parts.path}:`, error)
+      this.#components.log.warn(`${this.#components.path}:`, error)
     }
     this.#looking = every(systemClock, lookInterval, async () => {
       await this.#look()
@@ -86,12 +86,12 @@ export class Reloader implements Startable {
 
   async #look (): Promise<void> {
     const before = this.#seen
-    this.#seen = await fileVersion(this.#parts.path)
+    this.#seen = await fileVersion(this.#components.path)
     if (this.#seen === before && this.#seen !== this.#read) await this.reload()
   }
 
   async #reload (): Promise<void> {
-    const { peer, path, load, environment, log } = this.#parts
+    const { peer, path, load, environment, log } = this.#components
     const before = peer.config.consensus.crdt.trustedPeers
     const { signal } = this.#abort
     try {

@@ -5,7 +5,7 @@
 import type { Body, HeaderList } from './response.ts'
 import { ApiResponse } from './response.ts'
 
-export interface UploadAnswerParts {
+export interface UploadAnswerComponents {
   readonly answer: ApiResponse
   /** Begin while the upload is still coming in. */
   readonly isEarly: boolean
@@ -15,9 +15,9 @@ export interface UploadAnswerParts {
 
 export class UploadAnswer extends ApiResponse {
   readonly isEarly: boolean
-  readonly instead: UploadAnswerParts['instead']
+  readonly instead: UploadAnswerComponents['instead']
 
-  constructor ({ answer, isEarly, instead }: UploadAnswerParts) {
+  constructor ({ answer, isEarly, instead }: UploadAnswerComponents) {
     super(answer)
     this.isEarly = isEarly
     this.instead = instead

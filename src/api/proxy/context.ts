@@ -7,13 +7,13 @@ import type { ApiRequest, ApiResponse } from '../http/response.ts'
 /** Answers what is not the cluster's: a kubo that it is sent to, or the embedded store. Rejects where nobody answers. */
 export type Forward = (request: ApiRequest) => Promise<ApiResponse>
 
-export interface ProxyParts {
+export interface ProxyComponents {
   readonly forward: Forward
   /** CID at the end of a path. */
   readonly resolve: (path: string, options?: AbortOptions) => Promise<CID>
 }
 
-export interface ProxyContext extends ProxyParts {
+export interface ProxyContext extends ProxyComponents {
   readonly cluster: Cluster
   readonly clock: Clock
   readonly log: Logger

@@ -8,7 +8,7 @@ import type { Api } from '../service.ts'
 import { splitUrl } from '../service.ts'
 import { add } from './add.ts'
 import { kuboError, kuboFailure } from './answers.ts'
-import type { ProxyHandler, ProxyParts } from './context.ts'
+import type { ProxyComponents, ProxyHandler } from './context.ts'
 import type { HeaderOptions } from './headers.ts'
 import { KuboHeaders } from './headers.ts'
 import { forbidden, isForbidden } from './pages.ts'
@@ -76,12 +76,12 @@ const ownNames = new Set(ownHeaders.map(([name]) => name.toLowerCase()))
 
 export function createProxy (
   cluster: Cluster,
-  parts: ProxyParts,
+  components: ProxyComponents,
   { clock = systemClock, logger = silentLogger, ...headerOptions }: ProxyOptions = {}
 ): Api {
   const log = logger.forComponent('ipfsproxy')
   const closing = new AbortController()
-  const headers = new KuboHeaders({ forward: parts.forward, clock, log }, headerOptions)
+  const headers = new KuboHeaders({ forward: components.forward, clock, log }, headerOptions)
   return {
     close: () => {
       closing.abort(new Error('the proxy closes'))
@@ -92,7 +92,7 @@ export function createProxy (
       const query = new URLSearchParams(search)
       const isPlainPut = (command?.handler === blockPut || command?.handler === dagPut) && query.get('pin') !== 'true'
       if (command === undefined || isPlainPut) {
-        return await parts.forward(request).catch((error: unknown) => {
+        return await components.forward(request).catch((error: unknown) => {
           if (!request.signal.aborted) log.error(`${request.method} ${path}:`, errorText(error))
           return kuboError(errorText(error), 502).with(ownHeaders)
         })
@@ -104,7 +104,7 @@ export function createProxy (
       ) return forbidden()
       const ofKubo = await headers.of(request, path)
       const answer = await Promise.resolve(
-        command.handler({ ...parts, cluster, clock, log, closing: closing.signal, request, query })
+        command.handler({ ...components, cluster, clock, log, closing: closing.signal, request, query })
       ).catch(kuboFailure)
       return answer.with([...ofKubo.filter(([name]) => !ownNames.has(name.toLowerCase())), ...ownHeaders])
     }

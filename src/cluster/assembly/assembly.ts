@@ -14,7 +14,13 @@ import { pubsubMonitor } from '../../monitor/pubsub-monitor.ts'
 import { createRpcClient } from '../../rpc/client.ts'
 import type { RpcHandlers } from '../../rpc/rpc.ts'
 import { statelessTracker } from '../../tracker/stateless.ts'
-import type { AdderParts, PeerComponents, PeerContext, PeerOptions, ResolvedPeerOptions } from '../components.ts'
+import type {
+  PeerAdderComponents,
+  PeerComponents,
+  PeerContext,
+  PeerOptions,
+  ResolvedPeerOptions
+} from '../components.ts'
 import { resolveOptions } from '../components.ts'
 import { ClusterEmitter } from '../events.ts'
 import { KuboFeeder } from '../ipfs/kubo-feeder.ts'
@@ -35,7 +41,7 @@ import { rpcHandlers } from './rpc-handlers.ts'
 import { rpcService } from './rpc-service.ts'
 
 /** The parts that answer the users of a peer. */
-export interface PeerParts {
+export interface PeerServices {
   readonly context: PeerContext
   readonly adder: Adder
   readonly background: Background
@@ -50,7 +56,7 @@ export interface PeerParts {
   readonly startables: readonly Startable[]
 }
 
-export function assemblePeer (components: PeerComponents, chosen: PeerOptions): PeerParts {
+export function assemblePeer (components: PeerComponents, chosen: PeerOptions): PeerServices {
   if (components.informers.length === 0) throw new InvalidConfigError('informer', 'no informers are passed')
   const { transport, bootstrap, addressBook, services = [], tracing, logger = silentLogger } = components
   const changes = pinsetChanges()
@@ -198,7 +204,7 @@ const adderParts = (
   { self, rpc, connector, clock, consensus: { log } }: PeerContext,
   pipeline: PinPipeline,
   logger: ComponentLogger
-): AdderParts => ({
+): PeerAdderComponents => ({
   self,
   rpc,
   connector,

@@ -14,7 +14,7 @@ import type { Bootstrapping, PeerComponents } from '../components.ts'
 import type { PeerTracing } from '../traced-components.ts'
 import type { MemberNetwork } from './network-components.ts'
 
-export interface MemberParts {
+export interface MemberComponents {
   readonly network: MemberNetwork
   /** Keeps the CRDT state; stays the caller's. */
   readonly store: Store
@@ -50,7 +50,7 @@ export function memberComponents (
     measures,
     tracing,
     logger
-  }: MemberParts,
+  }: MemberComponents,
   options: MemberOptions
 ): PeerComponents {
   served.add({ get: async (cid, abort) => await connector.blockGetLocal(cid, abort) })

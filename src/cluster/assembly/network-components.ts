@@ -24,14 +24,14 @@ export interface MemberNetwork {
   readonly ipfsAddresses: () => readonly Multiaddr[]
 }
 
-export interface MemberNetworkParts {
+export interface MemberNetworkComponents {
   readonly transport: Libp2pTransport
   readonly logger: ComponentLogger
 }
 
 /** Nothing is started yet. */
 export function memberNetwork (
-  { transport, logger }: MemberNetworkParts,
+  { transport, logger }: MemberNetworkComponents,
   options: { readonly monitor?: PubsubMonitorOptions | undefined } = {}
 ): MemberNetwork {
   const monitor = pubsubMonitor({ transport, logger }, options.monitor)

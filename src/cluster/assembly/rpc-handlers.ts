@@ -7,20 +7,20 @@ import type { RpcHandlers } from '../../rpc/rpc.ts'
 import { version } from '../../version.ts'
 import { repoGcHere } from '../ipfs/repo-gc.ts'
 import type { PeersService } from '../members/peers.ts'
-import { type RemovalParts, removePeer } from '../pins/remove-peer.ts'
+import { type RemovalComponents, removePeer } from '../pins/remove-peer.ts'
 import type { StatusService } from '../status/status.ts'
 import type { Background } from '../tasks/background.ts'
 
 /** The services behind the handlers. */
-export interface ServedParts extends RemovalParts {
+export interface ServedComponents extends RemovalComponents {
   readonly background: Background
   readonly peers: PeersService
   readonly status: StatusService
 }
 
 /** Every open and trusted method. */
-export function rpcHandlers (parts: ServedParts): RpcHandlers {
-  const { context: { connector, consensus, monitor, tracker }, peers, status } = parts
+export function rpcHandlers (components: ServedComponents): RpcHandlers {
+  const { context: { connector, consensus, monitor, tracker }, peers, status } = components
   return {
     'Cluster.ID': async (_, call) => await peers.id(call),
     'Cluster.IDStream': async function* (_, call) {
@@ -29,7 +29,7 @@ export function rpcHandlers (parts: ServedParts): RpcHandlers {
     'Cluster.Version': async () => version,
     'Cluster.PeerAdd': async (peer, call) => await peers.add(peer, call),
     'Cluster.PeerRemove': async (peer, call) => {
-      await removePeer(parts, peer, call)
+      await removePeer(components, peer, call)
       return {}
     },
     'Cluster.Peers': (_, call) => peers.all(call),
@@ -37,7 +37,7 @@ export function rpcHandlers (parts: ServedParts): RpcHandlers {
     'Cluster.RecoverLocal': async (cid, call) => await status.recoverLocal(cid, call),
     'Cluster.RepoGCLocal': async function* (requests, call) {
       for await (const { force } of requests) {
-        yield* repoGcHere(parts.context, { signal: call.signal, force })
+        yield* repoGcHere(components.context, { signal: call.signal, force })
         return
       }
     },
@@ -53,7 +53,7 @@ export function rpcHandlers (parts: ServedParts): RpcHandlers {
       return monitor.doubled().some((peer) => peer.equals(caller))
     },
     'IPFSConnector.BlockStream': async function* (blocks, call) {
-      yield* await putBlocks(parts, blocks, call)
+      yield* await putBlocks(components, blocks, call)
     },
     'IPFSConnector.RepoStat': async (_, call) => await connector.repoStat(call),
     'IPFSConnector.SwarmPeers': async (_, call) => await connector.swarmPeers(call),
@@ -78,7 +78,7 @@ export function rpcHandlers (parts: ServedParts): RpcHandlers {
 
 /** Stores blocks as they come; nothing is answered but that it worked. */
 async function putBlocks (
-  { context: { connector }, background }: ServedParts,
+  { context: { connector }, background }: ServedComponents,
   blocks: AsyncIterable<NodeWithMeta>,
   options: BlockPutOptions
 ): Promise<readonly never[]> {

@@ -5,7 +5,7 @@ import type { RpcHandlers } from '../../rpc/rpc.ts'
 import { serveRpc } from '../../rpc/server.ts'
 import type { PeerContext } from '../components.ts'
 
-export interface RpcServiceParts {
+export interface RpcServiceComponents {
   readonly context: PeerContext
   readonly handlers: RpcHandlers
   readonly logger: ComponentLogger
@@ -13,7 +13,7 @@ export interface RpcServiceParts {
 }
 
 /** Followers keep garbage collection to themselves. */
-export function rpcService ({ context, handlers, logger, tracer }: RpcServiceParts): Startable {
+export function rpcService ({ context, handlers, logger, tracer }: RpcServiceComponents): Startable {
   const { transport, consensus, clock, options, log } = context
   let end: (() => Promise<void>) | undefined
   return {

@@ -37,21 +37,21 @@ interface Member {
   isSearched: boolean
 }
 
-export type KuboFeederParts = Pick<PeerContext, 'self' | 'consensus' | 'monitor' | 'rpc' | 'clock' | 'log'> & {
+export type KuboFeederComponents = Pick<PeerContext, 'self' | 'consensus' | 'monitor' | 'rpc' | 'clock' | 'log'> & {
   readonly feed: (nodes: readonly IpfsId[]) => void
 }
 
 export class KuboFeeder {
-  readonly #parts: KuboFeederParts
+  readonly #components: KuboFeederComponents
   readonly #members = new Map<string, Member>()
 
-  constructor (parts: KuboFeederParts) {
-    this.#parts = parts
+  constructor (components: KuboFeederComponents) {
+    this.#components = components
   }
 
   /** Until the signal fires. */
   async run (signal: AbortSignal): Promise<void> {
-    const { clock, log } = this.#parts
+    const { clock, log } = this.#components
     await every(clock, lookInterval, async (options) => {
       await this.#look(options)
     }, {
@@ -71,7 +71,7 @@ export class KuboFeeder {
   }
 
   async #look (options: AbortOptions): Promise<void> {
-    const { self, monitor } = this.#parts
+    const { self, monitor } = this.#components
     const pings = monitor.latestValid('ping').filter(({ peer }) => !peer.equals(self))
     const names = new Set(pings.map(({ peer }) => peer.toString()))
     for (const name of this.#members.keys()) if (!names.has(name)) this.#members.delete(name)
@@ -82,7 +82,7 @@ export class KuboFeeder {
 
   /** Asks who is new, or says something new. */
   async #meet ({ peer, value: ping }: Metric, options: AbortOptions): Promise<void> {
-    const { clock } = this.#parts
+    const { clock } = this.#components
     const name = peer.toString()
     const known = this.#members.get(name)
     if (known?.ping === ping && (known.kubo !== 'unknown' || timeSince(clock, known.askedAt) < askInterval)) return
@@ -103,7 +103,7 @@ export class KuboFeeder {
    * answer is needed because a ping names no loopback addresses, and these work where both run on one machine.
    */
   async #kuboOf (peer: PeerId, ping: string, options: AbortOptions): Promise<Member['kubo']> {
-    const { monitor, rpc, clock, log } = this.#parts
+    const { monitor, rpc, clock, log } = this.#components
     const told = monitor.latestPing(peer)
     if (told?.light === true || told?.instance !== undefined) return 'none'
     try {
@@ -129,7 +129,7 @@ export class KuboFeeder {
 
   /** Pins that were there before the member. They are read until one is found for each member. */
   async #search ({ signal }: AbortOptions): Promise<void> {
-    const { consensus: { log: { pinset } } } = this.#parts
+    const { consensus: { log: { pinset } } } = this.#components
     const searched = [...this.#members.values()].filter(({ kubo, isHolder, isSearched }) =>
       typeof kubo === 'object' && !isHolder && !isSearched
     )
@@ -159,7 +159,7 @@ export class KuboFeeder {
   }
 
   #feed (): void {
-    this.#parts.feed(
+    this.#components.feed(
       [...this.#members.values()].flatMap(({ kubo, isHolder }) => isHolder && typeof kubo === 'object' ? [kubo] : [])
     )
   }

@@ -10,7 +10,7 @@ import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
 import type { RepoGcOptions } from '../types.ts'
 
-type Parts = Pick<PeerContext, 'self' | 'options' | 'connector' | 'consensus' | 'monitor' | 'rpc' | 'log'>
+type Components = Pick<PeerContext, 'self' | 'options' | 'connector' | 'consensus' | 'monitor' | 'rpc' | 'log'>
 
 /** Keys in one part. */
 const partKeys = 1000
@@ -45,7 +45,7 @@ async function takeAll (keys: AsyncIterable<RepoGcKey>, waiting: Waiting): Promi
  * are read from it, so they are read at once, however slowly the caller takes the parts.
  */
 export async function* repoGcHere (
-  { self, options: { peername }, connector }: Pick<Parts, 'self' | 'options' | 'connector'>,
+  { self, options: { peername }, connector }: Pick<Components, 'self' | 'options' | 'connector'>,
   { signal, force }: Omit<RepoGcOptions, 'local'> = {}
 ): AsyncGenerator<RepoGc, void> {
   const part = (keys: readonly RepoGcKey[], error = ''): RepoGc => ({ peer: self, peerName: peername, keys, error })
@@ -70,10 +70,10 @@ export async function* repoGcHere (
  * limit: it may take hours.
  */
 export async function* repoGcParts (
-  parts: Parts,
+  components: Components,
   { local = false, force, signal }: RepoGcOptions = {}
 ): AsyncGenerator<RepoGc, void> {
-  const { self, consensus, monitor, rpc, log } = parts
+  const { self, consensus, monitor, rpc, log } = components
   const members = local ? [self] : await consensus.peerset.peers()
   // As Go sorts its answer.
   for (const peer of members.toSorted((a, b) => a.toString() < b.toString() ? -1 : 1)) {
@@ -81,7 +81,7 @@ export async function* repoGcParts (
     try {
       for await (
         const report of peer.equals(self)
-          ? repoGcHere(parts, { signal, force })
+          ? repoGcHere(components, { signal, force })
           : rpc.stream(peer, 'Cluster.RepoGCLocal', [force === true ? { force } : {}], { signal })
       ) yield { ...report, peer }
     } catch (error) {
@@ -108,5 +108,5 @@ export async function wholeReports (parts: AsyncIterable<RepoGc>): Promise<Reado
 }
 
 /** Collects as `repoGcParts` does, and tells at the end. */
-export const repoGc = async (parts: Parts, options?: RepoGcOptions): Promise<ReadonlyMap<string, RepoGc>> =>
-  await wholeReports(repoGcParts(parts, options))
+export const repoGc = async (components: Components, options?: RepoGcOptions): Promise<ReadonlyMap<string, RepoGc>> =>
+  await wholeReports(repoGcParts(components, options))

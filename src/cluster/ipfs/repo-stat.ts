@@ -8,11 +8,11 @@ import { answerTimeout } from '../../rpc/rpc.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
 
-type Parts = Pick<PeerContext, 'self' | 'connector' | 'consensus' | 'rpc' | 'clock' | 'log'>
+type Components = Pick<PeerContext, 'self' | 'connector' | 'consensus' | 'rpc' | 'clock' | 'log'>
 
 /** Members that do not tell are left out. */
 export async function repoStat (
-  { self, connector, consensus, rpc, clock, log }: Parts,
+  { self, connector, consensus, rpc, clock, log }: Components,
   { signal }: AbortOptions = {}
 ): Promise<RepoStat> {
   const ask = async (peer: PeerId, options: AbortOptions): Promise<RepoStat> =>

@@ -18,7 +18,7 @@ import type { TrackerStatus } from '../../pin/status.ts'
 import type { PeerContext } from '../components.ts'
 import { BlockRepair } from './block-repair.ts'
 
-type Parts = Pick<PeerContext, 'self' | 'connector' | 'consensus' | 'tracker' | 'clock'>
+type Components = Pick<PeerContext, 'self' | 'connector' | 'consensus' | 'tracker' | 'clock'>
 
 export interface VerifyOptions extends AbortOptions {
   /** Read what is pinned as well: all of it. @default false */
@@ -92,13 +92,13 @@ const settled: ReadonlySet<TrackerStatus> = new Set([
 ])
 
 export async function* verifyPins (
-  parts: Parts,
+  components: Components,
   { signal, ...wanted }: VerifyOptions = {}
 ): AsyncGenerator<VerifyStep, void> {
   const left = new AbortController()
   signal?.throwIfAborted()
   const part = abortWith(left, signal)
-  const verification = new Verification(parts, wanted, left.signal)
+  const verification = new Verification(components, wanted, left.signal)
   const running = verification.run()
   try {
     yield* verification.steps
@@ -112,7 +112,7 @@ export async function* verifyPins (
 
 class Verification {
   readonly steps = new Channel<VerifyStep>(1000)
-  readonly #parts: Parts
+  readonly #components: Components
   readonly #wanted: VerifyOptions
   readonly #signal: AbortSignal
   readonly #repairs: Repair[] = []
@@ -122,16 +122,16 @@ class Verification {
   #mended = 0
   #bytes = 0
 
-  constructor (parts: Parts, wanted: VerifyOptions, signal: AbortSignal) {
-    this.#parts = parts
+  constructor (components: Components, wanted: VerifyOptions, signal: AbortSignal) {
+    this.#components = components
     this.#wanted = wanted
     this.#signal = signal
-    this.#blocks = new BlockRepair(parts.connector, signal)
+    this.#blocks = new BlockRepair(components.connector, signal)
   }
 
   /** Never rejects: what ends it ends the steps. */
   async run (): Promise<void> {
-    const { clock, connector, consensus: { log: { pinset } } } = this.#parts
+    const { clock, connector, consensus: { log: { pinset } } } = this.#components
     const done = new AbortController()
     const part = abortWith(done, this.#signal)
     const telling = every(clock, tick, async () => {
@@ -164,7 +164,7 @@ class Verification {
   async #tell (): Promise<void> {
     await this.steps.push({
       progress: {
-        pins: this.#parts.consensus.log.pinset.count(),
+        pins: this.#components.consensus.log.pinset.count(),
         checked: this.#checked,
         damaged: this.#damaged,
         mended: this.#mended,
@@ -174,7 +174,7 @@ class Verification {
   }
 
   async #check (pin: Pin): Promise<void> {
-    const { self, connector, tracker } = this.#parts
+    const { self, connector, tracker } = this.#components
     const { full = false, repair = false } = this.#wanted
     if (!isAllocatedTo(pin, self)) return
     const found = await tracker.status(pin.cid, { signal: this.#signal })
@@ -210,7 +210,7 @@ class Verification {
 
   /** Reports damage to an IPFS that does not notice it. Returns true if that turns its pin into a `pin_error`. */
   async #mark (pin: Pin, { block, corrupt }: Damage): Promise<boolean> {
-    const { connector, tracker, consensus: { log: { pinset } } } = this.#parts
+    const { connector, tracker, consensus: { log: { pinset } } } = this.#components
     if (block === undefined || connector.markDamaged === undefined) return false
     const isHeld = await connector.pinStatus(pin, { signal: this.#signal }) !== 'unpinned'
     // The pin may have been changed or removed while its blocks were read.
@@ -228,7 +228,7 @@ class Verification {
 
   /** Waits until the tracker has pinned it, or has not been able to. */
   async #outcome ({ pin, status: failed, damage, replaced }: Repair): Promise<void> {
-    const { clock, connector, tracker } = this.#parts
+    const { clock, connector, tracker } = this.#components
     const counts = { missing: damage?.missing, corrupt: damage?.corrupt }
     const failure = this.#blocks.failure(replaced)
     if (failure !== undefined) {
@@ -253,7 +253,7 @@ class Verification {
   /** Returns the local block, or the error if it is corrupt or unreadable. Rejects if the IPFS is unreachable. */
   async #local (cid: CID, options: AbortOptions): Promise<Uint8Array | Error | undefined> {
     try {
-      return await this.#parts.connector.blockGetLocal(cid, options)
+      return await this.#components.connector.blockGetLocal(cid, options)
     } catch (error) {
       if (error instanceof Error && (isCorrupt(error) || ['IpfsError', 'DecodeError'].includes(error.name))) {
         return error
@@ -285,7 +285,7 @@ class Verification {
 
   /** Stores the missing blocks of a pin, and queues copies of the corrupt ones, whose CIDs it returns. */
   async #fetch ({ cid: root, maxDepth }: Pin): Promise<readonly CID[]> {
-    const { connector, clock } = this.#parts
+    const { connector, clock } = this.#components
     const replaced: CID[] = []
     await walkDag(root, async (cid, options) => {
       const local = await this.#local(cid, options)

@@ -5,7 +5,7 @@
 import type { PeerClock } from '../../monitor/peer-clocks.ts'
 import type { PeerContext } from '../components.ts'
 
-type Parts = Pick<PeerContext, 'self' | 'consensus' | 'monitor' | 'log'>
+type Components = Pick<PeerContext, 'self' | 'consensus' | 'monitor' | 'log'>
 
 /** Ms that a clock may differ from the others. Delays of pings, and their unknown lifetime, can look like less. */
 const tolerance = 60_000
@@ -16,7 +16,7 @@ const kind = 'clock'
  * anything.
  */
 function clocksOf (
-  { self, consensus: { trust }, monitor }: Parts
+  { self, consensus: { trust }, monitor }: Components
 ): { readonly clocks: readonly PeerClock[], readonly middle: number } | undefined {
   const others = monitor.clocks()?.filter(({ peer }) => trust.isTrusted(peer))
   if (others === undefined) return undefined
@@ -28,24 +28,24 @@ function clocksOf (
  * Ms that this peer's clock is ahead of most. 0 where it is about right or behind; undefined while it is too early to
  * know.
  */
-export function clockLead (parts: Parts): number | undefined {
-  const known = clocksOf(parts)
+export function clockLead (components: Components): number | undefined {
+  const known = clocksOf(components)
   if (known === undefined) return undefined
   return -known.middle > tolerance ? -known.middle : 0
 }
 
 /** Says once whose clock is off, until it is right again. */
 export class ClockTeller {
-  readonly #parts: Parts
+  readonly #components: Components
   #told: ReadonlySet<string> = new Set()
 
-  constructor (parts: Parts) {
-    this.#parts = parts
+  constructor (components: Components) {
+    this.#components = components
   }
 
   tell (): void {
-    const { self, monitor, log } = this.#parts
-    const { clocks, middle } = clocksOf(this.#parts) ?? { clocks: [], middle: 0 }
+    const { self, monitor, log } = this.#components
+    const { clocks, middle } = clocksOf(this.#components) ?? { clocks: [], middle: 0 }
     const wrong = clocks.filter(({ ahead }) => Math.abs(ahead - middle) > tolerance)
     for (const { peer, ahead } of wrong) {
       if (this.#told.has(peer.toString())) continue

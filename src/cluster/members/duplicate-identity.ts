@@ -10,7 +10,7 @@ import { answerTimeout } from '../../rpc/rpc.ts'
 import type { PeerContext } from '../components.ts'
 import { MemberVersions } from './versions.ts'
 
-type Parts = Pick<PeerContext, 'self' | 'transport' | 'monitor' | 'rpc' | 'clock' | 'random' | 'log' | 'identity'>
+type Components = Pick<PeerContext, 'self' | 'transport' | 'monitor' | 'rpc' | 'clock' | 'random' | 'log' | 'identity'>
 
 /** Ms between two looks. */
 export const doublesInterval = 60_000
@@ -20,18 +20,18 @@ const trouble = 'another machine uses the same identity: one configuration folde
 const wayOut = 'Stop the peer on one of the two machines, and run `ipfs-cluster-service identity new` there'
 
 export class Doubles {
-  readonly #parts: Parts
+  readonly #components: Components
   readonly #versions: MemberVersions
   /** Said already, and still so. */
   #told: ReadonlySet<string> = new Set()
 
-  constructor (parts: Parts) {
-    this.#parts = parts
-    this.#versions = new MemberVersions(parts)
+  constructor (components: Components) {
+    this.#components = components
+    this.#versions = new MemberVersions(components)
   }
 
   async look (options: AbortOptions = {}): Promise<void> {
-    const { self, monitor, log } = this.#parts
+    const { self, monitor, log } = this.#components
     const doubled = [...monitor.doubled(), ...await this.#isDouble(options) ? [self] : []]
     for (const peer of doubled) {
       if (this.#told.has(peer.toString())) continue
@@ -43,7 +43,7 @@ export class Doubles {
 
   /** Whether a member hears a second peer with our identity. Go members do not tell. */
   async #isDouble (options: AbortOptions): Promise<boolean> {
-    const { transport, rpc, clock, random, log, identity } = this.#parts
+    const { transport, rpc, clock, random, log, identity } = this.#components
     for (const peer of shuffled(transport.connectedPeers(), random).slice(0, asked)) {
       try {
         if (

@@ -9,7 +9,7 @@ import type { PeerContext } from '../components.ts'
 import type { ConnectGraph } from '../types.ts'
 import type { PeersService } from './peers.ts'
 
-type Parts = Pick<PeerContext, 'self' | 'connector' | 'consensus' | 'rpc' | 'clock' | 'log'> & {
+type Components = Pick<PeerContext, 'self' | 'connector' | 'consensus' | 'rpc' | 'clock' | 'log'> & {
   readonly peers: PeersService
 }
 
@@ -28,20 +28,22 @@ interface View {
 const viewTimeout = 2 * answerTimeout
 
 /** Asks every member whom it sees. Only members are in the answer, and every one of them is a key of `clusterLinks`. */
-export async function connectGraph (parts: Parts, options: AbortOptions = {}): Promise<ConnectGraph> {
-  const members = await parts.consensus.peerset.peers()
-  const views = await Promise.all(members.map((member) => viewOf(parts, member, options)))
+export async function connectGraph (components: Components, options: AbortOptions = {}): Promise<ConnectGraph> {
+  const members = await components.consensus.peerset.peers()
+  const views = await Promise.all(members.map((member) => viewOf(components, member, options)))
   options.signal?.throwIfAborted()
   const isMember = new Set(members.map(String))
   const told = views.flatMap(({ own, swarm }) =>
     own?.ipfs?.id === undefined || own.ipfs.error !== '' ? [] : [{ own, ipfs: own.ipfs.id, swarm }]
   )
   return {
-    clusterId: parts.self,
+    clusterId: components.self,
     idToPeerName: new Map(
       views.filter(({ seen }) => seen !== undefined).map(({ member, own }) => [member.toString(), own?.peerName ?? ''])
     ),
-    clusterTrustLinks: new Map(members.map((member) => [member.toString(), parts.consensus.trust.isTrusted(member)])),
+    clusterTrustLinks: new Map(
+      members.map((member) => [member.toString(), components.consensus.trust.isTrusted(member)])
+    ),
     clusterLinks: new Map(
       views.map((
         { member, seen = [] }
@@ -57,8 +59,8 @@ export async function connectGraph (parts: Parts, options: AbortOptions = {}): P
   }
 }
 
-async function viewOf (parts: Parts, member: PeerId, options: AbortOptions): Promise<View> {
-  const { self, peers, connector, rpc, clock, log } = parts
+async function viewOf (components: Components, member: PeerId, options: AbortOptions): Promise<View> {
+  const { self, peers, connector, rpc, clock, log } = components
   const here = member.equals(self)
   let seen: readonly PeerInfo[]
   try {

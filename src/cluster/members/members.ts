@@ -28,7 +28,7 @@ interface Known extends Member {
   readonly savedSeen: number
 }
 
-export type MembersParts =
+export type MembersComponents =
   & Pick<PeerContext, 'self' | 'options' | 'transport' | 'consensus' | 'monitor' | 'rpc' | 'clock' | 'log'>
   & {
     readonly store?: Store | undefined,
@@ -52,20 +52,20 @@ const searchInterval = 24 * 3_600_000
 const maxMembers = 4096
 
 export class Members {
-  readonly #parts: MembersParts
+  readonly #components: MembersComponents
   readonly #known = new Map<string, Known>()
   /** Removed by an operator, and not heard since. */
   readonly #removed = new Set<string>()
   readonly #unsaved = new Map<string, StoreOperation>()
   #searchedAt = -Infinity
 
-  constructor (parts: MembersParts) {
-    this.#parts = parts
+  constructor (components: MembersComponents) {
+    this.#components = components
   }
 
   /** This peer first. */
   all (): readonly Member[] {
-    const { self, options: { peername, lightPeer }, clock } = this.#parts
+    const { self, options: { peername, lightPeer }, clock } = this.#components
     return [{
       id: self,
       name: peername,
@@ -77,7 +77,7 @@ export class Members {
 
   /** Until the signal fires. */
   async run (signal: AbortSignal): Promise<void> {
-    const { clock, log } = this.#parts
+    const { clock, log } = this.#components
     const onError = (error: unknown): void => {
       log.warn('could not see who is in the cluster:', errorText(error))
     }
@@ -94,7 +94,7 @@ export class Members {
 
   /** Its connection has closed. Its ping stays valid for a while, so it is asked whether it is still there. */
   async left (peer: PeerId, options: AbortOptions = {}): Promise<void> {
-    const { clock, rpc, transport } = this.#parts
+    const { clock, rpc, transport } = this.#components
     const since = clock.now()
     await clock.sleep(reconnecting, options)
     const member = this.#known.get(peer.toString())
@@ -121,7 +121,7 @@ export class Members {
     const member = this.#known.get(key)
     if (member === undefined || member.state === 'present') return false
     this.#removed.add(key)
-    this.#parts.transport.forget?.(peer)
+    this.#components.transport.forget?.(peer)
     this.#drop(key, member)
     this.#unsaved.set(key, { type: 'put', key: prefix + key, value: encodeMember({ ...member, isRemoved: true }) })
     await this.#save(options)
@@ -130,7 +130,7 @@ export class Members {
 
   /** Compares what was known with the pings that are valid now. */
   async look (options: AbortOptions = {}): Promise<void> {
-    const { self, monitor, clock } = this.#parts
+    const { self, monitor, clock } = this.#components
     const now = clock.now()
     const heard = new Set<string>()
     for (const { peer, receivedAt } of monitor.latestValid('ping')) {
@@ -158,9 +158,9 @@ export class Members {
   }
 
   async #miss (key: string, member: Known, options: AbortOptions): Promise<void> {
-    const { self, clock, consensus: { peerset: { has } }, options: { monitorPingInterval } } = this.#parts
+    const { self, clock, consensus: { peerset: { has } }, options: { monitorPingInterval } } = this.#components
     if (has?.(self) === true && !has(member.id)) {
-      this.#parts.transport.forget?.(member.id)
+      this.#components.transport.forget?.(member.id)
       return this.#drop(key, member)
     }
     if (member.state === 'present') return this.#missed(key, { ...member, since: clock.now() })
@@ -185,7 +185,7 @@ export class Members {
   #holds (peer: PeerId): void {
     const key = peer.toString()
     const member = this.#known.get(key)
-    if (member?.isHolder === true || peer.equals(this.#parts.self) || this.#removed.has(key)) return
+    if (member?.isHolder === true || peer.equals(this.#components.self) || this.#removed.has(key)) return
     this.#put(
       key,
       member === undefined
@@ -194,7 +194,7 @@ export class Members {
           name: '',
           kind: 'server',
           state: 'awaited',
-          since: this.#parts.clock.now(),
+          since: this.#components.clock.now(),
           isHolder: true,
           savedSeen: 0
         }
@@ -204,7 +204,7 @@ export class Members {
 
   /** Reads all pins: whose they are was only seen where they changed. */
   async #search ({ signal }: AbortOptions): Promise<void> {
-    const { clock, consensus: { log: { pinset } } } = this.#parts
+    const { clock, consensus: { log: { pinset } } } = this.#components
     this.#searchedAt = clock.now()
     const holders = new Set<string>()
     for await (const pins of pinset.listed({ types: keptPinTypes, signal })) {
@@ -229,23 +229,23 @@ export class Members {
     if (!isSaved && member.kind === 'server') {
       this.#unsaved.set(key, { type: 'put', key: prefix + key, value: encodeMember(member) })
     }
-    if (isNews) this.#parts.onChange(plain(member))
+    if (isNews) this.#components.onChange(plain(member))
   }
 
   #drop (key: string, member: Known): void {
     this.#known.delete(key)
     if (member.kind === 'server') this.#unsaved.set(key, { type: 'del', key: prefix + key })
-    this.#parts.onChange({ ...plain(member), state: 'gone' })
+    this.#components.onChange({ ...plain(member), state: 'gone' })
   }
 
   async #save (options: AbortOptions): Promise<void> {
     const operations = [...this.#unsaved.values()]
     this.#unsaved.clear()
-    if (operations.length > 0) await this.#parts.store?.batch(operations, options)
+    if (operations.length > 0) await this.#components.store?.batch(operations, options)
   }
 
   async #load (options: AbortOptions): Promise<void> {
-    const { store, clock } = this.#parts
+    const { store, clock } = this.#components
     if (store === undefined) return await this.#search(options)
     const since = clock.now()
     let isFirst = true
@@ -257,7 +257,7 @@ export class Members {
         if (id === undefined || record === undefined || this.#known.has(key)) continue
         if (record.isRemoved === true) {
           this.#removed.add(key)
-          this.#parts.transport.forget?.(id)
+          this.#components.transport.forget?.(id)
         } else {
           this.#put(key, {
             id,

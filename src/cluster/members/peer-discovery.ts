@@ -30,21 +30,21 @@ interface Attempt {
   readonly at: number
 }
 
-type Parts = Pick<PeerContext, 'self' | 'transport' | 'monitor' | 'rpc' | 'clock' | 'random' | 'log'>
+type Components = Pick<PeerContext, 'self' | 'transport' | 'monitor' | 'rpc' | 'clock' | 'random' | 'log'>
 
 export class Introductions {
-  readonly #parts: Parts
+  readonly #components: Components
   readonly #book: Pick<AddressBook, 'remember'>
   readonly #attempts = new Map<string, Attempt>()
 
-  constructor (parts: Parts, book: Pick<AddressBook, 'remember'>) {
-    this.#parts = parts
+  constructor (components: Components, book: Pick<AddressBook, 'remember'>) {
+    this.#components = components
     this.#book = book
   }
 
   /** One look: asks for and dials those members that are not near and whose turn it is. */
   async round (options: AbortOptions = {}): Promise<void> {
-    const { transport, clock } = this.#parts
+    const { transport, clock } = this.#components
     const near = transport.connectedPeers()
     const strangers = this.#strangers(near)
     const due = near.length === 0 ? [] : this.#due(strangers)
@@ -54,14 +54,14 @@ export class Introductions {
       try {
         await withTimeout(clock, dialTimeout, options, async (limited) => await transport.connect(peer, limited))
       } catch (error) {
-        this.#parts.log.debug('could not reach %s: %s', peer, errorText(error))
+        this.#components.log.debug('could not reach %s: %s', peer, errorText(error))
       }
     }))
   }
 
   /** Full members heard of that are not near. Those that are near, or gone, are forgotten. */
   #strangers (near: readonly PeerId[]): readonly PeerId[] {
-    const { self, monitor } = this.#parts
+    const { self, monitor } = this.#components
     const nearby = new Set(near.map(String))
     const strangers = monitor.latestValid('ping').map(({ peer }) => peer).filter((peer) =>
       !peer.equals(self) && !nearby.has(peer.toString()) && !this.#isLight(peer)
@@ -72,7 +72,7 @@ export class Introductions {
   }
 
   #due (strangers: readonly PeerId[]): readonly PeerId[] {
-    const { clock } = this.#parts
+    const { clock } = this.#components
     // Who was tried least often comes first.
     const tried = (peer: PeerId): number => this.#attempts.get(peer.toString())?.count ?? 0
     let room = dialledAtOnce
@@ -86,7 +86,7 @@ export class Introductions {
   }
 
   #isLight (peer: PeerId): boolean {
-    return this.#parts.monitor.latestPing(peer)?.light === true
+    return this.#components.monitor.latestPing(peer)?.light === true
   }
 
   /** What some neighbours know of these peers; light ones are asked last. */
@@ -95,7 +95,7 @@ export class Introductions {
     wanted: ReadonlySet<string>,
     options: AbortOptions
   ): Promise<readonly Multiaddr[]> {
-    const { random, rpc, clock, log } = this.#parts
+    const { random, rpc, clock, log } = this.#components
     const ranked = shuffled(near, random).toSorted((a, b) => Number(this.#isLight(a)) - Number(this.#isLight(b)))
     const answers = await Promise.all(
       ranked.slice(0, askedAtOnce).map(async (peer) => {

@@ -19,24 +19,24 @@ const maxIpfsAddresses = 32
 /** Ms that our own IPFS has to tell who it is. */
 const ipfsIdTimeout = 10_000
 
-type Parts = Pick<
+type Components = Pick<
   PeerContext,
   'self' | 'options' | 'transport' | 'connector' | 'consensus' | 'monitor' | 'rpc' | 'clock' | 'log'
 >
 
 export class PeersService {
-  readonly #parts: Parts
+  readonly #components: Components
 
   /** For what any member can cause. */
   readonly #told: Logger
 
-  constructor (parts: Parts) {
-    this.#parts = parts
-    this.#told = limitedLog(parts.log)
+  constructor (components: Components) {
+    this.#components = components
+    this.#told = limitedLog(components.log)
   }
 
   async id (options: AbortOptions = {}): Promise<PeerInfo> {
-    const { self, transport, consensus, options: { peername, lightPeer } } = this.#parts
+    const { self, transport, consensus, options: { peername, lightPeer } } = this.#components
     const clusterPeers = await consensus.peerset.peers()
     const others = clusterPeers.filter((peer) => !peer.equals(self))
     const [clusterPeersAddresses, ipfs] = await Promise.all([transport.addressesOf(others), this.#ipfsId(options)])
@@ -60,7 +60,7 @@ export class PeersService {
    * also names those that refuse its secret.
    */
   async *all (options: AbortOptions = {}): AsyncGenerator<PeerInfo> {
-    const members = await this.#parts.consensus.peerset.peers()
+    const members = await this.#components.consensus.peerset.peers()
     const waiting = new Map(members.map((peer) => {
       const key = peer.toString()
       return [key, this.#idOf(peer, options).then((info) => ({ key, info }))]
@@ -70,17 +70,17 @@ export class PeersService {
       waiting.delete(key)
       options.signal?.throwIfAborted()
       if (info !== undefined) {
-        yield this.#parts.monitor.latestPing(info.id)?.light === true ? { ...info, light: true } : info
+        yield this.#components.monitor.latestPing(info.id)?.light === true ? { ...info, light: true } : info
       }
     }
     if (members.length < 2) {
-      for (const peer of await this.#parts.transport.refusals?.() ?? []) yield silentPeer(peer, otherSecret)
+      for (const peer of await this.#components.transport.refusals?.() ?? []) yield silentPeer(peer, otherSecret)
     }
   }
 
   /** As a member: let another one in and ask it who it is, over the connection it has. */
   async add (peer: PeerId, options: AbortOptions = {}): Promise<PeerInfo> {
-    const { self, consensus, rpc, clock } = this.#parts
+    const { self, consensus, rpc, clock } = this.#components
     await consensus.peerset.add(peer, options)
     const info = peer.equals(self)
       ? await this.id(options)
@@ -93,7 +93,7 @@ export class PeersService {
 
   /** As a newcomer: reach a member and have it add us. Undefined when the address is our own. */
   async join (address: Multiaddr, options: AbortOptions = {}): Promise<PeerId | undefined> {
-    const { self, transport, consensus, rpc, clock } = this.#parts
+    const { self, transport, consensus, rpc, clock } = this.#components
     if (consensus.name === 'raft') throw new Error('a peer with Raft joins at its start: use bootstrap')
     const named = address.getComponents().findLast(({ name }) => name === 'p2p')?.value
     if (named === undefined) throw new InvalidValueError('address', 'must end in /p2p/<peer ID>')
@@ -110,7 +110,7 @@ export class PeersService {
 
   /** Connects our IPFS to those of the other members, as far as it goes. */
   async connectSwarms (options: AbortOptions = {}): Promise<void> {
-    const { self, connector, log } = this.#parts
+    const { self, connector, log } = this.#components
     for await (const { id, error, ipfs } of this.all(options)) {
       if (id.equals(self) || error !== '' || ipfs === undefined || ipfs.error !== '' || ipfs.addresses.length === 0) {
         continue
@@ -124,7 +124,7 @@ export class PeersService {
   }
 
   async #idOf (peer: PeerId, options: AbortOptions): Promise<PeerInfo | undefined> {
-    const { self, rpc, clock } = this.#parts
+    const { self, rpc, clock } = this.#components
     try {
       if (peer.equals(self)) return await this.id(options)
       const info = await within(clock, answerTimeout, options, async (limited) => {
@@ -140,10 +140,10 @@ export class PeersService {
   async #ipfsId (options: AbortOptions): Promise<IpfsId> {
     try {
       return await within(
-        this.#parts.clock,
+        this.#components.clock,
         ipfsIdTimeout,
         options,
-        async (limited) => await this.#parts.connector.id(limited)
+        async (limited) => await this.#components.connector.id(limited)
       )
     } catch (error) {
       return { addresses: [], error: errorText(error) }

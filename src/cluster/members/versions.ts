@@ -11,16 +11,16 @@ import type { PeerContext } from '../components.ts'
 const maxVersions = 4096
 
 export class MemberVersions {
-  readonly #parts: Pick<PeerContext, 'rpc' | 'clock'>
+  readonly #components: Pick<PeerContext, 'rpc' | 'clock'>
   readonly #versions = new LruMap<string, string>(maxVersions)
 
-  constructor (parts: Pick<PeerContext, 'rpc' | 'clock'>) {
-    this.#parts = parts
+  constructor (components: Pick<PeerContext, 'rpc' | 'clock'>) {
+    this.#components = components
   }
 
   /** Asks the member once. */
   async isOurs (peer: PeerId, options: AbortOptions): Promise<boolean> {
-    const { rpc, clock } = this.#parts
+    const { rpc, clock } = this.#components
     const key = peer.toString()
     let version = this.#versions.get(key)
     if (version === undefined) {

@@ -4,7 +4,7 @@ import type { AllocationRequest, Allocator } from '../../allocator/allocator.ts'
 import type { Candidates } from '../../errors.ts'
 import type { Monitor } from '../../monitor/monitor.ts'
 
-interface Parts {
+interface Components {
   readonly monitor: Pick<Monitor, 'newest' | 'latestValid' | 'latestPing'>
   readonly allocator: Pick<Allocator, 'metricNames'>
 }
@@ -17,7 +17,7 @@ const maxNamed = 20
  * against a peer.
  */
 export function candidatesFor (
-  { monitor, allocator }: Parts,
+  { monitor, allocator }: Components,
   { current, priority, blacklist, metrics }: AllocationRequest,
   unfit: (peer: PeerId) => string | undefined
 ): readonly Candidates[] {

@@ -24,20 +24,20 @@ import { candidatesFor } from './candidates.ts'
 import { NoDestinationsError, requireCopies } from './copies.ts'
 import { preparePin } from './pin-rules.ts'
 
-type Parts = Pick<
+type Components = Pick<
   PeerContext,
   'self' | 'options' | 'consensus' | 'monitor' | 'allocator' | 'connector' | 'clock' | 'log'
 >
 
 /** Pins, updates, unpins and allocates. */
 export class PinPipeline {
-  readonly #parts: Parts
+  readonly #components: Components
   /** For what users can cause. */
   readonly #told: Logger
 
-  constructor (parts: Parts) {
-    this.#parts = parts
-    this.#told = limitedLog(parts.log, parts.clock.now)
+  constructor (components: Components) {
+    this.#components = components
+    this.#told = limitedLog(components.log, components.clock.now)
   }
 
   /** Pins, or updates what `pinUpdate` names. */
@@ -54,7 +54,7 @@ export class PinPipeline {
   /** Checks, allocates (unless allocations are preset) and commits a pin of any type. */
   async submit (requested: Pin, { delivery, onCommitted, ...abort }: AddedPinOptions = {}): Promise<Pin> {
     this.#refuseFollower()
-    const existing = await this.#parts.consensus.log.pinset.get(requested.cid, abort)
+    const existing = await this.#components.consensus.log.pinset.get(requested.cid, abort)
     const pin = await this.#commit(this.#prepare(requested, existing), existing, abort)
     onCommitted?.(pin)
     if (delivery !== undefined) requireCopies(pin, delivery, (peer) => this.#nameOf(peer))
@@ -62,7 +62,7 @@ export class PinPipeline {
   }
 
   #nameOf (peer: PeerId): string {
-    const { peerName = '' } = this.#parts.monitor.latestPing(peer) ?? {}
+    const { peerName = '' } = this.#components.monitor.latestPing(peer) ?? {}
     return peerName === '' ? peer.toString() : `${peerName} (${peer.toString()})`
   }
 
@@ -72,13 +72,13 @@ export class PinPipeline {
     const prepared = this.#prepare({ ...existing, allocations: [] }, existing)
     const allocations = this.#allocate(prepared, existing, lost)
     if (samePeers(allocations, existing.allocations)) return undefined
-    return { ...prepared, allocations, timestamp: this.#parts.clock.now() }
+    return { ...prepared, allocations, timestamp: this.#components.clock.now() }
   }
 
   /** Where the blocks of a pin to come should go: its allocations, or every peer that is alive. */
   async allocate (requested: Pin, abort: AbortOptions = {}): Promise<readonly PeerId[]> {
     this.#refuseFollower()
-    const existing = await this.#parts.consensus.log.pinset.get(requested.cid, abort)
+    const existing = await this.#components.consensus.log.pinset.get(requested.cid, abort)
     return this.#destinations(this.#prepare(requested, existing), existing)
   }
 
@@ -90,7 +90,7 @@ export class PinPipeline {
 
   async unpin (cid: CID, { unlessChanged, ...abort }: ChangeOptions = {}): Promise<Pin> {
     this.#refuseFollower()
-    const { log } = this.#parts.consensus
+    const { log } = this.#components.consensus
     const pin = await this.#existing(cid, abort)
     switch (pin.type) {
       case 'pin':
@@ -117,7 +117,7 @@ export class PinPipeline {
 
   /** With Raft, a pin that another member has just acknowledged may be on its way here. */
   async #existing (cid: CID, abort: AbortOptions): Promise<Pin> {
-    const { log } = this.#parts.consensus
+    const { log } = this.#components.consensus
     let pin = await log.pinset.get(cid, abort)
     if (pin === undefined && await log.confirm?.(abort) !== undefined) pin = await log.pinset.get(cid, abort)
     if (pin === undefined) throw new PinNotFoundError()
@@ -127,7 +127,7 @@ export class PinPipeline {
   /** The new pin is a copy of the old one; nothing is allocated, and the old one stays. */
   async #update (requested: Pin, from: CID, abort: AbortOptions): Promise<Pin> {
     this.#refuseFollower()
-    const { consensus: { log }, clock } = this.#parts
+    const { consensus: { log }, clock } = this.#components
     const existing = await this.#existing(from, abort)
     if (existing.type !== 'pin') throw new PinRefusedError('this pin type cannot be updated')
     const now = clock.now()
@@ -144,13 +144,13 @@ export class PinPipeline {
   }
 
   async #commit (prepared: Pin, existing: Pin | undefined, abort: AbortOptions): Promise<Pin> {
-    const { consensus: { log }, clock } = this.#parts
+    const { consensus: { log }, clock } = this.#components
     const preset = prepared.type === 'meta-pin' || prepared.allocations.length > 0
     const allocations = preset ? prepared.allocations : this.#place(prepared, existing)
     const pin: Pin = { ...prepared, allocations, timestamp: clock.now() }
     await log.put(pin, abort)
     if (pin.type === 'meta-pin' && existing?.reference !== undefined) await this.#dropParts(existing, pin, abort)
-    this.#parts.log.debug(
+    this.#components.log.debug(
       'pinned',
       pin.cid.toString(),
       allocations.length === 0 ? 'everywhere' : allocations.map(String)
@@ -159,13 +159,13 @@ export class PinPipeline {
   }
 
   #prepare (requested: Pin, existing: Pin | undefined): Pin {
-    return preparePin(requested, existing, this.#parts.options, this.#parts.clock.now())
+    return preparePin(requested, existing, this.#components.options, this.#components.clock.now())
   }
 
   #destinations (pin: Pin, existing: Pin | undefined): readonly PeerId[] {
     if (!isEverywhere(pin)) return this.#place(pin, existing)
     // Tabs fetch by themselves what they keep. The tab that adds keeps its own blocks.
-    const { monitor, self } = this.#parts
+    const { monitor, self } = this.#components
     const alive = monitor.latestValid('ping').map(({ peer }) => peer).filter((peer) =>
       peer.equals(self) || !this.#isLight(peer)
     )
@@ -192,7 +192,7 @@ export class PinPipeline {
   }
 
   #allocate (pin: Pin, existing: Pin | undefined, blacklist: readonly PeerId[]): readonly PeerId[] {
-    const { allocator, monitor, options: { allowLightPeers } } = this.#parts
+    const { allocator, monitor, options: { allowLightPeers } } = this.#components
     const unwanted = isEverywhere(pin) || allowLightPeers
       ? undefined
       : pin.userAllocations.find((peer) => this.#isLight(peer))
@@ -219,7 +219,7 @@ export class PinPipeline {
         needed,
         wanted,
         available,
-        candidatesFor(this.#parts, request, (peer) => this.#unfit(peer))
+        candidatesFor(this.#components, request, (peer) => this.#unfit(peer))
       )
     }
   }
@@ -227,7 +227,7 @@ export class PinPipeline {
   /** What the settings here have against a peer as a holder. */
   #unfit (peer: PeerId): string | undefined {
     const { consensus: { trust }, options: { pinOnlyOnTrustedPeers, pinOnlyOnUntrustedPeers, allowLightPeers } } =
-      this.#parts
+      this.#components
     if (!allowLightPeers && this.#isLight(peer)) return 'light peer (a browser tab)'
     if (pinOnlyOnTrustedPeers && !trust.isTrusted(peer)) return 'not trusted'
     return pinOnlyOnUntrustedPeers && trust.isTrusted(peer) ? 'trusted' : undefined
@@ -239,30 +239,30 @@ export class PinPipeline {
     try {
       const kept = await this.#partsOf(now, abort)
       for (const part of await this.#partsOf(before, abort)) {
-        if (!kept.some((other) => other.equals(part))) await this.#parts.consensus.log.delete(part)
+        if (!kept.some((other) => other.equals(part))) await this.#components.consensus.log.delete(part)
       }
     } catch (error) {
-      this.#parts.log.warn(`the former shards of ${now.cid.toString()} stay pinned:`, errorText(error))
+      this.#components.log.warn(`the former shards of ${now.cid.toString()} stay pinned:`, errorText(error))
     }
   }
 
   /** Shards and cluster DAG below a meta pin, in the order they are to go. */
   async #partsOf (meta: Pin, abort: AbortOptions): Promise<readonly CID[]> {
     if (meta.reference === undefined) throw new PinRefusedError('metaPin.Reference is unset')
-    const clusterDag = await this.#parts.consensus.log.pinset.get(meta.reference, abort)
+    const clusterDag = await this.#components.consensus.log.pinset.get(meta.reference, abort)
     if (clusterDag === undefined) {
       throw new PinRefusedError(
         'could not get clusterDAG pin from state. Malformed pin?: pin is not part of the pinset'
       )
     }
-    const node: unknown = dagCbor.decode(await this.#parts.connector.blockGet(clusterDag.cid, abort))
+    const node: unknown = dagCbor.decode(await this.#components.connector.blockGet(clusterDag.cid, abort))
     const links = typeof node === 'object' && node !== null ? Object.values(node) : []
     return [...links.flatMap((link) => CID.asCID(link) ?? []), clusterDag.cid]
   }
 
   async #resolve (path: string, abort?: AbortOptions): Promise<CID> {
     const [, plain] = /^\/ip(?:fs|ld)\/([^/]+)\/?$/.exec(path) ?? []
-    if (plain === undefined) return await this.#parts.connector.resolve(path, abort)
+    if (plain === undefined) return await this.#components.connector.resolve(path, abort)
     try {
       return CID.parse(plain)
     } catch (error) {
@@ -271,11 +271,11 @@ export class PinPipeline {
   }
 
   #isLight (peer: PeerId): boolean {
-    return this.#parts.monitor.latestPing(peer)?.light === true
+    return this.#components.monitor.latestPing(peer)?.light === true
   }
 
   #refuseFollower (): void {
-    if (this.#parts.options.followerMode) throw new FollowerModeError()
+    if (this.#components.options.followerMode) throw new FollowerModeError()
   }
 }
 

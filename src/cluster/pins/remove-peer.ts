@@ -5,14 +5,14 @@ import type { PeerContext } from '../components.ts'
 import type { Members } from '../members/members.ts'
 import type { Repinner } from './repin.ts'
 
-export interface RemovalParts {
+export interface RemovalComponents {
   readonly context: PeerContext
   readonly members: Members
   readonly repinner: Repinner
 }
 
 export async function removePeer (
-  { context: { consensus, options: { followerMode } }, members, repinner }: RemovalParts,
+  { context: { consensus, options: { followerMode } }, members, repinner }: RemovalComponents,
   peer: PeerId,
   { force = false, ...options }: RemoveOptions = {}
 ): Promise<void> {

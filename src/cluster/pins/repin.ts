@@ -29,7 +29,7 @@ const namedPeers = 10
 /** Pins that could not be re-allocated of which the log tells each. */
 const toldFailures = 10
 
-type Parts = Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'clock' | 'log'> & {
+type Components = Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'clock' | 'log'> & {
   readonly pipeline: PinPipeline,
   readonly replicas: ReplicaCheck
 }
@@ -44,7 +44,7 @@ interface Round {
 }
 
 export class Repinner {
-  readonly #parts: Parts
+  readonly #components: Components
   /** Rounds follow one another; true where something is left. */
   #working: Promise<boolean> = Promise.resolve(false)
   /** The round that has not begun. Peers that are lost until then join it. */
@@ -56,8 +56,8 @@ export class Repinner {
   readonly #holders = new Set<string>()
   #areAllRead = false
 
-  constructor (parts: Parts) {
-    this.#parts = parts
+  constructor (components: Components) {
+    this.#components = components
   }
 
   /** The pin is new, or has changed. */
@@ -70,7 +70,7 @@ export class Repinner {
    * pass over the pinset. Pins that nobody can take now are tried again later. Resolves when it is done.
    */
   async peerLost (peer: PeerId, options: AbortOptions): Promise<void> {
-    const { self, options: { disableRepinning, followerMode }, clock, monitor } = this.#parts
+    const { self, options: { disableRepinning, followerMode }, clock, monitor } = this.#components
     if (disableRepinning || followerMode || peer.equals(self)) return
     // Tabs come and go all day. Nobody becomes the closest to a pin by that.
     if (monitor.latestPing(peer)?.light === true && !this.#mayHold(peer)) return
@@ -90,8 +90,8 @@ export class Repinner {
     this.#next ??= this.#working = this.#working.then(async () => {
       this.#next = undefined
       options.signal?.throwIfAborted()
-      if ((clockLead(this.#parts) ?? 0) > 0) {
-        this.#parts.log.warn(
+      if ((clockLead(this.#components) ?? 0) > 0) {
+        this.#components.log.warn(
           'the clock of this peer is ahead of the others, so that they seem gone: nothing is re-allocated'
         )
         return true
@@ -99,10 +99,10 @@ export class Repinner {
       const lost = this.#stillGone()
       if (!lost.some((peer) => this.#mayHold(peer))) return false
       // A follower of Raft looks again later, when it may be the leader.
-      return this.#parts.consensus.isInCharge?.() === false
-        || await this.#repinFrom(() => this.#stillGone(), await closestFor(this.#parts, lost), options)
+      return this.#components.consensus.isInCharge?.() === false
+        || await this.#repinFrom(() => this.#stillGone(), await closestFor(this.#components, lost), options)
     }).catch((error: unknown) => {
-      if (options.signal?.aborted !== true) this.#parts.log.error('repinning failed:', errorText(error))
+      if (options.signal?.aborted !== true) this.#components.log.error('repinning failed:', errorText(error))
       return true
     })
     return await this.#next
@@ -110,15 +110,15 @@ export class Repinner {
 
   /** Moves every pin away from a peer that is to be removed, unless repinning is disabled. */
   async vacate (peer: PeerId, options: AbortOptions = {}): Promise<void> {
-    if (this.#parts.options.disableRepinning) {
-      this.#parts.log.warn('repinning is disabled: the pins of the peer are not re-allocated', peer.toString())
+    if (this.#components.options.disableRepinning) {
+      this.#components.log.warn('repinning is disabled: the pins of the peer are not re-allocated', peer.toString())
       return
     }
     await this.#repinFrom(() => [peer], () => true, options)
   }
 
   #stillGone (): readonly PeerId[] {
-    for (const { peer } of this.#parts.monitor.latestValid('ping')) this.#gone.delete(peer.toString())
+    for (const { peer } of this.#components.monitor.latestValid('ping')) this.#gone.delete(peer.toString())
     return [...this.#gone.values()]
   }
 
@@ -132,7 +132,7 @@ export class Repinner {
 
   /** True where something could not be re-allocated. */
   async #repinFrom (lost: Round['lost'], isMine: (cid: CID) => boolean, options: AbortOptions): Promise<boolean> {
-    const { consensus: { log: { pinset } }, clock, log } = this.#parts
+    const { consensus: { log: { pinset } }, clock, log } = this.#components
     const names = new Set(lost().map(String))
     const round: Round = { lost, looked: 0, moved: 0, failed: 0, toldAt: clock.now() }
     let group: CID[] = []
@@ -164,7 +164,7 @@ export class Repinner {
   }
 
   #tell (round: Round): void {
-    const { clock, consensus: { log: { pinset } }, log } = this.#parts
+    const { clock, consensus: { log: { pinset } }, log } = this.#components
     if (timeSince(clock, round.toldAt) < progressInterval) return
     round.toldAt = clock.now()
     log.info(
@@ -173,7 +173,7 @@ export class Repinner {
   }
 
   async #repin (cid: CID, round: Round, options: AbortOptions): Promise<void> {
-    const { pipeline, replicas, consensus, log } = this.#parts
+    const { pipeline, replicas, consensus, log } = this.#components
     try {
       const pin = await consensus.log.pinset.get(cid, options)
       const lost = round.lost()

@@ -9,19 +9,19 @@ import type { PinProgress } from '../../tracker/tracker.ts'
 /** Pins whose total is remembered. */
 const maxKnown = 1000
 
-export interface PinTotalsParts {
+export interface PinTotalsComponents {
   readonly connector: Pick<IpfsConnector, 'blockGetLocal'>
   /** Runs work that belongs to the peer. */
   readonly spawn: (name: string, work: (options: AbortOptions) => Promise<void>) => void
 }
 
 export class PinTotals {
-  readonly #parts: PinTotalsParts
+  readonly #components: PinTotalsComponents
   /** Undefined: being asked, or not told by the root. */
   readonly #totals = new LruMap<string, number | undefined>(maxKnown)
 
-  constructor (parts: PinTotalsParts) {
-    this.#parts = parts
+  constructor (components: PinTotalsComponents) {
+    this.#components = components
   }
 
   /** The progress with its total, once that is known. */
@@ -40,8 +40,8 @@ export class PinTotals {
 
   #ask (cid: CID, key: string): void {
     this.#totals.set(key, undefined)
-    this.#parts.spawn('reading a root', async (options) => {
-      const root = await this.#parts.connector.blockGetLocal(cid, options).catch(() => undefined)
+    this.#components.spawn('reading a root', async (options) => {
+      const root = await this.#components.connector.blockGetLocal(cid, options).catch(() => undefined)
       if (!this.#totals.has(key)) return
       // It may come yet: the next progress asks again.
       if (root === undefined) this.#totals.delete(key)

@@ -11,7 +11,7 @@ import type { StatusFilter } from '../../pin/status.ts'
 import { isOfOperations, matchesFilter } from '../../pin/status.ts'
 import type { PinsetReader } from '../../pinset/pinset.ts'
 
-export interface SelectedParts {
+export interface SelectedComponents {
   readonly pinset: Pick<PinsetReader, 'count' | 'listed'>
   /** What is said of each of these pins. */
   readonly ask: (cids: readonly CID[]) => Promise<readonly GlobalPinInfo[]>
@@ -25,7 +25,7 @@ const askedTogether = 100
 
 /** Lines of JSON, without ends, in the order of keys. */
 export async function* selectedLines (
-  { pinset, ask, list }: SelectedParts,
+  { pinset, ask, list }: SelectedComponents,
   filter: StatusFilter,
   { limit = Infinity, signal, ...range }: PinSelection & AbortOptions
 ): AsyncGenerator<readonly string[]> {

@@ -16,7 +16,7 @@ import type { MemberVersions } from '../members/versions.ts'
 import { toldFailures } from './light-peer-filter.ts'
 import { GlobalInfoBuilder, standInInfo } from './pin-infos.ts'
 
-type Parts = Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'tracker' | 'rpc' | 'clock' | 'log'>
+type Components = Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'tracker' | 'rpc' | 'clock' | 'log'>
 type Question = 'PinTracker.Status' | 'PinTracker.Recover'
 interface Asked {
   readonly cid: CID
@@ -30,16 +30,16 @@ export type LostPeers = Map<string, unknown>
 const has = (peers: readonly PeerId[], peer: PeerId): boolean => peers.some((each) => each.equals(peer))
 
 export class Questions {
-  readonly #parts: Parts
+  readonly #components: Components
   readonly #versions: MemberVersions
 
-  constructor (parts: Parts, versions: MemberVersions) {
-    this.#parts = parts
+  constructor (components: Components, versions: MemberVersions) {
+    this.#components = components
     this.#versions = versions
   }
 
   async members (): Promise<readonly PeerId[]> {
-    const { options, self, consensus } = this.#parts
+    const { options, self, consensus } = this.#components
     return options.followerMode ? [self] : await consensus.peerset.peers()
   }
 
@@ -62,12 +62,12 @@ export class Questions {
   }
 
   async #find (cid: CID, options: AbortOptions): Promise<Asked> {
-    return { cid, pin: await this.#parts.consensus.log.pinset.get(cid, options) }
+    return { cid, pin: await this.#components.consensus.log.pinset.get(cid, options) }
   }
 
   #isHeldBy (pin: Pin, peer: PeerId, members: readonly PeerId[]): boolean {
     // A meta pin has no allocations: it is sharded wherever it is asked for.
-    return isEverywhere(pin) || pin.type === 'meta-pin' || this.#parts.options.followerMode
+    return isEverywhere(pin) || pin.type === 'meta-pin' || this.#components.options.followerMode
       ? has(members, peer)
       : has(pin.allocations, peer)
   }
@@ -97,7 +97,7 @@ export class Questions {
     members: readonly PeerId[],
     answers: ReadonlyArray<readonly [PeerId, Answer]>
   ): GlobalPinInfo {
-    const { monitor, clock } = this.#parts
+    const { monitor, clock } = this.#components
     const now = clock.now()
     const builder = new GlobalInfoBuilder()
     const standIn = (peer: PeerId, status: 'unpinned' | 'remote' | 'cluster_error', error?: string): void => {
@@ -128,7 +128,7 @@ export class Questions {
     options: AbortOptions,
     lost: LostPeers = new Map()
   ): Promise<Answer> {
-    const { clock, log } = this.#parts
+    const { clock, log } = this.#components
     const name = peer.toString()
     if (lost.has(name)) return { error: lost.get(name) }
     try {
@@ -156,7 +156,7 @@ export class Questions {
     cids: readonly CID[],
     options: AbortOptions
   ): Promise<ReadonlyMap<CID, PinInfo>> {
-    const { self, tracker, rpc } = this.#parts
+    const { self, tracker, rpc } = this.#components
     const isSelf = peer.equals(self)
     const one = async (cid: CID): Promise<PinInfo> => {
       if (!isSelf) return await rpc.call(peer, question, cid, options)

@@ -23,26 +23,26 @@ import { selectedLines } from './selected-status.ts'
 import type { LostPeers } from './status-queries.ts'
 import { Questions } from './status-queries.ts'
 
-type Parts = Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'tracker' | 'rpc' | 'clock' | 'log'>
+type Components = Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'tracker' | 'rpc' | 'clock' | 'log'>
 
 /** Items that a member may list, however small our pinset is. */
 const minListed = 100_000
 
 /** Asks trackers, ours and those of the members. */
 export class StatusService {
-  readonly #parts: Parts
+  readonly #components: Components
   readonly #versions: MemberVersions
   readonly #questions: Questions
 
-  constructor (parts: Parts) {
-    this.#parts = parts
-    this.#versions = new MemberVersions(parts)
-    this.#questions = new Questions(parts, this.#versions)
+  constructor (components: Components) {
+    this.#components = components
+    this.#versions = new MemberVersions(components)
+    this.#questions = new Questions(components, this.#versions)
   }
 
   async status (cid: CID, { local = false, signal }: LocalOptions = {}): Promise<GlobalPinInfo> {
     return local
-      ? globalOf(await this.#parts.tracker.status(cid, { signal }))
+      ? globalOf(await this.#components.tracker.status(cid, { signal }))
       : await this.#questions.one('PinTracker.Status', cid, { signal })
   }
 
@@ -54,15 +54,15 @@ export class StatusService {
 
   /** Throws PinNotFoundError for a CID that neither the pinset nor the tracker knows. */
   async recoverLocal (cid: CID, options?: AbortOptions): Promise<PinInfo> {
-    const info = await this.#parts.tracker.recover(cid, options)
-    if (info.status === 'unpinned' && !await this.#parts.consensus.log.pinset.has(cid, options)) {
+    const info = await this.#components.tracker.recover(cid, options)
+    if (info.status === 'unpinned' && !await this.#components.consensus.log.pinset.has(cid, options)) {
       throw new PinNotFoundError()
     }
     return info
   }
 
   async *statusAll (filter: StatusFilter, options: LocalOptions = {}): AsyncGenerator<GlobalPinInfo> {
-    const { tracker, rpc } = this.#parts
+    const { tracker, rpc } = this.#components
     yield* this.#values(
       (abort) => tracker.statusAll(filter, abort),
       (peer, abort) => rpc.stream(peer, 'PinTracker.StatusAll', [filter], abort),
@@ -86,7 +86,7 @@ export class StatusService {
       local
         ? await Promise.all(cids.map(async (cid) => await this.status(cid, { local, signal })))
         : await this.#questions.many(cids, { signal }, lost)
-    yield* selectedLines({ pinset: this.#parts.consensus.log.pinset, ask, list }, filter, { ...selection, signal })
+    yield* selectedLines({ pinset: this.#components.consensus.log.pinset, ask, list }, filter, { ...selection, signal })
   }
 
   async *#lines (
@@ -94,7 +94,7 @@ export class StatusService {
     range: PinRange,
     { local, signal }: LocalOptions
   ): AsyncGenerator<readonly string[]> {
-    const { self, tracker, rpc } = this.#parts
+    const { self, tracker, rpc } = this.#components
     const here = (abort: AbortOptions): AsyncIterable<readonly StatusText[]> =>
       tracker.statusTexts(filter, { ...range, ...abort })
     if (local === true) {
@@ -106,11 +106,11 @@ export class StatusService {
     }
     const there = (peer: PeerId, abort: AbortOptions): AsyncIterable<readonly StatusText[]> =>
       textsOf(rpc.chunks(peer, 'PinTracker.StatusAll', [filter], abort), range)
-    yield* this.#listAll(here, there, joinTexts(this.#parts), { signal })
+    yield* this.#listAll(here, there, joinTexts(this.#components), { signal })
   }
 
   async *recoverAll (options: LocalOptions = {}): AsyncGenerator<GlobalPinInfo> {
-    const { tracker, rpc } = this.#parts
+    const { tracker, rpc } = this.#components
     yield* this.#values(
       (abort) => tracker.recoverAll(abort),
       (peer, abort) => rpc.stream(peer, 'Cluster.RecoverAllLocal', [], abort),
@@ -130,7 +130,7 @@ export class StatusService {
     for await (const chunk of this.#listAll(
       (abort) => singly(here(abort), infoItem),
       (peer, abort) => singly(there(peer, abort), infoItem),
-      joinInfos(this.#parts),
+      joinInfos(this.#components),
       { signal }
     )) yield* chunk
   }
@@ -141,7 +141,7 @@ export class StatusService {
     join: MergeOptions<T, R>['join'],
     options: AbortOptions
   ): AsyncGenerator<readonly R[]> {
-    const { self, monitor, consensus, log } = this.#parts
+    const { self, monitor, consensus, log } = this.#components
     const members = await this.#questions.members()
     const ended = new AbortController()
     const given = anySignal([ended.signal, options.signal])

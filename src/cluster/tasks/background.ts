@@ -17,7 +17,7 @@ import { waitForIpfs } from './readiness.ts'
 /** Ms to collect new connections before one more ping greets them. */
 const greetingDelay = 1_000
 
-export interface BackgroundParts {
+export interface BackgroundComponents {
   readonly context: PeerContext
   readonly bootstrap: Bootstrapping | undefined
   /** Of a light peer. */
@@ -38,7 +38,7 @@ export interface AnnounceOptions extends AbortOptions {
 }
 
 export class Background implements Startable {
-  readonly #parts: BackgroundParts
+  readonly #components: BackgroundComponents
   readonly #abort = new AbortController()
   readonly #tasks = new Set<Promise<void>>()
   readonly #ready = Promise.withResolvers<void>()
@@ -49,8 +49,8 @@ export class Background implements Startable {
   #triggers = 0
   #isTelling = false
 
-  constructor (parts: BackgroundParts) {
-    this.#parts = parts
+  constructor (components: BackgroundComponents) {
+    this.#components = components
     this.#ready.promise.catch(() => {})
   }
 
@@ -68,13 +68,13 @@ export class Background implements Startable {
   }
 
   async start (): Promise<void> {
-    const { bootstrap, members, metrics, context: { monitor, transport, tracker, options } } = this.#parts
+    const { bootstrap, members, metrics, context: { monitor, transport, tracker, options } } = this.#components
     this.#undo.push(
       monitor.onAlert(({ name, peer, value }) => {
         // A made-up ping has no value. When it expires, the member's own ping may just not have arrived yet.
         if (name === 'ping' && value !== '') {
           this.spawn('repinning', async (abort) => {
-            await this.#parts.repinner.peerLost(peer, abort)
+            await this.#components.repinner.peerLost(peer, abort)
           })
         }
       }),
@@ -104,7 +104,7 @@ export class Background implements Startable {
     this.spawn('start', async ({ signal }) => {
       await this.#becomeReady(signal)
     })
-    if (options.followerMode) this.#parts.context.log.info('this peer follows: it changes nothing in the cluster')
+    if (options.followerMode) this.#components.context.log.info('this peer follows: it changes nothing in the cluster')
   }
 
   async stop (): Promise<void> {
@@ -113,7 +113,7 @@ export class Background implements Startable {
     this.#abort.abort(reason)
     this.#ready.reject(reason)
     while (this.#tasks.size > 0) await Promise.all(this.#tasks)
-    if (this.#parts.bootstrap !== undefined) await this.#parts.bootstrap.stop()
+    if (this.#components.bootstrap !== undefined) await this.#components.bootstrap.stop()
   }
 
   /** Runs until it is done or the peer stops; a failure is logged. */
@@ -121,7 +121,7 @@ export class Background implements Startable {
     const { signal } = this.#abort
     if (signal.aborted) return
     const task = work({ signal }).catch((error: unknown) => {
-      if (!signal.aborted) this.#parts.context.log.error(`${name} failed:`, errorText(error))
+      if (!signal.aborted) this.#components.context.log.error(`${name} failed:`, errorText(error))
     }).finally(() => {
       this.#tasks.delete(task)
     })
@@ -130,7 +130,7 @@ export class Background implements Startable {
 
   /** Counts pins, unpins and blocks put, for the metrics that follow them. */
   trigger (count: number): void {
-    const { context: { options: { informerTriggerInterval } } } = this.#parts
+    const { context: { options: { informerTriggerInterval } } } = this.#components
     if (informerTriggerInterval === 0 || !this.#isReady) return
     this.#triggers += count
     if (this.#triggers < informerTriggerInterval || this.#isTelling) return
@@ -147,22 +147,22 @@ export class Background implements Startable {
 
   /** Every informer's metrics, now. */
   async publishInformers (options: AbortOptions): Promise<void> {
-    await this.#parts.metrics.publishInformers(this.#parts.informers, options)
+    await this.#components.metrics.publishInformers(this.#components.informers, options)
   }
 
   /** Tells everybody of this peer now, or that it leaves. A peer that is not ready publishes nothing. */
   async announce ({ isLeaving = false, ...options }: AnnounceOptions): Promise<void> {
     if (!this.#isReady) return
-    if (isLeaving) return await this.#parts.metrics.publishFarewell(options)
+    if (isLeaving) return await this.#components.metrics.publishFarewell(options)
     await this.publishInformers(options)
-    await this.#parts.metrics.publishPing(options)
+    await this.#components.metrics.publishPing(options)
   }
 
   /** After joining: tell everybody of us now, and catch up. */
   async joined (options: AbortOptions): Promise<void> {
     // A peer that is not ready publishes nothing; all of this then follows with readiness.
     if (!this.#isReady) return
-    const { upkeep, peers, context: { clock, options: { monitorPingInterval } } } = this.#parts
+    const { upkeep, peers, context: { clock, options: { monitorPingInterval } } } = this.#components
     await this.announce(options)
     this.spawn('connecting swarms', async (abort) => {
       await clock.sleep(monitorPingInterval, abort)
@@ -177,7 +177,7 @@ export class Background implements Startable {
   #ipfsIsBack (): void {
     // What follows readiness does all of this.
     if (!this.#isReady) return
-    const { context: { log, options }, peers, upkeep } = this.#parts
+    const { context: { log, options }, peers, upkeep } = this.#components
     log.info('IPFS answers again')
     this.spawn('recovery', async (abort) => {
       await upkeep.recover(abort)
@@ -191,7 +191,7 @@ export class Background implements Startable {
 
   async #bootstrap (bootstrap: Bootstrapping, options: AbortOptions): Promise<void> {
     try {
-      for (const peer of await bootstrap.bootstrap(options)) this.#parts.metrics.logFakePing(peer)
+      for (const peer of await bootstrap.bootstrap(options)) this.#components.metrics.logFakePing(peer)
     } finally {
       // Whatever went wrong at first, members are looked for from time to time.
       if (options.signal?.aborted !== true) await bootstrap.start()
@@ -199,7 +199,7 @@ export class Background implements Startable {
   }
 
   async #becomeReady (signal: AbortSignal): Promise<void> {
-    const { context, metrics } = this.#parts
+    const { context, metrics } = this.#components
     const { consensus, tracker, log } = context
     // Both at once, so that a peer that waits for the consensus knows whether its IPFS responds.
     const agreeing = consensus.ready({ signal }).then(() => this.#isAgreeing = true)
@@ -220,7 +220,7 @@ export class Background implements Startable {
       metrics,
       peers,
       upkeep
-    } = this.#parts
+    } = this.#components
     const repeat = (
       name: string,
       interval: number,
@@ -252,7 +252,7 @@ export class Background implements Startable {
     repeat('ping', options.monitorPingInterval, true, async (abort) => {
       await metrics.publishPing(abort)
     })
-    const doubles = new Doubles(this.#parts.context)
+    const doubles = new Doubles(this.#components.context)
     repeat('looking for a copy of this peer', doublesInterval, false, async (abort) => {
       await doubles.look(abort)
     })
@@ -282,9 +282,9 @@ export class Background implements Startable {
     if (this.#greeting || !this.#isReady) return
     this.#greeting = true
     this.spawn('greeting', async (abort) => {
-      await this.#parts.context.clock.sleep(greetingDelay, abort)
+      await this.#components.context.clock.sleep(greetingDelay, abort)
       this.#greeting = false
-      await this.#parts.metrics.publishPing(abort)
+      await this.#components.metrics.publishPing(abort)
     })
   }
 }

@@ -7,7 +7,7 @@ import { clockLead, ClockTeller } from '../members/clock-skew.ts'
 import { closestFor } from '../pins/closest-peer.ts'
 import type { PinPipeline } from '../pins/pin-pipeline.ts'
 
-type Parts = Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'tracker' | 'clock' | 'log'> & {
+type Components = Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'tracker' | 'clock' | 'log'> & {
   readonly pipeline: PinPipeline
 }
 
@@ -25,7 +25,7 @@ const lookInterval = 5000
 const unpinTimeout = 15_000
 
 export class Upkeep {
-  readonly #parts: Parts
+  readonly #components: Components
   readonly #recoveredAtOnce: number
   readonly #clocks: ClockTeller
   #turn: Promise<unknown> = Promise.resolve()
@@ -33,9 +33,9 @@ export class Upkeep {
   #recovery: Promise<void> = Promise.resolve()
   #nextRecovery: Promise<void> | undefined
 
-  constructor (parts: Parts, { recoveredAtOnce = 50_000 }: UpkeepOptions = {}) {
-    this.#parts = parts
-    this.#clocks = new ClockTeller(parts)
+  constructor (components: Components, { recoveredAtOnce = 50_000 }: UpkeepOptions = {}) {
+    this.#components = components
+    this.#clocks = new ClockTeller(components)
     this.#recoveredAtOnce = recoveredAtOnce
   }
 
@@ -57,7 +57,7 @@ export class Upkeep {
   }
 
   async #recoverAll (options: AbortOptions): Promise<void> {
-    const { clock, tracker } = this.#parts
+    const { clock, tracker } = this.#components
     let begun = Infinity
     for (let isLeft = true; isLeft;) {
       isLeft = await this.#exclusive(options, async () => {
@@ -72,7 +72,7 @@ export class Upkeep {
 
   /** True when there may be more. What failed later waits for the next recovery. */
   async #recoverSome (failedBefore: number, options: AbortOptions): Promise<boolean> {
-    const { tracker, consensus: { log: { pinset } } } = this.#parts
+    const { tracker, consensus: { log: { pinset } } } = this.#components
     if (pinset.count() === 0) return false
     let recovered = 0
     for await (const _info of tracker.recoverAll({ ...options, failedBefore })) {
@@ -86,12 +86,12 @@ export class Upkeep {
    * pin has expired for them.
    */
   async syncState (options: AbortOptions = {}): Promise<void> {
-    const { options: { followerMode }, consensus, clock, pipeline, log } = this.#parts
+    const { options: { followerMode }, consensus, clock, pipeline, log } = this.#components
     this.#clocks.tell()
-    const ahead = clockLead(this.#parts)
+    const ahead = clockLead(this.#components)
     if (followerMode || ahead === undefined) return
     await this.#exclusive(options, async () => {
-      const isMine = await closestFor(this.#parts)
+      const isMine = await closestFor(this.#components)
       const { pinset } = consensus.log
       for await (const { cid } of pinset.expired(clock.now() - ahead, options)) {
         options.signal?.throwIfAborted()

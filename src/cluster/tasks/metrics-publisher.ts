@@ -16,18 +16,18 @@ const farewellLife = 10_000
 /** Ms that our IPFS has to tell who it is, before its last answer is repeated. */
 const ipfsIdTimeout = 5_000
 
-type Parts = Pick<PeerContext, 'self' | 'options' | 'connector' | 'monitor' | 'clock' | 'log'>
+type Components = Pick<PeerContext, 'self' | 'options' | 'connector' | 'monitor' | 'clock' | 'log'>
 
 /** Publishes, and remembers what was last published of the IPFS. */
 export class MetricsPublisher {
-  readonly #parts: Parts
+  readonly #components: Components
   readonly #instance = crypto.getRandomValues(new Uint32Array(2)).reduce((text, part) => text + part.toString(36), '')
   #identity: PingValue
   #ipfsAnswers = false
   #onIpfsBack: (() => void) | undefined
 
-  constructor (parts: Parts) {
-    this.#parts = parts
+  constructor (components: Components) {
+    this.#components = components
     this.#identity = { ...this.#self(), ipfsAddresses: [] }
   }
 
@@ -50,10 +50,10 @@ export class MetricsPublisher {
   async refreshIdentity (options: AbortOptions = {}): Promise<void> {
     try {
       const { id, addresses, error } = await withTimeout(
-        this.#parts.clock,
+        this.#components.clock,
         ipfsIdTimeout,
         options,
-        async (limited) => await this.#parts.connector.id(limited)
+        async (limited) => await this.#components.connector.id(limited)
       )
       if (error !== '') throw new Error(error)
       this.#identity = { ...this.#self(), ipfsId: id, ipfsAddresses: addresses.filter(isReachable) }
@@ -68,10 +68,10 @@ export class MetricsPublisher {
 
   async publishPing (options: AbortOptions = {}): Promise<void> {
     await this.refreshIdentity(options).catch((error: unknown) => {
-      this.#parts.log.debug('IPFS does not tell its ID', errorText(error))
+      this.#components.log.debug('IPFS does not tell its ID', errorText(error))
     })
     options.signal?.throwIfAborted()
-    await this.#publishPing(Math.max(this.#usualLife, this.#parts.options.leastMetricTtl()), options)
+    await this.#publishPing(Math.max(this.#usualLife, this.#components.options.leastMetricTtl()), options)
   }
 
   /**
@@ -84,27 +84,27 @@ export class MetricsPublisher {
 
   /** Counts a peer as a member at once, until its own ping comes. */
   logFakePing (peer: PeerId): void {
-    if (this.#parts.monitor.latestValid('ping').some((metric) => metric.peer.equals(peer))) return
-    this.#parts.monitor.log(this.#ping(peer, '', this.#usualLife))
+    if (this.#components.monitor.latestValid('ping').some((metric) => metric.peer.equals(peer))) return
+    this.#components.monitor.log(this.#ping(peer, '', this.#usualLife))
   }
 
   async publishInformer (informer: Informer, options: AbortOptions = {}): Promise<void> {
     const metrics = await informer.metrics(options)
     // From now: a busy IPFS may take long to tell its space.
-    const expire = this.#after(Math.max(informer.metricTtl, this.#parts.options.leastMetricTtl()))
+    const expire = this.#after(Math.max(informer.metricTtl, this.#components.options.leastMetricTtl()))
     for (const { name, value, weight, partitionable, valid } of metrics) {
       if (valid) {
-        await this.#parts.monitor.publish({
+        await this.#components.monitor.publish({
           name,
           value,
           weight,
           partitionable,
           valid,
-          peer: this.#parts.self,
+          peer: this.#components.self,
           expire,
           receivedAt: 0n
         }, options)
-      } else this.#parts.log.warn('metric is not valid: not published', name)
+      } else this.#components.log.warn('metric is not valid: not published', name)
     }
   }
 
@@ -114,14 +114,14 @@ export class MetricsPublisher {
       try {
         await this.publishInformer(informer, options)
       } catch (error) {
-        this.#parts.log.warn(`informer ${informer.name} failed:`, errorText(error))
+        this.#components.log.warn(`informer ${informer.name} failed:`, errorText(error))
       }
     }))
   }
 
   /** Publishes now and again until the signal fires: every half of its time to live, sooner after a failure. */
   async runInformer (informer: Informer, signal: AbortSignal): Promise<void> {
-    const { clock, log } = this.#parts
+    const { clock, log } = this.#components
     const ttl = informer.metricTtl > 0 ? informer.metricTtl : defaultInformerInterval
     const stopped = (): boolean => signal.aborted
     while (!stopped()) {
@@ -142,17 +142,17 @@ export class MetricsPublisher {
   }
 
   #self (): Pick<PingValue, 'peerName' | 'light' | 'instance'> {
-    const { peername, lightPeer } = this.#parts.options
+    const { peername, lightPeer } = this.#components.options
     return { peerName: peername, instance: this.#instance, ...lightPeer === undefined ? {} : { light: true } }
   }
 
   get #usualLife (): number {
-    return 2 * this.#parts.options.monitorPingInterval
+    return 2 * this.#components.options.monitorPingInterval
   }
 
   async #publishPing (life: number, options: AbortOptions): Promise<void> {
     const value = life === this.#usualLife ? this.#identity : { ...this.#identity, life }
-    await this.#parts.monitor.publish(this.#ping(this.#parts.self, encodePingValue(value), life), options)
+    await this.#components.monitor.publish(this.#ping(this.#components.self, encodePingValue(value), life), options)
   }
 
   #ping (peer: PeerId, value: string, life: number): Metric {
@@ -169,6 +169,6 @@ export class MetricsPublisher {
   }
 
   #after (ms: number): bigint {
-    return BigInt(Math.trunc(this.#parts.clock.now() + ms)) * 1_000_000n
+    return BigInt(Math.trunc(this.#components.clock.now() + ms)) * 1_000_000n
   }
 }

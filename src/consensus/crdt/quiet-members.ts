@@ -59,27 +59,27 @@ const hello = (now: number): Pin => ({
   reference: meaningless
 })
 
-interface Parts extends ConsensusPeer {
+interface Components extends ConsensusPeer {
   readonly isTrusted: (peer: PeerId) => boolean
   /** When somebody last told of his heads, in unix ms. */
   readonly heardAt: () => number
 }
 
 export class QuietMembers implements Startable {
-  readonly #parts: Parts
+  readonly #components: Components
   readonly #bucket: TokenBucket
   readonly #tasks = new Set<Promise<void>>()
   #stopped = new AbortController()
   #undo: ReadonlyArray<() => void> = []
   #isAlone = true
 
-  constructor (parts: Parts) {
-    this.#parts = parts
-    this.#bucket = new TokenBucket(allowed, () => parts.clock.now())
+  constructor (components: Components) {
+    this.#components = components
+    this.#bucket = new TokenBucket(allowed, () => components.clock.now())
   }
 
   async start (): Promise<void> {
-    const { transport } = this.#parts
+    const { transport } = this.#components
     this.#stopped = new AbortController()
     this.#undo = [
       transport.onConnect(() => {
@@ -102,14 +102,14 @@ export class QuietMembers implements Startable {
   #listen (): void {
     const { signal } = this.#stopped
     const task = this.#met({ signal }).catch((error: unknown) => {
-      if (!signal.aborted) this.#parts.log.error('asking for the pinset: %s', errorText(error))
+      if (!signal.aborted) this.#components.log.error('asking for the pinset: %s', errorText(error))
     }).finally(() => this.#tasks.delete(task))
     this.#tasks.add(task)
   }
 
   /** After a time alone, this listens first, and asks only if nobody announces anything. */
   async #met (options: AbortOptions): Promise<void> {
-    const { transport, heardAt, clock, random } = this.#parts
+    const { transport, heardAt, clock, random } = this.#components
     if (!this.#isAlone || transport.connectedPeers().length === 0) return
     this.#isAlone = false
     const since = clock.now()
@@ -119,7 +119,7 @@ export class QuietMembers implements Startable {
   }
 
   async #ask (isQuiet: () => boolean, options: AbortOptions): Promise<void> {
-    const { transport, isTrusted, random, log } = this.#parts
+    const { transport, isTrusted, random, log } = this.#components
     // Announcements of untrusted members would be ignored.
     const near = shuffled(transport.connectedPeers().filter(isTrusted), random)
     let refusals = 0
@@ -137,7 +137,7 @@ export class QuietMembers implements Startable {
 
   /** False if the member is ours: it greets us with what it knows. */
   async #makeWrite (peer: PeerId, isQuiet: () => boolean, options: AbortOptions): Promise<boolean> {
-    const { rpc, clock, log } = this.#parts
+    const { rpc, clock, log } = this.#components
     const pin = hello(clock.now())
     const isGo = await within(clock, answerTimeout, options, async (limited) => {
       if (isOwnVersion(await rpc.call(peer, 'Cluster.Version', {}, limited))) return false

@@ -8,16 +8,16 @@ import { RaftLog } from './core/log.ts'
 import { foundingState, joiningState, majorityOf, sameVoters } from './core/messages.ts'
 import { FoundersMissingError, joinAnew, MembershipError, moveAdvice, pinsText } from './errors.ts'
 import type { LoadedLog } from './log-store.ts'
-import { type Acquaintance, ask, pollVoters, survey, type SurveyParts } from './survey.ts'
-import type { Voter, VoterParts } from './voter.ts'
+import { type Acquaintance, ask, pollVoters, survey, type SurveyComponents } from './survey.ts'
+import type { Voter, VoterComponents } from './voter.ts'
 
-export interface EntranceParts extends SurveyParts, VoterParts {
+export interface EntranceComponents extends SurveyComponents, VoterComponents {
   readonly voter: Voter
   readonly addressBook?: Pick<AddressBook, 'remember'> | undefined
 }
 
 export class Entrance {
-  readonly #parts: EntranceParts
+  readonly #components: EntranceComponents
   /** There is data that a join has to set aside. */
   #hasData: boolean
   /** The data may hold acknowledged pins, so a join may set it aside only after this peer's removal. */
@@ -26,23 +26,23 @@ export class Entrance {
   readonly #damaged: RaftLog | undefined
 
   /** Runs the stored state at once, unless it is unused and the peer is to join. Throws where it is damaged. */
-  constructor (parts: EntranceParts, { state, damage }: LoadedLog) {
-    const isToJoin = parts.options.joinThrough.length > 0
-    if (damage !== undefined && !isToJoin) throw parts.voter.damagedLog(damage)
-    const log = state && new RaftLog(state, parts.voter.machine.applied)
+  constructor (components: EntranceComponents, { state, damage }: LoadedLog) {
+    const isToJoin = components.options.joinThrough.length > 0
+    if (damage !== undefined && !isToJoin) throw components.voter.damagedLog(damage)
+    const log = state && new RaftLog(state, components.voter.machine.applied)
     const isMember = state?.isJoining === false && log?.isUnused === false
-    this.#parts = parts
+    this.#components = components
     this.#hasData = damage !== undefined || (state?.lastIndex ?? 0) > 0
     this.#isProtected = damage !== undefined || isMember
     this.#damaged = damage === undefined ? undefined : log
     if (damage === undefined && state !== undefined && (!isToJoin || isMember || state.isJoining)) {
-      parts.voter.run(state)
+      components.voter.run(state)
     }
   }
 
   /** Tries for as long as a leader may take, and then rejects. For other founders it waits without end. */
   async enter (abort: AbortOptions): Promise<void> {
-    const { clock, options, voter, told } = this.#parts
+    const { clock, options, voter, told } = this.#components
     if (voter.voters.length > 0 && (options.joinThrough.length === 0 || await this.#staysMember(abort))) return
     // A leader that misses this peer dials it within that time.
     if (options.joinThrough.length === 0) await clock.sleep(options.heartbeatTimeout, abort)
@@ -65,13 +65,13 @@ export class Entrance {
    * voters confirm that the peer was removed. Go empties the log at each such start.
    */
   async #staysMember (abort: AbortOptions): Promise<boolean> {
-    const { self, clock, options, voter, told } = this.#parts
+    const { self, clock, options, voter, told } = this.#components
     for (const begin = clock.now();; await clock.sleep(options.heartbeatTimeout, abort)) {
-      const named = await survey(this.#parts, options.joinThrough, abort)
+      const named = await survey(this.#components, options.joinThrough, abort)
       const raft = voter.running?.node.raft
       if (raft !== undefined && raft.leader === undefined) {
         await this.#connectTo(named.flatMap(({ addresses }) => addresses), abort)
-        this.#isProtected = !(await pollVoters(this.#parts, raft.log, abort)).isRemoved
+        this.#isProtected = !(await pollVoters(this.#components, raft.log, abort)).isRemoved
         if (!this.#isProtected) return false
       }
       if (raft?.leader === undefined && timeSince(clock, begin) <= options.waitForLeaderTimeout) continue
@@ -84,15 +84,15 @@ export class Entrance {
 
   #otherCluster ({ peer }: Acquaintance): string {
     return `${peer.toString()} is in a cluster without this peer, and a majority of this peer's voters has not confirmed a removal. If that peer has lost its data, make it rejoin. If this peer is to move there, it must give up its log. ${
-      moveAdvice(this.#parts.voter.machine.count())
+      moveAdvice(this.#components.voter.machine.count())
     }`
   }
 
   async #joinNamed (abort: AbortOptions): Promise<void> {
     const failures: string[] = []
-    for (const address of this.#parts.options.joinThrough) {
+    for (const address of this.#components.options.joinThrough) {
       try {
-        return await this.#join(await ask(this.#parts, address, abort), abort)
+        return await this.#join(await ask(this.#components, address, abort), abort)
       } catch (error) {
         failures.push(errorText(error))
       }
@@ -101,7 +101,7 @@ export class Entrance {
   }
 
   async #connectTo (addresses: readonly Multiaddr[], abort: AbortOptions): Promise<void> {
-    const { transport, clock, options } = this.#parts
+    const { transport, clock, options } = this.#components
     await within(clock, options.heartbeatTimeout, abort, async (limited) => {
       await Promise.allSettled(addresses.map(async (address) => await transport.connect(address, limited)))
     }).catch(() => {})
@@ -109,9 +109,9 @@ export class Entrance {
 
   /** A peer without a log may have lost it. It founds a cluster only where nobody counts on it. */
   async #findPlace (abort: AbortOptions): Promise<void> {
-    const { self, transport, storage, options, voter, log } = this.#parts
+    const { self, transport, storage, options, voter, log } = this.#components
     const standing = voter.running === undefined ? await storage.standing() : 'invited'
-    const others = await survey(this.#parts, [
+    const others = await survey(this.#components, [
       ...options.knownAddresses,
       ...options.initPeerset,
       ...transport.connectedPeers()
@@ -153,7 +153,7 @@ export class Entrance {
 
   async #join (member: Acquaintance, abort: AbortOptions): Promise<void> {
     const { peer, voters, addresses } = member
-    const { self, transport, rpc, storage, clock, options, voter, log } = this.#parts
+    const { self, transport, rpc, storage, clock, options, voter, log } = this.#components
     if (voters.length === 0) throw new MembershipError(`${peer.toString()} is in no cluster yet`)
     if (voters.includes(self) && voter.running !== undefined) return
     const call = async (method: 'Consensus.RmPeer' | 'Cluster.PeerAdd'): Promise<unknown> =>
@@ -166,7 +166,7 @@ export class Entrance {
     // The leader has to reach this peer, and may be another one.
     await this.#connectTo(addresses, abort)
     if (this.#isProtected && !voters.includes(self)) {
-      const poll = this.#damaged && await pollVoters(this.#parts, this.#damaged, abort)
+      const poll = this.#damaged && await pollVoters(this.#components, this.#damaged, abort)
       if (poll?.isRemoved !== true) throw new MembershipError(this.#otherCluster(member))
     }
     if (voters.includes(self)) {

@@ -20,7 +20,7 @@ import { decodeSnapshot, encodeSnapshot } from './wire/commands.ts'
 /** The log is in memory. With so many new entries a snapshot does not wait for its interval. */
 const crowdedLog = 250_000
 
-export interface NodeParts {
+export interface NodeComponents {
   readonly self: string
   readonly options: RaftOptions
   readonly client: RaftClient
@@ -40,7 +40,7 @@ type Caller = PromiseWithResolvers<Response | undefined>
 export class RaftNode {
   readonly raft: Raft<Caller>
   readonly machine: StateMachine
-  readonly #parts: NodeParts
+  readonly #components: NodeComponents
   readonly #stored: StoredRaft
   readonly #ended = new AbortController()
   readonly #callers = new Set<Caller>()
@@ -53,12 +53,12 @@ export class RaftNode {
   #isSnapshotDamaged = false
   #isLookWanted = false
 
-  constructor (parts: NodeParts, stored: StoredRaft, state: DurableState) {
-    this.#parts = parts
+  constructor (components: NodeComponents, stored: StoredRaft, state: DurableState) {
+    this.#components = components
     this.#stored = stored
     this.machine = stored.machine
     this.#looked = { at: 0, index: state.snapshot.index }
-    this.raft = new Raft({ ...parts, state, applied: stored.machine.applied, settings: parts.options })
+    this.raft = new Raft({ ...components, state, applied: stored.machine.applied, settings: components.options })
   }
 
   get hasEnded (): boolean {
@@ -73,14 +73,14 @@ export class RaftNode {
     const reason = await new Promise((resolve) => onAbort(this.#ended.signal, resolve))
     part()
     for (const { reject } of this.#callers) reject(reason)
-    this.#parts.conditions.check()
+    this.#components.conditions.check()
     while (this.#tasks.size > 0) await Promise.all(this.#tasks)
     return reason
   }
 
   /** Rejects when this node ends first. */
   async until (holds: () => boolean, options?: AbortOptions): Promise<void> {
-    await this.#parts.conditions.until(() => {
+    await this.#components.conditions.until(() => {
       if (holds()) return true
       this.#ended.signal.throwIfAborted()
       return false
@@ -94,7 +94,7 @@ export class RaftNode {
     queueMicrotask(() => {
       this.#isWoken = false
       for (const output of this.raft.drain()) if (!this.hasEnded) this.#carryOut(output)
-      this.#parts.conditions.check()
+      this.#components.conditions.check()
     })
   }
 
@@ -106,7 +106,7 @@ export class RaftNode {
     this.wake()
     const response = await caller.promise
     if (response !== undefined) return response
-    this.#parts.told.warn(
+    this.#components.told.warn(
       `${from} wants to lead this peer, but is no voter here. To move this peer to that cluster, it must give up its log. ${
         moveAdvice(this.machine.count())
       }`
@@ -127,7 +127,7 @@ export class RaftNode {
       await this.until(() => this.machine.applied >= snapshot.index)
       if (!await this.machine.hasSameKeys(chunks)) this.#endInConflict(from, snapshot.index)
     } else if (snapshot.index <= this.raft.log.commit) { for await (const _ of chunks); }
-    else await this.#parts.snapshots.write(snapshot, encodeSnapshot(decodeSnapshot(chunks)))
+    else await this.#components.snapshots.write(snapshot, encodeSnapshot(decodeSnapshot(chunks)))
   }
 
   /** Does not wait for the interval of snapshots. Their threshold still holds. */
@@ -150,7 +150,7 @@ export class RaftNode {
         this.#spawn(this.#write(output.state))
         break
       case 'warning':
-        this.#parts.log.warn(output.message)
+        this.#components.log.warn(output.message)
         break
       case 'conflict':
         this.#endInConflict(output.leader, output.index)
@@ -169,7 +169,7 @@ export class RaftNode {
   }
 
   async #call (call: Call): Promise<void> {
-    const { client, snapshots, told } = this.#parts
+    const { client, snapshots, told } = this.#components
     const { to, request } = call
     const leader = this.raft.leading
     const onProgress = (): void => {
@@ -199,11 +199,11 @@ export class RaftNode {
     this.wake()
     if (state.snapshot.index === this.#keptSnapshot) return
     this.#keptSnapshot = state.snapshot.index
-    await this.#parts.snapshots.removeBefore(state.snapshot.index)
+    await this.#components.snapshots.removeBefore(state.snapshot.index)
   }
 
   async #tick (): Promise<never> {
-    const { clock, options } = this.#parts
+    const { clock, options } = this.#components
     for (;;) {
       this.raft.tick(clock.now())
       this.wake()
@@ -213,7 +213,7 @@ export class RaftNode {
 
   async #apply (): Promise<void> {
     const { machine, raft, raft: { log } } = this
-    const { hooks, conditions, options } = this.#parts
+    const { hooks, conditions, options } = this.#components
     const canApply = (): boolean => machine.applied < log.applicable && log.snapshot.index <= log.applicable
     const isTimeToLook = (): boolean =>
       this.#isSnapshotDamaged || this.#isLookWanted || raft.now - this.#looked.at >= options.snapshotInterval
@@ -228,7 +228,7 @@ export class RaftNode {
 
   async #snapshotIfDue (): Promise<void> {
     const { machine, raft } = this
-    const { options, log } = this.#parts
+    const { options, log } = this.#components
     const least = this.#isSnapshotDamaged ? 0 : options.snapshotThreshold
     this.#looked = { at: raft.now, index: machine.applied }
     try {

@@ -3,7 +3,7 @@ import { within } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
 import { peerIdOfText } from '../../encoding/parse-address.ts'
 import { peerOf } from '../../transport/addresses.ts'
-import type { EntranceParts } from './bootstrap.ts'
+import type { EntranceComponents } from './bootstrap.ts'
 import { majorityOf } from './core/messages.ts'
 import { exportFirst, joinAnew, LostLogError, MembershipError, recoveryGuide, RemovedError } from './errors.ts'
 import { pollVoters, survey } from './survey.ts'
@@ -12,8 +12,8 @@ import { pollVoters, survey } from './survey.ts'
  * Connects to all voters, with addresses from the leader where needed. Followers exchange no messages until they need a
  * vote, and by then the only peer that knew their addresses may be gone. Never rejects.
  */
-export async function connectToVoters (parts: EntranceParts, abort: AbortOptions): Promise<void> {
-  const { self, voter, transport, addressBook, rpc, clock, options } = parts
+export async function connectToVoters (components: EntranceComponents, abort: AbortOptions): Promise<void> {
+  const { self, voter, transport, addressBook, rpc, clock, options } = components
   const connected = transport.connectedPeers().map(String)
   const missing = voter.voters.filter((each) => each !== self && !connected.includes(each))
   if (missing.length === 0) return
@@ -31,13 +31,13 @@ export async function connectToVoters (parts: EntranceParts, abort: AbortOptions
 }
 
 /** Resolves with the reason once this peer is no member any more. */
-export async function watchPeers (parts: EntranceParts, abort: AbortOptions): Promise<Error> {
-  const { self, voter, clock, options, told } = parts
+export async function watchPeers (components: EntranceComponents, abort: AbortOptions): Promise<Error> {
+  const { self, voter, clock, options, told } = components
   let connecting: Promise<void> | undefined
   for (let leaderless = 0;;) {
     await clock.sleep(options.peerWatchInterval, abort)
-    connecting ??= connectToVoters(parts, abort).finally(() => connecting = undefined)
-    const home = await formerCluster(parts, abort)
+    connecting ??= connectToVoters(components, abort).finally(() => connecting = undefined)
+    const home = await formerCluster(components, abort)
     if (home !== undefined) return new LostLogError(home)
     const raft = voter.running?.node.raft
     leaderless = raft === undefined || raft.leader !== undefined ? 0 : leaderless + options.peerWatchInterval
@@ -45,7 +45,7 @@ export async function watchPeers (parts: EntranceParts, abort: AbortOptions): Pr
     if (raft === undefined || raft.isJoining || (isListed && leaderless < options.waitForLeaderTimeout)) continue
     if (!isListed && leaderless > 0 && raft.log.configuration.index <= raft.log.commit) return new RemovedError()
     // A Go leader does not tell a removed peer that the removal is committed, and nobody tells one that was down.
-    const { isRemoved, missing } = await pollVoters(parts, raft.log, abort)
+    const { isRemoved, missing } = await pollVoters(components, raft.log, abort)
     if (isRemoved && !isListed) return new RemovedError()
     const advice = exportFirst(voter.machine.count())
     if (isRemoved) {
@@ -65,11 +65,11 @@ export async function watchPeers (parts: EntranceParts, abort: AbortOptions): Pr
 }
 
 /** If this peer has founded an empty cluster but is a voter in another one, halts it and returns a member of that one. */
-async function formerCluster (parts: EntranceParts, abort: AbortOptions): Promise<string | undefined> {
-  const { self, voter, transport } = parts
+async function formerCluster (components: EntranceComponents, abort: AbortOptions): Promise<string | undefined> {
+  const { self, voter, transport } = components
   const isUnused = (): boolean => voter.running?.node.raft.log.isUnused === true && voter.voters.includes(self)
   if (!isUnused()) return undefined
-  const others = await survey(parts, transport.connectedPeers(), abort)
+  const others = await survey(components, transport.connectedPeers(), abort)
   const member = others.find(({ term, voters }) => term > 1 && voters.includes(self))
   if (member === undefined || !isUnused()) return undefined
   await voter.halt()

@@ -11,7 +11,7 @@ import type { LogProgress } from '../../records/progress.ts'
 import { createRpcClient } from '../../rpc/client.ts'
 import type { AddressBook, Transport } from '../../transport/transport.ts'
 import type { ChangeOptions, Consensus, Peerset, PinLog, PinsetHooks, RaftStatus, Trust } from '../consensus.ts'
-import { Entrance, type EntranceParts } from './bootstrap.ts'
+import { Entrance, type EntranceComponents } from './bootstrap.ts'
 import { Conditions } from './conditions.ts'
 import { LostLogError, RemovedError } from './errors.ts'
 import { raftHandlers } from './handlers.ts'
@@ -53,7 +53,7 @@ export class RaftConsensus implements Consensus {
   readonly trust = trustAll
   readonly log: PinLog
   readonly peerset: Peerset
-  readonly #parts: EntranceParts
+  readonly #components: EntranceComponents
   readonly #tracer: Tracer | undefined
   readonly #redirect: Redirect
   readonly #server: Startable
@@ -84,9 +84,9 @@ export class RaftConsensus implements Consensus {
       onEnd: this.#end.resolve
     }
     const voter = new Voter(parts)
-    this.#parts = { ...parts, voter }
+    this.#components = { ...parts, voter }
     this.#tracer = tracer
-    this.#redirect = new Redirect({ ...this.#parts, stopped: this.#stopped.signal })
+    this.#redirect = new Redirect({ ...this.#components, stopped: this.#stopped.signal })
     this.#server = raftServer(transport, raftHandlers(voter, () => this.#heardAt = clock.now()))
     this.#ready.promise.catch(() => {})
     this.log = {
@@ -109,20 +109,20 @@ export class RaftConsensus implements Consensus {
       peers: async () => voter.voters.toSorted().map(peerIdOfText),
       has: (peer) => voter.voters.includes(peer.toString()),
       add: async (peer, abort = {}) => {
-        if (!voter.voters.includes(peer.toString())) await checkNewcomer(this.#parts, peer, abort)
+        if (!voter.voters.includes(peer.toString())) await checkNewcomer(this.#components, peer, abort)
         await this.#redirect.setVoter(peer, true, abort)
       },
       remove: async (peer, abort) => await this.#redirect.setVoter(peer, false, abort),
       checkRemoval: async (peer, abort = {}) => {
         // Brings the list of voters up to date. Without a leader, that is the cause to report.
         await this.#confirm(abort)
-        await requireMajorityWithout(this.#parts, peer.toString(), abort)
+        await requireMajorityWithout(this.#components, peer.toString(), abort)
       }
     }
   }
 
   async start (): Promise<void> {
-    const entrance = new Entrance(this.#parts, await this.#parts.voter.open())
+    const entrance = new Entrance(this.#components, await this.#components.voter.open())
     await this.#server.start()
     this.#spawn(this.#followProgress())
     this.#spawn(this.#followVoters())
@@ -141,7 +141,7 @@ export class RaftConsensus implements Consensus {
   }
 
   async clean (): Promise<void> {
-    const { voter, storage } = this.#parts
+    const { voter, storage } = this.#components
     if (voter.isOpen) throw new Error('the state can be cleaned only while the consensus is stopped')
     await storage.backUp()
     await storage.setStanding('new')
@@ -149,15 +149,15 @@ export class RaftConsensus implements Consensus {
 
   /** A Go leader does it for the closest pins only, so everybody else has to as well. */
   isInCharge (): boolean | undefined {
-    return this.#redirect.isLedByGo ? undefined : this.#parts.voter.running?.node.raft.role === 'leader'
+    return this.#redirect.isLedByGo ? undefined : this.#components.voter.running?.node.raft.role === 'leader'
   }
 
   progress (): LogProgress {
-    return progressOf(this.#parts.voter)
+    return progressOf(this.#components.voter)
   }
 
   async raftStatus (options: AbortOptions = {}): Promise<RaftStatus> {
-    return await statusOf(this.#parts, options)
+    return await statusOf(this.#components, options)
   }
 
   heardAt (): number {
@@ -185,7 +185,7 @@ export class RaftConsensus implements Consensus {
 
   /** A Go leader answers before this peer has the change. The end of its log is beyond all that it has answered. */
   async #settled (): Promise<void> {
-    const { voter: { running }, client, clock, options } = this.#parts
+    const { voter: { running }, client, clock, options } = this.#components
     const leader = running?.node.raft.leader
     if (running === undefined || leader === undefined || !this.#redirect.isLedByGo) return
     await within(clock, options.networkTimeout, {}, async (limited) => {
@@ -196,32 +196,32 @@ export class RaftConsensus implements Consensus {
 
   async #beMember (entrance: Entrance): Promise<void> {
     await entrance.enter(this.#stopped)
-    const reason = await watchPeers(this.#parts, this.#stopped)
+    const reason = await watchPeers(this.#components, this.#stopped)
     // Without a log, a former voter looks for its cluster instead of founding one.
-    if (reason instanceof LostLogError) await this.#parts.storage.setStanding('voter')
+    if (reason instanceof LostLogError) await this.#components.storage.setStanding('voter')
     this.#isRemoved = reason instanceof RemovedError || reason instanceof LostLogError
     this.#end.resolve(reason)
   }
 
   /** The tracker begins only with the pinset of now. One of the past would have it unpin what is pinned again. */
   async #becomeReady (): Promise<void> {
-    const { self, voter, conditions, clock, options } = this.#parts
+    const { self, voter, conditions, clock, options } = this.#components
     for (;; await clock.sleep(options.commitRetryDelay, this.#stopped)) {
       await conditions.until(() => voter.voters.includes(self), this.#stopped)
       if (await this.#confirm(this.#stopped).then(() => true, () => false)) break
     }
-    await connectToVoters(this.#parts, this.#stopped)
+    await connectToVoters(this.#components, this.#stopped)
     this.#ready.resolve()
   }
 
   async #followProgress (): Promise<void> {
-    await this.#follow(() => this.#parts.voter.running?.node.machine.applied, () => {
+    await this.#follow(() => this.#components.voter.running?.node.machine.applied, () => {
       for (const listener of this.#listeners) listener()
     })
   }
 
   async #followVoters (): Promise<void> {
-    const { self, voter, transport, storage, log } = this.#parts
+    const { self, voter, transport, storage, log } = this.#components
     await this.#follow(() => voter.voters.length > 0 ? voter.voters : undefined, async (voters = []) => {
       const others = voters.filter((each) => each !== self)
       for (const other of others) transport.protect(peerIdOfText(other))
@@ -232,7 +232,7 @@ export class RaftConsensus implements Consensus {
   }
 
   async #followLeaders (): Promise<void> {
-    const { self, voter, log } = this.#parts
+    const { self, voter, log } = this.#components
     await this.#follow(() => voter.running?.node.raft.leader, (leader) => {
       if (leader === undefined) return log.info('there is no leader')
       log.info(`${leader === self ? 'this peer' : leader} leads term ${voter.running?.node.raft.term}`)
@@ -244,7 +244,7 @@ export class RaftConsensus implements Consensus {
   /** Acts on each new value until the peer stops. */
   async #follow<T> (read: () => T | undefined, act: (value: T | undefined) => void | Promise<void>): Promise<never> {
     for (let seen: T | undefined;;) {
-      await this.#parts.conditions.until(() => read() !== seen, this.#stopped)
+      await this.#components.conditions.until(() => read() !== seen, this.#stopped)
       await act(seen = read())
     }
   }
@@ -256,7 +256,7 @@ export class RaftConsensus implements Consensus {
   }
 
   async #stop (): Promise<void> {
-    const { voter, client, storage, conditions, clock, log } = this.#parts
+    const { voter, client, storage, conditions, clock, log } = this.#components
     await this.#takeLeave().catch((error: unknown) =>
       log.warn('this peer stays a voter, since it could not leave:', errorText(error))
     )
@@ -275,7 +275,7 @@ export class RaftConsensus implements Consensus {
 
   /** A leader that names its successor spares the others the wait for a timeout. */
   async #takeLeave (): Promise<void> {
-    const { self, voter, transport, clock, options, log } = this.#parts
+    const { self, voter, transport, clock, options, log } = this.#components
     const node = voter.running?.node
     if (node === undefined || voter.voters.length < 2 || !voter.voters.includes(self)) return
     const leader = node.raft.leading
@@ -288,7 +288,7 @@ export class RaftConsensus implements Consensus {
       }).catch(() => {})
     }
     if (!options.leaveOnShutdown) return
-    await requireMajorityWithout(this.#parts, self, {})
+    await requireMajorityWithout(this.#components, self, {})
     await this.peerset.remove(transport.peerId)
     this.#isRemoved = true
     log.info('this peer has left the cluster')

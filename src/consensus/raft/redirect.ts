@@ -7,7 +7,7 @@ import { peerIdOfText } from '../../encoding/parse-address.ts'
 import type { RpcClient } from '../../rpc/rpc.ts'
 import type { Position } from './core/messages.ts'
 import { NoLeaderError, NotTakenError, OutcomeUnknownError } from './errors.ts'
-import type { NodeParts, RaftNode } from './node.ts'
+import type { NodeComponents, RaftNode } from './node.ts'
 import { stillWanted } from './proposer.ts'
 import type { Running, Voter } from './voter.ts'
 import { isUnspoken } from './wire/client.ts'
@@ -16,7 +16,7 @@ import { type Change, maxForwarded } from './wire/forward-frames.ts'
 /** Bytes from which on a group of forwarded changes takes no more. */
 const maxGroupBytes = 1 << 20
 
-export interface RedirectParts extends NodeParts {
+export interface RedirectComponents extends NodeComponents {
   readonly voter: Voter
   readonly rpc: RpcClient
   /** Fires when the peer stops. */
@@ -36,24 +36,24 @@ interface Group {
 }
 
 export class Redirect {
-  readonly #parts: RedirectParts
+  readonly #components: RedirectComponents
   /** The last term whose leader turned out to be a Go peer. */
   #goTerm = -1
   #group: Group | undefined
 
-  constructor (parts: RedirectParts) {
-    this.#parts = parts
+  constructor (components: RedirectComponents) {
+    this.#components = components
   }
 
   /** Known once something was asked of the leader. */
   get isLedByGo (): boolean {
-    return this.#parts.voter.running?.node.raft.term === this.#goTerm
+    return this.#components.voter.running?.node.raft.term === this.#goTerm
   }
 
   /** Resolves when the change is committed. Unless Go leads, the pinset here shows it by then. */
   async change (change: Change, options: AbortOptions): Promise<void> {
     await this.#withLeader(options, async (target) => {
-      if (target.leader === this.#parts.self) {
+      if (target.leader === this.#components.self) {
         const { index } = await target.proposer.commit([change])
         // It is committed, whatever becomes of this node.
         await target.node.until(() => target.node.machine.applied >= index).catch(() => {})
@@ -66,7 +66,7 @@ export class Redirect {
   /** False where Go leads, which confirms no reads. */
   async confirm (options: AbortOptions = {}): Promise<boolean> {
     return await this.#withLeader(options, async (target) => {
-      const position = target.leader === this.#parts.self
+      const position = target.leader === this.#components.self
         ? await target.proposer.read()
         : await this.#forward(target, []).catch((cause: unknown) => {
           throw new NotTakenError(errorText(cause), { cause })
@@ -81,7 +81,7 @@ export class Redirect {
   }
 
   async setVoter (peer: PeerId, isVoter: boolean, options: AbortOptions = {}): Promise<void> {
-    const { self, rpc } = this.#parts
+    const { self, rpc } = this.#components
     await this.#withLeader(options, async ({ leader, proposer }) => {
       if (leader === self) return await proposer.setVoter(peer.toString(), isVoter)
       const method = isVoter ? 'Consensus.AddPeer' : 'Consensus.RmPeer'
@@ -91,7 +91,8 @@ export class Redirect {
 
   /** Tries again only what surely no log has. */
   async #withLeader<T> (options: AbortOptions, attempt: (target: Target) => Promise<T>): Promise<T> {
-    const { clock, options: { commitRetries, commitRetryDelay, heartbeatTimeout, waitForLeaderTimeout } } = this.#parts
+    const { clock, options: { commitRetries, commitRetryDelay, heartbeatTimeout, waitForLeaderTimeout } } =
+      this.#components
     for (let retries = 0;; retries++) {
       options.signal?.throwIfAborted()
       const target = this.#target() ?? await this.#waitForTarget(waitForLeaderTimeout, -1, options)
@@ -108,7 +109,7 @@ export class Redirect {
   }
 
   #target (): Target | undefined {
-    const { voter: { running, failure }, stopped } = this.#parts
+    const { voter: { running, failure }, stopped } = this.#components
     stopped.throwIfAborted()
     if (failure !== undefined) throw failure
     const leader = running?.node.raft.leader
@@ -118,7 +119,7 @@ export class Redirect {
   }
 
   async #waitForTarget (ms: number, afterTerm: number, options: AbortOptions): Promise<Target | undefined> {
-    const { clock, conditions } = this.#parts
+    const { clock, conditions } = this.#components
     try {
       await withTimeout(clock, ms, options, async (limited) => {
         await conditions.until(() => (this.#target()?.term ?? -1) > afterTerm, limited)
@@ -143,7 +144,7 @@ export class Redirect {
   }
 
   async #sendGroup (target: Target, changes: readonly Change[]): Promise<boolean> {
-    await this.#parts.clock.sleep(0)
+    await this.#components.clock.sleep(0)
     if (this.#group?.changes === changes) this.#group = undefined
     const position = await this.#forward(target, changes).catch(asUnknown)
     // They are committed, also if this peer is far behind.
@@ -155,7 +156,7 @@ export class Redirect {
   async #forward ({ leader, term }: Target, changes: readonly Change[]): Promise<Position | undefined> {
     if (term === this.#goTerm) return undefined
     try {
-      const position = await this.#parts.client.forward(leader, changes)
+      const position = await this.#components.client.forward(leader, changes)
       if (position === undefined) throw new NotTakenError('node is not the leader')
       return position
     } catch (error) {
@@ -170,12 +171,12 @@ export class Redirect {
     if (change.ifStill !== undefined && (await stillWanted(node.machine, [change])).length === 0) return
     const { pin, value } = change.command
     const method = value === undefined ? 'Consensus.LogUnpin' : 'Consensus.LogPin'
-    await this.#byRpc(async (limited) => await this.#parts.rpc.call(peerIdOfText(leader), method, pin, limited))
+    await this.#byRpc(async (limited) => await this.#components.rpc.call(peerIdOfText(leader), method, pin, limited))
       .catch(asUnknown)
   }
 
   async #byRpc (call: (options: AbortOptions) => Promise<unknown>): Promise<void> {
-    const { clock, options: { networkTimeout, waitForLeaderTimeout } } = this.#parts
+    const { clock, options: { networkTimeout, waitForLeaderTimeout } } = this.#components
     try {
       await withTimeout(clock, networkTimeout + waitForLeaderTimeout, {}, call)
     } catch (cause) {
@@ -186,7 +187,7 @@ export class Redirect {
   async #applied (node: RaftNode, position: Position): Promise<void> {
     node.raft.learnCommit(position)
     node.wake()
-    await withTimeout(this.#parts.clock, this.#parts.options.networkTimeout, {}, async (limited) => {
+    await withTimeout(this.#components.clock, this.#components.options.networkTimeout, {}, async (limited) => {
       await node.until(() => node.machine.applied >= position.index, limited)
     })
   }

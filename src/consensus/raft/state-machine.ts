@@ -40,7 +40,7 @@ interface KeyChange {
   readonly pin?: Pin
 }
 
-export interface StateMachineParts {
+export interface StateMachineComponents {
   readonly store: Store
   readonly snapshots: SnapshotFiles
   readonly log: Logger
@@ -49,13 +49,13 @@ export interface StateMachineParts {
 export class StateMachine implements Records {
   readonly layout = raftLayout
   readonly store: Store
-  readonly #parts: StateMachineParts
+  readonly #components: StateMachineComponents
   #progress = nothing
   #isDamaged = false
 
-  constructor (parts: StateMachineParts) {
-    this.#parts = parts
-    this.store = parts.store
+  constructor (components: StateMachineComponents) {
+    this.#components = components
+    this.store = components.store
   }
 
   get applied (): number {
@@ -67,7 +67,9 @@ export class StateMachine implements Records {
   readonly onDamage = (): void => {
     if (this.#isDamaged) return
     this.#isDamaged = true
-    this.#parts.log.error('a record of the pinset is damaged: restart this peer, and it is made anew from the Raft log')
+    this.#components.log.error(
+      'a record of the pinset is damaged: restart this peer, and it is made anew from the Raft log'
+    )
     this.markForRedo().catch(() => {
       this.#isDamaged = false
     })
@@ -94,9 +96,9 @@ export class StateMachine implements Records {
     const mark = await this.store.get(redoKey)
     if (mark === undefined && this.store.mayHaveGaps !== true && this.#progress.view === pinView.version) return
     const committed = mark === undefined ? this.applied : decode(uint, mark)
-    this.#parts.log.info('making the pinset anew from the snapshot and the Raft log')
+    this.#components.log.info('making the pinset anew from the snapshot and the Raft log')
     // Nothing is removed unless the snapshot can be read.
-    if (log.base.index > 0) await this.#parts.snapshots.read(log.snapshot, async () => {})
+    if (log.base.index > 0) await this.#components.snapshots.read(log.snapshot, async () => {})
     await this.markForRedo(committed)
     for await (const keys of this.store.keys(prefixRange('/r/'))) {
       await this.store.batch(keys.map((key) => ({ type: 'del', key })))
@@ -132,7 +134,7 @@ export class StateMachine implements Records {
 
   /** A range of the store is no snapshot, so nothing may be applied meanwhile. */
   async saveSnapshot (position: Position, options: AbortOptions = {}): Promise<void> {
-    await this.#parts.snapshots.write(position, encodeSnapshot(this.#items(options)))
+    await this.#components.snapshots.write(position, encodeSnapshot(this.#items(options)))
   }
 
   /** One batch. Of several changes of a key the last one counts. */
@@ -169,7 +171,7 @@ export class StateMachine implements Records {
     try {
       return entry.kind === 'command' ? readCommand(entry.data) : []
     } catch (error) {
-      this.#parts.log.error(`entry ${entry.index} of the Raft log is skipped:`, errorText(error))
+      this.#components.log.error(`entry ${entry.index} of the Raft log is skipped:`, errorText(error))
       return []
     }
   }
@@ -177,7 +179,7 @@ export class StateMachine implements Records {
   /** Writes and tells the difference. The applied index moves last, so what is cut off begins again. */
   async #restore (snapshot: Position, hooks: PinsetHooks | undefined, { signal }: AbortOptions): Promise<void> {
     const wanted = this.count() === 0 ? undefined : new Set<string>()
-    await this.#parts.snapshots.read(snapshot, async ({ chunks }) => {
+    await this.#components.snapshots.read(snapshot, async ({ chunks }) => {
       for await (const items of decodeSnapshot(chunks)) {
         signal?.throwIfAborted()
         for (const { key } of items) wanted?.add(key)
@@ -191,7 +193,7 @@ export class StateMachine implements Records {
       }
     }
     await this.write([], snapshot.index)
-    this.#parts.log.info(`took the snapshot of entry ${snapshot.index}: ${this.count()} pins`)
+    this.#components.log.info(`took the snapshot of entry ${snapshot.index}: ${this.count()} pins`)
   }
 
   async *#items ({ signal }: AbortOptions): AsyncGenerator<readonly SnapshotItem[]> {

@@ -3,7 +3,7 @@ import { within } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
 import type { LogProgress } from '../../records/progress.ts'
 import type { RaftStatus, RaftVoter } from '../consensus.ts'
-import type { EntranceParts } from './bootstrap.ts'
+import type { EntranceComponents } from './bootstrap.ts'
 import { majorityOf } from './core/messages.ts'
 import { MembershipError } from './errors.ts'
 import type { Voter } from './voter.ts'
@@ -27,7 +27,7 @@ export function progressOf (voter: Voter): LogProgress {
 
 /** Each voter is asked itself, so this works the same under any leader, and under none. */
 export async function statusOf (
-  { self, voter, client, clock, options }: EntranceParts,
+  { self, voter, client, clock, options }: EntranceComponents,
   abort: AbortOptions
 ): Promise<RaftStatus> {
   const raft = voter.running?.node.raft
@@ -48,14 +48,14 @@ export async function statusOf (
 
 /** Throws if the voters that remain after this removal and respond now would not be a majority. */
 export async function requireMajorityWithout (
-  parts: EntranceParts,
+  components: EntranceComponents,
   removed: string,
   abort: AbortOptions
 ): Promise<void> {
-  const { voters } = parts.voter
+  const { voters } = components.voter
   // The leader ignores a peer that is no voter, and refuses to remove the last one.
   if (!voters.includes(removed) || voters.length === 1) return
-  const remaining = (await statusOf(parts, abort)).voters.filter(({ id }) => id !== removed)
+  const remaining = (await statusOf(components, abort)).voters.filter(({ id }) => id !== removed)
   abort.signal?.throwIfAborted()
   // A peer in term 0 has no log.
   const silent = remaining.filter(({ position }) => (position?.term ?? 0) === 0).map(({ id }) => id)

@@ -13,7 +13,7 @@ import { joinAnew, MembershipError } from './errors.ts'
 import type { RaftOptions } from './options.ts'
 import { isUnspoken, type RaftClient } from './wire/client.ts'
 
-export interface SurveyParts {
+export interface SurveyComponents {
   readonly transport: Transport
   readonly rpc: RpcClient
   readonly client: RaftClient
@@ -31,7 +31,7 @@ export interface Acquaintance {
 }
 
 export async function ask (
-  { transport, rpc, client, clock, options }: SurveyParts,
+  { transport, rpc, client, clock, options }: SurveyComponents,
   target: PeerId | Multiaddr,
   abort: AbortOptions
 ): Promise<Acquaintance> {
@@ -53,12 +53,12 @@ export async function ask (
 
 /** Those of them that answer and run Raft. */
 export async function survey (
-  parts: SurveyParts,
+  components: SurveyComponents,
   targets: ReadonlyArray<PeerId | Multiaddr>,
   abort: AbortOptions
 ): Promise<readonly Acquaintance[]> {
-  const others = targets.filter((target) => target.toString() !== parts.transport.peerId.toString())
-  const answers = await Promise.all(others.map(async (target) => await ask(parts, target, abort).catch(() => [])))
+  const others = targets.filter((target) => target.toString() !== components.transport.peerId.toString())
+  const answers = await Promise.all(others.map(async (target) => await ask(components, target, abort).catch(() => [])))
   abort.signal?.throwIfAborted()
   return answers.flat()
 }
@@ -71,10 +71,10 @@ export interface VoterPoll {
 }
 
 /** Asks the voters in `log` whether this peer is still one of them. */
-export async function pollVoters (parts: SurveyParts, log: RaftLog, abort: AbortOptions): Promise<VoterPoll> {
-  const self = parts.transport.peerId.toString()
+export async function pollVoters (components: SurveyComponents, log: RaftLog, abort: AbortOptions): Promise<VoterPoll> {
+  const self = components.transport.peerId.toString()
   const { voters } = log.configuration
-  const answers = await survey(parts, voters.map(peerIdOfText), abort)
+  const answers = await survey(components, voters.map(peerIdOfText), abort)
   const present = answers.filter((answer) => answer.voters.includes(self)).map(({ peer }) => peer.toString())
   // A voter that lost its data and started over does not list this peer either, but its log is behind.
   const confirming = answers.filter((answer) =>
@@ -88,9 +88,9 @@ export async function pollVoters (parts: SurveyParts, log: RaftLog, abort: Abort
 }
 
 /** Two clusters that were founded apart have different entries at the same positions, and Go's peers do not notice. */
-export async function checkNewcomer (parts: SurveyParts, peer: PeerId, abort: AbortOptions): Promise<void> {
-  const { voters } = await ask(parts, peer, abort)
-  if (voters.length === 0 || voters.includes(parts.transport.peerId.toString())) return
+export async function checkNewcomer (components: SurveyComponents, peer: PeerId, abort: AbortOptions): Promise<void> {
+  const { voters } = await ask(components, peer, abort)
+  if (voters.length === 0 || voters.includes(components.transport.peerId.toString())) return
   throw new MembershipError(
     `${peer.toString()} belongs to another Raft cluster. Stop it, count its pins with \`state raft info\`, and save them with \`state export -f pins.json\`. Then run \`state cleanup\` there, and ${joinAnew}`
   )

@@ -6,13 +6,13 @@ import { StoreError } from '../../store/errors.ts'
 import type { DurableState } from './core/messages.ts'
 import { exportFirst, joinAnew, MembershipError, recoveryGuide } from './errors.ts'
 import type { LoadedLog } from './log-store.ts'
-import { type NodeParts, RaftNode } from './node.ts'
+import { type NodeComponents, RaftNode } from './node.ts'
 import { Proposer } from './proposer.ts'
 import type { StateMachine } from './state-machine.ts'
 import type { RaftStorage } from './storage.ts'
 import { openStoredRaft, type StoredRaft } from './stored-raft.ts'
 
-export interface VoterParts extends NodeParts {
+export interface VoterComponents extends NodeComponents {
   readonly storage: RaftStorage
   /** It cannot go on. */
   readonly onEnd: (reason: Error) => void
@@ -24,14 +24,14 @@ export interface Running {
 }
 
 export class Voter {
-  readonly #parts: VoterParts
+  readonly #components: VoterComponents
   #stored: StoredRaft | undefined
   #last: Running | undefined
   #failure: unknown
   #life: { readonly stop: AbortController, readonly done: Promise<void> } | undefined
 
-  constructor (parts: VoterParts) {
-    this.#parts = parts
+  constructor (components: VoterComponents) {
+    this.#components = components
   }
 
   /** Undefined before it takes part, and while its disk fails. */
@@ -63,7 +63,7 @@ export class Voter {
   }
 
   async open (): Promise<LoadedLog> {
-    const [stored, loaded] = await openStoredRaft(this.#parts.storage, this.#parts.log)
+    const [stored, loaded] = await openStoredRaft(this.#components.storage, this.#components.log)
     this.#stored = stored
     return loaded
   }
@@ -100,10 +100,10 @@ export class Voter {
 
   /** After a failed write nobody knows what the disk has. So the node begins anew from the disk, as after a crash. */
   async #live (first: DurableState | undefined, signal: AbortSignal): Promise<void> {
-    const { clock, told, conditions, onEnd, options: { heartbeatTimeout } } = this.#parts
+    const { clock, told, conditions, onEnd, options: { heartbeatTimeout } } = this.#components
     for (let failures = 1; !signal.aborted; failures++) {
       try {
-        const node = new RaftNode(this.#parts, this.#open, first ?? await this.#reload())
+        const node = new RaftNode(this.#components, this.#open, first ?? await this.#reload())
         first = this.#failure = undefined
         this.#last = { node, proposer: new Proposer(node) }
         this.#failure = await node.run(signal)

@@ -17,7 +17,7 @@ import { type BlockStorage, localBlock } from './block-storage.ts'
 import type { PinRecord } from './pin-records.ts'
 import { PinRecords } from './pin-records.ts'
 
-export interface LostPinSearchParts {
+export interface LostPinSearchComponents {
   readonly storage: Pick<BlockStorage, 'get' | 'has'>
   /** Of the embedded IPFS; it remembers its own place there, too. */
   readonly store: Store
@@ -42,8 +42,8 @@ export interface LostPinSearch extends Startable {
 }
 
 /** Begins in the background with `start`, once everything that it tells runs. */
-export const lostPinSearch = (parts: LostPinSearchParts, options: LostPinSearchOptions = {}): LostPinSearch =>
-  new Search(parts, options)
+export const lostPinSearch = (components: LostPinSearchComponents, options: LostPinSearchOptions = {}): LostPinSearch =>
+  new Search(components, options)
 
 /** The last pin that was read back. Stores have this key: it stays as it is. */
 const placeKey = 'audit/after'
@@ -52,7 +52,7 @@ const rootsTogether = 64
 const blocksTogether = 4
 
 class Search implements LostPinSearch {
-  readonly #parts: LostPinSearchParts
+  readonly #components: LostPinSearchComponents
   readonly #records: PinRecords
   readonly #clock: Clock
   readonly #log: Logger
@@ -61,11 +61,11 @@ class Search implements LostPinSearch {
   #running: Promise<void> = Promise.resolve()
   #lost = 0
 
-  constructor (parts: LostPinSearchParts, { rate = 20 * 1024 * 1024, delay = 30_000 }: LostPinSearchOptions) {
-    this.#parts = parts
-    this.#records = new PinRecords(parts.store)
-    this.#clock = parts.clock ?? systemClock
-    this.#log = parts.logger.forComponent('lost-pins')
+  constructor (components: LostPinSearchComponents, { rate = 20 * 1024 * 1024, delay = 30_000 }: LostPinSearchOptions) {
+    this.#components = components
+    this.#records = new PinRecords(components.store)
+    this.#clock = components.clock ?? systemClock
+    this.#log = components.logger.forComponent('lost-pins')
     this.#options = { rate, delay }
   }
 
@@ -102,7 +102,7 @@ class Search implements LostPinSearch {
       const here = await Promise.all(
         batch.map(async ({ cid }) =>
           await this.#isWanted(cid)
-          && (inlineBlock(cid) !== undefined || await this.#parts.storage.has(cid) || !await this.#lose(cid, cid))
+          && (inlineBlock(cid) !== undefined || await this.#components.storage.has(cid) || !await this.#lose(cid, cid))
         )
       )
       found += here.filter((one) => one).length
@@ -120,7 +120,7 @@ class Search implements LostPinSearch {
   }
 
   async #isWanted (cid: CID): Promise<boolean> {
-    if (await this.#parts.isWanted?.(cid) !== false) return true
+    if (await this.#components.isWanted?.(cid) !== false) return true
     this.#log.info('%s is held and in no pinset: it is given up', cid)
     await this.#records.delete(cid)
     return false
@@ -128,7 +128,7 @@ class Search implements LostPinSearch {
 
   /** The number of pins that are whole. */
   async #readBack (signal: AbortSignal): Promise<number> {
-    const { store } = this.#parts
+    const { store } = this.#components
     const place = await store.get(placeKey, { signal })
     let whole = 0
     for await (const record of this.#records.all({
@@ -160,7 +160,7 @@ class Search implements LostPinSearch {
     const part = abortWith(walk, signal)
     try {
       await walkDag(root, async (cid) => {
-        const block = await localBlock(this.#parts.storage, cid)
+        const block = await localBlock(this.#components.storage, cid)
         if (block === undefined) {
           missing ??= cid
           walk.abort(new Error('a block is missing'))
@@ -179,11 +179,13 @@ class Search implements LostPinSearch {
 
   /** Marks the pin as incomplete. Returns false if it was removed, or the block was fetched, in the meantime. */
   async #lose (cid: CID, missing: CID): Promise<boolean> {
-    if ((await this.#records.get(cid)).maxDepth === undefined || await this.#parts.storage.has(missing)) return false
+    if ((await this.#records.get(cid)).maxDepth === undefined || await this.#components.storage.has(missing)) {
+      return false
+    }
     this.#log.warn('%s is not whole any more: %s is missing', cid, missing)
     await this.#records.markIncomplete(cid, new BlockNotFoundError(missing).message)
     this.#lost++
-    await this.#parts.onLost(cid).catch((error: unknown) => {
+    await this.#components.onLost(cid).catch((error: unknown) => {
       this.#log.warn('%s is not seen to: %s', cid, errorText(error))
     })
     return true

@@ -15,7 +15,7 @@ import { IpfsError, IpfsUnreachableError } from './http.ts'
 import { decodePinCount, decodePinLine, decodePinProgress } from './responses.ts'
 import { updatePin } from './update.ts'
 
-export interface KuboPinsParts {
+export interface KuboPinsComponents {
   readonly http: KuboHttp
   readonly clock: Clock
   readonly log: Logger
@@ -37,20 +37,20 @@ type PinType = 'recursive' | 'direct'
 const localPinTimeout = 10_000
 
 export class KuboPins {
-  readonly #parts: KuboPinsParts
+  readonly #components: KuboPinsComponents
   readonly #options: KuboPinsOptions
   /** Pins of joint calls that failed: some may have been pinned, and are not counted yet. */
   readonly #uncounted = new Set<string>()
   /** Kubo had all pins of the last joint call, so it probably has those of the next. */
   #hadAll = false
 
-  constructor (parts: KuboPinsParts, options: KuboPinsOptions) {
-    this.#parts = parts
+  constructor (components: KuboPinsComponents, options: KuboPinsOptions) {
+    this.#components = components
     this.#options = options
   }
 
   async pin (pin: Pin, options: PinProgressOptions): Promise<void> {
-    const { measures, onMissing } = this.#parts
+    const { measures, onMissing } = this.#components
     if (await this.#isHeld(pin, options)) return
     onMissing(pin)
     if (await this.#update(pin, options)) {
@@ -83,13 +83,13 @@ export class KuboPins {
     const call = { signal, timeout: Math.min(localPinTimeout, this.#options.pinTimeout) }
     if (this.#hadAll && await this.#hasAll(cids, call)) return
     const paths = cids.map((cid) => questionOf(cid, 'recursive'))
-    const answers = await this.#parts.http.answers(paths, call)
+    const answers = await this.#components.http.answers(paths, call)
     const missing = cids.filter((cid, index) => statusIn(answers[index], cid, 'recursive', paths[index]) === 'unpinned')
     this.#hadAll = missing.length === 0
     if (this.#hadAll) return
     try {
       const path = `pin/add?${argumentsOf(missing)}&recursive=true&offline=true`
-      const pinned = decodePinCount(await this.#parts.http.value(path, call))
+      const pinned = decodePinCount(await this.#components.http.value(path, call))
       if (pinned !== missing.length) throw new IpfsUnreachableError(`IPFS pinned ${pinned} of ${missing.length} pins`)
     } catch (error) {
       for (const cid of missing) this.#uncounted.add(cid.toString())
@@ -100,8 +100,8 @@ export class KuboPins {
 
   async unpin (cid: CID, { signal }: AbortOptions): Promise<void> {
     try {
-      await this.#parts.http.value(`pin/rm?arg=${cid}`, { signal, timeout: this.#options.unpinTimeout })
-      if (!this.#uncounted.delete(cid.toString())) this.#parts.measures.ipfsPins--
+      await this.#components.http.value(`pin/rm?arg=${cid}`, { signal, timeout: this.#options.unpinTimeout })
+      if (!this.#uncounted.delete(cid.toString())) this.#components.measures.ipfsPins--
     } catch (error) {
       if (!(error instanceof IpfsError && error.reason.includes('not pinned or pinned indirectly'))) throw error
     }
@@ -116,7 +116,7 @@ export class KuboPins {
 
   async #ask (cid: CID, type: PinType, call: KuboCall): Promise<IpfsPinStatus> {
     const path = questionOf(cid, type)
-    const [answer] = await this.#parts.http.answers([path], call)
+    const [answer] = await this.#components.http.answers([path], call)
     return statusIn(answer, cid, type, path)
   }
 
@@ -127,7 +127,7 @@ export class KuboPins {
     let held = 0
     try {
       for await (
-        const line of this.#parts.http.values(`pin/ls?stream=true&${argumentsOf(cids)}&type=recursive`, call)
+        const line of this.#components.http.values(`pin/ls?stream=true&${argumentsOf(cids)}&type=recursive`, call)
       ) if (decodePinLine(line).type === 'recursive') held++
     } catch (error) {
       if (error instanceof IpfsError && notPinned.test(error.reason)) return false
@@ -142,11 +142,11 @@ export class KuboPins {
     const { pinTimeout, requestTimeout } = this.#options
     try {
       if (await this.#ask(from, 'recursive', { signal, timeout: requestTimeout }) === 'unpinned') return false
-      await updatePin(this.#parts, from, cid, { signal, pinTimeout, requestTimeout })
+      await updatePin(this.#components, from, cid, { signal, pinTimeout, requestTimeout })
       return true
     } catch (error) {
       signal?.throwIfAborted()
-      this.#parts.log.warn('updating the pin %s to %s failed, pinning it anew: %s', from, cid, errorText(error))
+      this.#components.log.warn('updating the pin %s to %s failed, pinning it anew: %s', from, cid, errorText(error))
       return false
     }
   }
@@ -156,7 +156,7 @@ export class KuboPins {
     const progress = new ProgressWatch(cid, this.#options.pinTimeout, signal)
     let done = false
     try {
-      for await (const line of this.#parts.http.values(
+      for await (const line of this.#components.http.values(
         `pin/add?arg=${cid}&recursive=${maxDepth !== 0}${depth}&progress=true`,
         { signal: progress.signal, timeout: Infinity }
       )) {
@@ -171,8 +171,8 @@ export class KuboPins {
   }
 
   #count (pinned: number): void {
-    this.#parts.measures.pinRequests += pinned
-    this.#parts.measures.ipfsPins += pinned
+    this.#components.measures.pinRequests += pinned
+    this.#components.measures.ipfsPins += pinned
   }
 }
 

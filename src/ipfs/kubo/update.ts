@@ -10,7 +10,7 @@ import { PinTimeoutError } from '../errors.ts'
 import type { KuboHttp } from './http.ts'
 import { decodeExchange } from './responses.ts'
 
-export interface KuboUpdateParts {
+export interface KuboUpdateComponents {
   readonly http: KuboHttp
   readonly clock: Clock
   readonly log: Logger
@@ -24,7 +24,7 @@ export interface KuboUpdateOptions extends AbortOptions {
 
 /** Pins `to` by its difference to the recursive pin `from`, which stays. Kubo changes no pin when this ends early. */
 export async function updatePin (
-  parts: KuboUpdateParts,
+  components: KuboUpdateComponents,
   from: CID,
   to: CID,
   options: KuboUpdateOptions
@@ -32,11 +32,14 @@ export async function updatePin (
   const over = new AbortController()
   options.signal?.throwIfAborted()
   const part = abortWith(over, options.signal)
-  const watching = untilStarved(parts, { ...options, signal: over.signal }).then(() => {
+  const watching = untilStarved(components, { ...options, signal: over.signal }).then(() => {
     over.abort(new PinTimeoutError(to, options.pinTimeout))
   }, () => {})
   try {
-    await parts.http.value(`pin/update?arg=${from}&arg=${to}&unpin=false`, { signal: over.signal, timeout: Infinity })
+    await components.http.value(`pin/update?arg=${from}&arg=${to}&unpin=false`, {
+      signal: over.signal,
+      timeout: Infinity
+    })
   } finally {
     part()
     over.abort(new Error('the update has ended'))
@@ -46,7 +49,7 @@ export async function updatePin (
 
 /** Resolves once no block came for `pinTimeout` although kubo wanted one all the time. Rejects when the signal fires. */
 async function untilStarved (
-  { http, clock, log }: KuboUpdateParts,
+  { http, clock, log }: KuboUpdateComponents,
   { pinTimeout, requestTimeout, signal }: KuboUpdateOptions
 ): Promise<void> {
   let before: ReturnType<typeof decodeExchange> | undefined

@@ -50,7 +50,7 @@ const maxInboundStreams = 4
 const maxAsked = { times: 12, time: 60_000 }
 
 export class BulkSync {
-  readonly #parts: BulkSyncComponents
+  readonly #components: BulkSyncComponents
   readonly #protocol: string
   readonly #options: Required<{ [K in keyof BulkSyncOptions]: number }>
   /** Members that are not asked for `time` ms, beginning at `since`. */
@@ -67,7 +67,7 @@ export class BulkSync {
   #received = 0
 
   constructor (components: BulkSyncComponents, options: BulkSyncOptions = {}) {
-    this.#parts = components
+    this.#components = components
     this.#protocol = components.protocol ?? syncProtocol
     this.#options = {
       answerTimeout: options.answerTimeout ?? 10_000,
@@ -88,7 +88,7 @@ export class BulkSync {
 
   /** `onNear` is called for each member that connects from now on. */
   async start (onNear: (peer: PeerId) => void): Promise<void> {
-    const { streams, replica, logger } = this.#parts
+    const { streams, replica, logger } = this.#components
     this.#stopped = new AbortController()
     this.#forget = [
       streams.onConnect((peer) => {
@@ -118,7 +118,7 @@ export class BulkSync {
     const reason = new Error('stopped')
     this.#stopped.abort(reason)
     for (const forget of this.#forget) forget()
-    await this.#parts.streams.unhandle(this.#protocol)
+    await this.#components.streams.unhandle(this.#protocol)
     for (const stream of this.#serving.keys()) stream.abort(reason)
     await Promise.all(this.#serving.values())
     this.#refused.clear()
@@ -131,19 +131,19 @@ export class BulkSync {
 
   /** Members that can be asked now. Those in `first` come first. */
   candidates (first: readonly PeerId[] = []): readonly PeerId[] {
-    const { streams, isTrusted } = this.#parts
+    const { streams, isTrusted } = this.#components
     const near = new Map(streams.connectedPeers().map((peer) => [peer.toString(), peer]))
     const names = [...new Set([...first.map(String).filter((name) => near.has(name)), ...near.keys()])]
     return names.flatMap((name) => near.get(name) ?? []).filter((peer) => isTrusted(peer) && !this.#isRefused(peer))
   }
 
   #refuse (peer: PeerId, time: number): void {
-    this.#refused.set(peer.toString(), { since: this.#parts.clock.now(), time })
+    this.#refused.set(peer.toString(), { since: this.#components.clock.now(), time })
   }
 
   #isRefused (peer: PeerId): boolean {
     const refusal = this.#refused.get(peer.toString())
-    return refusal !== undefined && timeSince(this.#parts.clock, refusal.since) < refusal.time
+    return refusal !== undefined && timeSince(this.#components.clock, refusal.since) < refusal.time
   }
 
   /** Switches from the sending member to another one, if there is one that was not asked yet. */
@@ -156,11 +156,11 @@ export class BulkSync {
   }
 
   #asksTooOften (peer: PeerId): boolean {
-    const { clock } = this.#parts
+    const { clock } = this.#components
     if (timeSince(clock, this.#askers.since) >= maxAsked.time) this.#askers = { since: clock.now(), times: new Map() }
     const times = (this.#askers.times.get(peer.toString()) ?? 0) + 1
     this.#askers.times.set(peer.toString(), times)
-    if (times === 2 * maxAsked.times) this.#parts.streams.penalize(peer, 'asks for the pinset again and again', 10)
+    if (times === 2 * maxAsked.times) this.#components.streams.penalize(peer, 'asks for the pinset again and again', 10)
     return times > maxAsked.times
   }
 
@@ -169,7 +169,7 @@ export class BulkSync {
    * rejects.
    */
   async run (first: readonly PeerId[]): Promise<boolean> {
-    const { logger, streams } = this.#parts
+    const { logger, streams } = this.#components
     this.#asked.clear()
     while (!this.#stopped.signal.aborted) {
       const [peer] = this.#others(first)
@@ -191,7 +191,7 @@ export class BulkSync {
         this.#refuse(peer, unknown ? Infinity : this.#options.refusalTime)
       } finally {
         this.#incoming = undefined
-        this.#parts.replica.expectFew()
+        this.#components.replica.expectFew()
       }
     }
     return false
@@ -199,7 +199,7 @@ export class BulkSync {
 
   /** Number of blocks received; undefined when the member refused. */
   async #ask (peer: PeerId): Promise<number | undefined> {
-    const { replica, streams, clock } = this.#parts
+    const { replica, streams, clock } = this.#components
     const { signal } = this.#stopped
     const summary = await summarize(replica.order({ signal }), replica.blocks)
     const stream = await withTimeout(

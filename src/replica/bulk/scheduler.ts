@@ -14,12 +14,12 @@ interface Components {
 }
 
 export class BulkTurn {
-  readonly #parts: Components
+  readonly #components: Components
   #state: 'idle' | 'quick' | 'slow' = 'idle'
   #runs = 0
 
   constructor (components: Components) {
-    this.#parts = components
+    this.#components = components
   }
 
   get isRunning (): boolean {
@@ -36,7 +36,7 @@ export class BulkTurn {
 
   /** Whether there is anybody to ask now. */
   mayRun (first: readonly PeerId[]): boolean {
-    return this.#state === 'idle' && this.#parts.bulk.candidates(first).length > 0
+    return this.#state === 'idle' && this.#components.bulk.candidates(first).length > 0
   }
 
   /** Asks members, the named ones first. `onChange` is called when the stream becomes slow or quick, and at the end. */
@@ -48,7 +48,7 @@ export class BulkTurn {
       await this.#watch(onChange, either)
     })
     try {
-      await this.#parts.bulk.run(first)
+      await this.#components.bulk.run(first)
     } finally {
       this.#state = 'idle'
       done.abort(new Error('done'))
@@ -59,7 +59,7 @@ export class BulkTurn {
 
   /** Switches to another member if the stream stays slow. */
   async #watch (onChange: () => void, signal: AbortSignal): Promise<void> {
-    const { bulk, clock, logger } = this.#parts
+    const { bulk, clock, logger } = this.#components
     while (!signal.aborted) {
       const before = bulk.received
       try {

@@ -11,7 +11,7 @@ import type { Policy } from '../policy.ts'
 import { isPlausible, signedTree } from './roots.ts'
 import type { TreeStore } from './tree-store.ts'
 
-export interface SlicerParts extends RewardsContext {
+export interface SlicerComponents extends RewardsContext {
   readonly trees: TreeStore
   readonly desk: Desk
   /** Whether the others trust this peer, as far as it knows. */
@@ -19,19 +19,19 @@ export interface SlicerParts extends RewardsContext {
 }
 
 export class Slicer {
-  readonly #parts: SlicerParts
+  readonly #components: SlicerComponents
   /** A pin that lacks its last block would be read again in every round. */
   readonly #failed: Backoff
   /** Of the pins that were held in the last round. */
   #sizes = new Map<string, number>()
 
-  constructor (parts: SlicerParts) {
-    this.#parts = parts
-    this.#failed = new Backoff(parts.clock, 60_000, 7 * 86_400_000)
+  constructor (components: SlicerComponents) {
+    this.#components = components
+    this.#failed = new Backoff(components.clock, 60_000, 7 * 86_400_000)
   }
 
   async round ({ sliceMinBytes }: Policy, options: AbortOptions): Promise<void> {
-    const { self, ledger, tracker, connector, trees, isSigner, log } = this.#parts
+    const { self, ledger, tracker, connector, trees, isSigner, log } = this.#components
     const sizes = new Map<string, number>()
     if (sliceMinBytes > 0 && (isSigner() || (await ledger.roster()).admitted.has(self))) {
       for await (const { cid } of tracker.statusAll(trackerStatusBits.pinned, options)) {
@@ -55,12 +55,12 @@ export class Slicer {
   /** A tree stays while its pin is fetched or recovered, since a question about it may be open. */
   async #isWanted (pin: string): Promise<boolean> {
     return this.#sizes.has(pin)
-      || !['remote', 'unpinned'].includes((await this.#parts.tracker.status(CID.parse(pin))).status)
+      || !['remote', 'unpinned'].includes((await this.#components.tracker.status(CID.parse(pin))).status)
   }
 
   async #slice (pin: string, size: number, options: AbortOptions): Promise<void> {
-    const { self, ledger, trees, desk, isSigner } = this.#parts
-    const isSigned = await signedTree(this.#parts, pin, size) !== undefined
+    const { self, ledger, trees, desk, isSigner } = this.#components
+    const isSigned = await signedTree(this.#components, pin, size) !== undefined
     if (!isSigned && !isSigner()) return
     const tree = await trees.get(pin) ?? await trees.build(pin, options).catch(async (error: unknown) => {
       await trees.remove(pin)

@@ -18,7 +18,7 @@ import type { Pin } from '../../pin/pin.ts'
 import { isEverywhere, pinWith } from '../../pin/pin.ts'
 import { FreshPins } from '../fresh-pins.ts'
 import { IpfsPins } from '../ipfs-pins.ts'
-import type { Keeper, KeeperParts, Task } from '../keeper.ts'
+import type { Keeper, KeeperComponents, Task } from '../keeper.ts'
 import { taskOf } from '../keeper.ts'
 import { RetryLater } from '../retry-later.ts'
 import type { RoomMaker } from '../space-reclaimer.ts'
@@ -76,7 +76,7 @@ interface Attempt {
 
 export class LightKeeper implements Keeper {
   readonly isCountedOn = false
-  readonly #parts: KeeperParts
+  readonly #components: KeeperComponents
   readonly #options:
     & {
       readonly [Key in Exclude<keyof LightOptions, 'fullPause' | 'pace' | 'room'>]-?: Exclude<
@@ -101,16 +101,16 @@ export class LightKeeper implements Keeper {
   #misfits = 0
 
   constructor (
-    parts: KeeperParts,
+    components: KeeperComponents,
     { keepEverywhere, concurrency = 4, patience = 20_000, pace, room = async () => Infinity }: LightOptions
   ) {
-    this.#parts = parts
+    this.#components = components
     this.#options = { keepEverywhere, concurrency, patience, pace }
     this.#bookings = new Bookings(room)
-    this.#later = new RetryLater(parts.clock)
-    this.#waiting = new Wakeable(parts.clock)
-    this.#waitingForFresh = new Wakeable(parts.clock)
-    this.#room = parts.roomMaker
+    this.#later = new RetryLater(components.clock)
+    this.#waiting = new Wakeable(components.clock)
+    this.#waitingForFresh = new Wakeable(components.clock)
+    this.#room = components.roomMaker
   }
 
   /** Until the signal fires; never rejects. */
@@ -130,13 +130,13 @@ export class LightKeeper implements Keeper {
   }
 
   offer (pin: Pin): Task | undefined {
-    if (!isVoluntary(pin)) return taskOf(pin, this.#parts.peerId)
-    this.#add(pin, this.#parts.takeOver(pin.cid))
+    if (!isVoluntary(pin)) return taskOf(pin, this.#components.peerId)
+    this.#add(pin, this.#components.takeOver(pin.cid))
     return undefined
   }
 
   async retry (cid: CID, options?: AbortOptions): Promise<void> {
-    const pin = await this.#parts.pinset.get(cid, options)
+    const pin = await this.#components.pinset.get(cid, options)
     if (pin !== undefined && isVoluntary(pin)) this.#add(pin)
   }
 
@@ -208,7 +208,7 @@ export class LightKeeper implements Keeper {
 
   /** Pins whose content was added here do not wait. */
   async #keepWhatIsHere (signal: AbortSignal): Promise<void> {
-    const { connector, clock } = this.#parts
+    const { connector, clock } = this.#components
     while (!signal.aborted) {
       if (this.#fresh.size === 0) await this.#waitingForFresh.sleep(Infinity, signal)
       let looking = 0
@@ -254,10 +254,10 @@ export class LightKeeper implements Keeper {
     const watch = new ProgressWatch(pin.cid, patience, abort.signal)
     const key = pin.cid.toString()
     const { pace } = this.#options
-    const { clock } = this.#parts
+    const { clock } = this.#components
     let shownAt = 0
     try {
-      await this.#parts.connector.pin(pin, {
+      await this.#components.connector.pin(pin, {
         signal: watch.signal,
         pace: pace && (async (given) => {
           await this.#book(pin.cid, given)
@@ -270,18 +270,18 @@ export class LightKeeper implements Keeper {
           this.#bookings.came(key, bytes ?? 0)
           if (!watch.grew(blocks) || timeSince(clock, shownAt) < progressInterval) return
           shownAt = clock.now()
-          this.#parts.announce(pin, 'remote', { cid: pin.cid, blocks, bytes })
+          this.#components.announce(pin, 'remote', { cid: pin.cid, blocks, bytes })
         }
       })
       this.#later.delete(key)
       this.#misfits = 0
       this.#room.fitted()
       this.#held?.add(cidKey(pin.cid), pin.maxDepth === 0 ? 'direct' : 'recursive')
-      if (!abort.signal.aborted) this.#parts.onKept(pin)
+      if (!abort.signal.aborted) this.#components.onKept(pin)
       return true
     } catch (error) {
       if (abort.signal.aborted) return false
-      this.#parts.log.debug('%s is not kept here: %s', pin.cid, errorText(error))
+      this.#components.log.debug('%s is not kept here: %s', pin.cid, errorText(error))
       const isTooLarge = error instanceof TooLargeError
       const lacksRoom = isTooLarge || isStorageFull(error)
       if (patience !== hurry) {
@@ -302,12 +302,12 @@ export class LightKeeper implements Keeper {
   /** Before a block is fetched. The root, which is fetched first, tells how many will follow. */
   async #book (cid: CID, { signal }: AbortOptions): Promise<void> {
     if (this.#bookings.has(cid.toString())) return
-    const root = await this.#parts.connector.blockGetLocal(cid, { signal })
+    const root = await this.#components.connector.blockGetLocal(cid, { signal })
     if (root !== undefined) await this.#bookings.begin(cid, root)
   }
 
   async *#candidates (signal: AbortSignal): AsyncGenerator<Candidate, void> {
-    const { clock, log } = this.#parts
+    const { clock, log } = this.#components
     let scannedAt = 0
     let failed = false
     while (!signal.aborted) {
@@ -351,11 +351,11 @@ export class LightKeeper implements Keeper {
   /** The voluntary pin that the pinset holds now. */
   async #current (cid: CID): Promise<Pin | undefined> {
     try {
-      const pin = await this.#parts.pinset.get(cid)
+      const pin = await this.#components.pinset.get(cid)
       if (pin !== undefined && isVoluntary(pin)) return pin
       this.#later.delete(cid.toString())
     } catch (error) {
-      this.#parts.log.debug('%s is not looked at: %s', cid, errorText(error))
+      this.#components.log.debug('%s is not looked at: %s', cid, errorText(error))
       this.#later.add(pinWith(cid))
       this.#waiting.wake()
     }
@@ -366,8 +366,8 @@ export class LightKeeper implements Keeper {
     const held = new IpfsPins()
     try {
       this.#held = held
-      for await (const { cid, status } of this.#parts.connector.pins({ signal })) held.add(cidKey(cid), status)
-      for await (const pin of this.#parts.pinset.pins({ signal })) {
+      for await (const { cid, status } of this.#components.connector.pins({ signal })) held.add(cidKey(cid), status)
+      for await (const pin of this.#components.pinset.pins({ signal })) {
         if (this.#recent.size > 0) yield* this.#known()
         if (isVoluntary(pin) && this.#isMissing(pin)) yield { pin, found: true }
       }
@@ -383,7 +383,7 @@ export class LightKeeper implements Keeper {
 
   /** Gives up what was kept before; never rejects. */
   async #release (signal: AbortSignal): Promise<void> {
-    const { connector, pinset, log } = this.#parts
+    const { connector, pinset, log } = this.#components
     try {
       for await (const { cid } of connector.pins({ signal })) {
         const pin = await pinset.get(cid, { signal })

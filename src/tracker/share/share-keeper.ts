@@ -13,7 +13,7 @@ import type { Pin } from '../../pin/pin.ts'
 import { isAllocatedTo, isEverywhere, pinWith } from '../../pin/pin.ts'
 import { FreshPins } from '../fresh-pins.ts'
 import { listIpfs } from '../ipfs-pins.ts'
-import type { Keeper, KeeperParts, Task } from '../keeper.ts'
+import type { Keeper, KeeperComponents, Task } from '../keeper.ts'
 import { taskOf } from '../keeper.ts'
 import { RetryLater } from '../retry-later.ts'
 import { StorageShare } from './storage-share.ts'
@@ -47,11 +47,12 @@ interface Candidate {
 }
 
 /** For the tracker of a peer that has so many bytes for everything pinned here. */
-export const shareWithin = (budget: number) => (parts: KeeperParts): Keeper => new ShareKeeper(parts, budget)
+export const shareWithin = (budget: number) => (components: KeeperComponents): Keeper =>
+  new ShareKeeper(components, budget)
 
 class ShareKeeper implements Keeper {
   readonly isCountedOn = true
-  readonly #parts: KeeperParts
+  readonly #components: KeeperComponents
   readonly #share: StorageShare
   readonly #fresh = new FreshPins()
   readonly #later: RetryLater
@@ -69,11 +70,11 @@ class ShareKeeper implements Keeper {
   #rescan = true
   #checked = false
 
-  constructor (parts: KeeperParts, budget: number) {
-    this.#parts = parts
-    this.#share = new StorageShare(parts, budget)
-    this.#later = new RetryLater(parts.clock)
-    this.#waiting = new Wakeable(parts.clock)
+  constructor (components: KeeperComponents, budget: number) {
+    this.#components = components
+    this.#share = new StorageShare(components, budget)
+    this.#later = new RetryLater(components.clock)
+    this.#waiting = new Wakeable(components.clock)
   }
 
   /**
@@ -100,7 +101,7 @@ class ShareKeeper implements Keeper {
   }
 
   async run (signal: AbortSignal): Promise<void> {
-    const { clock, log } = this.#parts
+    const { clock, log } = this.#components
     let scannedAt = 0
     const rescanIn = (): number =>
       this.#later.overflowed ? Math.max(0, overflowPause - timeSince(clock, scannedAt)) : never
@@ -128,7 +129,7 @@ class ShareKeeper implements Keeper {
 
   offer (pin: Pin): Task | undefined {
     const { cid } = pin
-    if (taskOf(pin, this.#parts.peerId) === 'remote') {
+    if (taskOf(pin, this.#components.peerId) === 'remote') {
       this.drop(cid)
       return 'remote'
     }
@@ -143,7 +144,7 @@ class ShareKeeper implements Keeper {
       if (!this.#fresh.add(cid)) this.#rescan = true
       this.#waiting.wake()
     } else if (isOwed(pin)) return 'pin'
-    this.#parts.announce(pin, isOwed(pin) ? 'pin_queued' : 'remote')
+    this.#components.announce(pin, isOwed(pin) ? 'pin_queued' : 'remote')
     return undefined
   }
 
@@ -166,7 +167,7 @@ class ShareKeeper implements Keeper {
     this.#giveUp(gone)
     if (this.#share.grows(key, bytes)) return true
     if (this.#larger.size < batchSize) this.#larger.set(key, bytes + 1)
-    this.#parts.log.info('%s is larger than its root says, and does not fit', cid)
+    this.#components.log.info('%s is larger than its root says, and does not fit', cid)
     this.#release(key)
     this.#hasMissed = true
     this.#leave(cid)
@@ -191,12 +192,12 @@ class ShareKeeper implements Keeper {
 
   /** The pinset wants it here, budget or not. */
   #isWanted (pin: Pin): boolean {
-    return pin.type !== 'meta-pin' && isAllocatedTo(pin, this.#parts.peerId)
+    return pin.type !== 'meta-pin' && isAllocatedTo(pin, this.#components.peerId)
   }
 
   /** It is not this peer's any more: to be unpinned if it is here. */
   #leave (cid: CID): void {
-    this.#parts.enqueue('remote', pinWith(cid))
+    this.#components.enqueue('remote', pinWith(cid))
   }
 
   #release (key: string): void {
@@ -221,7 +222,7 @@ class ShareKeeper implements Keeper {
 
   #write (writing: Promise<unknown>): void {
     writing.catch((error: unknown) => {
-      this.#parts.log.error('the share could not be stored:', errorText(error))
+      this.#components.log.error('the share could not be stored:', errorText(error))
     })
   }
 
@@ -253,7 +254,7 @@ class ShareKeeper implements Keeper {
           if (found.size <= this.#share.budget) missed++
           if (isOwed(found.pin)) {
             this.#owesMore = true
-            this.#parts.refuse(found.pin)
+            this.#components.refuse(found.pin)
           }
           continue
         }
@@ -265,7 +266,7 @@ class ShareKeeper implements Keeper {
         }
         // It may have made way again while that was stored.
         if (this.#considered.has(found.pin.cid.toString()) && this.#share.has(found.pin.cid.toString())) {
-          this.#parts.enqueue('pin', found.pin)
+          this.#components.enqueue('pin', found.pin)
         }
       }
       this.#considered.clear()
@@ -279,26 +280,26 @@ class ShareKeeper implements Keeper {
    */
   async #sized (cid: CID, signal: AbortSignal): Promise<{ readonly pin: Pin, readonly size: number } | undefined> {
     const key = cid.toString()
-    const pin = await this.#parts.pinset.get(cid, { signal })
+    const pin = await this.#components.pinset.get(cid, { signal })
     if (pin === undefined || !this.#isWanted(pin) || this.#share.has(key)) {
       this.#later.delete(key)
       return undefined
     }
     try {
       const root = await withTimeout(
-        this.#parts.clock,
+        this.#components.clock,
         rootPatience,
         { signal },
-        async (options) => await this.#parts.connector.blockGet(cid, options)
+        async (options) => await this.#components.connector.blockGet(cid, options)
       )
       this.#later.delete(key)
       const said = pin.maxDepth === 0 ? root.length : dagSize(cid, root) ?? root.length
       return { pin, size: Math.max(said, this.#larger.get(key) ?? 0) }
     } catch (error) {
       signal.throwIfAborted()
-      this.#parts.log.debug('the size of %s is not known: %s', cid, errorText(error))
+      this.#components.log.debug('the size of %s is not known: %s', cid, errorText(error))
       this.#later.add(pin)
-      if (isOwed(pin) && this.#considered.has(key)) this.#parts.refuse(pin)
+      if (isOwed(pin) && this.#considered.has(key)) this.#components.refuse(pin)
       return undefined
     }
   }
@@ -307,7 +308,7 @@ class ShareKeeper implements Keeper {
    * Goes through everything that is not kept, by rank, until nothing fits. Then gives up what is here beyond the share.
    */
   async #scan (signal: AbortSignal): Promise<void> {
-    const held = await listIpfs(this.#parts.connector, { signal })
+    const held = await listIpfs(this.#components.connector, { signal })
     if (!this.#checked) await this.#check(signal)
     this.#checked = true
     this.#closedAt = Infinity
@@ -327,22 +328,22 @@ class ShareKeeper implements Keeper {
       }
       if (batch.length < batchSize) break
     }
-    for await (const pin of this.#parts.pinset.pins({ signal })) {
+    for await (const pin of this.#components.pinset.pins({ signal })) {
       const key = pin.cid.toString()
       if (this.#share.has(key) || !this.#isWanted(pin)) continue
       if (isOwed(pin)) {
         // The scan stopped before it reached this pin.
-        if (missed >= misfits && this.#owesMore && !this.#fresh.has(key)) this.#parts.refuse(pin)
+        if (missed >= misfits && this.#owesMore && !this.#fresh.has(key)) this.#components.refuse(pin)
       } else if (held.includes(cidKey(pin.cid))) this.#leave(pin.cid)
     }
-    this.#parts.log.info('this peer keeps %d of %d bytes', this.#share.used, this.#share.budget)
+    this.#components.log.info('this peer keeps %d of %d bytes', this.#share.used, this.#share.budget)
   }
 
   /** What is kept and not wanted any more: the pinset may have changed while nobody looked. */
   async #check (signal: AbortSignal): Promise<void> {
     for (const key of this.#share.keys()) {
       signal.throwIfAborted()
-      const pin = await this.#parts.pinset.get(CID.parse(key), { signal })
+      const pin = await this.#components.pinset.get(CID.parse(key), { signal })
       if (pin === undefined || !this.#isWanted(pin)) await this.#share.remove(key)
     }
   }
@@ -355,7 +356,7 @@ class ShareKeeper implements Keeper {
       best = best.sort((a, b) => a.rank - b.rank).slice(0, batchSize)
       if (best.length === batchSize) limit = best.at(-1)?.rank ?? Infinity
     }
-    for await (const pin of this.#parts.pinset.pins(options)) {
+    for await (const pin of this.#components.pinset.pins(options)) {
       const rank = this.#share.rankOf(pin.cid, isOwed(pin))
       const key = pin.cid.toString()
       if (rank <= last || rank >= limit || this.#share.has(key) || this.#later.has(key) || !this.#isWanted(pin)) {

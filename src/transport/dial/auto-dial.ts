@@ -4,7 +4,7 @@ import { Backoff } from '../../async/backoff.ts'
 import type { AbortOptions, Clock, Logger } from '../../component.ts'
 import { errorText } from '../../component.ts'
 
-export interface SeekerParts {
+export interface SeekerComponents {
   readonly self: PeerId
   readonly connectedPeers: () => readonly PeerId[]
   readonly connect: (peer: PeerId, options: AbortOptions) => Promise<unknown>
@@ -21,23 +21,23 @@ const longestPause = 600_000
 const maxAtOnce = 2
 
 export class Seeker {
-  readonly #parts: SeekerParts
+  readonly #components: SeekerComponents
   readonly #enough: number
   readonly #abort = new AbortController()
   readonly #backoff: Backoff
   readonly #seeking = new Map<string, Promise<void>>()
 
   /** `enough`: connections with which nobody more is sought. */
-  constructor (parts: SeekerParts, enough: number) {
-    this.#parts = parts
+  constructor (components: SeekerComponents, enough: number) {
+    this.#components = components
     this.#enough = enough
-    this.#backoff = new Backoff(parts.clock, firstPause, longestPause)
+    this.#backoff = new Backoff(components.clock, firstPause, longestPause)
   }
 
   /** The peer is a member: it published something. */
   heard (peer: PeerId): void {
     const name = peer.toString()
-    const { self, connectedPeers } = this.#parts
+    const { self, connectedPeers } = this.#components
     if (
       this.#abort.signal.aborted || this.#seeking.has(name) || this.#seeking.size >= maxAtOnce || peer.equals(self)
       || this.#backoff.isWaiting(name)
@@ -63,7 +63,7 @@ export class Seeker {
   }
 
   async #seek (peer: PeerId, name: string): Promise<void> {
-    const { self, connectedPeers, connect, clock, log } = this.#parts
+    const { self, connectedPeers, connect, clock, log } = this.#components
     const { signal } = this.#abort
     try {
       if (self.toString() > name) await clock.sleep(courtesy, { signal })

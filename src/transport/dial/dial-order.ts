@@ -13,9 +13,9 @@ import {
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { LruMap } from '../../collections/bounded-map.ts'
 import { withoutPeer } from '../addresses.ts'
-import type { Libp2pParts } from '../libp2p-options.ts'
+import type { Libp2pComponents } from '../libp2p-options.ts'
 
-type TransportFactory = Libp2pParts['transports'][number]
+type TransportFactory = Libp2pComponents['transports'][number]
 
 /** Addresses that are remembered. */
 const maxFailed = 1000

@@ -6,9 +6,9 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import { withTimeout } from '../../async/signals.ts'
 import { systemClock } from '../../component.ts'
 import { isRelayed } from '../addresses.ts'
-import type { Libp2pParts } from '../libp2p-options.ts'
+import type { Libp2pComponents } from '../libp2p-options.ts'
 
-type TransportFactory = Libp2pParts['transports'][number]
+type TransportFactory = Libp2pComponents['transports'][number]
 
 /** For a peer behind a relay, in ms. */
 const relayedTime = 8_000

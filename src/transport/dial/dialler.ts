@@ -32,7 +32,7 @@ const lastUpgrade = 1_800_000
 /** Relays that are tried for a peer without known addresses. */
 const maxRelays = 4
 
-export interface DiallerParts {
+export interface DiallerComponents {
   readonly node: Libp2p
   readonly connections: Connections
   readonly watch: SecretWatch
@@ -44,7 +44,7 @@ const reasons = (error: unknown): string =>
   error instanceof AggregateError ? error.errors.map(errorText).join('; ') : errorText(error)
 
 export class Dialler {
-  readonly #parts: DiallerParts
+  readonly #components: DiallerComponents
   readonly #timeout: number
   readonly #stop = new AbortController()
   /** Peers that are being reached. */
@@ -52,14 +52,14 @@ export class Dialler {
   /** Relayed connections that a better one is looked for. */
   readonly #improving = new Map<Connection, Promise<void>>()
 
-  constructor (parts: DiallerParts, timeout: number) {
-    this.#parts = parts
+  constructor (components: DiallerComponents, timeout: number) {
+    this.#components = components
     this.#timeout = timeout
-    parts.node.addEventListener('connection:open', ({ detail }) => {
+    components.node.addEventListener('connection:open', ({ detail }) => {
       if (!isDirect(detail)) this.#keepImproving(detail)
     })
     // What is left may be a relayed one, for which nobody looks any more.
-    parts.node.addEventListener('connection:close', ({ detail }) => {
+    components.node.addEventListener('connection:close', ({ detail }) => {
       const left = detail.limits === undefined ? this.#relayed(detail.remotePeer) : undefined
       if (left !== undefined) this.#keepImproving(left)
     })
@@ -71,7 +71,7 @@ export class Dialler {
   }
 
   async dial (target: PeerId | Multiaddr, { signal }: AbortOptions = {}): Promise<Connection> {
-    const { node, connections, watch, clock } = this.#parts
+    const { node, connections, watch, clock } = this.#components
     signal?.throwIfAborted()
     if (node.status !== 'started') throw new NotStartedError()
     const isPeer = 'toMultihash' in target
@@ -95,19 +95,21 @@ export class Dialler {
   }
 
   async addressBook (peer: PeerId): Promise<readonly Multiaddr[]> {
-    const { peerStore } = this.#parts.node
+    const { peerStore } = this.#components.node
     if (!await peerStore.has(peer)) return []
     const { addresses } = await peerStore.get(peer)
     return addresses.map(({ multiaddr }) => withPeer(multiaddr, peer))
   }
 
   #relayed (peer: PeerId): Connection | undefined {
-    return this.#parts.node.getConnections(peer).find(({ limits, status }) => limits !== undefined && status === 'open')
+    return this.#components.node.getConnections(peer).find(({ limits, status }) =>
+      limits !== undefined && status === 'open'
+    )
   }
 
   /** Dials a peer. Resolves as soon as any connection to it is usable, while a better one may still be attempted. */
   async #firstConnection (peer: PeerId, signal: AbortSignal | undefined): Promise<Connection> {
-    const { connections } = this.#parts
+    const { connections } = this.#components
     const { promise, resolve, reject } = Promise.withResolvers<Connection>()
     const stopListening = connections.listen('connect', (connected) => {
       const connection = connected.equals(peer) ? connections.to(peer) : undefined
@@ -127,7 +129,7 @@ export class Dialler {
   }
 
   async #reach (peer: PeerId): Promise<Connection> {
-    const { node, connections, clock } = this.#parts
+    const { node, connections, clock } = this.#components
     const failures: unknown[] = []
     const relayed = (): Connection | undefined => this.#relayed(peer)
     const attempt = async (addresses: readonly Multiaddr[], time: number): Promise<Connection | undefined> => {
@@ -188,7 +190,7 @@ export class Dialler {
    */
   async #lookUp (peer: PeerId): Promise<readonly Multiaddr[]> {
     try {
-      const { node, clock } = this.#parts
+      const { node, clock } = this.#components
       const { multiaddrs } = await withTimeout(
         clock,
         this.#timeout,
@@ -203,7 +205,7 @@ export class Dialler {
 
   /** What the address book says, and the relays that we are connected to, since only its relay knows a tab. */
   async #ways (peer: PeerId): Promise<readonly Multiaddr[]> {
-    const { node, connections } = this.#parts
+    const { node, connections } = this.#components
     const known = await this.addressBook(peer)
     const relays = await Promise.all(
       connections.peers().filter((other) => !other.equals(peer)).map(async (relay) => {
@@ -234,7 +236,7 @@ export class Dialler {
 
   /** Tries to open a direct connection for as long as there is only this relayed or WebRTC one. */
   async #improve (connection: Connection): Promise<void> {
-    const { clock, connections, log } = this.#parts
+    const { clock, connections, log } = this.#components
     const { remotePeer } = connection
     for (let attempts = 0;; attempts++) {
       const delay = attempts === 0 ? firstUpgrade : backoffTime(attempts, secondUpgrade, lastUpgrade)

@@ -9,7 +9,7 @@ import type { PeerInfo } from '@libp2p/interface'
 import { kadDHT } from '@libp2p/kad-dht'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { isLocal, isRelayed } from '../addresses.ts'
-import type { Libp2pParts } from '../libp2p-options.ts'
+import type { Libp2pComponents } from '../libp2p-options.ts'
 import { ownAddresses } from '../own-addresses.ts'
 import { relayReservations } from '../relay-reservations.ts'
 
@@ -47,10 +47,10 @@ function noRandomWalk ({ randomWalk }: { readonly randomWalk: { walk: () => Asyn
   return {}
 }
 
-/** For `Libp2pParts.services`. */
+/** For `Libp2pComponents.services`. */
 export function fullServices (
   { relayHop = true, dht = true, nat = true }: FullServicesOptions = {}
-): NonNullable<Libp2pParts['services']> {
+): NonNullable<Libp2pComponents['services']> {
   return {
     noRandomWalk,
     ownAddresses: ownAddresses(),

@@ -12,7 +12,7 @@ import { Connections } from '../connections.ts'
 import { Seeker } from '../dial/auto-dial.ts'
 import { Dialler } from '../dial/dialler.ts'
 import { Absences } from '../dial/peer-expiry.ts'
-import type { Libp2pParts, Libp2pTransportOptions } from '../libp2p-options.ts'
+import type { Libp2pComponents, Libp2pTransportOptions } from '../libp2p-options.ts'
 import { SecretWatch } from '../pnet/wrong-secret.ts'
 import { RetainedAddresses } from '../retained-addresses.ts'
 import type { AddressBook, ByteStream, KnownPeer, PubSub, StreamHandlerOptions, Transport } from '../transport.ts'
@@ -24,7 +24,7 @@ import { GossipPubSub } from './pubsub.ts'
 import { StreamWatch } from './stream-limits.ts'
 import { Libp2pByteStream } from './stream.ts'
 
-export type { Libp2pParts, Libp2pTransportOptions } from '../libp2p-options.ts'
+export type { Libp2pComponents, Libp2pTransportOptions } from '../libp2p-options.ts'
 
 /** A Transport that also keeps an address book. */
 export interface Libp2pTransport extends Transport, AddressBook {
@@ -39,7 +39,7 @@ export interface Libp2pTransport extends Transport, AddressBook {
   forgetPauses: () => void
 }
 
-export interface Libp2pTransportComponents extends Libp2pParts {
+export interface Libp2pTransportComponents extends Libp2pComponents {
   readonly logger: ComponentLogger
   /** @default systemClock */
   readonly clock?: Clock | undefined
@@ -66,7 +66,7 @@ export async function createLibp2pTransport (
   return transport
 }
 
-interface NodeTransportParts {
+interface NodeTransportComponents {
   readonly watch: SecretWatch
   readonly misconduct: Misconduct
   /** They tell of each peer every time. The node itself tells of new ones only. */
@@ -101,7 +101,7 @@ class NodeTransport implements Libp2pTransport {
   constructor (
     node: MemberNode,
     options: Libp2pTransportOptions,
-    { watch, misconduct, discoveries, log, clock }: NodeTransportParts
+    { watch, misconduct, discoveries, log, clock }: NodeTransportComponents
   ) {
     this.node = node
     this.#endTimers = leftoverTimers(node)

@@ -13,7 +13,7 @@ import { createLibp2p } from 'libp2p'
 import { hiddenBy, listenOrder } from '../addresses.ts'
 import { DialOrder } from '../dial/dial-order.ts'
 import { inTime, longestDial } from '../dial/dial-timeout.ts'
-import type { Libp2pParts, Libp2pTransportOptions } from '../libp2p-options.ts'
+import type { Libp2pComponents, Libp2pTransportOptions } from '../libp2p-options.ts'
 import { parseSecret } from '../pnet/secret.ts'
 import type { SecretWatch } from '../pnet/wrong-secret.ts'
 import { needMembers } from '../private-members.ts'
@@ -33,7 +33,7 @@ export type MemberNode = Libp2p<{ pubsub: GossipSub, identify: Identify }>
 
 /** A node that is not started yet. */
 export async function createNode (
-  parts: Libp2pParts,
+  components: Libp2pComponents,
   options: Libp2pTransportOptions,
   { watch, misconduct }: { readonly watch: SecretWatch, readonly misconduct: Pick<Misconduct, 'isRefused'> }
 ): Promise<MemberNode> {
@@ -41,24 +41,24 @@ export async function createNode (
   const previous = (options.previousSecrets ?? []).flatMap((text) => parseSecret(text) ?? [])
   const { announce = [], noAnnounce = [], highWater = 400, dialTimeout = 3000, agentVersion = 'pinswarm' } = options
   const hidden = hiddenBy(noAnnounce)
-  const self = peerIdFromPrivateKey(parts.privateKey)
+  const self = peerIdFromPrivateKey(components.privateKey)
   const members = new Membership({ secret, previous, watch, self })
   const order = new DialOrder()
   const { connectionGater: { denyInboundEncryptedConnection, denyOutboundEncryptedConnection }, ...guards } =
     members.guards
   const node = await createLibp2p({
     start: false,
-    privateKey: parts.privateKey,
+    privateKey: components.privateKey,
     nodeInfo: { userAgent: agentVersion },
     addresses: {
       listen: listenOrder(options.listen).map(String),
       announce: announce.map(String),
       announceFilter: (addresses) => addresses.filter((address) => !hidden(address))
     },
-    transports: [...parts.transports, circuitRelayTransport()].map((create) =>
+    transports: [...components.transports, circuitRelayTransport()].map((create) =>
       order.watch(inTime(members.guard(create), dialTimeout))
     ),
-    connectionEncrypters: [noise(parts.noiseCrypto === undefined ? {} : { crypto: parts.noiseCrypto })],
+    connectionEncrypters: [noise(components.noiseCrypto === undefined ? {} : { crypto: components.noiseCrypto })],
     streamMuxers: [
       muxer({
         maxInboundStreams: 4096,
@@ -91,19 +91,19 @@ export async function createNode (
     // The library counts from when it first heard of an address, even if the peer is still connected. absences.ts
     // forgets instead.
     peerStore: { maxAddressAge: Infinity, maxPeerAge: 7 * day },
-    ...parts.peerDiscovery === undefined ? {} : { peerDiscovery: parts.peerDiscovery },
-    ...parts.datastore === undefined ? {} : { datastore: parts.datastore },
-    ...parts.dns === undefined ? {} : { dns: parts.dns },
+    ...components.peerDiscovery === undefined ? {} : { peerDiscovery: components.peerDiscovery },
+    ...components.datastore === undefined ? {} : { datastore: components.datastore },
+    ...components.dns === undefined ? {} : { dns: components.dns },
     services: {
       identify: identify(),
       identifyPush: identifyPush(),
       ping: ping(),
       relayReservations: relayReservations(),
-      ...parts.services,
+      ...components.services,
       pubsub: gossipsub(gossipOptions(options.pubsub))
     }
   })
-  if (parts.datastore === undefined) {
+  if (components.datastore === undefined) {
     boundDatastore(
       datastoreOf(node),
       () => new Set([self, ...node.getPeers()].map((peer) => `/peers/${peer.toCID().toString()}`))

@@ -10,7 +10,7 @@ import { LruMap } from '../../collections/bounded-map.ts'
 import type { Logger } from '../../component.ts'
 import { peerKey } from '../peer-key.ts'
 
-export interface MisconductParts {
+export interface MisconductComponents {
   readonly log: Logger
   /** Ms on a clock that never goes back. @default performance.now */
   readonly now?: (() => number) | undefined
@@ -36,16 +36,16 @@ interface Record {
 }
 
 export class Misconduct {
-  readonly #parts: MisconductParts
+  readonly #components: MisconductComponents
   readonly #now: () => number
   readonly #records = new LruMap<string, Record>(maxPeers)
   readonly #lines: TokenBucket
   #untold = 0
   #onRefused: ((peer: PeerId) => void) | undefined
 
-  constructor (parts: MisconductParts) {
-    this.#parts = parts
-    this.#now = parts.now ?? (() => performance.now())
+  constructor (components: MisconductComponents) {
+    this.#components = components
+    this.#now = components.now ?? (() => performance.now())
     this.#lines = new TokenBucket(lines, this.#now)
   }
 
@@ -69,7 +69,7 @@ export class Misconduct {
     const name = peerKey(peer)
     const record = this.#records.get(name) ?? { points: 0, at: now, refusedUntil: -Infinity, refusals: 0 }
     if (record.refusedUntil > now) return
-    this.#parts.log.debug('%s: %s, %s points', peer, offence, points)
+    this.#components.log.debug('%s: %s, %s points', peer, offence, points)
     record.points = record.points * 2 ** ((record.at - now) / halfLife) + points
     record.at = now
     this.#records.set(name, record)
@@ -86,7 +86,7 @@ export class Misconduct {
       this.#untold++
       return
     }
-    this.#parts.log.warn(
+    this.#components.log.warn(
       '%s misbehaves (%s): disconnected, and refused for %s s%s',
       peer.toString(),
       offence,

@@ -4,7 +4,7 @@ import type { StreamLimits } from '../libp2p-options.ts'
 import { misconductLimit } from './peer-bans.ts'
 import { unreadBytes } from './stream.ts'
 
-export interface StreamWatchParts {
+export interface StreamWatchComponents {
   readonly connections: () => readonly Connection[]
   readonly penalize: (peer: PeerId, offence: string, points: number) => void
   /** Ms on a clock that never goes back. @default performance.now */
@@ -29,15 +29,15 @@ interface Holding {
 }
 
 export class StreamWatch {
-  readonly #parts: StreamWatchParts
+  readonly #components: StreamWatchComponents
   readonly #limits: StreamLimits
   readonly #now: () => number
   #lookedAt = -Infinity
 
-  constructor (parts: StreamWatchParts, limits: Partial<StreamLimits> = {}) {
-    this.#parts = parts
+  constructor (components: StreamWatchComponents, limits: Partial<StreamLimits> = {}) {
+    this.#components = components
     this.#limits = { ...defaultStreamLimits, ...limits }
-    this.#now = parts.now ?? (() => performance.now())
+    this.#now = components.now ?? (() => performance.now())
   }
 
   /** Something came. Looks, if the last look was a while ago. It needs no timer: if nothing comes, nothing grows. */
@@ -50,7 +50,7 @@ export class StreamWatch {
 
   /** One look; who holds too much is disconnected. */
   look (): void {
-    const { penalize } = this.#parts
+    const { penalize } = this.#components
     const { bytes, bytesPerPeer, streamsPerPeer, connectionsPerPeer } = this.#limits
     const holdings = [...this.#holdings().values()].sort((one, other) => other.bytes - one.bytes)
     let all = holdings.reduce((sum, holding) => sum + holding.bytes, 0)
@@ -74,7 +74,7 @@ export class StreamWatch {
 
   #holdings (): Map<string, Holding> {
     const holdings = new Map<string, Holding>()
-    for (const connection of this.#parts.connections()) {
+    for (const connection of this.#components.connections()) {
       const name = connection.remotePeer.toString()
       const holding = holdings.get(name) ?? { peer: connection.remotePeer, connections: [], bytes: 0, streams: 0 }
       holdings.set(name, holding)

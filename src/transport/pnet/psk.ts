@@ -64,7 +64,7 @@ interface ProtectOptions extends AbortOptions, AttemptOptions {
   readonly initiator?: boolean | undefined
 }
 
-interface ProtectedParts extends Omit<ProtectorOptions, 'timeout'> {
+interface ProtectedComponents extends Omit<ProtectorOptions, 'timeout'> {
   readonly nonce: Uint8Array
   readonly remoteNonce: Uint8Array
   readonly attempt: SecretAttempt | undefined
@@ -73,7 +73,7 @@ interface ProtectedParts extends Omit<ProtectorOptions, 'timeout'> {
 
 class ProtectedConnection extends AbstractMultiaddrConnection {
   readonly #raw: MultiaddrConnection
-  readonly #parts: ProtectedParts
+  readonly #components: ProtectedComponents
   #outgoing: KeyStream
   #incoming: KeyStream
   /**
@@ -86,21 +86,23 @@ class ProtectedConnection extends AbstractMultiaddrConnection {
   /** Bytes of the opening that have arrived. */
   #opened = 0
 
-  constructor (raw: MultiaddrConnection, parts: ProtectedParts) {
+  constructor (raw: MultiaddrConnection, components: ProtectedComponents) {
     super({
       log: raw.log.newScope('psk'),
       remoteAddr: raw.remoteAddr,
       direction: raw.direction,
       maxMessageSize: frameSize
     })
-    const { nonce, remoteNonce, attempt, isAnswering, previous = [] } = parts
-    const secret = attempt?.secret ?? parts.secret
+    const { nonce, remoteNonce, attempt, isAnswering, previous = [] } = components
+    const secret = attempt?.secret ?? components.secret
     this.#raw = raw
-    this.#parts = parts
-    this.#usesPrevious = secret !== parts.secret
+    this.#components = components
+    this.#usesPrevious = secret !== components.secret
     this.#outgoing = new KeyStream(secret, nonce)
     this.#incoming = new KeyStream(secret, remoteNonce)
-    if (isAnswering && previous.length > 0) this.#choice = new SecretChoice([parts.secret, ...previous], remoteNonce)
+    if (isAnswering && previous.length > 0) {
+      this.#choice = new SecretChoice([components.secret, ...previous], remoteNonce)
+    }
     raw.addEventListener('message', ({ data }) => {
       for (const part of data instanceof Uint8Array ? [data] : data) this.#choose(part)
     })
@@ -162,7 +164,7 @@ class ProtectedConnection extends AbstractMultiaddrConnection {
       this.#refuse()
       return
     }
-    const { nonce, remoteNonce, secret } = this.#parts
+    const { nonce, remoteNonce, secret } = this.#components
     if (choice.secret !== secret) {
       this.#usesPrevious = true
       this.#outgoing = new KeyStream(choice.secret, nonce)
@@ -190,7 +192,7 @@ class ProtectedConnection extends AbstractMultiaddrConnection {
         return false
       }
       if (this.#opened === opening.byteLength && this.#usesPrevious) {
-        this.#parts.onPreviousSecret?.(this.#raw.remoteAddr, this.#raw.direction)
+        this.#components.onPreviousSecret?.(this.#raw.remoteAddr, this.#raw.direction)
       }
     }
     return true
@@ -199,9 +201,9 @@ class ProtectedConnection extends AbstractMultiaddrConnection {
   /** A reset alone would not tell the dialler why. So it gets our opening first, which it cannot read either. */
   #refuse (): void {
     const error = new DifferentSecretError()
-    const { attempt } = this.#parts
+    const { attempt } = this.#components
     if (attempt !== undefined) attempt.refused = true
-    if (attempt?.isLast !== false) this.#parts.onDifferentSecret?.(this.#raw.remoteAddr, this.#raw.direction)
+    if (attempt?.isLast !== false) this.#components.onDifferentSecret?.(this.#raw.remoteAddr, this.#raw.direction)
     if (this.#raw.direction === 'outbound' || this.#raw.status !== 'open') {
       this.abort(error)
       return

@@ -38,7 +38,7 @@ export function decodeProofFrame (bytes: Uint8Array): ProofFrame {
   throw new MemberProofError('the remote does not speak the membership proof')
 }
 
-export interface ProofParts {
+export interface ProofComponents {
   /** 32 bytes that every member knows. */
   readonly secret: Uint8Array
   /** Secrets by which a dialler may prove itself, too; the listener answers by the same. @default [] */
@@ -55,13 +55,13 @@ export interface ProofParts {
 
 /** One side of the exchange, without any I/O: frames in, frames out. */
 export class MemberProof {
-  readonly #parts: ProofParts
+  readonly #components: ProofComponents
   #theirs: Uint8Array | undefined
   #done = false
   #frames = 0
 
-  constructor (parts: ProofParts) {
-    this.#parts = parts
+  constructor (components: ProofComponents) {
+    this.#components = components
   }
 
   /** The remote has proven itself, and our own proof is among what was to be sent. */
@@ -71,7 +71,7 @@ export class MemberProof {
 
   /** What begins the exchange; the dialler's to send. */
   get opening (): ProofFrame {
-    return { kind: 'nonce', body: this.#parts.nonce }
+    return { kind: 'nonce', body: this.#components.nonce }
   }
   get answered (): boolean {
     return this.#theirs !== undefined
@@ -82,7 +82,7 @@ export class MemberProof {
    * the rules.
    */
   receive (frame: ProofFrame): readonly ProofFrame[] {
-    const { role, nonce } = this.#parts
+    const { role, nonce } = this.#components
     if (++this.#frames > maxFrames) throw new MemberProofError('the remote does not end its membership proof')
     if (frame.kind === 'refusal') throw new DifferentSecretError()
     const { kind, body } = frame
@@ -105,7 +105,7 @@ export class MemberProof {
 
   /** The secret that the remote has proven; all are tried, whichever it is. */
   #secretOf (proof: Uint8Array, theirs: Uint8Array): Uint8Array | undefined {
-    const { secret, others = [], role } = this.#parts
+    const { secret, others = [], role } = this.#components
     return [secret, ...others].filter((each) =>
       equal(proof, this.#proof(role === 'dialler' ? 'listener' : 'dialler', theirs, each).body)
     )[0]
@@ -114,9 +114,9 @@ export class MemberProof {
   #proof (
     by: ProofRole,
     theirs: Uint8Array,
-    secret = this.#parts.secret
+    secret = this.#components.secret
   ): { readonly kind: 'proof', readonly body: Uint8Array } {
-    const { role, self, remote, nonce, channel } = this.#parts
+    const { role, self, remote, nonce, channel } = this.#components
     const [dialler, listener] = role === 'dialler' ? [self, remote] : [remote, self]
     const [first, second] = role === 'dialler' ? [nonce, theirs] : [theirs, nonce]
     const mac = hmac.create(sha256, secret)

@@ -13,7 +13,7 @@ import type {
 import { withTimeout } from '../../async/signals.ts'
 import { asError, systemClock } from '../../component.ts'
 import { DifferentSecretError, MemberProofError } from '../errors.ts'
-import type { Libp2pParts } from '../libp2p-options.ts'
+import type { Libp2pComponents } from '../libp2p-options.ts'
 import { connectionProtector } from '../pnet/protector.ts'
 import type { AttemptOptions, SecretAttempt } from '../pnet/secret-choice.ts'
 import { dialInTurn } from '../pnet/secret-choice.ts'
@@ -35,7 +35,7 @@ export interface MembershipOptions {
   readonly proofTimeout?: number | undefined
 }
 
-type TransportFactory = Libp2pParts['transports'][number]
+type TransportFactory = Libp2pComponents['transports'][number]
 
 /** What keeps strangers out, on every transport and in both directions. */
 export class Membership {

@@ -4,7 +4,7 @@ import { onAbort } from '../../async/signals.ts'
 import { systemClock } from '../../component.ts'
 import { MemberProofError } from '../errors.ts'
 import type { DataChannel, PeerConnection } from './data-channel.ts'
-import type { ProofFrame, ProofParts, ProofRole } from './member-proof.ts'
+import type { ProofComponents, ProofFrame, ProofRole } from './member-proof.ts'
 import { decodeProofFrame, encodeProofFrame, MemberProof } from './member-proof.ts'
 
 export interface ProveOptions {
@@ -64,10 +64,10 @@ class Exchange<T> {
   readonly #adopt: (channel: DataChannel) => T
   readonly #end = Promise.withResolvers<T | typeof closed>()
 
-  constructor (channel: DataChannel, parts: ProofParts, adopt: (channel: DataChannel) => T) {
+  constructor (channel: DataChannel, components: ProofComponents, adopt: (channel: DataChannel) => T) {
     this.#channel = channel
-    this.#proof = new MemberProof(parts)
-    this.#role = parts.role
+    this.#proof = new MemberProof(components)
+    this.#role = components.role
     this.#adopt = adopt
     channel.binaryType = 'arraybuffer'
   }

@@ -3,7 +3,7 @@
  * membership.ts.
  */
 import { webRTC, webRTCDirect } from '@libp2p/webrtc'
-import type { Libp2pParts } from '../libp2p-options.ts'
+import type { Libp2pComponents } from '../libp2p-options.ts'
 
 /** An RTCIceServer, which not every home's types know. */
 interface IceServer {
@@ -33,7 +33,7 @@ export interface WebRtcOptions {
  */
 export function webRtcTransports (
   { iceServers = [], certificate }: WebRtcOptions = {}
-): readonly [webRtc: Libp2pParts['transports'][number], direct: Libp2pParts['transports'][number]] {
+): readonly [webRtc: Libp2pComponents['transports'][number], direct: Libp2pComponents['transports'][number]] {
   const rtcConfiguration = { iceServers: [...iceServers] }
   return [
     webRTC({ rtcConfiguration }),

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import type { SelectedParts } from '../../../src/cluster/status/selected-status.ts'
+import type { SelectedComponents } from '../../../src/cluster/status/selected-status.ts'
 import { selectedLines } from '../../../src/cluster/status/selected-status.ts'
 import { cidKey } from '../../../src/pin/keys.ts'
 import type { GlobalPinInfo } from '../../../src/pin/pin-info.ts'
@@ -89,7 +89,7 @@ describe('the status of selected pins', () => {
           globalText(summaryText(info), [...info.peerMap].map(([peer, short]) => [peer, shortText(short)]))
         )
         let asked = 0
-        const parts: SelectedParts = {
+        const components: SelectedComponents = {
           pinset: {
             count: () => size,
             listed: async function* ({ after, limit, ...conditions } = {}) {
@@ -106,7 +106,7 @@ describe('the status of selected pins', () => {
             for (const line of filtered(parsed([whole]), filter, range)) yield [JSON.stringify(line)]
           }
         }
-        const lines = parsed(await collect(selectedLines(parts, filter, wanted)))
+        const lines = parsed(await collect(selectedLines(components, filter, wanted)))
         expect(lines).toEqual(filtered(parsed([whole]), filter, wanted))
         expect(asked).toBeLessThanOrEqual(size / 20)
       }),

@@ -63,11 +63,11 @@ export const webRtcDirectListen = [multiaddr('/ip4/127.0.0.1/udp/0/webrtc-direct
 export async function newHiddenMember (
   options: Partial<Libp2pTransportOptions> = {},
   listen = [multiaddr('/p2p-circuit'), multiaddr('/webrtc')],
-  parts: Partial<Libp2pTransportComponents> = {}
+  components: Partial<Libp2pTransportComponents> = {}
 ): Promise<Libp2pTransport> {
   const { transports } = nodeTransports({ listen, secret })
   return await createLibp2pTransport(
-    { transports, privateKey: await generateKeyPair('Ed25519'), logger: silentLogger, ...parts },
+    { transports, privateKey: await generateKeyPair('Ed25519'), logger: silentLogger, ...components },
     { secret, dialTimeout: 5000, pubsub: { heartbeatInterval: 200 }, ...options, listen }
   )
 }

@@ -3,7 +3,7 @@ import type { PeerId } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import fc from 'fast-check'
 import { beforeAll, expect, it } from 'vitest'
-import type { ProofFrame, ProofParts } from '../../../src/transport/webrtc/member-proof.ts'
+import type { ProofComponents, ProofFrame } from '../../../src/transport/webrtc/member-proof.ts'
 import { decodeProofFrame, encodeProofFrame, MemberProof } from '../../../src/transport/webrtc/member-proof.ts'
 
 let alice: PeerId
@@ -18,9 +18,9 @@ beforeAll(async () => {
 const secret = new Uint8Array(32).fill(7)
 const random = (): Uint8Array => crypto.getRandomValues(new Uint8Array(32))
 const channel = { dialler: 'AA:01', listener: 'BB:02' }
-const dialler = (other: Partial<ProofParts> = {}): MemberProof =>
+const dialler = (other: Partial<ProofComponents> = {}): MemberProof =>
   new MemberProof({ secret, role: 'dialler', self: alice, remote: bob, nonce: random(), channel, ...other })
-const listener = (other: Partial<ProofParts> = {}): MemberProof =>
+const listener = (other: Partial<ProofComponents> = {}): MemberProof =>
   new MemberProof({ secret, role: 'listener', self: bob, remote: alice, nonce: random(), channel, ...other })
 
 /** Passes frames between the two as bytes until nobody has anything to say. */

@@ -38,7 +38,7 @@ export type Output<Token> =
   /** The log of this leader has another history than ours. The host must stop. */
   | { readonly kind: 'conflict', readonly leader: string, readonly index: number }
 
-export interface RaftParts {
+export interface RaftComponents {
   readonly self: string
   readonly state: DurableState
   /** How far the host has applied the log. */
@@ -76,7 +76,7 @@ export class Raft<Token> {
   #afterNextWrite: Array<() => void> = []
   #writing: { readonly since: number, readonly after: Array<() => void> } | undefined
 
-  constructor ({ self, state, applied, settings, random }: RaftParts) {
+  constructor ({ self, state, applied, settings, random }: RaftComponents) {
     this.#self = self
     this.#settings = settings
     this.#random = random

@@ -16,7 +16,7 @@ import { needMembers } from '../../private-members.ts'
 import { boundMessageCache, boundSeenCache, maxCopied, type MessageCache, type SeenCache } from './gossip-caches.ts'
 import { type Frame, Intake } from './gossip-intake.ts'
 
-export interface GossipGuardParts {
+export interface GossipGuardComponents {
   readonly clock: Clock
   readonly log: Logger
   readonly isSubscribed: (topic: string) => boolean
@@ -85,13 +85,13 @@ interface Lane {
 }
 
 export class GossipGuard {
-  readonly #parts: GossipGuardParts
+  readonly #components: GossipGuardComponents
   readonly #lanes = new LruMap<string, Lane>(maxRemembered)
   readonly #authors = new LruMap<string, TokenBucket>(maxRemembered)
   readonly #abort = new AbortController()
 
-  constructor (gossip: GossipSub, parts: GossipGuardParts) {
-    this.#parts = parts
+  constructor (gossip: GossipSub, components: GossipGuardComponents) {
+    this.#components = components
     const inner = gossip as unknown as Internals
     needMembers('@libp2p/gossipsub', gossip, guardedMembers)
     boundMessageCache(inner.mcache)
@@ -103,7 +103,7 @@ export class GossipGuard {
     const reject = inner.score.rejectInvalidMessage.bind(inner.score)
     // Every member checks signatures before it passes a message on. So a neighbour that brings a false one has made it.
     inner.score.rejectInvalidMessage = (from, topic) => {
-      parts.penalize(peerIdFromString(from), 'messages that are not signed well', 2)
+      components.penalize(peerIdFromString(from), 'messages that are not signed well', 2)
       reject(from, topic)
     }
   }
@@ -115,7 +115,11 @@ export class GossipGuard {
 
   /** Whether one more message of this author is taken now. */
   allows (author: PeerId): boolean {
-    return remembered(this.#authors, peerKey(author), () => new TokenBucket(messagesOfAuthor, this.#parts.clock.now))
+    return remembered(
+      this.#authors,
+      peerKey(author),
+      () => new TokenBucket(messagesOfAuthor, this.#components.clock.now)
+    )
       .take(1)
   }
 
@@ -130,7 +134,7 @@ export class GossipGuard {
   }
 
   #lane (peer: PeerId): Lane {
-    const { clock: { now } } = this.#parts
+    const { clock: { now } } = this.#components
     return remembered(this.#lanes, peerKey(peer), () => ({
       messages: new TokenBucket(messagesOfNeighbour, now),
       bytes: new TokenBucket(bytesOfNeighbour, now),
@@ -146,7 +150,7 @@ export class GossipGuard {
     const read = inner.pipePeerReadStream.bind(inner)
     let intake: Intake | undefined
     inner.createInboundStream = (peer, stream) => {
-      intake = new Intake(stream, this.#parts.onBytes)
+      intake = new Intake(stream, this.#components.onBytes)
       create(peer, stream)
       intake = undefined
     }
@@ -168,16 +172,16 @@ export class GossipGuard {
     const handle = inner.handleReceivedRpc.bind(inner)
     inner.handleReceivedRpc = async (from, { messages: all, control, ...others }) => {
       const lane = this.#lane(from)
-      const messages = all.filter(({ topic }) => this.#parts.isSubscribed(topic))
+      const messages = all.filter(({ topic }) => this.#components.isSubscribed(topic))
       if (messages.length < all.length) {
-        this.#parts.penalize(from, 'messages of topics that nobody here has subscribed to', 3)
+        this.#components.penalize(from, 'messages of topics that nobody here has subscribed to', 3)
       }
       await handle(from, { ...others, messages: [] })
       for (let at = 0; at < messages.length; at += slice) {
         const part = messages.slice(at, at + slice)
         await this.#wait(lane.messages, part.length)
         await handle(from, { messages: part })
-        if (at + slice < messages.length) await this.#parts.clock.sleep(0, { signal: this.#abort.signal })
+        if (at + slice < messages.length) await this.#components.clock.sleep(0, { signal: this.#abort.signal })
       }
       if (control !== undefined) {
         const prune = (control.prune ?? []).map((entry) => ({
@@ -202,7 +206,7 @@ export class GossipGuard {
 
   async #wait (bucket: TokenBucket, amount: number): Promise<void> {
     const ms = bucket.spend(amount)
-    if (ms > 0) await this.#parts.clock.sleep(ms, { signal: this.#abort.signal })
+    if (ms > 0) await this.#components.clock.sleep(ms, { signal: this.#abort.signal })
   }
 }
 

@@ -39,7 +39,7 @@ function numberOf (metrics: readonly Metric[]): ReadonlyMap<string, number> {
   return new Map(numbers.filter(([, value]) => Number.isFinite(value)))
 }
 
-export interface RowsParts {
+export interface RowsComponents {
   readonly self: string
   readonly members: readonly Member[]
   /** Those that have answered, or could not. */
@@ -49,7 +49,7 @@ export interface RowsParts {
 }
 
 /** A row for each member, servers first. Pure. */
-export function rowsOf ({ self, members, infos, metrics, graph }: RowsParts): readonly PeerRow[] {
+export function rowsOf ({ self, members, infos, metrics, graph }: RowsComponents): readonly PeerRow[] {
   const answers = new Map(infos.map((info) => [info.id.toString(), info]))
   const [free, queue] = [numberOf(metrics.freespace), numberOf(metrics.pinqueue)]
   // A peer that is alone is also told of those that refuse it.
