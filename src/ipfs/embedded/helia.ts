@@ -6,7 +6,7 @@ import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
 import { batches } from '../../async/batches.ts'
-import { TimeoutError, withTimeout } from '../../async/signals.ts'
+import { abortWith, TimeoutError, withTimeout } from '../../async/signals.ts'
 import type { AbortOptions, Clock, ComponentLogger, Logger } from '../../component.ts'
 import { systemClock } from '../../component.ts'
 import type { Measures } from '../../observations/measures.ts'
@@ -88,6 +88,8 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
   readonly #coming = new Set<ReadonlySet<string>>()
   /** And of what was put a moment ago: its pin may be on its way. */
   readonly #recent = new Set<ReadonlySet<string>>()
+  /** The key of each block that a pin is fetching. An upload of that block aborts the fetch. */
+  readonly #fetching = new Map<AbortController, string>()
   readonly #stopped = new AbortController()
   #members: MemberBlocks | undefined
   #awaited: () => Iterable<CID> = () => []
@@ -213,9 +215,25 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     if (here !== undefined) return here
     await wanted.pace?.({ signal: wanted.signal })
     const { allocations: from, origins } = pin
-    const bytes = await fetchRemote(this.#members, this.#network, cid, { ...wanted, from, origins })
-    await this.#put({ cid, bytes })
-    return bytes
+    const abort = new AbortController()
+    const unlink = abortWith(abort, wanted.signal)
+    this.#fetching.set(abort, blockKey(cid))
+    try {
+      const bytes = await fetchRemote(this.#members, this.#network, cid, {
+        ...wanted,
+        signal: abort.signal,
+        from,
+        origins
+      })
+      await this.#put({ cid, bytes })
+      return bytes
+    } catch (error) {
+      if (!abort.signal.aborted || wanted.signal?.aborted === true) throw error
+    } finally {
+      this.#fetching.delete(abort)
+      unlink()
+    }
+    return await this.#blockFor(pin, cid, wanted)
   }
 
   async #put (block: Block): Promise<void> {
@@ -313,6 +331,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
           await this.#put({ cid, bytes })
         }))
         await this.#storage.sync?.()
+        for (const [fetch, key] of this.#fetching) if (keys.has(key)) fetch.abort(new Error('the block was uploaded'))
         for (const { cid, bytes } of batch) {
           this.#measures.blocksAdded++
           this.#measures.bytesAdded += bytes.length

@@ -5,6 +5,7 @@ import { CID } from 'multiformats/cid'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { raceSignal } from 'race-signal'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { FileBlocks } from '../../../node/ipfs/file-blocks.ts'
 import { silentLogger } from '../../../src/component.ts'
@@ -188,6 +189,23 @@ describe('a corrupt block', () => {
     await peer.damage(shared, 'flipped bit')
     await putAll(peer.connector, [shared])
     expect(await peer.lacking([shared])).toEqual([])
+  })
+
+  it('stops being fetched when the same content is added again', async () => {
+    const [peer, dag, fetching] = [await open(), await sampleDag('added again'), Promise.withResolvers<void>()]
+    peer.connector.useMembers({
+      fetchNow: async () => undefined,
+      fetch: async (_, { signal } = {}) => {
+        fetching.resolve()
+        return await raceSignal(new Promise<never>(() => {}), signal)
+      }
+    })
+    await peer.add(dag)
+    await peer.damage(dag.root, 'flipped bit')
+    await peer.connector.blockGetLocal(dag.root.cid)
+    await fetching.promise
+    await putAll(peer.connector, dag.blocks)
+    await peer.reaches(dag, 'pinned')
   })
 
   it('is replaced in the store of small blocks, too', async () => {
