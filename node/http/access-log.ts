@@ -1,16 +1,16 @@
-/** Lines of Apache's Common Log Format. */
+/** Formats access log lines in Apache's Common Log Format. */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 
 const months = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec'] as const
 const two = (value: number): string => String(value).padStart(2, '0')
 
-/** `22/Nov/2026:20:16:54 +0000` */
+/** Formats a date as `22/Nov/2026:20:16:54 +0000`. */
 const timestamp = (date: Date): string =>
   `${two(date.getUTCDate())}/${months[date.getUTCMonth()]}/${date.getUTCFullYear()}:${two(date.getUTCHours())}:${
     two(date.getUTCMinutes())
   }:${two(date.getUTCSeconds())} +0000`
 
-/** User name of Basic credentials, or `-`; never the password, and of a scoped token only its ID. */
+/** Returns the user name from Basic credentials, or `-`. Omits the password and shortens a scoped token to its ID. */
 function userOf (authorization: string | undefined): string {
   const [, encoded] = /^basic\s+(\S+)$/i.exec(authorization ?? '') ?? []
   if (encoded === undefined) return '-'
@@ -27,14 +27,14 @@ const printable = (text: string): string =>
 
 const maxLoggedUrl = 8192
 
-/** The address of a request as logs may have it: the `ipfs` program writes the secret of `--api-auth` into it, too. */
+/** Redacts a request URL for logging, because the `ipfs` CLI puts the `--api-auth` secret in the query string. */
 export const shownUrl = (url = ''): string =>
   url.replaceAll(
     /([?&][^=&]*)=[^&]*/g,
     (pair, name: string) => /^.api(?:-|%2d)auth$/i.test(name) ? `${name}=hidden` : pair
   ).slice(0, maxLoggedUrl)
 
-/** One line; `bytes` of the body as sent. */
+/** Formats one access log line. `bytes` is the size of the response body as sent. */
 export const accessLine = (
   incoming: IncomingMessage,
   outgoing: ServerResponse,

@@ -1,5 +1,5 @@
 /**
- * Requests of the client over Node's HTTP: Unix sockets, fail-over between addresses, trailers, uploads with
+ * Client transport on Node's HTTP module. Supports Unix sockets, failover between addresses, trailers and uploads with
  * backpressure.
  */
 import { once } from 'node:events'
@@ -13,22 +13,21 @@ import { asError, errorText, longestTimer } from '../../src/component.ts'
 import type { ProxiedEndpoint } from './proxied-exchange.ts'
 import { drained, pairsOf } from './request.ts'
 
-// An `import` of `node:http` reads all its exports. One of them loads Node's fetch, which takes longer than everything
-// else.
+// Importing `node:http` evaluates all its exports, one of which loads Node's fetch and dominates startup time.
 const { request: httpRequest } = process.getBuiltinModule('node:http')
 
-/** One address of an API. */
+/** An address at which the API can be reached. */
 export type Endpoint =
   | ProxiedEndpoint
   | { readonly protocol: 'http' | 'https', readonly host: string, readonly port: number }
   | { readonly protocol: 'http' | 'https', readonly socketPath: string }
-  /** Through streams of libp2p. */
+  /** HTTP over libp2p streams. */
   | { readonly protocol: 'libp2p', readonly peer: string, readonly open: (signal: AbortSignal) => Promise<Duplex> }
 
 export interface NodeTransportOptions {
-  /** Tried in order; the next one only when no connection comes about. */
+  /** Endpoints to try in order. The next one is used only if connecting fails. */
   readonly endpoints: readonly Endpoint[]
-  /** For a whole request, in ms; 0 = none. Attempts to connect share it. @default 0 */
+  /** Timeout for the whole request, including connection attempts, in ms. 0 disables it. @default 0 */
   readonly timeout?: number | undefined
   /** @default true */
   readonly checkCertificate?: boolean | undefined
@@ -38,7 +37,7 @@ class TimeoutError extends Error {
   override name = 'TimeoutError'
 }
 
-/** No connection came about: nothing of the request has been sent. */
+/** Connecting failed, so no part of the request was sent. */
 class ConnectError extends Error {
   override name = 'ConnectError'
 }
@@ -72,7 +71,7 @@ const hasTrailers = (incoming: IncomingMessage): boolean => incoming.headers.tra
 /** An endpoint that is reached without a proxy. */
 type DirectEndpoint = Exclude<Endpoint, ProxiedEndpoint>
 
-async function wayTo (endpoint: DirectEndpoint, signal: AbortSignal): Promise<RequestOptions> {
+async function connectOptions (endpoint: DirectEndpoint, signal: AbortSignal): Promise<RequestOptions> {
   if ('socketPath' in endpoint) return { socketPath: endpoint.socketPath }
   if (endpoint.protocol !== 'libp2p') return { host: endpoint.host, port: endpoint.port }
   try {
@@ -84,16 +83,16 @@ async function wayTo (endpoint: DirectEndpoint, signal: AbortSignal): Promise<Re
   }
 }
 
-/** Whose certificates are taken. */
+/** TLS options that decide which server certificates are accepted. */
 type Trust = Pick<ConnectionOptions, 'ca' | 'rejectUnauthorized'>
 
 interface ExchangeOptions {
   readonly signal: AbortSignal
-  /** Called once there is a connection. */
+  /** Called once the connection is established. */
   readonly onConnect: () => void
 }
 
-/** Sends to one endpoint. The body is read only once there is a connection. */
+/** Sends the request to one endpoint. The request body is not read until the connection is established. */
 async function exchange (
   endpoint: DirectEndpoint,
   request: ClientRequest,
@@ -107,7 +106,7 @@ async function exchange (
     ? { 'Content-Length': String(request.body.size) }
     : {}
   const options: RequestOptions = {
-    ...await wayTo(endpoint, signal),
+    ...await connectOptions(endpoint, signal),
     method: request.method,
     path: url.pathname + url.search,
     headers: {
@@ -117,30 +116,30 @@ async function exchange (
     },
     signal
   }
-  // TLS takes a while to load; most never need it.
+  // Imported lazily: TLS is slow to load and rarely needed.
   const outgoing = endpoint.protocol === 'https'
     ? (await import('node:https')).request({ ...options, ...trust })
     : httpRequest(options)
   let failure: Error | undefined
-  let answered: IncomingMessage | undefined
-  const answer = new Promise<IncomingMessage>((resolve, reject) => {
+  let response: IncomingMessage | undefined
+  const responded = new Promise<IncomingMessage>((resolve, reject) => {
     outgoing.on('error', (error) => {
-      // A server that answers early may stop reading. Its answer counts, and not the failed write.
-      if (answered === undefined) reject(error)
+      // A server that responds early may stop reading. Its response takes precedence over the write error.
+      if (response === undefined) reject(error)
       else failure ??= signal.aborted ? error : undefined
     })
     outgoing.on('response', (incoming) => {
-      answered = incoming
+      response = incoming
       resolve(incoming)
     })
   })
-  answer.catch(() => {})
-  const [socket] = await Promise.race([once(outgoing, 'socket'), answer.then(() => [])]) as [
+  responded.catch(() => {})
+  const [socket] = await Promise.race([once(outgoing, 'socket'), responded.then(() => [])]) as [
     NonNullable<Outgoing['socket']>
   ]
   try {
     if (socket.connecting) {
-      await Promise.race([once(socket, endpoint.protocol === 'https' ? 'secureConnect' : 'connect'), answer])
+      await Promise.race([once(socket, endpoint.protocol === 'https' ? 'secureConnect' : 'connect'), responded])
     }
   } catch (cause) {
     if (signal.aborted) throw cause
@@ -151,7 +150,7 @@ async function exchange (
     failure = asError(error)
     outgoing.destroy(failure)
   })
-  const incoming = await answer.catch((error: unknown) => {
+  const incoming = await responded.catch((error: unknown) => {
     throw failure ?? error
   })
   const body = bodyOf(incoming, () => failure)
@@ -159,7 +158,7 @@ async function exchange (
   incoming.once('close', () => {
     resolve(pairsOf(incoming.rawTrailers))
   })
-  // What is left of the body is of no use to a server that has answered.
+  // Once the response is complete, the server no longer needs the rest of the request body.
   incoming.once('end', () => {
     if (!outgoing.writableEnded) outgoing.destroy()
   })
@@ -180,8 +179,8 @@ const unknownSigner =
   /^(?:DEPTH_ZERO_SELF_SIGNED_CERT|SELF_SIGNED_CERT_IN_CHAIN|UNABLE_TO_(?:GET_ISSUER_CERT|GET_ISSUER_CERT_LOCALLY|VERIFY_LEAF_SIGNATURE))$/
 
 /**
- * Certificates that the system trusts count as well, as for Go's programs. Reading them is slow, so it is done only
- * where Node's own do not suffice.
+ * Sends the request, falling back to the system's CA certificates, which Go programs also trust. Loading them is slow,
+ * so they are used only if Node's bundled certificates fail.
  */
 async function trustingExchange (
   endpoint: Endpoint,
@@ -209,7 +208,7 @@ async function trustingExchange (
   }
 }
 
-/** Happy-eyeballs failures have their reasons inside. */
+/** Returns an error's message, unwrapping the AggregateError of a failed Happy Eyeballs connection. */
 const messageOf = (error: Error): string =>
   error instanceof AggregateError
     ? error.errors.map(errorText).join('; ')
@@ -223,18 +222,18 @@ async function* withEnd (body: AsyncIterable<Uint8Array>, onEnd: () => void): As
   }
 }
 
-/** Ms to wait for a machine that does not respond before the next one is asked. */
-const connectTime = 10_000
-/** The same if a proxy can be tried next. Firewalls often drop direct connections without an answer. */
-const directTime = 3_000
+/** Connection timeout before trying the next endpoint, in ms. */
+const connectTimeout = 10_000
+/** Connection timeout if a proxy is available, in ms. Firewalls often drop direct connections silently. */
+const directTimeout = 3_000
 
 export const nodeTransport =
   ({ endpoints, timeout = 0, checkCertificate = true }: NodeTransportOptions): Transport => async (request) => {
     const deadline = timeout === 0 ? undefined : AbortSignal.timeout(Math.min(timeout, longestTimer))
-    const isLate = (): boolean => deadline?.aborted === true && !request.signal.aborted
+    const timedOut = (): boolean => deadline?.aborted === true && !request.signal.aborted
     const failures: string[] = []
     const limit = Math.min(
-      endpoints.some((endpoint) => 'proxy' in endpoint) ? directTime : connectTime,
+      endpoints.some((endpoint) => 'proxy' in endpoint) ? directTimeout : connectTimeout,
       timeout === 0 ? Infinity : timeout / endpoints.length
     )
     for (const [index, endpoint] of endpoints.entries()) {
@@ -256,12 +255,12 @@ export const nodeTransport =
             signal.clear()
           }),
           (error) =>
-            isLate() ? new TimeoutError(`no whole answer within ${timeout / 1000} seconds`, { cause: error }) : error
+            timedOut() ? new TimeoutError(`no whole answer within ${timeout / 1000} seconds`, { cause: error }) : error
         )
         return { ...response, body }
       } catch (error) {
         signal.clear()
-        if (isLate()) throw new TimeoutError(`no answer within ${timeout / 1000} seconds`, { cause: error })
+        if (timedOut()) throw new TimeoutError(`no answer within ${timeout / 1000} seconds`, { cause: error })
         if (!silent.signal.aborted && !(error instanceof ConnectError)) throw error
         failures.push(silent.signal.aborted ? 'no connection came about in time' : errorText(error))
       } finally {

@@ -1,7 +1,4 @@
-/**
- * Forwards API requests unchanged to another HTTP server, and its answers unchanged to the client. Both are passed on
- * as they arrive.
- */
+/** Streams API requests unchanged to an upstream HTTP server, and its responses unchanged back to the client. */
 import type { IncomingMessage, OutgoingHttpHeaders, RequestOptions } from 'node:http'
 import { Agent, request as httpRequest } from 'node:http'
 import { Agent as SecureAgent, request as httpsRequest } from 'node:https'
@@ -11,20 +8,20 @@ import type { ApiRequest, HeaderList } from '../../src/api/http/response.ts'
 import { ApiResponse } from '../../src/api/http/response.ts'
 import { pairsOf } from './request.ts'
 
-/** Where the other server listens: a host and a port, or a Unix socket. */
+/** Address of the upstream server: a host and port, or a Unix socket. */
 export type Upstream = { readonly host: string, readonly port: number, readonly secure: boolean } | {
   readonly socketPath: string
 }
 
 export interface Forwarder {
-  /** Rejects when nobody answers. When the request's signal fires, the request to the other server is aborted, too. */
+  /** Forwards a request, rejecting if the upstream does not respond. Its signal also aborts the upstream request. */
   readonly forward: (request: ApiRequest) => Promise<ApiResponse>
-  /** Ends idle connections. */
+  /** Closes idle connections. */
   readonly close: () => void
 }
 
-/** Hop-by-hop headers. They are about a single connection, so they are not forwarded. */
-const ofConnection = new Set([
+/** Hop-by-hop headers, which apply to a single connection and are not forwarded. */
+const hopByHop = new Set([
   'connection',
   'proxy-connection',
   'keep-alive',
@@ -35,15 +32,15 @@ const ofConnection = new Set([
   'upgrade'
 ])
 
-function passedOn (headers: HeaderList, dropped: readonly string[] = []): HeaderList {
+function endToEnd (headers: HeaderList, dropped: readonly string[] = []): HeaderList {
   const named = headers.flatMap(([name, value]) =>
     name.toLowerCase() === 'connection' ? value.toLowerCase().split(',').map((item) => item.trim()) : []
   )
-  const all = new Set([...ofConnection, ...named, ...dropped])
+  const all = new Set([...hopByHop, ...named, ...dropped])
   return headers.filter(([name]) => !all.has(name.toLowerCase()))
 }
 
-/** As Node's client takes them: repeated ones as lists, text as bytes of UTF-8. */
+/** Converts headers for Node's HTTP client: repeated headers become arrays, and values are UTF-8 encoded. */
 function grouped (headers: HeaderList): OutgoingHttpHeaders {
   const found = new Map<string, { readonly name: string, readonly values: string[] }>()
   for (const [name, value] of headers) {
@@ -57,7 +54,7 @@ function grouped (headers: HeaderList): OutgoingHttpHeaders {
 }
 
 function requestHeaders ({ headerList = [], body, remoteAddress, method }: ApiRequest): OutgoingHttpHeaders {
-  const headers = grouped(passedOn(headerList, ['expect', 'trailer', ...body === null ? ['content-length'] : []]))
+  const headers = grouped(endToEnd(headerList, ['expect', 'trailer', ...body === null ? ['content-length'] : []]))
   const names = new Set(Object.keys(headers).map((name) => name.toLowerCase()))
   const length = body !== null
     ? names.has('content-length') ? {} : { 'Transfer-Encoding': 'chunked' }
@@ -76,14 +73,14 @@ function requestHeaders ({ headerList = [], body, remoteAddress, method }: ApiRe
   }
 }
 
-/** The path and query of an address, as they came. */
+/** Returns the path and query of a URL without normalizing them. */
 const targetOf = (url: string): string => url.replace(/^[a-z]+:\/\/[^/?#]*/i, '') || '/'
 
-function answerOf (message: IncomingMessage, method: string): ApiResponse {
+function responseOf (message: IncomingMessage, method: string): ApiResponse {
   const status = message.statusCode ?? 502
-  const headers = passedOn(pairsOf(message.rawHeaders))
+  const headers = endToEnd(pairsOf(message.rawHeaders))
   const hasBody = method !== 'HEAD' && status !== 204 && status !== 304
-  // Trailers come only behind a body that has no length of its own.
+  // Only a body without a Content-Length can have trailers.
   const hasTrailers = hasBody && message.headers['content-length'] === undefined
   const { promise: trailers, resolve } = Promise.withResolvers<HeaderList>()
   const body = async function* (): AsyncGenerator<Uint8Array> {
@@ -108,11 +105,11 @@ export function createForwarder (upstream: Upstream): Forwarder {
   const where: RequestOptions = 'socketPath' in upstream
     ? { socketPath: upstream.socketPath }
     : { host: upstream.host, port: upstream.port }
-  const send = async (request: ApiRequest, again: boolean): Promise<IncomingMessage> => {
+  const send = async (request: ApiRequest, retry: boolean): Promise<IncomingMessage> => {
     const { method, url, body, signal } = request
     const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>()
     const outgoing = (secure ? httpsRequest : httpRequest)({
-      // An upload cannot be sent twice. So it gets a new connection, which the server cannot have closed meanwhile.
+      // An upload cannot be retried, so use a new connection instead of a pooled one that the server may have closed.
       ...where,
       agent: body === null ? agent : false,
       method,
@@ -121,18 +118,18 @@ export function createForwarder (upstream: Upstream): Forwarder {
       signal
     }, resolve)
     outgoing.on('error', (error: NodeJS.ErrnoException) => {
-      if (again && body === null && outgoing.reusedSocket && error.code === 'ECONNRESET') resolve(send(request, false))
+      if (retry && body === null && outgoing.reusedSocket && error.code === 'ECONNRESET') resolve(send(request, false))
       else reject(error)
     })
     if (body === null) outgoing.end()
-    // After an answer, a failure has no effect here: the other server may answer without reading the whole upload.
+    // Errors after the response are ignored: the upstream may respond without reading the whole upload.
     else pipeline(Readable.from(body, { objectMode: false }), outgoing).catch(reject)
     return await promise
   }
   return {
     forward: async (request) => {
       request.signal.throwIfAborted()
-      return answerOf(await send(request, true), request.method)
+      return responseOf(await send(request, true), request.method)
     },
     close: () => {
       agent.destroy()

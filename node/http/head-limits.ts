@@ -1,4 +1,6 @@
-/** Separate size limits for the URL and the headers of a request. Node has one for both, and does not name it. */
+/**
+ * Enforces separate size limits for a request's URL and headers. Node has one combined limit and omits it from errors.
+ */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { STATUS_CODES } from 'node:http'
 import type { Duplex } from 'node:stream'
@@ -14,7 +16,7 @@ const headerSlack = 4096
 /** How long a refused client may go on sending, in ms. Closing earlier could reset the connection and lose the response. */
 const lingerTime = 1000
 
-/** The statuses with which Node responds to other errors. The default is 400. */
+/** Status codes that Node uses for other client errors. The default is 400. */
 const statuses: Readonly<Record<string, number>> = { HPE_CHUNK_EXTENSIONS_OVERFLOW: 413, ERR_HTTP_REQUEST_TIMEOUT: 408 }
 
 export class HeadLimits {
@@ -43,14 +45,14 @@ export class HeadLimits {
     )
   }
 
-  /** Returns the refusal if the request exceeds a limit. Call it for every request. */
+  /** Returns an error response if the request exceeds a limit. Must be called for every request. */
   check ({ url = '', rawHeaders, socket }: IncomingMessage, outgoing: ServerResponse): ApiResponse | undefined {
     this.#responses.set(socket, outgoing)
     const headers = rawHeaders.reduce((sum, text) => sum + text.length, 0)
     return url.length > this.#url || headers > this.#headers ? this.#refusal() : undefined
   }
 
-  /** Responds to a request that the parser rejected as Node does, but with a body that names the limits. */
+  /** Handles a parser error as Node does, but adds a response body that states the size limits. */
   onClientError (error: Error, socket: Duplex): void {
     const code = codeOf(error) ?? ''
     const isTooLarge = code === 'HPE_HEADER_OVERFLOW'

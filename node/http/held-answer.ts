@@ -1,6 +1,6 @@
 /**
- * Holds answers to uploads until the last byte of the upload has been read. A proxy stops sending an upload when the
- * answer begins, and both sides would then wait for ever.
+ * Delays the response to an upload until the upload has been fully read. A proxy stops sending the upload once the
+ * response starts, which would deadlock both sides.
  */
 import { setImmediate as turn, setTimeout as sleep } from 'node:timers/promises'
 import type { ApiResponse, Body } from '../../src/api/http/response.ts'
@@ -9,19 +9,19 @@ import { Spool } from './spool.ts'
 import type { Upload } from './upload.ts'
 
 /**
- * Ms to wait for a failure after the end of an upload that came by a proxy. Within this time it can still be an error
- * answer. Later it could only be a trailer, and proxies drop trailers.
+ * How long to wait for a failure after a proxied upload ends, in ms. Within this time the failure can still be sent as
+ * an error response. Later it could only be a trailer, which proxies drop.
  */
-const outcomeTime = 1000
+const failureWait = 1000
 
-/** Reads the chunks of an answer ahead of its reader until `letGo`. After that the reader sets the pace. */
+/** Buffers a response body ahead of its consumer until `release` is called. After that, backpressure applies. */
 class ReadAhead {
   readonly #source: AsyncIterator<Uint8Array>
   readonly #spool = new Spool()
   #isAhead = true
   #isEnded = false
   #grown = Promise.withResolvers<void>()
-  /** Settles when nothing more is taken ahead; rejects with what ended it. */
+  /** Settles when buffering stops. Rejects with the error that stopped it, if any. */
   readonly taken: Promise<void>
   #isTaken = false
 
@@ -77,7 +77,9 @@ class ReadAhead {
     }
   }
 
-  /** Does not wait for the source, which may be busy for long. */
+  /**
+   * Discards the buffer and closes the source without waiting for it, because the source may be busy for a long time.
+   */
   async leave (): Promise<void> {
     this.letGo()
     if (!this.#isEnded) this.#source.return?.().catch(() => {})
@@ -89,35 +91,35 @@ const isStream = (body: Body | undefined): body is AsyncIterable<Uint8Array> =>
   typeof body === 'object' && !(body instanceof Uint8Array)
 
 /**
- * Resolves with the answer when it may begin. What it produces until then is kept in memory, and beyond a few MB in a
- * temporary file.
+ * Resolves with the response once it is safe to start sending it. Output produced in the meantime is buffered in
+ * memory, and in a temporary file beyond a few MB.
  */
-export async function whenUploaded (answer: ApiResponse, upload: Upload | null): Promise<ApiResponse> {
-  const { body } = answer
-  const { isEarly, instead } = answer instanceof UploadAnswer ? answer : { isEarly: false, instead: undefined }
-  if (upload === null || !isStream(body)) return answer
+export async function whenUploaded (response: ApiResponse, upload: Upload | null): Promise<ApiResponse> {
+  const { body } = response
+  const { isEarly, instead } = response instanceof UploadAnswer ? response : { isEarly: false, instead: undefined }
+  if (upload === null || !isStream(body)) return response
   // An upload that arrived together with its headers is complete after one turn of the event loop.
   if (upload.isUnderWay) await turn()
   const isAwaited = instead !== undefined && upload.isForwarded
-  // Answers that are forwarded from a kubo begin at once, unless a proxy sends the upload.
+  // Responses forwarded from kubo start immediately, unless the upload comes through a proxy.
   const isUnderWay = upload.isUnderWay && (instead !== undefined || (upload.isTaken && upload.isForwarded))
-  if (!isUnderWay && !isAwaited) return answer
+  if (!isUnderWay && !isAwaited) return response
   const ahead = new ReadAhead(body)
   if (isEarly && !upload.isForwarded) {
     void upload.ended().then(() => {
       ahead.letGo()
     })
-    return withBody(answer, ahead.read())
+    return withBody(response, ahead.read())
   }
   let failure: unknown
   const taken = ahead.taken.catch((error: unknown) => {
     failure = error
   })
   await Promise.race([upload.ended(), taken])
-  if (isAwaited) await Promise.race([taken, sleep(outcomeTime, undefined, { ref: false })])
+  if (isAwaited) await Promise.race([taken, sleep(failureWait, undefined, { ref: false })])
   ahead.letGo()
   const other = instead?.(failure)
-  if (other === undefined) return withBody(answer, ahead.read())
+  if (other === undefined) return withBody(response, ahead.read())
   await ahead.leave()
   return other
 }

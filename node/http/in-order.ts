@@ -1,41 +1,39 @@
-/**
- * A connection may send several requests without waiting for answers. They are answered one after another, in order.
- */
+/** Handles pipelined HTTP requests on a connection one at a time, in order. */
 import type { Duplex } from 'node:stream'
 import { setImmediate as turn } from 'node:timers/promises'
 
-/** Most requests that may wait. Beyond that nothing more is read, which also hides that the client has gone. */
+/** Maximum number of queued requests. Beyond it the socket is paused, so a client disconnect also goes unnoticed. */
 const maxWaiting = 100
 
-interface Line {
+interface Queue {
   last: Promise<void> | undefined
   waiting: number
 }
 
 export class InOrder {
-  readonly #lines = new WeakMap<Duplex, Line>()
+  readonly #queues = new WeakMap<Duplex, Queue>()
 
   /**
-   * Runs `answer` once all earlier requests of this connection are answered. Does not run it when the connection is
-   * gone by then, or was closed by the answer before.
+   * Runs `respond` after all earlier requests on this connection are complete. Skips it if the connection has been lost
+   * or was closed by the previous response.
    */
-  async run (socket: Duplex, answer: () => Promise<void>): Promise<void> {
-    const line = this.#lines.get(socket) ?? { last: undefined, waiting: 0 }
-    const own = line.last === undefined ? answer() : this.#after(line.last, line, socket, answer)
-    line.last = own
-    this.#lines.set(socket, line)
+  async run (socket: Duplex, respond: () => Promise<void>): Promise<void> {
+    const queue = this.#queues.get(socket) ?? { last: undefined, waiting: 0 }
+    const own = queue.last === undefined ? respond() : this.#after(queue.last, queue, socket, respond)
+    queue.last = own
+    this.#queues.set(socket, queue)
     await own
-    if (line.last === own) this.#lines.delete(socket)
+    if (queue.last === own) this.#queues.delete(socket)
   }
 
-  async #after (before: Promise<void>, line: Line, socket: Duplex, answer: () => Promise<void>): Promise<void> {
-    if (++line.waiting > maxWaiting) {
-      // Node's parser resumes the socket at the end of each request. So it is paused one turn later.
+  async #after (before: Promise<void>, queue: Queue, socket: Duplex, respond: () => Promise<void>): Promise<void> {
+    if (++queue.waiting > maxWaiting) {
+      // Node's parser resumes the socket at the end of each request, so pause it on the next event loop turn.
       await turn()
       socket.pause()
     }
     await before
-    if (--line.waiting === 0) socket.resume()
-    if (socket.writable) await answer()
+    if (--queue.waiting === 0) socket.resume()
+    if (socket.writable) await respond()
   }
 }

@@ -1,4 +1,4 @@
-/** HTTP over streams of libp2p (`/libp2p-http`): a node that serves it, and one that asks. */
+/** Server and client for HTTP over libp2p streams (`/libp2p-http`). */
 import { identify } from '@libp2p/identify'
 import type { PeerId, PrivateKey, Stream } from '@libp2p/interface'
 import { noise } from '@libp2p/noise'
@@ -26,7 +26,7 @@ import { noiseCrypto } from '../transport/noise-crypto.ts'
 import { StreamSocket } from './stream-socket.ts'
 
 const protocol = '/libp2p-http'
-/** Anybody who reaches the port can connect: there is no secret. */
+/** Connection limit. There is no secret, so anyone who can reach the port can connect. */
 const maxConnections = 256
 const maxStreams = 256
 
@@ -34,7 +34,7 @@ const uncounted = { in: () => {}, out: () => {} }
 const socketOf = (stream: Stream, peer: PeerId): Duplex =>
   new StreamSocket(new Libp2pByteStream(stream, peer, uncounted))
 
-const parts = (): Libp2pOptions => ({
+const baseOptions = (): Libp2pOptions => ({
   start: false,
   transports: [tcp(), webSockets()],
   connectionEncrypters: [noise({ crypto: noiseCrypto })],
@@ -44,19 +44,19 @@ const parts = (): Libp2pOptions => ({
 })
 
 export interface Libp2pHttpHost extends Startable {
-  /** Each ends in /p2p/<peer ID>. */
+  /** Returns the listen addresses, each ending in /p2p/<peer ID>. */
   readonly addresses: () => readonly string[]
 }
 
 export interface Libp2pHttpOptions {
   readonly privateKey: PrivateKey
   readonly listen: readonly Multiaddr[]
-  /** Configuration key that errors about addresses name. */
+  /** Configuration key to report in address errors. */
   readonly listenKey: string
   readonly onSocket: (socket: Duplex) => void
 }
 
-/** Creates a libp2p node for the API alone. Everybody who knows its ID can connect. It listens only after `start`. */
+/** Creates a libp2p node that only serves the API. Anyone who knows its ID can connect. It listens after `start`. */
 export async function openLibp2pHttp (
   { privateKey, listen, listenKey, onSocket }: Libp2pHttpOptions
 ): Promise<Libp2pHttpHost> {
@@ -65,9 +65,9 @@ export async function openLibp2pHttp (
     throw new InvalidConfigError(listenKey, 'names no TCP or WebSocket address: QUIC is not spoken here')
   }
   const node = await createLibp2p({
-    ...parts(),
+    ...baseOptions(),
     privateKey,
-    services: { ...parts().services, ownAddresses: ownAddresses() },
+    services: { ...baseOptions().services, ownAddresses: ownAddresses() },
     addresses: { listen: usable.map(String) },
     connectionManager: { maxConnections, inboundConnectionThreshold: 100 }
   })
@@ -90,7 +90,7 @@ export async function openLibp2pHttp (
   }
 }
 
-/** The same inside the private network of the cluster, as Go's peers with Raft do it. */
+/** Serves the API inside the cluster's private network, as Go peers do when they use Raft. */
 export const serveToMembers = (transport: Transport, onSocket: (socket: Duplex) => void): Startable => ({
   start: async () => {
     await transport.handle(protocol, (stream) => onSocket(new StreamSocket(stream)), { maxInboundStreams: maxStreams })
@@ -99,15 +99,14 @@ export const serveToMembers = (transport: Transport, onSocket: (socket: Duplex) 
 })
 
 export interface Libp2pHttpClient {
-  /** A stream to the API of this peer. */
+  /** Opens a stream to the remote peer's API. */
   readonly open: (signal: AbortSignal) => Promise<Duplex>
   readonly close: () => Promise<void>
 }
 
 /**
- * `address` ends in /p2p/<peer ID>, or is a /dnsaddr name of such addresses. `secret` is that of the private network of
- * the API. `resolve` looks up names.
- * @default by DNS
+ * Creates a client for an API served over libp2p. `address` ends in /p2p/<peer ID>, or is a /dnsaddr name that resolves
+ * to such addresses. `secret` is the key of the API's private network. `resolve` resolves names and defaults to DNS.
  */
 export async function connectLibp2pHttp (
   address: string,
@@ -115,7 +114,7 @@ export async function connectLibp2pHttp (
   resolve?: NameResolver
 ): Promise<Libp2pHttpClient> {
   const node = await createLibp2p({
-    ...parts(),
+    ...baseOptions(),
     ...secret === undefined ? {} : { connectionProtector: connectionProtector({ secret }) }
   })
   const starting = node.start()
@@ -138,7 +137,7 @@ export async function connectLibp2pHttp (
   return {
     open: async (signal) => {
       await starting
-      // All requests share one look-up, which the end of one must not end. After a failure the next request asks again.
+      // Requests share one lookup, so aborting a request must not cancel it. A failed lookup is retried next time.
       found ??= find().catch((error: unknown) => {
         found = undefined
         throw error

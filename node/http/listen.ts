@@ -1,4 +1,4 @@
-/** Addresses that an HTTP server listens on, from multiaddrs: TCP with an IP or a name, or a Unix socket. */
+/** Converts multiaddrs to HTTP listen addresses: TCP with an IP address or host name, or a Unix socket. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
@@ -8,16 +8,16 @@ import { connect } from 'node:net'
 import { errorText } from '../../src/component.ts'
 import { InvalidConfigError } from '../../src/errors.ts'
 
-/** Whether another address of a server listens by IPv4 on the port of this one. */
+/** Returns true if any address in `all` listens on IPv4 with the same port as `address`. */
 function sharesPort (address: string, all: readonly string[]): boolean {
   const port = /\/tcp\/(\d+)/.exec(address)?.[1]
   return all.some((other) => /^\/(?:ip4|dns4?)\/[^/]+\/tcp\/(\d+)/.exec(other)?.[1] === port)
 }
 
 /**
- * Where to listen. Throws InvalidConfigError for `key`. `all` are the addresses of the same server: `::` also takes
- * IPv4 connections, unless one of them has IPv4 on that port. Go's peer never does so, but existing configurations of
- * pinswarm rely on it.
+ * Converts a multiaddr to listen options, or throws InvalidConfigError for `key`. `all` lists the server's addresses:
+ * `::` also accepts IPv4 connections unless one of them uses IPv4 on the same port. The Go implementation never does
+ * this, but existing pinswarm configurations rely on it.
  */
 export async function listenOptions (
   address: string,
@@ -53,7 +53,7 @@ export async function listenOptions (
   }
 }
 
-/** Removes a socket that a process left behind; one that answers is in use. */
+/** Removes a stale Unix socket file. A socket that accepts connections is in use and is kept. */
 async function clearSocket (path: string): Promise<void> {
   const found = await stat(path).catch(() => undefined)
   if (found?.isSocket() !== true) return
@@ -63,7 +63,7 @@ async function clearSocket (path: string): Promise<void> {
   if (!isLive) await rm(path, { force: true })
 }
 
-/** Starts to listen; a port in use and a missing permission name the configuration key. */
+/** Starts listening. Errors, such as a port in use or a missing permission, include the configuration key. */
 export async function listen (server: Server, options: ListenOptions, key: string): Promise<void> {
   if (options.path !== undefined) await clearSocket(options.path)
   const where = options.path ?? `${options.host}:${options.port}`
@@ -84,7 +84,7 @@ export async function listen (server: Server, options: ListenOptions, key: strin
   }
 }
 
-/** The multiaddr where it does listen: with the port that was given for 0. */
+/** Returns the multiaddr that the server is bound to, with the assigned port if port 0 was requested. */
 export function addressOf (server: Server): string | undefined {
   const bound = server.address()
   if (bound === null) return undefined

@@ -1,6 +1,6 @@
 /**
- * One request of the client through an HTTP proxy. It is loaded only where a direct connection failed and the
- * environment names a proxy.
+ * Sends a client request through an HTTP proxy. This module is loaded only if a direct connection failed and a proxy is
+ * set in the environment.
  */
 import { Readable } from 'node:stream'
 import { ProxyAgent, request as send } from 'undici'
@@ -13,11 +13,11 @@ export interface ProxiedOptions {
   readonly checkCertificate: boolean
 }
 
-/** Neither the proxy nor the host behind it was reached. */
+/** Error codes meaning that the proxy or the target host could not be reached. */
 const unreached =
   /^(?:E(?:CONNREFUSED|NOTFOUND|HOSTUNREACH|NETUNREACH|AI_AGAIN|TIMEDOUT)|UND_ERR_(?:CONNECT_TIMEOUT|ABORTED|INVALID_ARG|PRX_TLS))$/
 
-/** `unreachable` makes the error that lets the next endpoint be tried. */
+/** Sends the request through the proxy. `unreachable` creates the error that triggers failover to the next endpoint. */
 export async function proxiedExchange (
   { protocol, host, port, proxy }: ProxiedEndpoint,
   request: ClientRequest,
@@ -35,7 +35,7 @@ export async function proxiedExchange (
   })
   const failed = (reason: string, cause?: unknown): Error => unreachable(`by the proxy ${proxy.host}: ${reason}`, cause)
   try {
-    const answer = await send(url, {
+    const response = await send(url, {
       dispatcher,
       method: request.method,
       headers: request.headers,
@@ -47,15 +47,15 @@ export async function proxiedExchange (
         : Readable.from(body instanceof Blob ? body.stream() : body)
     })
     const header = (name: string): string | null => {
-      const value = answer.headers[name.toLowerCase()]
+      const value = response.headers[name.toLowerCase()]
       return value === undefined ? null : Array.isArray(value) ? value.join(', ') : value
     }
     // The API sends its errors as JSON. An error in another format comes from the proxy.
-    if (answer.statusCode >= 400 && header('content-type')?.includes('json') !== true) {
-      await answer.body.dump()
-      throw failed(`it answered ${answer.statusCode}`)
+    if (response.statusCode >= 400 && header('content-type')?.includes('json') !== true) {
+      await response.body.dump()
+      throw failed(`it answered ${response.statusCode}`)
     }
-    return { status: answer.statusCode, header, body: answer.body }
+    return { status: response.statusCode, header, body: response.body }
   } catch (cause) {
     const code = cause instanceof Error && 'code' in cause ? String(cause.code) : ''
     if (signal.aborted || !unreached.test(code)) throw cause

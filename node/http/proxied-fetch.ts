@@ -1,6 +1,6 @@
 /**
- * `fetch` for what comes from elsewhere: a configuration (`source`), or a URL to add. It uses the proxy that the
- * environment names. Calls to kubo never do.
+ * `fetch` for external resources: a remote configuration (`source`) or a URL to add. It honors the proxy environment
+ * variables, which requests to kubo never do.
  */
 const names = ['HTTP_PROXY', 'http_proxy', 'HTTPS_PROXY', 'https_proxy']
 
@@ -9,6 +9,6 @@ export const proxiedFetch = async (
   init: Pick<RequestInit, 'headers' | 'signal'> = {}
 ): Promise<Response> => {
   if (names.every((name) => (process.env[name] ?? '') === '')) return await fetch(address, init)
-  // The library behind it takes a while to load.
+  // Imported lazily because the proxy library is slow to load.
   return await (await import('./proxies.ts')).fetchByProxy(address instanceof Request ? address.url : address, init)
 }

@@ -1,6 +1,6 @@
 /**
- * `fetch` through the proxies that the environment names. Node's own `fetch` can use them only by a switch for the
- * whole process, which would also apply to calls to kubo.
+ * `fetch` through the proxies set in the environment. Node's own `fetch` only supports them through a process-wide
+ * flag, which would also affect requests to kubo.
  */
 import { Agent, fetch as fetchBy, ProxyAgent } from 'undici'
 import { proxyFor } from './proxy-rules.ts'
@@ -8,7 +8,7 @@ import { trustedCertificates } from './trusted-certificates.ts'
 
 const proxies = new Map<string, ProxyAgent>()
 
-/** Each request by itself: a redirect may lead to a host that is reached directly. */
+/** Selects the proxy per request, because a redirect may lead to a host that must be reached directly. */
 const dispatcher = new Agent().compose((dispatch) => (options, handler) => {
   const proxy = options.origin === undefined ? undefined : proxyFor(new URL(options.origin), process.env)
   if (proxy === undefined) return dispatch(options, handler)
@@ -18,7 +18,7 @@ const dispatcher = new Agent().compose((dispatch) => (options, handler) => {
   return agent.dispatch(options, handler)
 })
 
-/** The library's types know only Node's streams. */
+/** Wraps the chunks in a web ReadableStream, because the library's types only cover Node's streams. */
 function streamOf (chunks: AsyncIterable<Uint8Array<ArrayBuffer>>): ReadableStream<Uint8Array<ArrayBuffer>> {
   const iterator = chunks[Symbol.asyncIterator]()
   return new ReadableStream({
@@ -37,13 +37,13 @@ export async function fetchByProxy (
   address: string | URL,
   { headers, signal }: Pick<RequestInit, 'headers' | 'signal'>
 ): Promise<Response> {
-  const answer = await fetchBy(address, {
+  const response = await fetchBy(address, {
     dispatcher,
     ...headers === undefined ? {} : { headers: Object.fromEntries(new Headers(headers)) },
     ...signal == null ? {} : { signal }
   })
-  return new Response(answer.body === null ? null : streamOf(answer.body), {
-    status: answer.status,
-    headers: [...answer.headers]
+  return new Response(response.body === null ? null : streamOf(response.body), {
+    status: response.status,
+    headers: [...response.headers]
   })
 }

@@ -1,12 +1,12 @@
 /**
- * Decides which proxy a request takes. HTTP_PROXY, HTTPS_PROXY and NO_PROXY follow the rules of Go's programs
+ * Selects the proxy for a request. HTTP_PROXY, HTTPS_PROXY and NO_PROXY are interpreted as in Go
  * (golang.org/x/net/http/httpproxy).
  */
 import { BlockList, isIP } from 'node:net'
 import { domainToASCII } from 'node:url'
 import type { Environment } from '../../src/config/config.ts'
 
-/** Upper case counts first; a variable that is set and empty is none. */
+/** Reads an environment variable, preferring the uppercase name. An empty value counts as unset. */
 const valueOf = (environment: Environment, name: string): string =>
   environment[name] || environment[name.toLowerCase()] || ''
 const familyOf = (address: string): 'ipv4' | 'ipv6' => isIP(address) === 6 ? 'ipv6' : 'ipv4'
@@ -27,8 +27,8 @@ const isIn = (address: string, network: string, prefix: number): boolean => {
 }
 
 /**
- * Matches one entry of NO_PROXY: `*`, an address, a network, or a domain, perhaps with a port. A domain includes those
- * below it; `.domain` means only those.
+ * Matches a host against one NO_PROXY entry: `*`, an IP address, a network or a domain, with an optional port. `domain`
+ * also matches its subdomains; `.domain` matches only the subdomains.
  */
 function matches (entry: string, host: string, port: string): boolean {
   if (entry === '*') return true
@@ -45,8 +45,8 @@ function matches (entry: string, host: string, port: string): boolean {
 }
 
 /**
- * The proxy for this URL. Undefined where the request goes directly, as it always does to this machine. Throws where
- * the variable is no address.
+ * Returns the proxy for a URL, or undefined for a direct connection. Loopback hosts are never proxied. Throws if the
+ * environment variable is not a valid URL.
  */
 export function proxyFor (url: URL, environment: Environment): URL | undefined {
   const name = url.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY'

@@ -1,4 +1,4 @@
-/** One HTTP exchange of Node's server as the API sees it. */
+/** Adapts Node's HTTP requests and responses to the API's types. */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Writable } from 'node:stream'
 import { setImmediate as turn } from 'node:timers/promises'
@@ -7,7 +7,7 @@ import { hasStatusLine } from '../../src/api/http/stream.ts'
 import type { Turns } from './turns.ts'
 import { Upload } from './upload.ts'
 
-/** Headers or trailers as they came. Node decodes their values as Latin-1, but they may be UTF-8. */
+/** Converts raw headers or trailers to pairs. Node decodes the values as Latin-1, so they are re-decoded as UTF-8. */
 export const pairsOf = (raw: readonly string[]): HeaderList =>
   Array.from(
     { length: raw.length / 2 },
@@ -15,8 +15,8 @@ export const pairsOf = (raw: readonly string[]): HeaderList =>
   )
 
 /**
- * The request. It is a class because of memory: for an object literal with a getter, V8 keeps a shape that holds the
- * whole request until the next full garbage collection.
+ * An API request backed by an IncomingMessage. This is a class to save memory: for an object literal with a getter, V8
+ * keeps a hidden class that retains the whole request until the next full garbage collection.
  */
 export class NodeRequest implements ApiRequest {
   readonly method: string
@@ -27,8 +27,8 @@ export class NodeRequest implements ApiRequest {
   readonly signal: AbortSignal
   readonly #incoming: IncomingMessage
 
-  /** `invite` tells a client that waits for it to send the body. */
-  constructor (incoming: IncomingMessage, signal: AbortSignal, invite?: () => void) {
+  /** `sendContinue` sends `100 Continue` to a client that is waiting for it. */
+  constructor (incoming: IncomingMessage, signal: AbortSignal, sendContinue?: () => void) {
     const { method = 'GET', url = '', headers } = incoming
     const hasBody = headers['transfer-encoding'] !== undefined || (headers['content-length'] ?? '0') !== '0'
     this.method = method
@@ -39,7 +39,7 @@ export class NodeRequest implements ApiRequest {
         return value === undefined ? null : Array.isArray(value) ? value.join(', ') : value
       }
     }
-    this.body = hasBody ? new Upload(incoming, invite) : null
+    this.body = hasBody ? new Upload(incoming, sendContinue) : null
     this.remoteAddress = incoming.socket.remoteAddress
     this.signal = signal
     this.#incoming = incoming
@@ -50,14 +50,14 @@ export class NodeRequest implements ApiRequest {
   }
 }
 
-/** What may stand in a header as it is. */
+/** Matches text that needs no encoding in a header. */
 const plainText = /^[\x20-\x7e]*$/
-/** Text for a header or trailer: UTF-8 bytes as Node wants them, no control characters. */
+/** Encodes a header or trailer value for Node: replaces control characters and passes UTF-8 bytes as Latin-1. */
 export const headerText = (text: string): string =>
-  // eslint-disable-next-line no-control-regex -- they are what is removed
+  // eslint-disable-next-line no-control-regex -- matches control characters in order to remove them
   plainText.test(text) ? text : Buffer.from(text.replaceAll(/[\u0000-\u001f\u007f]+/g, ' ')).toString('latin1')
 
-/** Resolves when more can be written, or never will be. */
+/** Resolves when the stream drains or closes. */
 export const drained = async (outgoing: Writable): Promise<void> =>
   await new Promise((resolve) => {
     const done = (): void => {
@@ -71,7 +71,7 @@ export const drained = async (outgoing: Writable): Promise<void> =>
 
 const maxBatch = 65_536
 
-/** Joins small chunks of one turn of the loop into one write. */
+/** Coalesces small chunks from one event loop turn into a single write. */
 class Batch {
   readonly #outgoing: ServerResponse
   #chunks: Uint8Array[] = []
@@ -82,7 +82,7 @@ class Batch {
     this.#outgoing = outgoing
   }
 
-  /** False when the socket has enough for now. */
+  /** Queues a chunk. Returns false if the socket signals backpressure. */
   push (chunk: Uint8Array): boolean {
     this.#chunks.push(chunk)
     this.#size += chunk.length
@@ -106,10 +106,10 @@ class Batch {
   }
 }
 
-/** Bytes of a long answer after which the event loop gets a turn, so that new requests are answered. */
-const pieceSize = 16_384
-/** Bytes of a long answer after which it also waits for requests that take longer than one turn. */
-const patientSize = 49_152
+/** A streamed response yields to the event loop after this many bytes, so that new requests are served. */
+const yieldBytes = 16_384
+/** After this many bytes, a streamed response also waits for requests that need more than one event loop turn. */
+const waitBytes = 49_152
 
 async function sendBody (outgoing: ServerResponse, body: AsyncIterable<Uint8Array>, turns: Turns): Promise<number> {
   const batch = new Batch(outgoing)
@@ -118,9 +118,9 @@ async function sendBody (outgoing: ServerResponse, body: AsyncIterable<Uint8Arra
     if (outgoing.destroyed) break
     sent += chunk.length
     if (!batch.push(chunk) || outgoing.writableNeedDrain) await drained(outgoing)
-    if (sent - turned < pieceSize) continue
+    if (sent - turned < yieldBytes) continue
     turned = sent
-    if (sent - waited < patientSize) {
+    if (sent - waited < waitBytes) {
       await turn()
       continue
     }
@@ -132,35 +132,34 @@ async function sendBody (outgoing: ServerResponse, body: AsyncIterable<Uint8Arra
 }
 
 /**
- * Sends the answer and returns the number of bytes of its body. Between the pieces of a long one, other requests have
- * their `turns`. `beforeEnd` runs when all but the end of the answer is sent.
+ * Sends the response and returns the body size in bytes. A streamed body yields to other requests through `turns`.
+ * `beforeEnd` runs just before the response is ended.
  *
- * Rejects when a body fails after its headers were sent. The connection must then be cut, or the client takes the
- * answer for complete.
+ * Rejects if the body fails after the headers were sent. The caller must then destroy the connection, or the client
+ * would treat the response as complete.
  */
 export async function send (
   outgoing: ServerResponse,
-  answer: ApiResponse,
+  response: ApiResponse,
   turns: Turns,
   beforeEnd: () => Promise<void>
 ): Promise<number> {
   const grouped = new Map<string, string | string[]>()
-  for (const [name, value] of answer.headers) {
+  for (const [name, value] of response.headers) {
     const before = grouped.get(name)
     grouped.set(name, before === undefined ? headerText(value) : [before, headerText(value)].flat())
   }
-  const { body } = answer
-  // Node throws when an answer that is not chunked announces trailers. HTTP/1.0, which nginx speaks by default, has no
-  // chunks.
+  const { body } = response
+  // Node throws if a non-chunked response declares trailers. HTTP/1.0, nginx's default, has no chunked encoding.
   const isChunked = outgoing.req.httpVersion !== '1.0'
   if (!isChunked || body === undefined || typeof body === 'string' || body instanceof Uint8Array) {
     grouped.delete('Trailer')
   }
   for (const [name, value] of grouped) outgoing.setHeader(name, value)
-  outgoing.statusCode = answer.status
+  outgoing.statusCode = response.status
   if (body === undefined) {
     // The headers of a HEAD response describe the body that GET would send.
-    const isEmpty = answer.status !== 204 && answer.status !== 304 && outgoing.req.method !== 'HEAD'
+    const isEmpty = response.status !== 204 && response.status !== 304 && outgoing.req.method !== 'HEAD'
     if (isEmpty) outgoing.setHeader('Content-Length', 0)
     if (!outgoing.req.complete) outgoing.flushHeaders()
     await beforeEnd()
@@ -182,10 +181,10 @@ export async function send (
     const length = await sendBody(outgoing, body, turns)
     if (outgoing.destroyed) return length
     await beforeEnd()
-    const trailers = await answer.trailers ?? []
+    const trailers = await response.trailers ?? []
     const failed = trailers.find(([name, value]) => name.toLowerCase() === 'x-stream-error' && value !== '')
     if (isChunked) outgoing.addTrailers(trailers.map(([name, value]) => [name, headerText(value)] as [string, string]))
-    // Without trailers, only a cut connection shows the failure, unless the last line of the body has told it.
+    // Without trailers, only a broken connection signals failure, unless the body's last line already reports it.
     else if (failed !== undefined && !hasStatusLine(String(outgoing.getHeader('content-type')))) {
       throw new Error(failed[1])
     }

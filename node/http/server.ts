@@ -1,4 +1,4 @@
-/** The API on Node's HTTP server: one or many addresses, HTTP/1.1, trailers, full duplex. */
+/** Serves the API with Node's HTTP server: multiple listen addresses, HTTP/1.1, trailers and full duplex. */
 import type { IncomingMessage, Server, ServerOptions, ServerResponse } from 'node:http'
 import { createServer } from 'node:http'
 import { createServer as createTlsServer } from 'node:https'
@@ -19,7 +19,7 @@ import type { TurnsOptions } from './turns.ts'
 import { Turns } from './turns.ts'
 import { restOfUpload } from './upload.ts'
 
-/** PEM texts. */
+/** A PEM-encoded certificate and private key. */
 export interface Certificate {
   readonly cert: string
   readonly key: string
@@ -27,7 +27,7 @@ export interface Certificate {
 
 export interface TlsOptions extends Certificate {
   /**
-   * Called for each connection. If it resolves with a certificate, the next connections get that one.
+   * Called for each connection. If it resolves with a certificate, later connections use that certificate.
    * @default the certificate never changes
    */
   readonly renewed?: (() => Promise<Certificate | undefined>) | undefined
@@ -36,54 +36,54 @@ export interface TlsOptions extends Certificate {
 export interface HttpServerOptions {
   /** Multiaddrs to listen on: `/ip4/…/tcp/…`, `/ip6/…`, `/dns4/…`, `/unix/<path>`. */
   readonly listen: readonly string[]
-  /** Configuration key that errors about addresses name. @default 'api.restapi.http_listen_multiaddress' */
+  /** Configuration key to report in address errors. @default 'api.restapi.http_listen_multiaddress' */
   readonly listenKey?: string | undefined
-  /** What it logs as; the access log is `<facility>log`. @default 'restapi' */
+  /** Logger name. The access log uses `<facility>log`. @default 'restapi' */
   readonly facility?: string | undefined
-  /** For a whole request, in ms; 0 = none. @default 0 */
+  /** Timeout for reading a whole request, in ms. 0 disables it. @default 0 */
   readonly readTimeout?: number | undefined
-  /** For the headers of a request, in ms; 0 = none. @default 5000 */
+  /** Timeout for reading the request headers, in ms. 0 disables it. @default 5000 */
   readonly readHeaderTimeout?: number | undefined
-  /** From the end of the headers to the end of the answer, in ms; 0 = none. @default 0 */
+  /** Timeout from the end of the request headers to the end of the response, in ms. 0 disables it. @default 0 */
   readonly writeTimeout?: number | undefined
-  /** How long a connection may wait for its next request, in ms; 0 = for ever. @default 120_000 */
+  /** How long an idle connection stays open, in ms. 0 disables the timeout. @default 120_000 */
   readonly idleTimeout?: number | undefined
   /** Limit for the headers; 4096 more bytes are accepted, as in Go. The URL has its own limit. @default 4096 */
   readonly maxHeaderBytes?: number | undefined
-  /** Formats the refusal of a request that exceeds those limits. @default as the REST API does */
+  /** Formats the error for a request that exceeds the size limits. @default the REST API's error format is used */
   readonly problem?: Problem | undefined
-  /** With it the server speaks HTTPS. @default none */
+  /** Enables HTTPS. @default the server uses plain HTTP */
   readonly tls?: TlsOptions | undefined
   /** How long `stop` waits for running requests before it cancels them, in ms. @default 5000 */
   readonly stopTimeout?: number | undefined
-  /** How long answers make way for short requests. */
+  /** Controls how streamed responses yield to short requests. */
   readonly turns?: TurnsOptions | undefined
-  /** Takes each line of the access log (Common Log Format). @default the logger, at info */
+  /** Receives each access log line (Common Log Format). @default lines are logged at info level */
   readonly accessLog?: ((line: string) => void) | undefined
 }
 
 export interface HttpServer extends Startable {
-  /** Multiaddrs where it listens; with the real port where 0 was asked for. */
+  /** Returns the bound multiaddrs, with the assigned port if port 0 was requested. */
   readonly addresses: () => readonly string[]
-  /** Serves a connection that did not come through these addresses. It speaks plain HTTP, even if they speak HTTPS. */
+  /** Serves a connection that was accepted elsewhere. Always uses plain HTTP, even if TLS is configured. */
   readonly accept: (socket: Duplex) => void
 }
 
-/** Ms of silence before the first TCP keep-alive probe, as in Go. */
+/** Idle time before the first TCP keep-alive probe, in ms. Same as in Go. */
 const probeDelay = 15_000
 
 /** NIST curves, because Go's `ipfs-cluster-ctl` accepts no others. */
 const commonCurves = 'P-521:P-384:P-256'
 
 /**
- * Ends an answer that is not complete. In HTTP/1.0 only a reset shows that, and only TCP has one. Elsewhere the client
- * sees an ordinary end.
+ * Aborts an incomplete response. With HTTP/1.0, only a TCP reset signals the failure; on other socket types the client
+ * sees a normal end of the response.
  */
-function cut ({ httpVersion, socket }: IncomingMessage, outgoing: ServerResponse): void {
+function abortResponse ({ httpVersion, socket }: IncomingMessage, outgoing: ServerResponse): void {
   if (httpVersion === '1.0' && outgoing.headersSent) {
     try {
       socket.resetAndDestroy()
-    } catch { /* no TCP */ }
+    } catch { /* not a TCP socket */ }
   }
   outgoing.destroy()
 }
@@ -94,16 +94,16 @@ class ApiHttpServer implements HttpServer {
   readonly #options: HttpServerOptions
   readonly #accessLog: (line: string) => void
   readonly #servers: Server[] = []
-  /** Serves the connections that `accept` is given. */
+  /** Serves the connections passed to `accept`. */
   #inner: Server | undefined
-  /** Connections over TLS. Node does not close those that have not finished their TLS handshake. */
+  /** TLS connections, tracked because Node does not close connections that are still in the handshake. */
   readonly #secured = new Set<Duplex>()
-  /** Running exchanges, by the controller that cancels each. */
+  /** In-flight requests, keyed by the controller that aborts them. */
   readonly #running = new Map<AbortController, Promise<void>>()
   #stopping = false
   readonly #turns: Turns
   readonly #limits: HeadLimits
-  readonly #inOrder = new InOrder()
+  readonly #pipeline = new InOrder()
 
   constructor (components: { readonly api: Api, readonly logger: ComponentLogger }, options: HttpServerOptions) {
     this.#api = components.api
@@ -147,7 +147,7 @@ class ApiHttpServer implements HttpServer {
     if (this.#inner === undefined) {
       this.#inner = this.#create(undefined)
       this.#servers.push(this.#inner)
-      // This server never listens, but Node begins to check its timeouts only at this event.
+      // This server never listens, but Node only starts checking timeouts on this event.
       this.#inner.emit('listening')
     }
     socket.on('error', (error) => {
@@ -160,7 +160,7 @@ class ApiHttpServer implements HttpServer {
     const { readTimeout = 0, readHeaderTimeout = 5000, idleTimeout = 120_000 } = this.#options
     const options: ServerOptions = {
       maxHeaderSize: this.#limits.total,
-      // Node takes whole ms, and no longer time for the headers than for all of the request.
+      // Node requires integer timeouts, and headersTimeout must not exceed requestTimeout.
       requestTimeout: Math.ceil(readTimeout),
       headersTimeout: Math.ceil(readTimeout === 0 ? readHeaderTimeout : Math.min(readHeaderTimeout, readTimeout)),
       keepAliveTimeout: Math.ceil(idleTimeout),
@@ -170,14 +170,14 @@ class ApiHttpServer implements HttpServer {
       keepAliveInitialDelay: probeDelay,
       insecureHTTPParser: false
     }
-    const onRequest = (incoming: IncomingMessage, outgoing: ServerResponse, invite?: () => void): void => {
-      const gone = new AbortController()
-      const exchange = this.#inOrder.run(incoming.socket, async () => {
-        await this.#exchange(incoming, outgoing, gone, invite)
+    const onRequest = (incoming: IncomingMessage, outgoing: ServerResponse, sendContinue?: () => void): void => {
+      const abort = new AbortController()
+      const exchange = this.#pipeline.run(incoming.socket, async () => {
+        await this.#exchange(incoming, outgoing, abort, sendContinue)
       })
-      this.#running.set(gone, exchange)
+      this.#running.set(abort, exchange)
       void exchange.then(() => {
-        this.#running.delete(gone)
+        this.#running.delete(abort)
       })
     }
     const server = tls === undefined ? createServer(options) : this.#createSecure(options, tls)
@@ -220,12 +220,12 @@ class ApiHttpServer implements HttpServer {
     })
   }
 
-  /** Never rejects. `gone` ends it. */
+  /** Handles one request. Never rejects. Aborting `abort` cancels the request. */
   async #exchange (
     incoming: IncomingMessage,
     outgoing: ServerResponse,
-    gone: AbortController,
-    invite?: () => void
+    abort: AbortController,
+    sendContinue?: () => void
   ): Promise<void> {
     const remote = incoming.socket.remoteAddress ?? '@'
     const deadline = this.#options.writeTimeout === undefined || this.#options.writeTimeout === 0
@@ -235,7 +235,7 @@ class ApiHttpServer implements HttpServer {
       }, Math.min(this.#options.writeTimeout, longestTimer))
     const closed = new Promise<void>((resolve) => {
       outgoing.once('close', () => {
-        if (!outgoing.writableFinished) gone.abort(new Error('the client is gone'))
+        if (!outgoing.writableFinished) abort.abort(new Error('the client is gone'))
         resolve()
       })
     })
@@ -245,33 +245,33 @@ class ApiHttpServer implements HttpServer {
     incoming.on('error', () => {})
     let length = 0
     try {
-      const request = new NodeRequest(incoming, gone.signal, invite)
-      const answer = await whenUploaded(
-        this.#limits.check(incoming, outgoing) ?? await this.#answer(request),
+      const request = new NodeRequest(incoming, abort.signal, sendContinue)
+      const response = await whenUploaded(
+        this.#limits.check(incoming, outgoing) ?? await this.#respond(request),
         request.body
       )
       // The client may send the upload nevertheless, or its next request. The server cannot tell which.
       if (request.body?.isUnwanted === true) outgoing.setHeader('Connection', 'close')
-      length = await send(outgoing, answer, this.#turns, async () => {
+      length = await send(outgoing, response, this.#turns, async () => {
         if (!incoming.complete && !incoming.destroyed) await restOfUpload(incoming, outgoing)
       })
     } catch (error) {
-      if (!gone.signal.aborted) {
+      if (!abort.signal.aborted) {
         this.#log.warn('answering %s %s: %s', incoming.method, shownUrl(incoming.url), errorText(error))
       }
-      cut(incoming, outgoing)
+      abortResponse(incoming, outgoing)
     }
     await closed
     clearTimeout(deadline)
     this.#accessLog(accessLine(incoming, outgoing, length, Date.now(), remote))
   }
 
-  async #answer (request: ApiRequest): Promise<ApiResponse> {
-    const made = this.#turns.begin()
+  async #respond (request: ApiRequest): Promise<ApiResponse> {
+    const done = this.#turns.begin()
     try {
       return await this.#api.fetch(request)
     } finally {
-      made()
+      done()
     }
   }
 
@@ -288,7 +288,7 @@ class ApiHttpServer implements HttpServer {
       })
     })
     const timer = setTimeout(() => {
-      for (const gone of this.#running.keys()) gone.abort(new Error('the API is stopping'))
+      for (const abort of this.#running.keys()) abort.abort(new Error('the API is stopping'))
       for (const server of servers) server.closeAllConnections()
     }, this.#options.stopTimeout ?? 5000)
     await Promise.all(this.#running.values())

@@ -1,15 +1,15 @@
-/** A queue of bytes that may grow long: the newest in memory, older ones in a temporary file. One writes, one reads. */
+/** A byte queue for one writer and one reader. Keeps the newest bytes in memory and older ones in a temporary file. */
 import { randomUUID } from 'node:crypto'
 import type { FileHandle } from 'node:fs/promises'
 import { open, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
-/** Bytes in memory before they go to the file. */
+/** Maximum number of bytes kept in memory before spilling to the file. */
 const maxHeld = 4 * 2 ** 20
 const pieceSize = 65_536
 
-/** An open file without a name: it is gone when it is closed, whatever ends this process. */
+/** Opens and unlinks a temporary file, so that it is removed on close even if the process crashes. */
 async function openTemporary (): Promise<FileHandle> {
   const path = join(tmpdir(), `pinswarm-${randomUUID()}`)
   const file = await open(path, 'wx+', 0o600)
@@ -32,7 +32,7 @@ export class Spool {
     this.#maxHeld = limit
   }
 
-  /** Rejects where the file cannot take more. */
+  /** Appends a chunk. Rejects if writing to the file fails. */
   async push (chunk: Uint8Array): Promise<void> {
     if (this.#isClosed) return
     this.#chunks.push(chunk)
@@ -57,7 +57,7 @@ export class Spool {
     this.#written += bytes.length
   }
 
-  /** The oldest bytes; none where all have been taken. */
+  /** Removes and returns the oldest bytes. Returns an empty array if the queue is empty. */
   async take (): Promise<Uint8Array> {
     await this.#writing
     if (this.#file === undefined || this.#read === this.#written) return this.#takeHeld()
@@ -69,7 +69,7 @@ export class Spool {
     return buffer.subarray(0, bytesRead)
   }
 
-  /** What is left is dropped, and so is what still comes. */
+  /** Discards the queued bytes and ignores later writes. */
   async close (): Promise<void> {
     this.#isClosed = true
     this.#chunks = []

@@ -1,13 +1,13 @@
-/** A stream of libp2p as the socket that Node's HTTP reads and writes. */
+/** Adapts a libp2p stream to the socket interface that Node's HTTP module expects. */
 import { Duplex } from 'node:stream'
 import { asError } from '../../src/component.ts'
 import type { ByteStream } from '../../src/transport/transport.ts'
 
-/** For the remote to read what is left and close its side, in ms. */
+/** How long the remote peer has to read the remaining data and close its side, in ms. */
 const lingerTime = 5000
 
 export class StreamSocket extends Duplex {
-  /** The client's peer ID, because a libp2p stream has no IP address of the client. */
+  /** The client's peer ID, because a libp2p stream does not expose an IP address. */
   readonly remoteAddress: string
   readonly #stream: ByteStream
   readonly #source: AsyncIterator<Uint8Array>
@@ -21,7 +21,7 @@ export class StreamSocket extends Duplex {
     this.#source = stream.source[Symbol.asyncIterator]()
   }
 
-  /** As a TCP socket: `timeout` is emitted when nothing has come or gone for so long, in ms; 0 = never. */
+  /** Emits `timeout` after `ms` of inactivity, like `net.Socket`. 0 disables the timeout. */
   setTimeout (ms: number): this {
     this.#idleTime = ms
     clearTimeout(this.#idle)
@@ -38,7 +38,7 @@ export class StreamSocket extends Duplex {
   async #pull (): Promise<void> {
     try {
       const { done, value } = await this.#source.next()
-      this.#moved()
+      this.#touch()
       this.push(done === true ? null : value)
     } catch (error) {
       this.destroy(asError(error))
@@ -46,7 +46,7 @@ export class StreamSocket extends Duplex {
   }
 
   override _write (chunk: Uint8Array, _encoding: BufferEncoding, done: (error?: Error | null) => void): void {
-    this.#moved()
+    this.#touch()
     void settle(this.#stream.write(chunk), done)
   }
 
@@ -54,7 +54,7 @@ export class StreamSocket extends Duplex {
     void settle(this.#stream.closeWrite(), done)
   }
 
-  #moved (): void {
+  #touch (): void {
     if (this.#idleTime > 0) this.#idle?.refresh()
   }
 
@@ -71,7 +71,7 @@ export class StreamSocket extends Duplex {
       this.#stream.abort(new Error('closed'))
     }, lingerTime)
     try {
-      while ((await this.#source.next()).done !== true) { /* nobody wants it */ }
+      while ((await this.#source.next()).done !== true) { /* discard */ }
     } catch {
       /* reset by either side */
     } finally {
@@ -79,7 +79,7 @@ export class StreamSocket extends Duplex {
     }
   }
 
-  /** As a TCP socket: once all that was written is out. */
+  /** Destroys the socket once all written data is flushed, like `net.Socket`. */
   destroySoon (): void {
     if (this.writable) this.end()
     if (this.writableFinished) this.destroy()

@@ -1,7 +1,7 @@
 import { getCACertificates } from 'node:tls'
 
 /**
- * Adds the certificates that the system trusts, as Go's programs do, because companies install their own there. Reading
- * them is slow.
+ * Returns Node's CA certificates plus the system's, which Go programs also trust and which may include a company's own
+ * CA. Loading them is slow.
  */
 export const trustedCertificates = (): string[] => [...getCACertificates('default'), ...getCACertificates('system')]

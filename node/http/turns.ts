@@ -1,26 +1,23 @@
-/** Who goes first on the one thread: between two pieces of a long answer, requests that have just come are answered. */
+/** Schedules streamed responses so that new requests are served between their chunks. */
 import { setImmediate as turn } from 'node:timers/promises'
 
 export interface TurnsOptions {
-  /**
-   * Longest wait of one piece of a long answer, in ms. So long answers end, however many short ones there are.
-   * @default 2
-   */
+  /** Maximum delay per chunk of a streamed response, in ms. Prevents starvation by many short requests. @default 2 */
   readonly patience?: number | undefined
-  /** A request that has run for this many ms is no longer short, and long answers do not wait for it. @default 25 */
+  /** Streamed responses stop waiting for a request once it has run for this long, in ms. @default 25 */
   readonly short?: number | undefined
 }
 
-/** Pieces of long answers in one turn of the loop, however many answers there are. */
-const together = 4
+/** Maximum number of chunks per event loop turn, across all streamed responses. */
+const chunksPerTurn = 4
 
-/** Counts requests that are not answered yet. */
+/** Tracks pending requests and delays streamed responses in their favor. */
 export class Turns {
   readonly #patience: number
   readonly #short: number
   readonly #waiting = new Set<() => void>()
   #running = 0
-  /** The last turn of the event loop in which places were given out, until it has come. */
+  /** The latest scheduled event loop turn and its free slots. Cleared once that turn has run. */
   #last: { readonly come: Promise<void>, places: number } | undefined
   #newest = 0
 
@@ -29,12 +26,12 @@ export class Turns {
     this.#short = short
   }
 
-  /** Long answers that wait for their turn. */
+  /** Number of streamed responses that are currently waiting. */
   get waiting (): number {
     return this.#waiting.size
   }
 
-  /** To be called when a request comes. Call the returned function once, when the answer is ready. */
+  /** Registers a new request. Call the returned function once, when the response is ready. */
   begin (): () => void {
     this.#running++
     this.#newest = performance.now()
@@ -45,10 +42,10 @@ export class Turns {
   }
 
   /**
-   * Waits for a place in a turn of the event loop. If all long answers took the same turn, new requests would have to
-   * wait for all their pieces.
+   * Waits for a slot in an event loop turn. If all streamed responses used the same turn, new requests would have to
+   * wait for a chunk of each.
    */
-  async #place (): Promise<void> {
+  async #slot (): Promise<void> {
     let last = this.#last
     if (last === undefined || last.places === 0) {
       const before = last?.come
@@ -57,7 +54,7 @@ export class Turns {
           await before
           await turn()
         })(),
-        places: together
+        places: chunksPerTurn
       }
     }
     last.places--
@@ -65,9 +62,9 @@ export class Turns {
     if (this.#last === last) this.#last = undefined
   }
 
-  /** Resolves when the next piece of a long answer may be made. */
+  /** Resolves when a streamed response may produce its next chunk. */
   async next (): Promise<void> {
-    await this.#place()
+    await this.#slot()
     if (this.#running === 0 || performance.now() - this.#newest > this.#short) return
     await new Promise<void>((resolve) => {
       const go = (): void => {

@@ -1,4 +1,4 @@
-/** The body of a request as the API takes it. */
+/** Exposes a request body to the API as an async iterable. */
 import { once } from 'node:events'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 
@@ -6,21 +6,21 @@ const proxyHeaders = ['via', 'forwarded', 'x-forwarded-for'] as const
 
 export class Upload implements AsyncIterable<Uint8Array> {
   readonly #incoming: IncomingMessage
-  readonly #invite: (() => void) | undefined
+  readonly #sendContinue: (() => void) | undefined
   #isTaken = false
 
-  /** `invite` tells a client that waits for it (`Expect: 100-continue`) to send the body. */
-  constructor (incoming: IncomingMessage, invite: (() => void) | undefined) {
+  /** `sendContinue` sends `100 Continue` to a client that is waiting for it (`Expect: 100-continue`). */
+  constructor (incoming: IncomingMessage, sendContinue: (() => void) | undefined) {
     this.#incoming = incoming
-    this.#invite = invite
+    this.#sendContinue = sendContinue
   }
 
   /**
-   * Reads from the socket only as fast as the reader asks. If the reader leaves early, the connection stays open, and
-   * the rest is skipped.
+   * Reads from the socket with backpressure. If the consumer stops early, the connection stays open and the rest of the
+   * body is discarded.
    */
   [Symbol.asyncIterator] (): AsyncIterator<Uint8Array> {
-    if (!this.#isTaken) this.#invite?.()
+    if (!this.#isTaken) this.#sendContinue?.()
     this.#isTaken = true
     const chunks = this.#incoming.iterator({ destroyOnReturn: false }) as AsyncIterator<Uint8Array>
     return {
@@ -33,39 +33,37 @@ export class Upload implements AsyncIterable<Uint8Array> {
     }
   }
 
-  /** Whether the API has begun to read it. */
+  /** Whether the API has started reading the body. */
   get isTaken (): boolean {
     return this.#isTaken
   }
-  /** Whether there is more to come. */
+  /** Whether more of the body is still to be received. */
   get isUnderWay (): boolean {
     return !this.#incoming.complete && !this.#incoming.destroyed
   }
-  /** Whether the client waits to be asked for it, and nobody has. */
+  /** Whether the client is still waiting for `100 Continue` because the API has not read the body. */
   get isUnwanted (): boolean {
-    return this.#invite !== undefined && !this.#isTaken
+    return this.#sendContinue !== undefined && !this.#isTaken
   }
 
-  /** Whether a proxy sends it. By default nginx adds none of these headers, but speaks HTTP/1.0. */
+  /** Whether the request came through a proxy. By default nginx adds no proxy headers, but it uses HTTP/1.0. */
   get isForwarded (): boolean {
     const { httpVersion, headers } = this.#incoming
     return httpVersion === '1.0' || proxyHeaders.some((name) => headers[name] !== undefined)
   }
 
-  /** Settles when the last byte has been read, or none will come any more. */
+  /** Resolves when the body has been fully read or the request has closed. */
   async ended (): Promise<void> {
     if (this.#incoming.readableEnded || this.#incoming.destroyed) return
     await Promise.race([once(this.#incoming, 'end'), once(this.#incoming, 'close')]).catch(() => {})
   }
 }
 
-/** What an upload may still send after its answer is out, so that the client gets to read it. */
+/** Maximum number of upload bytes to drain after the response is sent, so that the client can read the response. */
 const maxDrain = 16 * 2 ** 20
 const maxDrainTime = 5000
 
-/**
- * Reads on for a while when the answer is there before the end of the upload: closing at once would lose the answer.
- */
+/** Drains the upload for a limited time if the response is ready first. Closing immediately would lose the response. */
 export async function restOfUpload (incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
   const { promise: enough, resolve } = Promise.withResolvers<void>()
   let read = 0
@@ -75,7 +73,7 @@ export async function restOfUpload (incoming: IncomingMessage, outgoing: ServerR
   incoming.once('end', resolve)
   incoming.once('close', resolve)
   outgoing.once('close', resolve)
-  // A reader that left in the middle may leave a `readable` listener behind, with which `resume` has no effect.
+  // A consumer that stopped early may leave a `readable` listener attached, which makes `resume` a no-op.
   incoming.removeAllListeners('readable')
   incoming.resume()
   const timer = setTimeout(resolve, maxDrainTime)

@@ -1,6 +1,6 @@
 /**
- * The self-signed certificate of the webrtc-direct listener. Its hash is part of the listener's address. It is kept, so
- * that addresses in join links stay valid. It never expires, because those who dial compare only the hash.
+ * Self-signed certificate for the webrtc-direct listener. Its hash is part of the listen address, so it is persisted to
+ * keep join links valid. It never expires, because dialers only compare the hash.
  */
 import { base64url } from 'multiformats/bases/base64'
 import { create } from 'multiformats/hashes/digest'
@@ -9,10 +9,10 @@ import { createHash, createPrivateKey, generateKeyPairSync, randomBytes, sign, X
 import type { DirectCertificate } from '../../src/transport/webrtc/webrtc.ts'
 import { readIfThere, writeWhole } from '../system/files.ts'
 
-/** Reads the file, or makes it with a new certificate. */
+/** Loads the certificate from `path`, creating it if the file does not exist. */
 export async function directCertificate (path: string): Promise<DirectCertificate> {
-  const kept = await readIfThere(path)
-  if (kept !== undefined) return decode(kept, path)
+  const stored = await readIfThere(path)
+  if (stored !== undefined) return decode(stored, path)
   const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
   const pem = pemOf('CERTIFICATE', selfSigned(privateKey, publicKey))
   const text = `${pem}${privateKey.export({ type: 'pkcs8', format: 'pem' }).toString()}`
@@ -43,7 +43,7 @@ const pemOf = (label: string, der: Uint8Array): string =>
     (Buffer.from(der).toString('base64').match(/.{1,64}/g) ?? []).join('\n')
   }\n-----END ${label}-----\n`
 
-/** One value of DER: tag, length, content. */
+/** Encodes a DER value: tag, length and content. */
 function der (tag: number, ...contents: readonly Uint8Array[]): Uint8Array {
   const content = Buffer.concat(contents)
   const { length } = content
@@ -53,11 +53,11 @@ function der (tag: number, ...contents: readonly Uint8Array[]): Uint8Array {
 
 const sequence = (...contents: readonly Uint8Array[]): Uint8Array => der(0x30, ...contents)
 const text = (tag: number, value: string): Uint8Array => der(tag, Buffer.from(value, 'latin1'))
-/** 1.2.840.10045.4.3.2, ecdsa-with-SHA256, and 2.5.4.3, common name. */
+/** The OIDs 1.2.840.10045.4.3.2 (ecdsa-with-SHA256) and 2.5.4.3 (common name). */
 const ecdsaWithSha256 = sequence(der(0x06, Uint8Array.of(0x2a, 0x86, 0x48, 0xce, 0x3d, 0x04, 0x03, 0x02)))
 const commonName = der(0x06, Uint8Array.of(0x55, 0x04, 0x03))
 
-/** By RFC 5280, the end 99991231235959Z means that the certificate never expires. */
+/** Creates a self-signed certificate. In RFC 5280, a notAfter of 99991231235959Z means that it never expires. */
 function selfSigned (privateKey: KeyObject, publicKey: KeyObject): Uint8Array {
   const version = der(0xa0, der(0x02, Uint8Array.of(2)))
   const serial = der(0x02, Uint8Array.of(1, ...randomBytes(15)))

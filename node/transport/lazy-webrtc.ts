@@ -1,7 +1,7 @@
 /**
- * WebRTC of a Node peer. Its library needs a native addon (node-datachannel), which not every platform has. So it is
- * loaded only where the peer listens by WebRTC, or when it meets another member that way. Without the addon, all but
- * WebRTC works.
+ * Lazily loaded WebRTC transports for Node. The library needs a native addon (node-datachannel) that is not available
+ * on every platform, so it is loaded only when the peer listens or connects over WebRTC. Everything else works without
+ * the addon.
  */
 import type {
   Connection,
@@ -29,41 +29,41 @@ interface Registrar {
   unhandle: (protocol: string) => Promise<void>
 }
 
-/** Protocol of @libp2p/webrtc. Two members use it to set up a WebRTC connection over a connection that they have. */
+/** Signaling protocol of @libp2p/webrtc, which sets up a WebRTC connection over an existing connection. */
 const signalling = '/webrtc-signaling/0.0.1'
 
 interface LazyComponents {
   readonly name: string
   readonly load: () => Promise<Factory>
-  /** Addresses that it dials and listens on. */
+  /** Returns true for addresses that this transport dials and listens on. */
   readonly isOurs: (address: Multiaddr) => boolean
   readonly listen: readonly Multiaddr[]
   readonly log: Logger
-  /** Registers the signalling protocol. Undefined for webrtc-direct, which does not use it. */
+  /** Registers the signaling protocol. Undefined for webrtc-direct, which does not use it. */
   readonly registrar?: Registrar | undefined
 }
 
-/** Loaded at the start where it listens, else when it is first used. */
+/** Loads the real transport on start if it has a listen address, and otherwise on first use. */
 class LazyTransport implements Transport, Startable {
   readonly [transportSymbol] = true
   readonly #components: object
-  readonly #parts: LazyComponents
+  readonly #config: LazyComponents
   #loading: Promise<Transport & Partial<Startable>> | undefined
   #loaded: Transport | undefined
-  /** The library's handler of the signalling protocol. */
+  /** The library's handler for the signaling protocol. */
   #onSignal: StreamHandler = () => {}
 
-  constructor (components: object, parts: LazyComponents) {
+  constructor (components: object, config: LazyComponents) {
     this.#components = components
-    this.#parts = parts
+    this.#config = config
   }
 
   get [Symbol.toStringTag] (): string {
-    return this.#parts.name
+    return this.#config.name
   }
 
   async start (): Promise<void> {
-    const { registrar, listen, isOurs, log } = this.#parts
+    const { registrar, listen, isOurs, log } = this.#config
     await registrar?.handle(signalling, async (stream, connection) => {
       try {
         await this.#load()
@@ -86,7 +86,7 @@ class LazyTransport implements Transport, Startable {
   }
 
   async stop (): Promise<void> {
-    await this.#parts.registrar?.unhandle(signalling)
+    await this.#config.registrar?.unhandle(signalling)
     await (await this.#loading?.catch(() => undefined))?.stop?.()
   }
 
@@ -94,7 +94,7 @@ class LazyTransport implements Transport, Startable {
     return this.#loaded?.listenFilter(addresses) ?? []
   }
   dialFilter (addresses: Multiaddr[]): Multiaddr[] {
-    return addresses.filter(this.#parts.isOurs)
+    return addresses.filter(this.#config.isOurs)
   }
 
   createListener (options: CreateListenerOptions): Listener {
@@ -111,8 +111,8 @@ class LazyTransport implements Transport, Startable {
   }
 
   async #create (): Promise<Transport & Partial<Startable>> {
-    const { load, registrar } = this.#parts
-    // `start` has already registered the protocol, so the library's handler is only remembered.
+    const { load, registrar } = this.#config
+    // `start` has already registered the protocol, so only store the library's handler.
     const own: Registrar | undefined = registrar === undefined ? undefined : {
       handle: async (_, handler) => {
         this.#onSignal = handler
@@ -131,7 +131,7 @@ export interface LazyWebRtcOptions {
   readonly listen: readonly Multiaddr[]
   readonly certificate?: DirectCertificate | undefined
   readonly log: Logger
-  /** @default the library with its addon */
+  /** Loads the WebRTC transports. @default the library and its native addon are imported */
   readonly load?: (() => Promise<{ readonly webRtcTransports: typeof webRtcTransports }>) | undefined
 }
 
@@ -142,7 +142,7 @@ async function library (): Promise<{ readonly webRtcTransports: typeof webRtcTra
 }
 
 /**
- * Two transports: WebRTC to members that are reached through a relay, and webrtc-direct for browsers that dial this
+ * Returns two transports: WebRTC, for peers reached through a relay, and webrtc-direct, for browsers that dial this
  * peer.
  */
 export function lazyWebRtc (

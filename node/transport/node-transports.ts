@@ -1,4 +1,4 @@
-/** How a Node peer reaches others: TCP, WebSocket, and finding members on the local network. */
+/** Transports and local network discovery for a Node peer. */
 import { mdns } from '@libp2p/mdns'
 import { tcp } from '@libp2p/tcp'
 import { uPnPNAT } from '@libp2p/upnp-nat'
@@ -18,19 +18,19 @@ export interface NodeTransportOptions extends FullServicesOptions {
   readonly listen: readonly Multiaddr[]
   /** 64 hex characters, or the empty string for an open swarm. */
   readonly secret: string
-  /** `cluster.mdns_interval` in ms: how often the local network is asked; 0 is never. @default 10_000 */
+  /** Interval between mDNS queries (`cluster.mdns_interval`), in ms. 0 disables mDNS. @default 10_000 */
   readonly mdnsInterval?: number | undefined
-  /** PEM texts for `/tls/ws` addresses. */
+  /** PEM-encoded certificate and key for `/tls/ws` addresses. */
   readonly tls?: { readonly cert: string, readonly key: string } | undefined
-  /** Of the webrtc-direct listener. @default a new one at each start */
+  /** Certificate of the webrtc-direct listener. @default a new one is generated on each start */
   readonly certificate?: DirectCertificate | undefined
-  /** @default silent */
+  /** @default nothing is logged */
   readonly logger?: ComponentLogger | undefined
-  /** Ask the router to map our ports. @default true */
+  /** Whether to request port mappings from the router with UPnP. @default true */
   readonly portMapping?: boolean | undefined
 }
 
-/** The same transport, but it never dials. */
+/** Wraps a transport factory so that the transport listens but never dials. */
 const listenOnly =
   (factory: Libp2pComponents['transports'][number]): Libp2pComponents['transports'][number] => (components) => {
     const transport = factory(components)
@@ -39,25 +39,25 @@ const listenOnly =
   }
 
 /**
- * The parts of a Libp2pTransport that only Node has. A peer that listens only on loopback neither maps ports nor
- * searches the local network.
+ * Returns the Node-specific components of a Libp2pTransport. Port mapping and mDNS are disabled for a peer that only
+ * listens on loopback.
  */
 export function nodeTransports (
   { listen, secret, tls, certificate, mdnsInterval = 10_000, portMapping = true, logger = silentLogger, ...full }:
     NodeTransportOptions
 ): Pick<Libp2pComponents, 'transports' | 'peerDiscovery' | 'services' | 'noiseCrypto'> {
-  const beyond = listen.some((address) => !isLoopback(address) && !isRelayed(address) && !isWebRtc(address))
+  const isExposed = listen.some((address) => !isLoopback(address) && !isRelayed(address) && !isWebRtc(address))
   const [webRtc, direct] = lazyWebRtc({ listen, certificate, log: logger.forComponent('cluster') })
   return {
     // Peers that listen on webrtc-direct also listen on TCP, which is faster.
     transports: [tcp(), webSockets(tls === undefined ? {} : { https: tls }), webRtc, listenOnly(direct)],
     noiseCrypto,
-    ...mdnsInterval > 0 && beyond
+    ...mdnsInterval > 0 && isExposed
       ? { peerDiscovery: [mdns({ serviceTag: '_ipfs-cluster-discovery._udp.local', interval: mdnsInterval })] }
       : {},
     services: {
       ...fullServices({ ...full, dht: full.dht ?? secret !== '' }),
-      ...portMapping && beyond
+      ...portMapping && isExposed
         ? { portMapping: uPnPNAT({ portMappingDescription: 'pinswarm', autoConfirmAddress: true }) }
         : {}
     }

@@ -1,6 +1,6 @@
 /**
- * Noise by Node's own cryptography. The library's default prepares the key for each message, and copies each message
- * once more. Here the keys of a connection are prepared once, and the parts of a message are not joined.
+ * Noise primitives backed by `node:crypto`. The library's default imports the key and makes an extra copy for every
+ * message. This version imports each key once and does not concatenate a message's chunks.
  */
 import { pureJsCrypto } from '@libp2p/noise'
 import type { KeyObject } from 'node:crypto'
@@ -22,13 +22,16 @@ type Bytes = Uint8Array | Uint8ArrayList
 const algorithm = 'chacha20-poly1305'
 const tagLength = 16
 const settings = { authTagLength: tagLength } as const
-/** DER in front of the 32 bytes of an X25519 key. */
+/** DER prefixes for a raw 32-byte X25519 key. */
 const privatePrefix = Buffer.from('302e020100300506032b656e04220420', 'hex')
 const publicPrefix = Buffer.from('302a300506032b656e032100', 'hex')
 
 const keys = new WeakMap<Uint8Array, KeyObject>()
 
-/** The key as the cipher wants it. The library keeps one array for each key, and never writes into it. */
+/**
+ * Returns a cached KeyObject for the key. This is safe because the library keeps one array per key and never mutates
+ * it.
+ */
 function keyOf (bytes: Uint8Array): KeyObject {
   let key = keys.get(bytes)
   if (key === undefined) {
@@ -45,15 +48,15 @@ function encrypt (plaintext: Bytes, nonce: Uint8Array, ad: Uint8Array, key: Uint
   if (ad.length > 0) cipher.setAAD(ad, { plaintextLength: plaintext.byteLength })
   const output = new Uint8ArrayList()
   for (const part of partsOf(plaintext)) output.append(cipher.update(part))
-  // A stream cipher holds nothing back.
+  // A stream cipher buffers nothing, so `final` has no output.
   cipher.final()
   output.append(cipher.getAuthTag())
   return output
 }
 
 /**
- * Throws where the message is not what the other side wrote. `joined` is the ciphertext without its tag in one piece,
- * which the library makes anyway.
+ * Decrypts a message, and throws if authentication fails. `joined` is the contiguous ciphertext without its tag, which
+ * the library creates anyway.
  */
 function decrypt (ciphertext: Bytes, nonce: Uint8Array, ad: Uint8Array, key: Uint8Array, joined?: Uint8Array): Bytes {
   const end = ciphertext.byteLength - tagLength
@@ -67,8 +70,8 @@ function decrypt (ciphertext: Bytes, nonce: Uint8Array, ad: Uint8Array, key: Uin
       : [joined]
   ) output.append(decipher.update(part))
   decipher.final()
-  // Only the handshake has additional data. The library keeps the result then, and would write into a Uint8ArrayList.
-  // So it gets a single array.
+  // Only handshake messages have additional data. The library keeps their plaintext and would mutate a Uint8ArrayList,
+  // so return a single array.
   return ad.length > 0 ? output.subarray() : output
 }
 
@@ -79,7 +82,7 @@ const publicKey = (bytes: Bytes): KeyObject =>
 const rawPublic = (key: KeyObject): Uint8Array =>
   key.export({ type: 'spki', format: 'der' }).subarray(publicPrefix.length)
 
-/** For `noise({ crypto })`. */
+/** Crypto implementation to pass to `noise({ crypto })`. */
 export const noiseCrypto: NoiseCrypto = {
   ...pureJsCrypto,
   hashSHA256: (data) => {

@@ -1,4 +1,4 @@
-/** The `peerstore` file: where known peers were last reached, one address a line. */
+/** Reads and writes the `peerstore` file, which lists the last known peer addresses, one per line. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
 import type { Logger } from '../../src/component.ts'
@@ -8,12 +8,12 @@ import { isNamed, isRelayed, peerOf } from '../../src/transport/addresses.ts'
 import type { KnownPeer } from '../../src/transport/transport.ts'
 import { bytesIfThere, writeWhole } from '../system/files.ts'
 
-/** Most bytes of the file that are looked at. */
+/** Maximum number of bytes to parse from the file. */
 const limit = 16_777_216
 
 /**
- * Logs an error if the file is not UTF-8, but reads it all the same. Addresses are ASCII, so a comment in another
- * encoding does no harm.
+ * Decodes the file, logging an error but continuing if it is not UTF-8. Addresses are ASCII, so a comment in another
+ * encoding is harmless.
  */
 function textOf (bytes: Uint8Array, path: string, log: Logger): string {
   try {
@@ -25,7 +25,8 @@ function textOf (bytes: Uint8Array, path: string, log: Logger): string {
 }
 
 /**
- * The addresses of the file; no file is an empty one. Lines not starting with `/` are comments, bad ones are logged.
+ * Returns the addresses in the file, or none if the file is missing. Lines that do not start with `/` are comments.
+ * Invalid addresses are logged and skipped.
  */
 export async function readPeerstore (path: string, log: Logger): Promise<readonly Multiaddr[]> {
   const bytes = await bytesIfThere(path) ?? new Uint8Array()
@@ -46,7 +47,7 @@ export async function readPeerstore (path: string, log: Logger): Promise<readonl
   return addresses
 }
 
-/** Replaces the file in one step. Of a peer with DNS addresses only those are written; relayed ones are not. */
+/** Replaces the file atomically. Omits relayed addresses. If a peer has DNS addresses, only those are written. */
 export async function writePeerstore (path: string, peers: readonly KnownPeer[]): Promise<void> {
   const lines = peers.flatMap(({ addresses }) => {
     const direct = addresses.filter((address) => !isRelayed(address))

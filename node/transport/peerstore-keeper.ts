@@ -1,13 +1,13 @@
 /**
- * Keeps the `peerstore` file up to date while the peer runs, so that it finds the others again even after a kill. Go
- * writes the file only at a clean stop.
+ * Keeps the `peerstore` file up to date while the peer runs, so that it can reconnect after being killed. The Go
+ * implementation only writes the file on a clean shutdown.
  */
 import type { Logger, Startable } from '../../src/component.ts'
 import { every, systemClock } from '../../src/component.ts'
 import type { KnownPeer } from '../../src/transport/transport.ts'
 import { writePeerstore } from './peerstore-file.ts'
 
-/** The longest time from a change of addresses to the write, in ms. */
+/** Maximum delay between an address change and the write, in ms. */
 const interval = 5_000
 /** Number of checks between forced refreshes of the file. Removals and expiry emit no change event. */
 const checksPerRefresh = 12
@@ -17,7 +17,7 @@ export interface PeerstoreKeeperComponents {
   readonly known: () => Promise<readonly KnownPeer[]>
   /** Subscribes to changes of the known addresses. */
   readonly onChange: (listener: () => void) => void
-  /** Nothing is written while this is false, because a peer that has not taken part yet knows less than the file. */
+  /** Writes are skipped while this returns false, because a peer that has not joined yet knows less than the file. */
   readonly isReady: () => boolean
   readonly log: Logger
 }

@@ -1,29 +1,28 @@
 /**
- * Loads node-datachannel, the native addon behind WebRTC, only on demand. Not every platform has it. Modules that
- * always import it could not be loaded there, such as Helia's for the public IPFS network.
+ * Loads node-datachannel, the native WebRTC addon, on demand. It is not available on every platform, which would break
+ * modules that import it unconditionally, such as Helia's module for the public IPFS network.
  */
 import { registerHooks } from 'node:module'
 import { errorText } from '../../src/component.ts'
 
-/** What those modules import of it. */
+/** Exports of node-datachannel that dependent modules import. */
 const names = ['IceUdpMuxListener', 'PeerConnection', 'RTCIceCandidate', 'RTCPeerConnection', 'RTCSessionDescription']
 
 const import_ = async (): Promise<string | undefined> =>
   await import('node-datachannel').then(() => undefined, (error: unknown) => errorText(error).split('\n', 1)[0])
 
 let trying: Promise<string | undefined> | undefined
-/** Why it cannot be loaded; undefined where it can. Tried once. */
+/** Returns the reason why the addon cannot be loaded, or undefined if it loads. The result is cached. */
 export const addonFailure = async (): Promise<string | undefined> => await (trying ??= import_())
 
-let isStoodIn = false
+let isStubbed = false
 /**
- * If the addon is missing, modules that import it get classes that throw when they are used. Resolves with whether the
- * addon is there.
+ * If the addon is missing, replaces it with stub classes that throw when used. Resolves with true if it is available.
  */
 export async function standInForAddon (): Promise<boolean> {
   const failure = await addonFailure()
-  if (failure === undefined || isStoodIn) return failure === undefined
-  isStoodIn = true
+  if (failure === undefined || isStubbed) return failure === undefined
+  isStubbed = true
   const source = `class Absent { constructor () { throw new Error('WebRTC is not available here') } }\nexport { ${
     names.map((name) => `Absent as ${name}`).join(', ')
   } }`

@@ -1,10 +1,10 @@
-/** Messages on a bitswap stream: each after its length as a varint. */
+/** Varint length-prefix framing for bitswap streams. */
 import { concat } from '../encoding/bytes.ts'
 import { DecodeError } from '../errors.ts'
 
 const maxLengthBytes = 4
 
-/** The bytes with their length before them. */
+/** Prefixes a message with its length. */
 export function frameMessage (message: Uint8Array): Uint8Array {
   const length: number[] = []
   let rest = message.byteLength
@@ -19,8 +19,8 @@ export function frameMessage (message: Uint8Array): Uint8Array {
 }
 
 /**
- * The messages of a stream. Throws DecodeError for one of more than `limit` bytes, and where the stream ends inside
- * one. `onHeld` gets the change in the number of bytes that are kept, and may throw.
+ * Yields the messages on a stream. Throws DecodeError if a message exceeds `limit` bytes or is truncated. `onHeld`
+ * receives each change in the number of buffered bytes, and may throw.
  */
 export async function* readMessages (
   source: AsyncIterable<Uint8Array>,
@@ -66,7 +66,7 @@ async function* messages (
       offset += part.byteLength
       missing -= part.byteLength
       if (missing > 0) continue
-      // Never the chunk itself: it may be a part of a buffer that the connection uses again.
+      // Always copy, because the chunk may be a view of a buffer that the connection reuses.
       const message = new Uint8Array(concat(parts))
       yield message
       hold(-message.byteLength)

@@ -1,6 +1,6 @@
 /**
- * The node that speaks bitswap with the kubo of members: outside the private network, listening nowhere. Loaded when it
- * is first needed.
+ * A dial-only libp2p node outside the private network that exchanges blocks with other peers' kubo nodes over bitswap.
+ * Loaded on first use.
  */
 import { identify } from '@libp2p/identify'
 import type { PeerId, PrivateKey } from '@libp2p/interface'
@@ -22,7 +22,7 @@ export interface BitswapLinkComponents extends Pick<BitswapComponents, 'blocks' 
 }
 
 export interface BitswapLinkOptions {
-  /** Beyond it those that are used least are closed. @default 100 */
+  /** Connection limit. The least used connections are closed when it is exceeded. @default 100 */
   readonly maxConnections?: number | undefined
 }
 
@@ -36,7 +36,7 @@ export async function openBitswapLink (
     transports,
     connectionEncrypters: [noise()],
     streamMuxers: [yamux()],
-    // Browsers' default refuses members in the local network.
+    // The default gater in browsers refuses to dial local network addresses.
     connectionGater: { denyDialMultiaddr: () => false },
     connectionManager: { maxConnections },
     services: { identify: identify(), ping: ping() }
@@ -73,7 +73,7 @@ export async function openBitswapLink (
 
 const uncounted = { in: (): void => {}, out: (): void => {} }
 
-/** What the exchange needs of a transport. */
+/** Adapts a libp2p node to the subset of Transport that bitswap uses. */
 function streamsOf (node: Libp2p): BitswapComponents['transport'] {
   const listen = (event: 'peer:connect' | 'peer:disconnect', listener: (peer: PeerId) => void): () => void => {
     const onEvent = ({ detail }: CustomEvent<PeerId>): void => {
@@ -105,7 +105,7 @@ function streamsOf (node: Libp2p): BitswapComponents['transport'] {
     unhandle: async (protocol) => {
       await node.unhandle(protocol)
     },
-    // Kubos are no members: the stream that broke a rule has ended, and that is all.
+    // Kubo nodes are not cluster peers, so a protocol violation only closes the stream.
     penalize: () => {}
   }
 }

@@ -1,4 +1,4 @@
-/** Bitswap messages as values, and their bytes. */
+/** Bitswap message types and their wire encoding. */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
 import { BinaryReader, WireType } from '@bufbuild/protobuf/wire'
 import type { CID } from 'multiformats/cid'
@@ -18,7 +18,7 @@ import {
   MessageSchema
 } from './bitswap_pb.ts'
 
-/** Versions of the protocol, best first. */
+/** Protocol versions in order of preference. */
 export const bitswapProtocols = [
   '/ipfs/bitswap/1.2.0',
   '/ipfs/bitswap/1.1.0',
@@ -27,20 +27,20 @@ export const bitswapProtocols = [
 ] as const
 export type BitswapProtocol = typeof bitswapProtocols[number]
 
-/** Most bytes of one message, both ways. */
+/** Maximum size of a sent or received message, in bytes. */
 export const maxMessageSize = 4_194_304
-/** Most wants that one message carries or that are taken from one. */
+/** Maximum number of wants that are sent in, or accepted from, one message. */
 export const maxWants = 1024
 const maxPresences = 16_384
 const maxBlocks = 16_384
-/** Entries that a wantlist may have. Those beyond `maxWants` are ignored, and must be sent again. */
+/** Maximum number of entries in a received wantlist. Entries beyond `maxWants` are ignored and must be resent. */
 const maxEntries = 16_384
-/** Bytes of a CID of somebody else's. */
+/** Maximum size of a received CID, in bytes. */
 const maxCidBytes = 168
 
 export interface WantEntry {
   readonly cid: CID
-  /** `have`: only say whether it is there. */
+  /** `have` only asks whether the peer has the block. */
   readonly want: 'block' | 'have' | 'cancel'
   readonly sendDontHave?: boolean | undefined
   readonly priority?: number | undefined
@@ -54,7 +54,7 @@ export interface BlockEntry {
 
 export interface BitswapMessage {
   readonly wants: readonly WantEntry[]
-  /** The wants replace all earlier ones. */
+  /** Whether these wants replace all earlier ones. */
   readonly full: boolean
   readonly blocks: readonly BlockEntry[]
   readonly haves: readonly CID[]
@@ -63,8 +63,8 @@ export interface BitswapMessage {
 
 export const emptyMessage: BitswapMessage = { wants: [], full: false, blocks: [], haves: [], dontHaves: [] }
 
-/** What Go asks with: the highest. */
-const usualPriority = 0x7fffffff
+/** The highest priority, which the Go implementation uses for its wants. */
+const defaultPriority = 0x7fffffff
 
 const wantType = {
   block: Message_Wantlist_WantType.BLOCK,
@@ -72,7 +72,7 @@ const wantType = {
   cancel: Message_Wantlist_WantType.BLOCK
 } as const
 
-/** The bytes for a peer of that version. Presences and `HAVE` wants came with 1.2.0, and prefixes with 1.1.0. */
+/** Encodes a message for a protocol version. Presences and `HAVE` wants need 1.2.0, and block prefixes need 1.1.0. */
 export function encodeMessage (
   message: BitswapMessage,
   protocol: BitswapProtocol = bitswapProtocols[0]
@@ -86,7 +86,7 @@ export function encodeMessage (
     create(MessageSchema, {
       wantlist: create(Message_WantlistSchema, {
         full: message.full,
-        entries: message.wants.map(({ cid, want, sendDontHave = false, priority = usualPriority }) =>
+        entries: message.wants.map(({ cid, want, sendDontHave = false, priority = defaultPriority }) =>
           create(Message_Wantlist_EntrySchema, {
             block: cid.bytes,
             cancel: want === 'cancel',
@@ -110,7 +110,7 @@ export function encodeMessage (
   ) as Uint8Array<ArrayBuffer>
 }
 
-/** Throws DecodeError; what a message may hold is bounded. */
+/** Decodes a message. Throws DecodeError if it is malformed or exceeds a limit. */
 export function decodeMessage (bytes: Uint8Array): BitswapMessage {
   checkCounts(bytes)
   const { wantlist, blocks, payload, blockPresences } = parse(bytes)
@@ -138,7 +138,7 @@ export function decodeMessage (bytes: Uint8Array): BitswapMessage {
   }
 }
 
-/** Before anything becomes an object: the smallest entry has two bytes. */
+/** Checks the entry counts before decoding, because an entry of only two bytes would allocate an object. */
 function checkCounts (bytes: Uint8Array): void {
   const few = countFields(bytes, [1], 1) <= 1 && countFields(bytes, [2, 3, 4], maxBlocks) <= maxBlocks
   if (!few || countWants(bytes) > maxEntries) throw new DecodeError('bitswap message: too many entries')
@@ -165,7 +165,7 @@ function parse (bytes: Uint8Array): Message {
 function decodeCid (bytes: Uint8Array): CID {
   if (bytes.byteLength > maxCidBytes) throw new DecodeError('bitswap message: a CID that is too long')
   try {
-    // A copy: what is remembered must not keep the whole message.
+    // Copy the bytes so that a stored CID does not retain the whole message.
     return cidOfBytes(bytes.slice())
   } catch (error) {
     throw new DecodeError('bitswap message: not a CID', { cause: error })
@@ -174,11 +174,13 @@ function decodeCid (bytes: Uint8Array): CID {
 
 const prefixV0 = Uint8Array.of(0, 0x70, 0x12, 0x20)
 
-/** The part of a CID that goes with its block; of a version 0 CID it is spelled out. */
+/** Returns the CID prefix that is sent with a block. For a CIDv0, the implicit fields are made explicit. */
 export const prefixOf = (cid: CID): Uint8Array =>
   cid.version === 0 ? prefixV0 : cid.bytes.subarray(0, cid.bytes.byteLength - cid.multihash.digest.byteLength)
 
-/** The multihash of the data by the hash function that the prefix names; undefined for one we do not compute. */
+/**
+ * Returns the block's multihash, using the hash function in its prefix, or undefined if that function is unsupported.
+ */
 export async function hashBlock ({ prefix, data }: BlockEntry): Promise<Uint8Array | undefined> {
   const parts = varints(prefix)
   const [, , code = 0, length] = parts
@@ -188,7 +190,7 @@ export async function hashBlock ({ prefix, data }: BlockEntry): Promise<Uint8Arr
   return digest === undefined ? undefined : createDigest(code, digest).bytes
 }
 
-/** Unsigned varints; empty when one is cut off or too long. */
+/** Decodes a sequence of unsigned varints. Returns an empty array if one is truncated or too long. */
 function varints (bytes: Uint8Array): readonly number[] {
   const numbers: number[] = []
   let value = 0

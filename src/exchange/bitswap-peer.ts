@@ -1,4 +1,4 @@
-/** What goes to one peer. Wants are grouped, and answers are read from the store only when there is room for them. */
+/** Sends bitswap messages to one peer. Wants are batched, and blocks are read only when they can be sent. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { TimeoutError, withTimeout } from '../async/signals.ts'
@@ -10,29 +10,29 @@ import { frameMessage } from './bitswap-frames.ts'
 import type { BitswapMessage, BitswapProtocol, BlockEntry, WantEntry } from './bitswap-message.ts'
 import { bitswapProtocols, emptyMessage, encodeMessage, maxWants, prefixOf } from './bitswap-message.ts'
 
-/** Bytes of blocks after which a message is sent off. */
+/** A message is sent once its blocks reach this many bytes. */
 const messageSize = 1_048_576
-/** A block up to this size is sent at once to who only asks whether it is there. */
+/** A `have` want for a block of up to this many bytes receives the block itself. */
 const smallBlock = 1024
-/** Wants kept for one peer; it has to repeat what goes beyond. */
+/** Maximum number of wants stored per peer. The peer has to resend any others. */
 const maxLedger = 4096
-/** Ms for opening a stream, and for each write beside the time that its bytes need. */
+/** Timeout for opening a stream, and for each write in addition to its transfer time, in ms. */
 const sendTimeout = 10_000
-/** Bytes that the slowest line takes in a ms. Go has the same. */
-const slowestLine = 12.5
-/** A stream on which nothing more is said is closed after this time, in ms. */
+/** Minimum assumed send rate, in bytes per ms. Same as in the Go implementation. */
+const minSendRate = 12.5
+/** An idle stream is closed after this time, in ms. */
 const idleTime = 5000
-/** More messages than this within `burstTime` ms are a burst. */
+/** More than this many messages within `burstTime` ms count as a burst. */
 const burstMessages = 4
 const burstTime = 10
-/** In a burst, entries are collected for so many ms before they are sent. */
-const gatherTime = 3
+/** How long entries are batched during a burst, in ms. */
+const batchDelay = 3
 /**
- * After so many waits that collected nothing, only one message in `vainPause` waits for others. That ends when a wait
- * collects something again.
+ * After this many batching delays that collected nothing, only one message in `probeEvery` is delayed, until a delay
+ * collects entries again.
  */
-const vainTries = 3
-const vainPause = 32
+const maxEmptyWaits = 3
+const probeEvery = 32
 
 const asError = (reason: unknown): Error => reason instanceof Error ? reason : new Error(errorText(reason))
 
@@ -44,20 +44,20 @@ export interface BitswapPeerComponents {
   readonly signal: AbortSignal
 }
 
-/** Both our wants of a peer and its wants of us. */
+/** Tracks the wants exchanged with one peer, in both directions. */
 export class BitswapPeer {
   readonly peerId: PeerId
   readonly #components: BitswapPeerComponents
-  /** Our wants and cancels that are not sent yet, the latest of each CID. */
+  /** Unsent wants and cancels, keeping only the latest for each CID. */
   readonly #outgoing = new Map<string, WantEntry>()
-  /** What the peer wants and has not got: kept, because the block may come. */
+  /** The peer's unfulfilled wants, kept because the block may arrive later. */
   readonly #ledger = new Map<string, WantEntry>()
-  /** Those of the ledger to be looked up now. */
+  /** Keys of the ledger entries that are due for a blockstore lookup. */
   readonly #due = new Set<string>()
   #protocol: BitswapProtocol | undefined
   #burst = { since: 0, messages: 0 }
-  /** Messages since entries were last gathered to any avail. */
-  #inVain = 0
+  /** Number of messages since a batching delay last collected any entries. */
+  #emptyWaits = 0
   #stream: ByteStream | undefined
   #idleTimer: ReturnType<typeof setTimeout> | undefined
   #sending: Promise<void> | undefined
@@ -68,13 +68,13 @@ export class BitswapPeer {
     this.#components = components
   }
 
-  /** Told to the peer with what else is said in this turn of the event loop. */
+  /** Queues a want. Wants from the same event loop turn are sent in one message. */
   want (entry: WantEntry): void {
     this.#outgoing.set(entry.cid.toString(), entry)
     this.#wake()
   }
 
-  /** The peer's wantlist arrived. */
+  /** Applies a wantlist received from the peer. */
   receive (wants: readonly WantEntry[], full: boolean): void {
     if (full) {
       this.#ledger.clear()
@@ -93,7 +93,7 @@ export class BitswapPeer {
     if (this.#due.size > 0) this.#wake()
   }
 
-  /** The block may be in the store now. */
+  /** Rechecks the peer's want for a block that may now be in the store. */
   offer (cid: CID): void {
     const key = cid.toString()
     if (!this.#ledger.has(key)) return
@@ -101,20 +101,20 @@ export class BitswapPeer {
     this.#wake()
   }
 
-  /** All that it still wants may be given to it now. */
+  /** Rechecks all of the peer's outstanding wants. */
   reconsider (): void {
     for (const key of this.#ledger.keys()) this.#due.add(key)
     if (this.#due.size > 0) this.#wake()
   }
 
-  /** The peer is no longer connected. */
+  /** Clears all state and closes the stream after the peer disconnects. */
   leave (): void {
     this.#gone = true
     this.#outgoing.clear()
     this.#ledger.clear()
     this.#due.clear()
     clearTimeout(this.#idleTimer)
-    this.#hangUp()
+    this.#closeStream()
   }
 
   async idle (): Promise<void> {
@@ -136,7 +136,7 @@ export class BitswapPeer {
 
   async #send (): Promise<void> {
     clearTimeout(this.#idleTimer)
-    // What else is wanted in this turn goes along.
+    // Yield so that other wants from this turn join the message.
     await Promise.resolve()
     try {
       while ((this.#outgoing.size > 0 || this.#due.size > 0) && !this.#gone) {
@@ -145,10 +145,10 @@ export class BitswapPeer {
         if (message !== emptyMessage) await this.#write(message)
       }
       this.#idleTimer = setTimeout(() => {
-        this.#hangUp()
+        this.#closeStream()
       }, idleTime)
     } catch (error) {
-      // Not repeated: a peer that still wants a block asks again, and our own wants are retried.
+      // Do not resend: the remote peer repeats its wants, and local wants are retried.
       this.#outgoing.clear()
       this.#due.clear()
       this.#drop(error)
@@ -157,44 +157,44 @@ export class BitswapPeer {
   }
 
   /**
-   * Single wants are sent at once, and many in a row share a message. Waiting is useless for a peer that walks a chain
-   * and asks one by one.
+   * Delays sending during a burst so that entries share a message. Single wants are sent immediately. The delay is
+   * mostly skipped for a peer that requests a chain one block at a time, since it would not help.
    */
   async #pace (): Promise<void> {
     const { clock, signal } = this.#components
     if (timeSince(clock, this.#burst.since) >= burstTime) this.#burst = { since: clock.now(), messages: 0 }
     if (this.#burst.messages++ < burstMessages) return
-    if (this.#inVain >= vainTries && ++this.#inVain % vainPause !== 0) return
+    if (this.#emptyWaits >= maxEmptyWaits && ++this.#emptyWaits % probeEvery !== 0) return
     const before = this.#outgoing.size + this.#due.size
-    await clock.sleep(gatherTime, { signal })
-    this.#inVain = this.#outgoing.size + this.#due.size > before ? 0 : this.#inVain + 1
+    await clock.sleep(batchDelay, { signal })
+    this.#emptyWaits = this.#outgoing.size + this.#due.size > before ? 0 : this.#emptyWaits + 1
   }
 
-  /** On the stream of the last message where there is one; the remote may have ended that. */
+  /** Writes on the previous stream if there is one, and retries on a new stream in case the remote peer closed it. */
   async #write (message: BitswapMessage): Promise<void> {
     const used = this.#stream?.closed.aborted === false ? this.#stream : undefined
     try {
-      await this.#say(message, used)
+      await this.#writeOn(message, used)
     } catch (error) {
       if (
         used === undefined || this.#components.signal.aborted || error instanceof TimeoutError
       ) throw error
       this.#drop(error)
-      await this.#say(message)
+      await this.#writeOn(message)
     }
   }
 
-  async #say (message: BitswapMessage, used?: ByteStream): Promise<void> {
+  async #writeOn (message: BitswapMessage, used?: ByteStream): Promise<void> {
     const { clock } = this.#components
     const stream = this.#stream = used
       ?? await withTimeout(clock, sendTimeout, this.#components, async (options) => await this.#open(options))
     const bytes = frameMessage(encodeMessage(message, this.#protocol))
-    await withTimeout(clock, sendTimeout + Math.ceil(bytes.length / slowestLine), this.#components, async (options) => {
+    await withTimeout(clock, sendTimeout + Math.ceil(bytes.length / minSendRate), this.#components, async (options) => {
       await stream.write(bytes, options)
     })
   }
 
-  #hangUp (): void {
+  #closeStream (): void {
     const stream = this.#stream
     this.#stream = undefined
     if (stream === undefined) return
@@ -222,7 +222,7 @@ export class BitswapPeer {
       this.#due.delete(key)
       const asked = this.#ledger.get(key)
       const data = asked && await this.#components.blocks.get(asked.cid, { signal: this.#components.signal })
-      // Meanwhile it may want the block itself. Kubo does not ask again for what it has had any answer to.
+      // The want may have changed from `have` to `block` during the read. Kubo does not ask again after any response.
       const entry = this.#ledger.get(key)
       if (entry === undefined) continue
       if (data === undefined) {
@@ -241,7 +241,7 @@ export class BitswapPeer {
       : { wants, full: false, blocks, haves, dontHaves }
   }
 
-  /** The best version that the peer speaks; it is remembered. */
+  /** Opens a stream with the best protocol version that the peer supports, and remembers that version. */
   async #open (options: AbortOptions): Promise<ByteStream> {
     for (const protocol of this.#protocol === undefined ? bitswapProtocols : [this.#protocol]) {
       try {
@@ -252,7 +252,7 @@ export class BitswapPeer {
         if (!(error instanceof Error) || error.name !== 'UnsupportedProtocolError') throw error
       }
     }
-    // A member that starts is connected a moment before it speaks anything: the next want tries again.
+    // A starting peer connects shortly before it registers its protocols, so the next want tries again.
     throw new Error(`${this.peerId.toString()} does not speak bitswap`)
   }
 }

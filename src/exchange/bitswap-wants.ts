@@ -1,4 +1,4 @@
-/** Which blocks we look for, whom we have asked, and whom we ask next. */
+/** Tracks the wanted blocks and selects the peers to request them from. */
 import type { PeerId } from '@libp2p/interface'
 import { base64 } from 'multiformats/bases/base64'
 import type { CID } from 'multiformats/cid'
@@ -18,15 +18,15 @@ export interface BitswapWantsOptions {
   readonly signal: AbortSignal
 }
 
-interface Member {
+interface PeerState {
   readonly peer: BitswapPeer
-  /** Wants this peer was asked to deliver. */
+  /** Wants for which the block was requested from this peer. */
   readonly asked: Set<Want>
-  /** Has delivered, and so is worth being asked first. */
+  /** Whether this peer has delivered a block before. Such peers are preferred. */
   good: boolean
-  /** From being asked to the block, in ms, smoothed. */
+  /** Smoothed time from request to delivery, in ms. */
   latency: number
-  /** Times in a row that it did not answer within `patience`, and when that was last so. It then rests for a while. */
+  /** Number of consecutive timeouts (see `patience`), and the time of the last one. Used for backoff. */
   misses: number
   missedAt: number
 }
@@ -34,37 +34,37 @@ interface Member {
 interface Want {
   readonly cid: CID
   readonly waiters: Set<PromiseWithResolvers<Uint8Array>>
-  /** Those of them who want to know when nobody has it. */
+  /** Waiters that are rejected as soon as all peers report that they lack the block. */
   readonly impatient: Set<PromiseWithResolvers<Uint8Array>>
-  /** Named by the caller, or said that they have it. */
+  /** Peers that the caller suggested or that reported having the block. */
   readonly likely: Set<string>
-  /** Said no, or was too slow; until the next round. */
+  /** Peers that lacked the block or timed out in this round. */
   readonly tried: Set<string>
-  /** Said that they do not have it, in this round. */
+  /** Peers that sent DONT_HAVE in this round. */
   readonly refused: Set<string>
-  /** Told of the want in any form, so that it has to be told of its end. */
+  /** Peers that received this want and therefore need a cancel. */
   readonly told: Set<string>
-  /** When somebody was last asked to deliver, and when this round of asking began; in ms. */
+  /** Timestamps of the last block request and of the start of this round, in ms. */
   askedAt: number
   roundAt: number
-  /** Everybody was told in this round. */
+  /** Whether the want was broadcast in this round. */
   broadcast: boolean
 }
 
-/** Peers told of a want that nobody is known to satisfy. */
+/** Maximum number of peers that receive a broadcast want when no peer is known to have the block. */
 const broadcastLimit = 64
 const tick = 250
-/** Rest in ms after the first silence; it doubles with each further one. */
-const shortestRest = 1_000
-const longestRest = 60_000
-/** A block that somebody quicker still has to deliver weighs as much as so many ms of waiting for somebody slower. */
+/** Backoff after a peer's first timeout, in ms. It doubles with each further timeout. */
+const minBackoff = 1_000
+const maxBackoff = 60_000
+/** When ranking peers, one outstanding request counts as much as this many ms of latency. */
 const queueWeight = 20
-/** Part of a new measurement in the smoothed one. */
+/** Weight of a new sample in the smoothed latency. */
 const smoothing = 0.2
-/** Queued wants looked at per tick; deliveries bring the others forward. */
+/** Number of queued wants checked per tick. Deliveries advance the rest. */
 const queueCheck = 32
 
-/** No connected member has the block. */
+/** No connected peer has the block. */
 class BlockNotFoundError extends Error {
   override name = 'BlockNotFoundError'
   constructor (cid: CID) {
@@ -72,14 +72,14 @@ class BlockNotFoundError extends Error {
   }
 }
 
-/** Wants are keyed by multihash: a block answers for every CID of its hash. */
+/** Wants are keyed by multihash, because a block satisfies every CID with the same hash. */
 const keyOf = (multihash: Uint8Array): string => base64.baseEncode(multihash)
 
 export class BitswapWants {
   readonly #options: BitswapWantsOptions
-  readonly #members = new Map<string, Member>()
+  readonly #peers = new Map<string, PeerState>()
   readonly #wants = new Map<string, Want>()
-  /** Wants for which every likely peer is busy. */
+  /** Wants for which all candidate peers are busy. */
   readonly #queue = new Set<Want>()
   #watching = false
 
@@ -88,7 +88,7 @@ export class BitswapWants {
   }
 
   join (peer: BitswapPeer): void {
-    this.#members.set(peer.peerId.toString(), {
+    this.#peers.set(peer.peerId.toString(), {
       peer,
       asked: new Set(),
       good: false,
@@ -96,16 +96,16 @@ export class BitswapWants {
       misses: 0,
       missedAt: -Infinity
     })
-    for (const want of this.#wants.values()) if (!this.#isAsked(want)) this.#seek(want)
+    for (const want of this.#wants.values()) if (!this.#isAsked(want)) this.#request(want)
   }
 
   part (peerId: PeerId): void {
     const name = peerId.toString()
-    const member = this.#members.get(name)
-    this.#members.delete(name)
-    for (const want of member?.asked ?? []) {
+    const state = this.#peers.get(name)
+    this.#peers.delete(name)
+    for (const want of state?.asked ?? []) {
       want.told.delete(name)
-      this.#seek(want)
+      this.#request(want)
     }
   }
 
@@ -142,7 +142,7 @@ export class BitswapWants {
     for (const peer of from) want.likely.add(peer.toString())
     this.#wants.set(key, want)
     const leave = onAbort(signal, waiter.reject)
-    if (existing === undefined) this.#seek(want)
+    if (existing === undefined) this.#request(want)
     if (!this.#watching) void this.#watch()
     try {
       return await waiter.promise
@@ -154,18 +154,18 @@ export class BitswapWants {
     }
   }
 
-  /** A verified block; false when nobody wants it. */
+  /** Resolves the want for a verified block. Returns false if the block was not wanted. */
   deliver (from: PeerId, multihash: Uint8Array, data: Uint8Array): boolean {
     const key = keyOf(multihash)
     const want = this.#wants.get(key)
     if (want === undefined) return false
     const name = from.toString()
-    const member = this.#members.get(name)
-    if (member !== undefined) {
-      member.good = true
-      member.misses = 0
-      if (member.asked.has(want)) {
-        member.latency += (this.#options.clock.now() - want.askedAt - member.latency) * smoothing
+    const state = this.#peers.get(name)
+    if (state !== undefined) {
+      state.good = true
+      state.misses = 0
+      if (state.asked.has(want)) {
+        state.latency += (this.#options.clock.now() - want.askedAt - state.latency) * smoothing
       }
     }
     want.told.delete(name)
@@ -174,7 +174,7 @@ export class BitswapWants {
     return true
   }
 
-  /** The peer has, or does not have, these blocks. */
+  /** Applies the HAVE and DONT_HAVE responses from a peer. */
   inform (from: PeerId, haves: readonly CID[], dontHaves: readonly CID[]): void {
     const name = from.toString()
     for (const cid of haves) {
@@ -182,7 +182,7 @@ export class BitswapWants {
       if (want === undefined) continue
       want.likely.add(name)
       want.tried.delete(name)
-      if (!this.#isAsked(want)) this.#seek(want)
+      if (!this.#isAsked(want)) this.#request(want)
     }
     for (const cid of dontHaves) {
       const want = this.#wants.get(keyOf(cid.multihash.bytes))
@@ -190,29 +190,29 @@ export class BitswapWants {
       want.likely.delete(name)
       want.tried.add(name)
       want.refused.add(name)
-      this.#members.get(name)?.asked.delete(want)
+      this.#peers.get(name)?.asked.delete(want)
       if (want.impatient.size > 0 && this.#isNowhere(want)) {
         for (const waiter of want.impatient) waiter.reject(new BlockNotFoundError(want.cid))
       }
-      if (!this.#isAsked(want)) this.#seek(want)
+      if (!this.#isAsked(want)) this.#request(want)
     }
     if (dontHaves.length > 0) this.#advance(queueCheck)
   }
 
-  /** Everybody has said so in this round; without members nobody has. */
+  /** Returns true if every peer sent DONT_HAVE in this round, and at least one did. */
   #isNowhere ({ refused }: Want): boolean {
-    return refused.size > 0 && [...this.#members.keys()].every((name) => refused.has(name))
+    return refused.size > 0 && [...this.#peers.keys()].every((name) => refused.has(name))
   }
 
   #isAsked (want: Want): boolean {
-    return [...this.#members.values()].some(({ asked }) => asked.has(want))
+    return [...this.#peers.values()].some(({ asked }) => asked.has(want))
   }
 
-  /** Asks the best peer for the block, and everybody else whether they have it where there is no good guess. */
-  #seek (want: Want): void {
+  /** Requests the block from the best peer. If no peer is likely to have it, also broadcasts a `have` want. */
+  #request (want: Want): void {
     const now = this.#options.clock.now()
-    const open = [...this.#members.entries()].filter(([name, { asked }]) => !want.tried.has(name) && !asked.has(want))
-    const awake = open.filter(([, member]) => !this.#rests(member))
+    const open = [...this.#peers.entries()].filter(([name, { asked }]) => !want.tried.has(name) && !asked.has(want))
+    const awake = open.filter(([, state]) => !this.#inBackoff(state))
     const guesses = awake.filter(([name, { good }]) => good || want.likely.has(name))
     if (guesses.length === 0) this.#broadcast(want)
     const able = [guesses, awake, open].find(({ length }) => length > 0) ?? []
@@ -225,25 +225,25 @@ export class BitswapWants {
       return
     }
     this.#queue.delete(want)
-    const [name, member] = best.entry
-    member.asked.add(want)
+    const [name, state] = best.entry
+    state.asked.add(want)
     want.told.add(name)
     want.askedAt = now
-    member.peer.want({ cid: want.cid, want: 'block', sendDontHave: true })
+    state.peer.want({ cid: want.cid, want: 'block', sendDontHave: true })
   }
 
-  /** Least first: who has little to do, is likely to have it, and answers quickly. */
-  #rank (want: Want, name: string, { asked, latency }: Member): number {
+  /** Ranks a peer, lower being better. Favors peers that are idle, likely to have the block, and fast. */
+  #rank (want: Want, name: string, { asked, latency }: PeerState): number {
     const { inFlight, random } = this.#options
     return asked.size - (want.likely.has(name) ? inFlight / 2 : 0) + Math.min(inFlight, latency / queueWeight)
       + random() / 2
   }
 
-  /** Once a round. */
+  /** Broadcasts a `have` want, at most once per round. */
   #broadcast (want: Want): void {
     if (want.broadcast) return
     want.broadcast = true
-    for (const [name, { peer, asked }] of [...this.#members].slice(0, broadcastLimit)) {
+    for (const [name, { peer, asked }] of [...this.#peers].slice(0, broadcastLimit)) {
       if (asked.has(want)) continue
       want.told.add(name)
       peer.want({ cid: want.cid, want: 'have', sendDontHave: true })
@@ -253,20 +253,20 @@ export class BitswapWants {
   #end (key: string, want: Want): void {
     this.#wants.delete(key)
     this.#queue.delete(want)
-    for (const { asked } of this.#members.values()) asked.delete(want)
-    for (const name of want.told) this.#members.get(name)?.peer.want({ cid: want.cid, want: 'cancel' })
+    for (const { asked } of this.#peers.values()) asked.delete(want)
+    for (const name of want.told) this.#peers.get(name)?.peer.want({ cid: want.cid, want: 'cancel' })
     this.#advance(1)
   }
 
-  /** Somebody may have room for what is queued. */
+  /** Retries up to `count` queued wants, since a peer may have free capacity again. */
   #advance (count: number): void {
     for (const want of [...this.#queue].slice(0, count)) {
       this.#queue.delete(want)
-      this.#seek(want)
+      this.#request(want)
     }
   }
 
-  /** Runs while anything is wanted: impatience and new rounds. */
+  /** Handles request timeouts and starts new rounds for as long as any block is wanted. */
   async #watch (): Promise<void> {
     const { clock, signal, patience, retryInterval } = this.#options
     this.#watching = true
@@ -283,28 +283,28 @@ export class BitswapWants {
   }
 
   #askAnother (want: Want): void {
-    for (const [name, member] of this.#members) {
-      if (!member.asked.delete(want)) continue
+    for (const [name, state] of this.#peers) {
+      if (!state.asked.delete(want)) continue
       want.tried.add(name)
-      this.#missed(member, want)
+      this.#missed(state, want)
     }
     want.askedAt = this.#options.clock.now()
-    this.#seek(want)
+    this.#request(want)
   }
 
-  /** All that it was asked for before it was silent is one silence. */
-  #missed (member: Member, want: Want): void {
+  /** Records a timeout. Requests that were sent before the peer's previous timeout do not count again. */
+  #missed (state: PeerState, want: Want): void {
     const { clock } = this.#options
     const waited = timeSince(clock, want.askedAt)
-    member.latency = Math.max(member.latency, waited)
-    if (waited > timeSince(clock, member.missedAt)) return
-    member.missedAt = clock.now()
-    member.misses++
+    state.latency = Math.max(state.latency, waited)
+    if (waited > timeSince(clock, state.missedAt)) return
+    state.missedAt = clock.now()
+    state.misses++
   }
 
-  /** It is not asked while anybody else can be. */
-  #rests ({ misses, missedAt }: Member): boolean {
-    return misses > 0 && timeSince(this.#options.clock, missedAt) < backoffTime(misses, shortestRest, longestRest)
+  /** Returns true if the peer is in backoff, during which it is only used as a last resort. */
+  #inBackoff ({ misses, missedAt }: PeerState): boolean {
+    return misses > 0 && timeSince(this.#options.clock, missedAt) < backoffTime(misses, minBackoff, maxBackoff)
   }
 
   #startRound (want: Want): void {
@@ -312,8 +312,8 @@ export class BitswapWants {
     want.refused.clear()
     want.broadcast = false
     want.roundAt = want.askedAt = this.#options.clock.now()
-    for (const { asked } of this.#members.values()) asked.delete(want)
-    this.#seek(want)
+    for (const { asked } of this.#peers.values()) asked.delete(want)
+    this.#request(want)
     this.#broadcast(want)
   }
 }

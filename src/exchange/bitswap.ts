@@ -1,4 +1,4 @@
-/** The exchange of CRDT blocks between members, Go's included: `/ipfs/bitswap` without any routing. */
+/** Exchanges CRDT blocks between peers, including Go peers, over `/ipfs/bitswap` without content routing. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { onAbort } from '../async/signals.ts'
@@ -19,7 +19,10 @@ export interface BitswapComponents {
     'openStream' | 'handle' | 'unhandle' | 'connectedPeers' | 'onConnect' | 'onDisconnect' | 'penalize'
   >
   readonly blocks: LocalBlocks
-  /** Whom blocks are given to; for others there are none. @default everybody */
+  /**
+   * Returns true if the peer may receive blocks. To other peers the store appears empty.
+   * @default all peers are served
+   */
   readonly serves?: ((peer: PeerId) => boolean) | undefined
   readonly logger: ComponentLogger
   readonly clock?: Clock | undefined
@@ -28,30 +31,30 @@ export interface BitswapComponents {
 }
 
 export interface BitswapOptions {
-  /** Blocks asked of one peer at a time. @default 50 */
+  /** Maximum number of outstanding block requests per peer. @default 50 */
   readonly inFlight?: number | undefined
-  /** After this many ms without the block another peer is asked too. @default 1000 */
+  /** How long to wait for a block before also requesting it from another peer, in ms. @default 1000 */
   readonly patience?: number | undefined
-  /** After this many ms everybody is asked again. @default 5000 */
+  /** Interval at which a missing block is requested from all peers again, in ms. @default 5000 */
   readonly retryInterval?: number | undefined
 }
 
-/** A BlockExchange that can also be told of new blocks. */
+/** A BlockExchange that can be notified of new blocks. */
 export interface BitswapExchange extends BlockExchange {
-  /** The block is in the store now: peers that asked for it get it. */
+  /** Sends a newly stored block to the peers that requested it. */
   offer: (cid: CID) => void
-  /** `serves` has changed for this peer: what it asked for in vain is looked up again. */
+  /** Rechecks a peer's unfulfilled wants. Call it when the result of `serves` changes for that peer. */
   reconsider: (peer: PeerId) => void
 }
 
 export const bitswapExchange = (components: BitswapComponents, options: BitswapOptions = {}): BitswapExchange =>
   new Bitswap(components, options)
 
-/** Most streams that a peer may hold open towards us on one connection, in each version of the protocol. */
+/** Maximum number of inbound streams per connection and protocol version. */
 const maxInboundStreams = 256
-/** Bytes of messages that are being received or worked on. */
+/** Limits on the bytes buffered for messages that are being received or processed. */
 const heldLimits = { perPeer: 33_554_432, all: 134_217_728 }
-/** Blocks nobody asked for that one message may carry before its stream is reset. */
+/** Maximum number of unrequested blocks in one message before the stream is reset. */
 const maxUnwanted = 256
 
 class Bitswap implements BitswapExchange {
@@ -98,7 +101,7 @@ class Bitswap implements BitswapExchange {
 
   async stop (): Promise<void> {
     this.#abort.abort(new Error('exchange stopped'))
-    for (const silence of this.#listening) silence()
+    for (const unsubscribe of this.#listening) unsubscribe()
     for (const protocol of bitswapProtocols) await this.#transport.unhandle(protocol)
     this.#wants.stop()
     for (const peer of this.#peers.values()) peer.leave()
@@ -146,7 +149,7 @@ class Bitswap implements BitswapExchange {
   }
 
   #accept (stream: ByteStream): void {
-    const leave = onAbort(this.#abort.signal, () => {
+    const unsubscribe = onAbort(this.#abort.signal, () => {
       stream.abort(new Error('exchange stopped'))
     })
     const reading = this.#read(stream)
@@ -156,14 +159,14 @@ class Bitswap implements BitswapExchange {
         stream.abort(error instanceof Error ? error : new Error(errorText(error)))
       })
       .finally(() => {
-        leave()
+        unsubscribe()
         this.#reading.delete(reading)
       })
     this.#reading.add(reading)
   }
 
   async #read (stream: ByteStream): Promise<void> {
-    // Answers go on streams of our own.
+    // Responses are sent on separate outbound streams.
     await stream.closeWrite()
     for await (const bytes of readMessages(stream.source, maxMessageSize, (bytes) => {
       this.#held.hold(stream.remotePeer, bytes)
@@ -179,7 +182,7 @@ class Bitswap implements BitswapExchange {
       }
     }
     this.#wants.inform(from, message.haves, message.dontHaves)
-    // A late message must not bring a peer back that has left.
+    // A late message must not recreate the state of a disconnected peer.
     if (message.wants.length > 0 || message.full) this.#peers.get(from.toString())?.receive(message.wants, message.full)
   }
 }

@@ -1,4 +1,4 @@
-/** Frames of `/pinswarm/content/1.0.0`, the exchange of content between members of ours: docs/protocol.md. */
+/** Frames of `/pinswarm/content/1.0.0`, the content exchange between pinswarm peers. See docs/protocol.md. */
 import type { CID } from 'multiformats/cid'
 import { cidOfBytes } from '../encoding/cid-bytes.ts'
 import { frame } from '../encoding/frames.ts'
@@ -8,27 +8,27 @@ import { hashOf, hasLength } from '../ipfs/hashes.ts'
 
 export const contentProtocol = '/pinswarm/content/1.0.0'
 
-/** `block`: send it. `have`: only say whether it is there. */
+/** `block` requests the block. `have` only asks whether the peer has it. */
 export type Want = 'block' | 'have'
 export interface ContentRequest {
   readonly want: Want
   readonly cids: readonly CID[]
 }
-/** Undefined bytes: a `have` that is there. */
+/** The response for one CID. `bytes` is undefined in a positive response to a `have` request. */
 export type ContentAnswer = { readonly here: false } | { readonly here: true, readonly bytes?: Uint8Array | undefined }
 
 const wants: readonly Want[] = ['block', 'have']
-/** CIDs in one request. */
+/** Maximum number of CIDs in one request. */
 export const maxCids = 128
 const maxCidLength = 255
 export const maxRequestLength = 1 + maxCids * (1 + maxCidLength)
 export const maxAnswerLength = 1 + maxBlockSize
 
-/** The CID must fit into 255 bytes; `isAskable` says so. */
+/** Encodes a request. Each CID must fit in 255 bytes, which `isRequestable` checks. */
 export const encodeRequest = ({ want, cids }: ContentRequest): Uint8Array =>
   frame([Uint8Array.of(wants.indexOf(want)), ...cids.flatMap(({ bytes }) => [Uint8Array.of(bytes.length), bytes])])
 
-/** Whether the CID fits into a request, and the block can be checked when it comes. */
+/** Returns true if the CID fits in a request and its block can be verified. */
 export function isAskable ({ bytes, multihash: { code, digest } }: CID): boolean {
   const hash = hashOf(code)
   return bytes.length <= maxCidLength && (code === 0 || (hash !== undefined && hasLength(hash, digest.length)))

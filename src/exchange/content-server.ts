@@ -1,4 +1,4 @@
-/** Answers members that ask for blocks of the IPFS behind this peer. */
+/** Serves blocks from the local IPFS node to other peers. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { Semaphore } from '../async/semaphore.ts'
@@ -13,37 +13,37 @@ import type { ByteStream } from '../transport/transport.ts'
 import type { ContentAnswer, ContentRequest, Want } from './content-frames.ts'
 import { decodeRequest, encodeAnswer, maxRequestLength } from './content-frames.ts'
 
-/** Blocks read ahead of the one that is being sent. */
+/** Number of blocks to read ahead of the one being sent. */
 const readAhead = 4
-/** Blocks in memory for one asker, and for all. */
+/** Maximum number of blocks in memory, per requesting peer and in total. */
 const blocksPerPeer = 16
 const blocksAtOnce = 64
-/** How long an asker may take for so many bytes, in ms: many may share a slow line. */
+/** Timeout for sending `partSize` bytes, in ms. It is generous because many peers may share a slow link. */
 const sendTimeout = 60_000
 const partSize = 65_536
 
-/** Places for blocks that are on their way to askers. */
+/** Limits the number of blocks being sent, per peer and in total. */
 export class Rooms {
   readonly #all = new Semaphore(blocksAtOnce)
   readonly #peers = new Map<string, Semaphore>()
 
-  /** Waits for a place; undefined when the signal fires before. Call what is returned to leave it. */
+  /** Waits for a slot and returns a function that releases it, or undefined if the signal aborts first. */
   async enter (peer: PeerId, signal: AbortSignal): Promise<(() => void) | undefined> {
     const name = peer.toString()
     const own = this.#peers.get(name) ?? new Semaphore(blocksPerPeer)
     this.#peers.set(name, own)
-    const leaveOwn = (): void => {
+    const releaseOwn = (): void => {
       own.release()
       if (own.isIdle && this.#peers.get(name) === own) this.#peers.delete(name)
     }
     if (!await own.acquire(signal)) return undefined
     if (!await this.#all.acquire(signal)) {
-      leaveOwn()
+      releaseOwn()
       return undefined
     }
     return () => {
       this.#all.release()
-      leaveOwn()
+      releaseOwn()
     }
   }
 }
@@ -58,8 +58,8 @@ export interface ServeComponents {
 }
 
 /**
- * Serves one stream until the asker closes it. Blocks are read only as fast as they are sent, so an asker that does not
- * read costs little memory.
+ * Serves one stream until the remote peer closes it. Blocks are read only as fast as they are sent, so a peer that does
+ * not read uses little memory.
  */
 export async function serveContent (stream: ByteStream, components: ServeComponents): Promise<void> {
   const { log, signal, penalize } = components
@@ -87,7 +87,7 @@ const tooSlow = new Error('content that is asked for is not read')
 const stopping = new Error('this peer is stopping')
 
 async function answer (stream: ByteStream, { want, cids }: ContentRequest, components: ServeComponents): Promise<void> {
-  const reading: Array<Promise<Answer>> = []
+  const reading: Array<Promise<PendingResponse>> = []
   try {
     for (let index = 0; index < cids.length; index++) {
       for (const cid of cids.slice(index + reading.length, index + readAhead)) {
@@ -102,7 +102,7 @@ async function answer (stream: ByteStream, { want, cids }: ContentRequest, compo
       }
     }
   } finally {
-    // What was read ahead of an asker that left.
+    // Release the blocks that were read ahead but not sent.
     for (const next of reading) {
       void next.then(({ leave }) => {
         leave()
@@ -133,21 +133,21 @@ async function sendPart (stream: ByteStream, bytes: Uint8Array, clock: Clock): P
   }
 }
 
-interface Answer {
+interface PendingResponse {
   readonly answer: ContentAnswer
   readonly leave: () => void
 }
 
-/** Never rejects: an IPFS that fails has nothing. */
+/** Reads one block. Never rejects: an IPFS error is reported as a missing block. */
 async function read (
   stream: ByteStream,
   cid: CID,
   want: Want,
   { blocks, rooms, log }: ServeComponents
-): Promise<Answer> {
+): Promise<PendingResponse> {
   const signal = stream.closed
   const leave = await rooms.enter(stream.remotePeer, signal)
-  const absent: Answer = { answer: { here: false }, leave: leave ?? (() => {}) }
+  const absent: PendingResponse = { answer: { here: false }, leave: leave ?? (() => {}) }
   if (leave === undefined) return absent
   try {
     const bytes = await blocks.get(cid, { signal })

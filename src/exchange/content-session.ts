@@ -1,4 +1,4 @@
-/** Asks one member for blocks over one stream: what is asked at the same time travels together, answers come in order. */
+/** Requests blocks from one peer over one stream. Concurrent requests are batched, and responses arrive in order. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { Backoff } from '../async/backoff.ts'
@@ -14,7 +14,7 @@ import type { ByteStream, Transport } from '../transport/transport.ts'
 import type { ContentAnswer, Want } from './content-frames.ts'
 import { contentProtocol, decodeAnswer, encodeRequest, maxAnswerLength, maxCids } from './content-frames.ts'
 
-interface Question {
+interface PendingRequest {
   readonly cid: CID
   readonly want: Want
   readonly answered: PromiseWithResolvers<ContentAnswer>
@@ -22,22 +22,22 @@ interface Question {
   abandoned: boolean
 }
 
-/** Unanswered questions at a time. So at most so many blocks of one member are in memory. */
+/** Maximum number of outstanding requests, which also limits the blocks in memory per peer. */
 const maxOutstanding = 32
 const minRequest = 8
-/** An answer of at most so many bytes has no block in it, but only says whether blocks are there. */
-const longestWord = 5 * maxOutstanding
-/** Damaged blocks that the member may send. Beyond this it cannot be asked. */
+/** Data of up to this many bytes is treated as presence responses without any block content. */
+const maxPresenceBytes = 5 * maxOutstanding
+/** Rate limit for corrupt blocks from the peer. Exceeding it fails the session's requests. */
 const damagedBlocks = { perSecond: 1 / 30, atOnce: 3 }
-/** Longest time for which it is not asked again for a block that it sent damaged, in ms. */
-const longestRest = 600_000
+/** Maximum backoff before requesting a block again that the peer sent corrupted, in ms. */
+const maxBackoff = 600_000
 
 export interface SessionOptions {
-  /** Longest wait for the next bytes of an answer, in ms. */
+  /** Maximum wait for the next bytes of a response, in ms. */
   readonly answerTimeout: number
   /** How long an unused stream stays open, in ms. */
   readonly idleTimeout: number
-  /** How long the member is not asked again for a block that it sent damaged, in ms. It doubles. */
+  /** Initial backoff before requesting a block again that the peer sent corrupted, in ms. It doubles each time. */
   readonly refusalTime: number
 }
 
@@ -46,12 +46,12 @@ export class ContentSession {
   readonly #peer: PeerId
   readonly #clock: Clock
   readonly #options: SessionOptions
-  readonly #queue: Question[] = []
-  readonly #outstanding: Question[] = []
+  readonly #queue: PendingRequest[] = []
+  readonly #outstanding: PendingRequest[] = []
   readonly #stopped = new AbortController()
-  /** Blocks that it sent damaged. */
+  /** Backoff state of the blocks that the peer sent corrupted. */
   readonly #damaged: Backoff
-  readonly #mayDamage: TokenBucket
+  readonly #damageLimit: TokenBucket
   #stream: ByteStream | undefined
   #running: Promise<void> | undefined
   #sending = false
@@ -62,18 +62,18 @@ export class ContentSession {
     this.#peer = peer
     this.#clock = clock
     this.#options = options
-    this.#damaged = new Backoff(clock, options.refusalTime, longestRest)
-    this.#mayDamage = new TokenBucket(damagedBlocks, clock.now)
+    this.#damaged = new Backoff(clock, options.refusalTime, maxBackoff)
+    this.#damageLimit = new TokenBucket(damagedBlocks, clock.now)
   }
 
-  /** Questions waiting for an answer. */
+  /** Number of queued and outstanding requests. */
   get load (): number {
     return this.#queue.length + this.#outstanding.length
   }
 
   /**
-   * What the member answers. Rejects with a BlockMismatchError when that block is damaged, and with another error when
-   * the member cannot be asked, breaks off or sends many of those.
+   * Sends a request and returns the response. Rejects with BlockMismatchError if the block is corrupt, and with another
+   * error if the peer is unreachable, closes the stream or sends too many corrupt blocks.
    */
   async ask (
     cid: CID,
@@ -82,7 +82,7 @@ export class ContentSession {
   ): Promise<ContentAnswer> {
     signal?.throwIfAborted()
     if (this.#damaged.isWaiting(cid.toString())) return { here: false }
-    const question: Question = {
+    const request: PendingRequest = {
       cid,
       want,
       answered: Promise.withResolvers<ContentAnswer>(),
@@ -90,14 +90,14 @@ export class ContentSession {
       abandoned: false
     }
     const leave = onAbort(signal, (reason) => {
-      question.abandoned = true
-      question.answered.reject(reason)
+      request.abandoned = true
+      request.answered.reject(reason)
     })
-    this.#queue.push(question)
+    this.#queue.push(request)
     this.#running ??= this.#run()
     this.#send()
     try {
-      return await question.answered.promise
+      return await request.answered.promise
     } finally {
       leave()
     }
@@ -109,7 +109,7 @@ export class ContentSession {
     await this.#running
   }
 
-  /** One stream from its opening to its end; the next question opens another. */
+  /** Opens a stream and reads responses until it ends. The next request opens a new stream. */
   async #run (): Promise<void> {
     let stream: ByteStream | undefined
     let reason = new Error('the member ended the content stream')
@@ -126,7 +126,7 @@ export class ContentSession {
     } catch (error) {
       reason = asError(error)
     }
-    // An idle stream was closed by us. What is asked by now belongs to the next one.
+    // This stream was closed locally for being idle. Any pending requests belong to the next stream.
     if (this.#stream !== stream) return
     this.#running = undefined
     this.#fail(reason)
@@ -136,7 +136,7 @@ export class ContentSession {
     clearTimeout(this.#timer)
     this.#stream?.abort(reason)
     this.#stream = undefined
-    for (const question of [...this.#outstanding.splice(0), ...this.#queue.splice(0)]) question.answered.reject(reason)
+    for (const request of [...this.#outstanding.splice(0), ...this.#queue.splice(0)]) request.answered.reject(reason)
   }
 
   #closeIdle (): void {
@@ -146,11 +146,13 @@ export class ContentSession {
     stream?.abort(new Error('idle'))
   }
 
-  /** Any bytes restart the timeout. Answers come in order, so each brings all that wait nearer. */
+  /**
+   * Restarts the timeout on every chunk. Responses arrive in order, so a chunk is progress for all pending requests.
+   */
   async *#watched (source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     for await (const chunk of source) {
       this.#watch()
-      if (chunk.length > longestWord) { for (const { onBytes } of this.#outstanding) onBytes?.() }
+      if (chunk.length > maxPresenceBytes) { for (const { onBytes } of this.#outstanding) onBytes?.() }
       yield chunk
     }
   }
@@ -165,37 +167,37 @@ export class ContentSession {
   }
 
   async #take (body: Uint8Array): Promise<void> {
-    const question = this.#outstanding.shift()
-    if (question === undefined) throw new Error('the member answered what was not asked')
+    const request = this.#outstanding.shift()
+    if (request === undefined) throw new Error('the member answered what was not asked')
     try {
-      const answer = decodeAnswer(body)
-      const isWhole = !answer.here || question.want === 'have'
-        || (answer.bytes !== undefined && await matchesCid(question.cid, answer.bytes))
-      if (isWhole) question.answered.resolve(answer)
-      else this.#refuse(question)
+      const response = decodeAnswer(body)
+      const isValid = !response.here || request.want === 'have'
+        || (response.bytes !== undefined && await matchesCid(request.cid, response.bytes))
+      if (isValid) request.answered.resolve(response)
+      else this.#refuse(request)
     } catch (error) {
-      question.answered.reject(error)
+      request.answered.reject(error)
       throw error
     }
     this.#watch()
     this.#send()
   }
 
-  /** One damaged block says nothing of the others that the member has. */
-  #refuse ({ cid, answered }: Question): void {
+  /** Rejects only this request, because one corrupt block does not imply that the peer's other blocks are corrupt. */
+  #refuse ({ cid, answered }: PendingRequest): void {
     this.#damaged.failed(cid.toString())
-    if (!this.#mayDamage.take(1)) throw new Error('the member sends many damaged blocks')
+    if (!this.#damageLimit.take(1)) throw new Error('the member sends many damaged blocks')
     answered.reject(new BlockMismatchError(cid))
   }
 
   /**
-   * Up to `room` questions of one kind. If many wait, it waits for more room, so that requests do not become many and
-   * small.
+   * Dequeues up to `limit` requests of the same kind. If many are queued, waits for more capacity to avoid sending many
+   * small batches.
    */
-  #pick (room: number): Question[] {
-    const picked: Question[] = []
-    if (room < Math.min(minRequest, this.#queue.length)) return picked
-    for (let next = this.#queue[0]; next !== undefined && picked.length < room; next = this.#queue[0]) {
+  #pick (limit: number): PendingRequest[] {
+    const picked: PendingRequest[] = []
+    if (limit < Math.min(minRequest, this.#queue.length)) return picked
+    for (let next = this.#queue[0]; next !== undefined && picked.length < limit; next = this.#queue[0]) {
       if (!next.abandoned && picked[0] !== undefined && picked[0].want !== next.want) break
       this.#queue.shift()
       if (!next.abandoned) picked.push(next)
@@ -203,16 +205,16 @@ export class ContentSession {
     return picked
   }
 
-  /** Sends what may be asked now. */
+  /** Sends as many queued requests as the limits allow. */
   #send (): void {
     const stream = this.#stream
     if (stream === undefined || this.#sending) return
-    const questions = this.#pick(Math.min(maxCids, maxOutstanding - this.#outstanding.length))
-    if (questions.length === 0) return
-    this.#outstanding.push(...questions)
+    const requests = this.#pick(Math.min(maxCids, maxOutstanding - this.#outstanding.length))
+    if (requests.length === 0) return
+    this.#outstanding.push(...requests)
     this.#watch()
     this.#sending = true
-    stream.write(encodeRequest({ want: questions[0]?.want ?? 'block', cids: questions.map(({ cid }) => cid) })).then(
+    stream.write(encodeRequest({ want: requests[0]?.want ?? 'block', cids: requests.map(({ cid }) => cid) })).then(
       () => {
         this.#sending = false
         this.#send()

@@ -1,6 +1,6 @@
 /**
- * Content between members of ours over the private network (docs/design.md). Each serves what its IPFS has, and asks
- * the others for what it lacks.
+ * Exchanges content between pinswarm peers over the private network (see docs/design.md). Each peer serves the blocks
+ * of its IPFS node and requests missing blocks from the others.
  */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
@@ -18,28 +18,28 @@ import { ContentSession } from './content-session.ts'
 
 export interface ContentComponents {
   readonly transport: Transport
-  /** What this peer serves: its IPFS, local blocks only. */
+  /** The blocks to serve: only those that the IPFS node stores locally. */
   readonly blocks: LocalBlocks
   readonly logger: ComponentLogger
   readonly clock?: Clock | undefined
 }
 
-/** Times in ms. */
+/** All durations are in milliseconds. */
 export interface ContentOptions {
-  /** Longest wait for the next bytes of an answer. @default 10_000 */
+  /** Maximum wait for the next bytes of a response. @default 10_000 */
   readonly answerTimeout?: number | undefined
   /** How long an unused stream stays open. @default 30_000 */
   readonly idleTimeout?: number | undefined
-  /** How long a member that does not speak the protocol, or failed, is left alone. @default 30_000 */
+  /** How long to skip a peer that failed or does not support the protocol. @default 30_000 */
   readonly refusalTime?: number | undefined
-  /** Pause before everybody is asked again; it doubles up to 10 s. @default 500 */
+  /** Initial delay before querying all peers again. It doubles up to 10 s. @default 500 */
   readonly retryInterval?: number | undefined
-  /** Streams that a member may have open to us on one connection. @default 16 */
+  /** Maximum number of inbound streams per connection. @default 16 */
   readonly maxInboundStreams?: number | undefined
 }
 
-/** Members asked for the block itself before all others are asked whether they have it. */
-const directQuestions = 2
+/** Number of peers to request the block from directly, before sending `have` requests to the rest. */
+const directRequests = 2
 const longestRetry = 10_000
 
 export class ContentExchange implements BlockExchange {
@@ -49,12 +49,12 @@ export class ContentExchange implements BlockExchange {
   readonly #log: Logger
   readonly #options: Required<{ [K in keyof ContentOptions]: number }>
   readonly #sessions = new Map<string, ContentSession>()
-  /** Members that are left alone, since when. */
+  /** Peers that are temporarily skipped, with the time of their failure. */
   readonly #refused = new Map<string, number>()
-  /** Members in the order in which they last had what was asked; the newest is last. */
-  readonly #givers = new Map<string, PeerId>()
+  /** Peers that have delivered a block, ordered from least to most recent. */
+  readonly #providers = new Map<string, PeerId>()
   readonly #serving = new Set<Promise<void>>()
-  readonly #rooms = new Rooms()
+  readonly #slots = new Rooms()
   #stopped = new AbortController()
   #unsubscribe: Array<() => void> = []
 
@@ -85,7 +85,7 @@ export class ContentExchange implements BlockExchange {
     await this.#transport.handle(contentProtocol, (stream) => {
       const serving = serveContent(stream, {
         blocks: this.#blocks,
-        rooms: this.#rooms,
+        rooms: this.#slots,
         clock: this.#clock,
         log: this.#log,
         signal: this.#stopped.signal,
@@ -110,7 +110,7 @@ export class ContentExchange implements BlockExchange {
   }
 
   #forget (name: string): void {
-    this.#givers.delete(name)
+    this.#providers.delete(name)
     if (this.#sessions.get(name)?.load === 0) this.#sessions.delete(name)
   }
 
@@ -124,16 +124,16 @@ export class ContentExchange implements BlockExchange {
     })
   }
 
-  /** Asks every member once; undefined when none of them has it. */
+  /** Queries each peer once. Returns undefined if no peer has the block. */
   async fetchNow (cid: CID, { from = [], ...options }: FetchOptions = {}): Promise<Uint8Array | undefined> {
     if (!isAskable(cid)) return undefined
-    const members = this.#candidates(from)
-    const preferred = members.filter(({ rank }) => rank > 0).slice(0, directQuestions).map(({ peer }) => peer)
+    const candidates = this.#candidates(from)
+    const preferred = candidates.filter(({ rank }) => rank > 0).slice(0, directRequests).map(({ peer }) => peer)
     for (const peer of preferred) {
       const bytes = await this.#block(peer, cid, options)
       if (bytes !== undefined) return bytes
     }
-    const others = members.map(({ peer }) => peer).filter((peer) => !preferred.includes(peer))
+    const others = candidates.map(({ peer }) => peer).filter((peer) => !preferred.includes(peer))
     for await (const holder of this.#holders(others, cid, options)) {
       const bytes = await this.#block(holder, cid, options)
       if (bytes !== undefined) return bytes
@@ -141,7 +141,7 @@ export class ContentExchange implements BlockExchange {
     return undefined
   }
 
-  /** Who can be asked, best first: named ones and recent givers, less busy before busier. */
+  /** Returns the peers to query. Suggested peers and previous providers come first, and ties go to the least busy. */
   #candidates (
     from: readonly PeerId[]
   ): Array<{ readonly peer: PeerId, readonly rank: number, readonly load: number }> {
@@ -155,20 +155,20 @@ export class ContentExchange implements BlockExchange {
     )
       .map(([name, peer]) => ({
         peer,
-        rank: (named.has(name) ? 1 : 0) + (this.#givers.has(name) ? 2 : 0),
+        rank: (named.has(name) ? 1 : 0) + (this.#providers.has(name) ? 2 : 0),
         load: this.#sessions.get(name)?.load ?? 0
       }))
       .sort((one, other) => other.rank - one.rank || one.load - other.load)
   }
 
-  /** Those who say that they have it, as they say so. */
+  /** Yields the peers that report having the block, in the order in which they respond. */
   async *#holders (peers: readonly PeerId[], cid: CID, options: FetchOptions): AsyncGenerator<PeerId> {
     const pending = new Map(
       peers.map((
         peer
-      ) => [peer, this.#ask(peer, cid, 'have', options).then((answer) => ({ peer, here: answer?.here === true }))])
+      ) => [peer, this.#request(peer, cid, 'have', options).then((answer) => ({ peer, here: answer?.here === true }))])
     )
-    // Those who are not waited for any more may still be aborted.
+    // Requests that are no longer awaited may still be aborted, so prevent unhandled rejections.
     for (const asking of pending.values()) asking.catch(() => {})
     while (pending.size > 0) {
       const { peer, here } = await Promise.race(pending.values())
@@ -178,18 +178,19 @@ export class ContentExchange implements BlockExchange {
   }
 
   async #block (peer: PeerId, cid: CID, options: FetchOptions): Promise<Uint8Array | undefined> {
-    const answer = await this.#ask(peer, cid, 'block', options)
+    const answer = await this.#request(peer, cid, 'block', options)
     if (answer?.here !== true) return undefined
-    this.#givers.delete(peer.toString())
-    this.#givers.set(peer.toString(), peer)
+    this.#providers.delete(peer.toString())
+    this.#providers.set(peer.toString(), peer)
     return answer.bytes
   }
 
   /**
-   * Undefined where the block came damaged, or the member could not be asked. In the second case it is left alone for a
-   * while, or until it connects again: a member that starts is connected a moment before it speaks the protocol.
+   * Sends a request to one peer. Returns undefined if the block is corrupt or the request fails. After a failure the
+   * peer is skipped for a while or until it reconnects, because a starting peer connects shortly before it registers
+   * the protocol.
    */
-  async #ask (peer: PeerId, cid: CID, want: Want, options: FetchOptions): Promise<ContentAnswer | undefined> {
+  async #request (peer: PeerId, cid: CID, want: Want, options: FetchOptions): Promise<ContentAnswer | undefined> {
     const name = peer.toString()
     const session = this.#sessions.get(name) ?? new ContentSession(this.#transport, peer, this.#clock, this.#options)
     this.#sessions.set(name, session)
@@ -203,7 +204,7 @@ export class ContentExchange implements BlockExchange {
       }
       this.#log.debug('%s could not be asked for content: %s', name, error)
       this.#refused.set(name, this.#clock.now())
-      this.#givers.delete(name)
+      this.#providers.delete(name)
       return undefined
     }
   }

@@ -1,4 +1,4 @@
-/** Blocks of several sources that one exchange serves. Each replica of a peer adds its own. */
+/** Combines several block sources for one exchange. Each of a peer's replicas adds its own source. */
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../component.ts'
 import type { LocalBlocks } from '../ipfs/block-exchange.ts'
@@ -10,7 +10,7 @@ export class ServedBlocks implements LocalBlocks {
     this.#sources.push(blocks)
   }
 
-  /** The sources are asked one after the other. */
+  /** Returns the block from the first source that has it. */
   async get (cid: CID, options?: AbortOptions): Promise<Uint8Array | undefined> {
     for (const source of this.#sources) {
       const block = await source.get(cid, options)

@@ -5,12 +5,10 @@ import { concat } from '../encoding/bytes.ts'
 import type { ByteStream } from '../transport/transport.ts'
 
 const flushBytes = 16 * 1024
-/** Average bytes of a part from which joining no longer pays. */
+/** Average part size, in bytes, from which concatenating is no longer worthwhile. */
 const largePart = 4096
 
-/**
- * Writes the values of one producer to a stream. Values wait for at most `flushBytes` and one turn of the event loop.
- */
+/** Writes values from one producer to a stream. Flushes after `flushBytes` bytes or one event loop turn. */
 export class BatchWriter {
   readonly #stream: Pick<ByteStream, 'write'>
   readonly #options: AbortOptions
@@ -25,12 +23,12 @@ export class BatchWriter {
     this.#options = options
   }
 
-  /** Whether the stream refused bytes. */
+  /** Whether a write to the stream has failed. */
   get failed (): boolean {
     return this.#failure !== undefined
   }
 
-  /** Waits while the remote does not read. Throws the error of any write before. */
+  /** Queues bytes and waits if there is backpressure. Throws if an earlier write failed. */
   async write (...parts: readonly Uint8Array[]): Promise<void> {
     this.#check()
     for (const part of parts) {
@@ -45,13 +43,13 @@ export class BatchWriter {
     }
   }
 
-  /** Writes what is left. */
+  /** Flushes the buffered bytes. */
   async end (): Promise<void> {
     this.#check()
     await this.#flush()
   }
 
-  /** Drops what is left. */
+  /** Discards the buffered bytes. */
   discard (): void {
     clearTimeout(this.#timer)
     this.#waiting = []
@@ -68,7 +66,7 @@ export class BatchWriter {
     this.#writing = this.#writing.then(async () => {
       await this.#writeWaiting()
     })
-    // Marks it as handled for the timer's flush; this call still throws.
+    // Prevents an unhandled rejection when the timer flushes. This call still throws.
     this.#writing.catch(() => {})
     await this.#writing
   }

@@ -1,4 +1,4 @@
-/** Limits what each caller may have running at once. Further calls wait, and beyond another limit they are refused. */
+/** Limits concurrent RPC calls per caller. Excess calls are queued, and are refused once the queue is full. */
 import type { PeerId } from '@libp2p/interface'
 import { Semaphore } from '../async/semaphore.ts'
 import { alarm } from '../async/signals.ts'
@@ -6,20 +6,21 @@ import type { Clock } from '../component.ts'
 import { HeldBytes } from '../encoding/receive-budget.ts'
 import type { RpcMethodName } from './methods.ts'
 
-/** Limits on what one caller, and all of them, can make this peer do and hold. */
+/** Limits on the work and memory that RPC callers can consume on this peer. */
 export interface CallerLimits {
-  /** Calls of one caller that run; further ones wait unread. @default 256 */
+  /** Maximum concurrent calls per caller. Further calls are queued without being read. @default 256 */
   readonly running: number
-  /** Calls of one caller that wait. Beyond that they are reset. @default 1024 */
+  /** Maximum queued calls per caller. Further streams are reset. @default 1024 */
   readonly waiting: number
   /**
-   * Listings, recoveries of everything and garbage collections that run for one caller. Further ones wait.
+   * Maximum concurrent expensive calls (listings, recover-all, garbage collection) per caller. Further calls are
+   * queued.
    * @default 16
    */
   readonly heavy: number
-  /** Bytes of arguments of one caller that are not complete. @default 33_554_432 */
+  /** Maximum bytes of partially received arguments per caller. @default 33_554_432 */
   readonly bytes: number
-  /** The same of all callers. @default 134_217_728 */
+  /** Maximum bytes of partially received arguments across all callers. @default 134_217_728 */
   readonly allBytes: number
 }
 
@@ -41,10 +42,10 @@ const heavyMethods: ReadonlySet<RpcMethodName> = new Set<RpcMethodName>([
   'Cluster.PeerRemove'
 ])
 
-/** Ms after which a call that waits for its caller lets the next one run. */
-const patience = 10_000
+/** How long a call may wait for its caller before it gives up its permit, in ms. */
+const lendAfter = 10_000
 
-/** A permit of a semaphore. Others may use it while its owner waits for the caller. */
+/** A semaphore permit that other calls may use while its owner waits for the caller. */
 export class Place {
   readonly #semaphore: Semaphore
   readonly #clock: Clock
@@ -57,7 +58,7 @@ export class Place {
     this.#signal = signal
   }
 
-  /** False when the caller left before. */
+  /** Acquires the permit. Returns false if the call was aborted first. */
   async take (): Promise<boolean> {
     this.#isTaken = await this.#semaphore.acquire(this.#signal)
     return this.#isTaken
@@ -69,9 +70,11 @@ export class Place {
     this.#semaphore.release()
   }
 
-  /** Runs what waits for the caller, one at a time. */
+  /**
+   * Runs `wait`, releasing the permit if it takes too long and reacquiring it afterwards. Must not run concurrently.
+   */
   async lend<T> (wait: () => Promise<T>): Promise<T> {
-    const stop = alarm(this.#clock, patience, () => {
+    const stop = alarm(this.#clock, lendAfter, () => {
       this.leave()
     })
     try {
@@ -84,7 +87,7 @@ export class Place {
 }
 
 /**
- * The permits that others may use while a call waits for arguments (`receiving`), or for the caller to read replies
+ * The permits that a call lends out while it waits for arguments (`receiving`) or for the caller to read replies
  * (`sending`).
  */
 export interface Lent {
@@ -92,7 +95,7 @@ export interface Lent {
   readonly sending?: Place
 }
 
-/** One caller. */
+/** The semaphores of one caller. */
 export class Caller {
   readonly calls: Semaphore
   readonly heavy: Semaphore
@@ -115,44 +118,44 @@ export class Callers {
     this.#held = new HeldBytes({ perPeer: this.#limits.bytes, all: this.#limits.allBytes })
   }
 
-  /** Callers of which something runs or waits. */
+  /** Number of callers with running or queued calls. */
   get size (): number {
     return this.#callers.size
   }
 
-  /** Runs a call in its turn; false when too many wait already. */
+  /** Runs a call once a permit is available. Returns false if the caller's queue is full. */
   async run (
     peer: PeerId,
     signal: AbortSignal,
-    work: (caller: Caller, place: Place) => Promise<void>
+    work: (caller: Caller, permit: Place) => Promise<void>
   ): Promise<boolean> {
     const name = peer.toString()
     const caller = this.#callers.get(name) ?? new Caller(this.#limits)
     if (caller.calls.waiting >= this.#limits.waiting) return false
     this.#callers.set(name, caller)
-    const place = new Place(caller.calls, this.#clock, signal)
+    const permit = new Place(caller.calls, this.#clock, signal)
     try {
-      if (await place.take()) await work(caller, place)
+      if (await permit.take()) await work(caller, permit)
     } finally {
-      place.leave()
+      permit.leave()
       if (caller.calls.isIdle && this.#callers.get(name) === caller) this.#callers.delete(name)
     }
     return true
   }
 
   /**
-   * Runs a method. Costly ones also need a permit of `heavy`, and lend only that one while they wait. If they lent
-   * both, two calls could each hold one permit and wait for the other's.
+   * Runs a method. Expensive methods also need a `heavy` permit, and lend only that one while they wait. Lending both
+   * could deadlock two calls that each hold one permit.
    */
   async runMethod (
     caller: Caller,
-    place: Place,
+    permit: Place,
     method: RpcMethodName,
     signal: AbortSignal,
     work: (lent: Lent) => Promise<void>
   ): Promise<void> {
     if (!heavyMethods.has(method)) {
-      await work({ receiving: place })
+      await work({ receiving: permit })
       return
     }
     const heavy = new Place(caller.heavy, this.#clock, signal)
@@ -165,8 +168,8 @@ export class Callers {
   }
 
   /**
-   * Counts bytes of arguments that are not complete; a negative number gives them back. Throws DecodeError when there
-   * are too many.
+   * Accounts for partially received argument bytes; a negative number releases them. Throws DecodeError if a limit is
+   * exceeded.
    */
   hold (peer: PeerId, bytes: number): void {
     this.#held.hold(peer, bytes)

@@ -1,4 +1,4 @@
-/** Calls other peers, one stream per call; calls to ourselves go straight to our handlers. */
+/** RPC client that opens one stream per call. Calls to the local peer invoke the handlers directly. */
 import type { PeerId } from '@libp2p/interface'
 import { anySignal, onAbort } from '../async/signals.ts'
 import { type AbortOptions, asError, type Clock, systemClock } from '../component.ts'
@@ -16,15 +16,15 @@ import { type Arguments, Sending, unlessSilent } from './sending.ts'
 import { response } from './types.ts'
 
 const maxHeader = 256 * 1024
-/** How long a peer may take to close a stream whose reply is in, in ms. */
+/** How long a peer may take to close the stream after its reply was received, in ms. */
 const closeTimeout = 1000
-/** Replies in one chunk. */
+/** Maximum number of replies per chunk. */
 const maxChunk = 1000
 const kinds = ['application', 'server', 'client', 'authorization'] as const
 
 export interface RpcClientComponents {
   readonly transport: Pick<Transport, 'peerId' | 'openStream'>
-  /** What this peer serves: calls addressed to itself end here. */
+  /** Handlers for calls addressed to the local peer. */
   readonly local: RpcHandlers
   readonly clock?: Clock | undefined
 }
@@ -70,10 +70,10 @@ class Client implements RpcClient {
     const stream = await this.#transport.openStream(peer, rpcProtocol, { signal })
     const reader = new ValueReader(stream.source)
     const reply = await abortable(stream, signal, async () => {
-      // The write side stays open until the reply is in. Go takes its end as a sign that the caller left.
+      // Keep the write side open until the reply arrives. The Go implementation treats EOF as a cancellation.
       await stream.write(request, { signal })
-      if (!await readHeader(reader)) throw noAnswer(method)
-      return decode(schema.reply, await reader.next(schema.maxReply) ?? cutOff())
+      if (!await readHeader(reader)) throw noReply(method)
+      return decode(schema.reply, await reader.next(schema.maxReply) ?? truncated())
     })
     await finish(this.#clock, closeTimeout, stream, reader)
     return reply
@@ -86,7 +86,7 @@ class Client implements RpcClient {
     options: AbortOptions = {}
   ): AsyncIterable<RpcMethods[M]['reply']> {
     return peer.equals(this.#transport.peerId)
-      ? this.#streamHere(method, args, options)
+      ? this.#streamLocal(method, args, options)
       : each(this.#chunksFrom(peer, method, args, options))
   }
 
@@ -97,11 +97,11 @@ class Client implements RpcClient {
     options: AbortOptions = {}
   ): AsyncIterable<ReadonlyArray<RpcMethods[M]['reply']>> {
     return peer.equals(this.#transport.peerId)
-      ? singly(this.#streamHere(method, args, options))
+      ? singly(this.#streamLocal(method, args, options))
       : this.#chunksFrom(peer, method, args, options)
   }
 
-  async *#streamHere<M extends RpcStreamName> (
+  async *#streamLocal<M extends RpcStreamName> (
     method: M,
     args: Arguments<M>,
     { signal }: AbortOptions
@@ -119,7 +119,7 @@ class Client implements RpcClient {
   }
 
   /**
-   * Sends the arguments, and reads one reply in parts. It has no time limit, since a garbage collection may send
+   * Sends the arguments and reads a single reply in parts. There is no timeout, because a garbage collection may send
    * nothing for hours.
    */
   async *#partsFrom<M extends RpcStreamName> (
@@ -131,21 +131,21 @@ class Client implements RpcClient {
   ): AsyncGenerator<ReadonlyArray<RpcMethods[M]['reply']>, void> {
     const schema: MethodSchema<M> = methodSchemas[method]
     const stream = await this.#transport.openStream(peer, rpcProtocol, { signal })
-    const leave = resetWith(stream, signal)
+    const unsubscribe = resetWith(stream, signal)
     const reader = new ValueReader(stream.source)
     let complete = false
     try {
       for await (const argument of args) {
         await stream.write(encodeAfter(callHeader(method), schema.argument, argument), { signal })
       }
-      if (!await readHeader(reader)) throw noAnswer(method)
+      if (!await readHeader(reader)) throw noReply(method)
       yield* singly(read(reader))
       complete = true
     } catch (error) {
       signal?.throwIfAborted()
       throw error
     } finally {
-      leave()
+      unsubscribe()
       if (complete) await finish(this.#clock, closeTimeout, stream, reader)
       else stream.abort(new Error('rpc: the caller left'))
     }
@@ -164,13 +164,13 @@ class Client implements RpcClient {
       return
     }
     const stream = await this.#transport.openStream(peer, rpcProtocol, { signal })
-    const leave = resetWith(stream, signal)
+    const unsubscribe = resetWith(stream, signal)
     const sending = new Sending(stream, this.#clock, method, args, signal)
     const reader = new ValueReader(unlessSilent(stream, this.#clock, sending.outcome))
     let complete = false
     try {
       while (await readHeader(reader)) {
-        const replies = [decode(schema.reply, await reader.next(schema.maxReply) ?? cutOff())]
+        const replies = [decode(schema.reply, await reader.next(schema.maxReply) ?? truncated())]
         const failure = await readReady(reader, schema, replies)
         yield replies
         if (failure !== undefined) throw failure
@@ -181,7 +181,7 @@ class Client implements RpcClient {
       signal?.throwIfAborted()
       throw error instanceof Error && error.name === 'RpcError' ? error : sending.sourceFailure() ?? error
     } finally {
-      leave()
+      unsubscribe()
       if (!complete) {
         stream.abort(new Error('rpc: the caller left'))
         sending.stop()
@@ -195,9 +195,9 @@ const resetWith = (stream: ByteStream, signal: AbortSignal | undefined): () => v
     stream.abort(asError(reason))
   })
 
-/** Runs `work`; the signal resets the stream, and so does any failure. */
+/** Runs `work`, and resets the stream if the signal aborts or `work` fails. */
 async function abortable<T> (stream: ByteStream, signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
-  const leave = resetWith(stream, signal)
+  const unsubscribe = resetWith(stream, signal)
   try {
     return await work()
   } catch (error) {
@@ -205,13 +205,13 @@ async function abortable<T> (stream: ByteStream, signal: AbortSignal | undefined
     signal?.throwIfAborted()
     throw error
   } finally {
-    leave()
+    unsubscribe()
   }
 }
 
 /**
- * Reads the header of a reply; false at the end of the stream. Throws RpcError when the header has an error. The body
- * then does not matter.
+ * Reads a reply header. Returns false at the end of the stream. Throws RpcError, ignoring the body, if the header
+ * contains an error.
  */
 async function readHeader (reader: ValueReader): Promise<boolean> {
   const bytes = await reader.next(maxHeader)
@@ -226,7 +226,7 @@ function failureIn (header: Uint8Array): RpcError | undefined {
   return error !== '' || errorType !== 0 ? new RpcError(error, kinds[errorType] ?? 'application') : undefined
 }
 
-/** Adds the replies that have arrived already. Returns the error that follows them. */
+/** Appends the already buffered replies to `replies`. Returns the error that follows them, if any. */
 async function readReady<M extends RpcStreamName> (
   reader: ValueReader,
   schema: MethodSchema<M>,
@@ -237,7 +237,9 @@ async function readReady<M extends RpcStreamName> (
     if (header === undefined) return undefined
     const failure = failureIn(header)
     if (failure !== undefined) return failure
-    replies.push(decode(schema.reply, reader.ready(schema.maxReply) ?? await reader.next(schema.maxReply) ?? cutOff()))
+    replies.push(
+      decode(schema.reply, reader.ready(schema.maxReply) ?? await reader.next(schema.maxReply) ?? truncated())
+    )
   }
   return undefined
 }
@@ -247,9 +249,9 @@ function required<T> (handler: T | undefined, method: RpcMethodName): T {
   return handler
 }
 
-const noAnswer = (method: RpcMethodName): RpcError =>
+const noReply = (method: RpcMethodName): RpcError =>
   new RpcError(`rpc: ${method}: the peer closed the stream without an answer`, 'client')
-const cutOff = (): never => {
+const truncated = (): never => {
   throw new DecodeError('rpc: the stream ended between a reply and its header')
 }
 

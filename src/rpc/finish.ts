@@ -1,4 +1,4 @@
-/** The end of a call: both sides close the stream, and the wait for the other side is limited. */
+/** Ends an RPC call by closing the stream, with a timeout for the remote side. */
 import { alarm } from '../async/signals.ts'
 import type { Clock } from '../component.ts'
 import { asError } from '../component.ts'
@@ -6,15 +6,15 @@ import type { ValueReader } from '../encoding/msgpack/value-reader.ts'
 import type { ByteStream } from '../transport/transport.ts'
 
 /**
- * Resets the stream when `work` makes no progress for `ms`. Time begins anew with each call of what it gets. It begins
- * with the first one where `isPatient` is set.
+ * Runs `work` and resets the stream if it makes no progress for `ms`. Each `onProgress` call restarts the timer. With
+ * `deferTimer`, the timer starts at the first such call.
  */
 export async function orReset<T> (
   clock: Clock,
   ms: number,
   stream: ByteStream,
   work: (onProgress: () => void) => Promise<T>,
-  isPatient = false
+  deferTimer = false
 ): Promise<T> {
   let stop = (): void => {}
   const onProgress = (): void => {
@@ -23,7 +23,7 @@ export async function orReset<T> (
       stream.abort(new Error(`rpc: no progress for ${ms} ms`))
     })
   }
-  if (!isPatient) onProgress()
+  if (!deferTimer) onProgress()
   try {
     return await work(onProgress)
   } finally {
@@ -31,7 +31,7 @@ export async function orReset<T> (
   }
 }
 
-/** Closes our side and reads the other to its end. A failure now only ends the stream sooner. */
+/** Closes the write side and drains the read side. Errors only abort the stream and are not thrown. */
 export async function finish (clock: Clock, ms: number, stream: ByteStream, reader: ValueReader): Promise<void> {
   try {
     await orReset(clock, ms, stream, async () => {

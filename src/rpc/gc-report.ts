@@ -1,7 +1,7 @@
 /**
- * The report of a garbage collection. As in Go, it is one value on the wire, with every key that was freed. There may
- * be many millions, so it is written and read in parts. Each part is a report with some of the keys, and the last one
- * has the error.
+ * Encodes and decodes garbage collection reports. As in Go, a report is a single wire value that lists every freed key.
+ * There may be millions, so it is processed in parts. Each part is a report with some of the keys, and the last part
+ * carries the error.
  */
 import { concat } from '../encoding/bytes.ts'
 import {
@@ -30,10 +30,10 @@ const reportWith = <Keys>(keys: Schema<Keys>) =>
     error: ['e', str]
   })
 
-/** A whole report, for those that are short. */
+/** Schema for a complete report. Only suitable for short reports. */
 export const repoGc: Schema<RepoGc> = reportWith(list(gcKey))
 
-/** Keys in a row, without the header of their list. */
+/** Schema for a sequence of keys without the array header. */
 const bareKeys: Schema<readonly RepoGcKey[]> = {
   isZero: () => false,
   write: (to, keys) => {
@@ -46,7 +46,7 @@ const bareKeys: Schema<readonly RepoGcKey[]> = {
   }
 }
 
-/** Keys as they travel: some 40 bytes each, a tenth of what they take otherwise. */
+/** Encodes keys in wire format, which takes about 40 bytes per key, a tenth of their decoded size. */
 export const packKeys = (keys: readonly RepoGcKey[]): Uint8Array => encode(bareKeys, keys)
 export const unpackKeys = (bytes: Uint8Array): readonly RepoGcKey[] => decode(bareKeys, bytes)
 
@@ -66,8 +66,8 @@ const packedReport = reportWith<PackedKeys>({
 })
 
 /**
- * Encodes a report from its parts, in pieces. The list begins with its length, so all parts must be there before the
- * first piece is sent.
+ * Encodes the parts as one report and returns its chunks. The key array starts with its length, so all parts must be
+ * collected before anything is sent.
  */
 export async function encodeReport (parts: AsyncIterable<RepoGc>): Promise<readonly Uint8Array[]> {
   const bytes: Uint8Array[] = []
@@ -91,13 +91,13 @@ export async function joinReport (parts: AsyncIterable<RepoGc>): Promise<RepoGc>
   return { ...last, keys }
 }
 
-/** Most bytes of a key with its error, and of each other field. */
+/** Maximum size of a key with its error, or of any other field, in bytes. */
 const maxValue = 256 * 1024
 const maxFields = 64
-/** Most keys in a part. */
+/** Maximum number of keys per part. */
 const partKeys = 1000
 
-/** The parts of the report that comes next. */
+/** Reads the next report from the stream and yields it in parts. */
 export async function* readReport (reader: ValueReader): AsyncGenerator<RepoGc, void> {
   const fields: Uint8Array[] = []
   const reportOf = (): RepoGc => decode(repoGc, concat([Uint8Array.of(0xde, 0, fields.length / 2), ...fields]))

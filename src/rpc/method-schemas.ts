@@ -1,7 +1,4 @@
-/**
- * How each method's arguments and replies look on the wire, and how large they may be. Covers every method of
- * RpcMethods.
- */
+/** Wire schemas and size limits for the arguments and replies of every method in RpcMethods. */
 import {
   bool,
   cid,
@@ -21,32 +18,29 @@ import { encodeReport, readReport, repoGc } from './gc-report.ts'
 import type { RepoGcRequest, RpcMethodName, RpcMethods, RpcStreamName, RpcUnaryName } from './methods.ts'
 import { nodeWithMeta, peerInfo, pin, pinInfo, repoStat, serviceId, version } from './types.ts'
 
-/** One method on the wire. */
+/** Wire format of one method. */
 export interface MethodSchema<M extends RpcMethodName> {
   readonly kind: RpcMethods[M]['kind']
   readonly argument: Schema<RpcMethods[M]['argument']>
   readonly reply: Schema<RpcMethods[M]['reply']>
-  /** Most bytes of one argument. */
+  /** Maximum size of one argument, in bytes. */
   readonly maxArgument: number
-  /** Most bytes of one reply. */
+  /** Maximum size of one reply, in bytes. */
   readonly maxReply: number
-  /**
-   * For a method that answers with one value which is too large for memory.
-   * @default each reply is a value
-   */
+  /** Set for a method whose single reply is too large to decode in memory. @default each reply is a separate value */
   readonly inParts?: InParts<RpcMethods[M]['reply']> | undefined
 }
 
-/** One value on the wire that is read and written in parts. */
+/** Codec for a single wire value that is read and written in parts. */
 export interface InParts<Reply> {
   readonly read: (reader: ValueReader) => AsyncGenerator<Reply, void>
-  /** All of it, in pieces. */
+  /** Encodes all parts as one value and returns its chunks. */
   readonly encode: (parts: AsyncIterable<Reply>) => Promise<readonly Uint8Array[]>
 }
 
 const kib = 1024
 const mib = 1024 * kib
-/** A stream call without arguments. */
+/** Argument schema for streaming methods that take no arguments. */
 const none: Schema<never> = {
   isZero: () => true,
   write: () => {},
@@ -62,8 +56,8 @@ interface Sizes {
   readonly maxReply?: number
 }
 /**
- * Arguments are short, except pins and blocks. A pin may have much metadata and many allocations, and an ID many
- * addresses, but most are far below 2 KiB.
+ * Builds a method schema. Arguments are small, except for pins and blocks. A pin with a lot of metadata or allocations,
+ * or an ID with many addresses, can be large, but most are well below 2 KiB.
  */
 const method = <const Kind extends 'unary' | 'stream', Argument, Reply>(
   kind: Kind,
@@ -78,7 +72,7 @@ const method = <const Kind extends 'unary' | 'stream', Argument, Reply>(
   maxReply
 })
 
-/** The table. A method without an entry does not compile. */
+/** Schemas by method name. A missing entry is a compile error. */
 export const methodSchemas: { readonly [M in RpcMethodName]: MethodSchema<M> } = {
   'Cluster.ID': method('unary', empty, peerInfo),
   'Cluster.IDStream': method('stream', none, peerInfo),
@@ -115,7 +109,7 @@ const headers = new Map(names.map((name) => {
   return [name, encode(serviceId, { name: service, method: called })]
 }))
 
-/** The bytes a call of this method begins with. */
+/** Returns the encoded header that starts a call to this method. */
 export const callHeader = (name: RpcMethodName): Uint8Array => headers.get(name) ?? new Uint8Array(0)
 
 export const isRpcMethod = (name: string): name is RpcMethodName => Object.hasOwn(methodSchemas, name)

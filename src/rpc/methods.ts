@@ -1,4 +1,4 @@
-/** Every RPC method: what it takes, what it answers, and who may call it. */
+/** Defines the argument type, reply type and access level of every RPC method. */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
@@ -14,7 +14,7 @@ export type Empty = Record<string, never>
 export interface RepoGcRequest {
   readonly force?: boolean | undefined
 }
-/** A block on its way to an IPFS; `cumulativeSize` as the adder knows it. */
+/** A block to store in IPFS. `cumulativeSize` is the value computed by the adder. */
 export interface NodeWithMeta extends Block {
   readonly cumulativeSize: bigint
 }
@@ -40,18 +40,18 @@ export interface RpcMethods {
   'Cluster.Peers': Stream<never, PeerInfo>
   'Cluster.RecoverAllLocal': Stream<never, PinInfo>
   'Cluster.RecoverLocal': Unary<CID, PinInfo>
-  /** One value on the wire; in parts for callers and handlers (`gc-report.ts`). */
+  /** The reply is a single wire value, but callers and handlers process it in parts (see `gc-report.ts`). */
   'Cluster.RepoGCLocal': Stream<RepoGcRequest, RepoGc>
   'PinTracker.Status': Unary<CID, PinInfo>
   'PinTracker.StatusAll': Stream<StatusFilter, PinInfo>
-  /** Ours: an answer for each CID, in order. */
+  /** pinswarm only: returns one status per CID, in order. */
   'PinTracker.StatusMany': Stream<CID, PinInfo>
   /** pinswarm only: whether the status is `pinned`. Open to all peers, so that a follower can verify a handover. */
   'PinTracker.Holds': Unary<CID, boolean>
   'PinTracker.Recover': Unary<CID, PinInfo>
   /**
-   * Asks whether another process uses the caller's identity. The caller says which process it is, since the pings of
-   * the two may not arrive. Go does not have this method.
+   * pinswarm only: checks whether another process uses the caller's identity. The caller identifies its own process,
+   * because the pings of the two processes may not arrive.
    */
   'PeerMonitor.IsDoubled': Unary<string, boolean>
   'IPFSConnector.BlockStream': Stream<NodeWithMeta, Empty>
@@ -70,7 +70,7 @@ export type RpcStreamName = OfKind<'stream'>
 /** Methods with a single reply on the wire. `call` returns the garbage collection report whole, `stream` in parts. */
 export type RpcCallName = RpcUnaryName | 'Cluster.RepoGCLocal'
 
-/** Methods that only the Go peer itself may call. Here they are plain calls, and the names exist only to be refused. */
+/** Methods that a Go peer may only call on itself. pinswarm uses plain function calls and refuses these names. */
 export type ClosedMethodName =
   | 'Cluster.Pin'
   | 'Cluster.Unpin'
@@ -111,9 +111,7 @@ export type ClosedMethodName =
 
 export type Access = 'open' | 'trusted' | 'closed'
 
-/**
- * The only table that says who may call what. A method without a rule does not compile, and an unknown name is refused.
- */
+/** The access level of every RPC method. A missing entry is a compile error, and unknown methods are refused. */
 export const rpcPolicy = {
   'Cluster.ID': 'open',
   'Cluster.IDStream': 'open',
@@ -175,11 +173,11 @@ export const rpcPolicy = {
   'PeerMonitor.MetricNames': 'closed'
 } as const satisfies Record<RpcMethodName | ClosedMethodName, Access>
 
-/** A peer as `id` and `peers ls` show it. A peer that did not answer has only `id` and `error`. */
+/** A peer as shown by `id` and `peers ls`. For a peer that did not respond, only `id` and `error` are set. */
 export interface PeerInfo {
   readonly id: PeerId
   readonly addresses: readonly Multiaddr[]
-  /** Its peerset, itself included. */
+  /** The peer's peerset, including itself. */
   readonly clusterPeers: readonly PeerId[]
   readonly clusterPeersAddresses: readonly Multiaddr[]
   readonly version: string
@@ -188,7 +186,10 @@ export interface PeerInfo {
   readonly error: string
   readonly ipfs?: IpfsId | undefined
   readonly peerName: string
-  /** A browser tab, which may vanish at any moment: its copies are not durable. @default false */
+  /**
+   * Whether the peer is a browser tab, whose replicas are not durable because it may close at any time.
+   * @default false
+   */
   readonly light?: boolean | undefined
 }
 

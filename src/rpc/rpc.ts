@@ -1,16 +1,14 @@
-/** Calls between peers over `/ipfscluster/1.0/rpc`. */
+/** Interfaces for RPC between peers over `/ipfscluster/1.0/rpc`. */
 import type { PeerId } from '@libp2p/interface'
 import type { AbortOptions } from '../component.ts'
 import type { RpcCallName, RpcMethodName, RpcMethods, RpcStreamName, RpcUnaryName } from './methods.ts'
 
 export const rpcProtocol = '/ipfscluster/1.0/rpc'
 
-/** Ms that a member has to answer a call of a broadcast. */
+/** How long a peer has to respond to a broadcast call, in ms. */
 export const answerTimeout = 15_000
 
-/**
- * Calls other peers. A call to this peer itself never uses the network. Errors are RpcError, or those of the transport.
- */
+/** Calls RPC methods on peers. Calls to the local peer bypass the network. Throws RpcError or transport errors. */
 export interface RpcClient {
   call: <M extends RpcCallName>(
     peer: PeerId,
@@ -18,14 +16,14 @@ export interface RpcClient {
     argument: RpcMethods[M]['argument'],
     options?: AbortOptions
   ) => Promise<RpcMethods[M]['reply']>
-  /** Sends arguments and yields replies as soon as they are there. Leaving the loop early resets the stream. */
+  /** Streams the arguments and yields replies as they arrive. Ending the iteration early resets the stream. */
   stream: <M extends RpcStreamName>(
     peer: PeerId,
     method: M,
     args: Iterable<RpcMethods[M]['argument']> | AsyncIterable<RpcMethods[M]['argument']>,
     options?: AbortOptions
   ) => AsyncIterable<RpcMethods[M]['reply']>
-  /** The same, but yields together what arrived together. That is quicker for listings of millions. */
+  /** Like `stream`, but yields batches of replies that arrived together, which is faster for very long listings. */
   chunks: <M extends RpcStreamName>(
     peer: PeerId,
     method: M,
@@ -36,7 +34,7 @@ export interface RpcClient {
 
 export interface CallContext {
   readonly caller: PeerId
-  /** Fires when the caller is gone. */
+  /** Aborts when the caller disconnects or cancels the call. */
   readonly signal: AbortSignal
 }
 
@@ -49,9 +47,7 @@ export type StreamHandler<M extends RpcStreamName> = (
   context: CallContext
 ) => AsyncIterable<RpcMethods[M]['reply']>
 
-/**
- * What a peer serves: every open and trusted method. The table refuses closed methods before a handler is looked up.
- */
+/** Handlers for the open and trusted methods. `rpcPolicy` refuses closed methods before a handler is looked up. */
 export type RpcHandlers =
   & { readonly [M in RpcUnaryName]?: UnaryHandler<M> }
   & { readonly [M in RpcStreamName]?: StreamHandler<M> }

@@ -1,4 +1,4 @@
-/** The caller's side of a stream call: it sends the arguments, and gives up on a peer that neither reads nor answers. */
+/** Client side of a streaming call: sends the arguments, and times out if the peer neither reads nor responds. */
 import { asError, type Clock } from '../component.ts'
 import { encodeParts } from '../encoding/msgpack/msgpack.ts'
 import type { ByteStream } from '../transport/transport.ts'
@@ -11,27 +11,24 @@ export type Arguments<M extends RpcStreamName> =
   | Iterable<RpcMethods[M]['argument']>
   | AsyncIterable<RpcMethods[M]['argument']>
 
-/**
- * How long a peer may send nothing once it has all arguments of a stream call, in ms. Its IPFS may need a while to list
- * all that it holds.
- */
-const longestSilence = 300_000
-/** Bytes of arguments that a peer must take in that time. */
+/** How long a peer may stay silent after receiving all arguments, in ms. Its IPFS node may be slow to list its pins. */
+const idleTimeout = 300_000
+/** Number of argument bytes that the peer must read within `idleTimeout`. */
 const partSize = 262_144
-/** Bytes of arguments that go together. */
+/** Target size of a batch of arguments, in bytes. */
 const messageSize = 16_384
 const bytesIn = (parts: readonly Uint8Array[], from: number): number =>
   parts.slice(from).reduce((sum, { length }) => sum + length, 0)
 
-/** Sends the arguments of a stream call while replies come in. */
+/** Sends the arguments of a streaming call concurrently with receiving the replies. */
 export class Sending<M extends RpcStreamName> {
   readonly #stream: ByteStream
   readonly #clock: Clock
   readonly #writer: BatchWriter
   readonly #iterator: Iterator<RpcMethods[M]['argument']> | AsyncIterator<RpcMethods[M]['argument']>
-  /** The next argument, where it is here already and the source can tell. */
+  /** Returns the next argument if it is already available and the source supports `takeReady`. */
   readonly #ready: () => RpcMethods[M]['argument'] | undefined
-  /** Ends, never rejecting, when nothing more is sent. */
+  /** Resolves when sending has finished or failed. Never rejects. */
   readonly outcome: Promise<{ readonly error?: unknown }>
   #sourceFailure: unknown
   #stopped = false
@@ -45,7 +42,7 @@ export class Sending<M extends RpcStreamName> {
           for (let start = 0; start < bytes.byteLength; start += partSize) {
             const end = Math.min(start + partSize, bytes.byteLength)
             const part = bytes instanceof Uint8Array ? bytes.subarray(start, end) : bytes.sublist(start, end)
-            await this.#taken(async () => {
+            await this.#timedWrite(async () => {
               await stream.write(part, options)
             })
           }
@@ -59,8 +56,8 @@ export class Sending<M extends RpcStreamName> {
         : undefined
     this.#iterator = Symbol.asyncIterator in args ? args[Symbol.asyncIterator]() : args[Symbol.iterator]()
     this.outcome = this.#run(method).then(() => ({}), (error: unknown) => {
-      // When a write was refused, the reading side sees a reply or a reset. When the source of arguments failed, nobody
-      // else tells the peer.
+      // If a write failed, the reader sees a reply or a reset. If the argument source failed, the stream must be reset
+      // here to notify the peer.
       if (!this.#writer.failed && !this.#stopped) {
         this.#sourceFailure = error
         stream.abort(asError(error))
@@ -76,7 +73,7 @@ export class Sending<M extends RpcStreamName> {
       if (this.#stopped) return
       try {
         const parts = [...encodeParts(schema.argument, next.value)]
-        // Sends along what is ready, so that thousands of small blocks take few messages.
+        // Batch the available arguments, so that thousands of small blocks need only a few messages.
         for (let bytes = bytesIn(parts, 0), from = parts.length; bytes < messageSize; from = parts.length) {
           const more = this.#ready()
           if (more === undefined) break
@@ -85,41 +82,41 @@ export class Sending<M extends RpcStreamName> {
         }
         await this.#writer.write(...parts)
       } catch (error) {
-        this.#leaveSource()
+        this.#closeSource()
         throw error
       }
     }
     if (this.#stopped) return
     await this.#writer.end()
-    await this.#taken(async () => {
+    await this.#timedWrite(async () => {
       await this.#stream.closeWrite()
     })
   }
 
-  /** A peer that reads nothing for too long is treated like a silent one. */
-  async #taken (write: () => Promise<void>): Promise<void> {
-    await orReset(this.#clock, longestSilence, this.#stream, write)
+  /** Runs a write, and resets the stream if the peer does not read within `idleTimeout`. */
+  async #timedWrite (write: () => Promise<void>): Promise<void> {
+    await orReset(this.#clock, idleTimeout, this.#stream, write)
   }
 
-  /** Resolves when everything is sent, and throws the reason when it cannot be. */
+  /** Resolves when all arguments are sent, and rejects if sending fails. */
   async done (): Promise<void> {
     const outcome = await this.outcome
     if ('error' in outcome) throw outcome.error
   }
 
-  /** What the arguments' source threw, if it did. */
+  /** Returns the error thrown by the argument source, if any. */
   sourceFailure (): unknown {
     return this.#sourceFailure
   }
 
-  /** Takes no more arguments. */
+  /** Stops sending and closes the argument source. */
   stop (): void {
     this.#stopped = true
     this.#writer.discard()
-    this.#leaveSource()
+    this.#closeSource()
   }
 
-  #leaveSource (): void {
+  #closeSource (): void {
     void (async () => {
       await this.#iterator.return?.()
     })().catch(() => {})
@@ -127,8 +124,8 @@ export class Sending<M extends RpcStreamName> {
 }
 
 /**
- * What the peer sends. The stream is reset when the peer is silent for too long. Time counts only once everything is
- * `sent`, because an upload may take hours.
+ * Yields the data received on the stream, and resets the stream if the peer is silent for too long. The timeout starts
+ * only after `sent` resolves, because an upload may take hours.
  */
 export async function* unlessSilent (
   stream: ByteStream,
@@ -137,10 +134,10 @@ export async function* unlessSilent (
 ): AsyncGenerator<Uint8Array> {
   const source = stream.source[Symbol.asyncIterator]()
   let isSent = false
-  let goOn = (): void => {}
+  let wake = (): void => {}
   void sent.then(() => {
     isSent = true
-    goOn()
+    wake()
   })
   try {
     while (true) {
@@ -148,7 +145,7 @@ export async function* unlessSilent (
       // `Promise.race` with `sent` would keep the result of every read in memory until `sent` settles.
       if (!isSent) {
         await new Promise<void>((resolve) => {
-          goOn = resolve
+          wake = resolve
           reading.then(() => {
             resolve()
           }, () => {
@@ -156,7 +153,7 @@ export async function* unlessSilent (
           })
         })
       }
-      const next = await orReset(clock, longestSilence, stream, async () => await reading)
+      const next = await orReset(clock, idleTimeout, stream, async () => await reading)
       if (next.done === true) return
       yield next.value
     }

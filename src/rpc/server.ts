@@ -1,6 +1,6 @@
 /**
- * Serves `/ipfscluster/1.0/rpc`. Each call has its own stream, and the caller's rights are checked before its arguments
- * are read.
+ * Serves `/ipfscluster/1.0/rpc`. Each call has its own stream, and the caller is authorized before the arguments are
+ * read.
  */
 import type { PeerId } from '@libp2p/interface'
 import { onAbort } from '../async/signals.ts'
@@ -29,9 +29,9 @@ import { response, type ServiceId, serviceId } from './types.ts'
 
 const maxServiceId = 1024
 const maxNames = 256
-/** How long a caller may send nothing of its header, or of an argument that has begun, in ms. */
+/** Idle timeout while receiving a call header or a partially sent argument, in ms. */
 const argumentTimeout = 60_000
-/** How long a caller may take to close a stream that is answered, in ms. */
+/** How long a caller may take to close the stream after the reply, in ms. */
 const closeTimeout = 10_000
 const errorTypes = { application: 0, server: 1, client: 2, authorization: 3 } as const
 const nil = Uint8Array.of(0xc0)
@@ -42,23 +42,23 @@ export interface RpcServerComponents {
   readonly trust: { readonly isTrusted: (peer: PeerId) => boolean }
   readonly logger: ComponentLogger
   readonly clock?: Clock | undefined
-  /** @default nothing is traced */
+  /** @default tracing is disabled */
   readonly tracer?: Tracer | undefined
 }
 
 export interface RpcServerOptions {
   /**
-   * Methods that only this peer itself may call, in addition to those of the table. Followers close
+   * Methods that only the local peer may call, in addition to the closed methods in `rpcPolicy`. Followers close
    * `Cluster.RepoGCLocal`.
-   * @default none
+   * @default []
    */
   readonly closed?: readonly RpcMethodName[] | undefined
-  /** Calls at a time from one connection. @default 1024 */
+  /** Maximum number of concurrent calls per connection. @default 1024 */
   readonly maxInboundStreams?: number | undefined
   readonly limits?: Partial<CallerLimits> | undefined
 }
 
-/** Starts to serve. Returns the function that stops it, which resets running calls. */
+/** Starts the RPC server. Returns a function that stops it and resets the running calls. */
 export async function serveRpc (
   components: RpcServerComponents,
   options: RpcServerOptions = {}
@@ -73,18 +73,18 @@ export async function serveRpc (
   }
 }
 
-/** One call that came in. */
+/** An incoming RPC call. */
 class Call implements CallContext {
   readonly stream: ByteStream
   readonly reader: ValueReader
   readonly signal: AbortSignal
-  readonly #gone = new AbortController()
+  readonly #abort = new AbortController()
   service: ServiceId = { name: '', method: '' }
 
   constructor (stream: ByteStream, onHeld: (bytes: number) => void) {
     this.stream = stream
     this.reader = new ValueReader(stream.source, onHeld)
-    this.signal = this.#gone.signal
+    this.signal = this.#abort.signal
     onAbort(stream.closed, () => {
       this.end()
     })
@@ -95,15 +95,15 @@ class Call implements CallContext {
   }
 
   end (): void {
-    if (!this.signal.aborted) this.#gone.abort(new RpcError('rpc: the caller is gone', 'client'))
+    if (!this.signal.aborted) this.#abort.abort(new RpcError('rpc: the caller is gone', 'client'))
   }
 
-  /** A header that announces a reply. */
+  /** Encodes the header of a successful reply. */
   ok (): Uint8Array {
     return encode(response, { service: this.service, error: '', errorType: 0 })
   }
 
-  /** A header that announces an error, and the empty body that follows it. */
+  /** Encodes an error header followed by an empty body. */
   failure (error: unknown): Uint8Array {
     const kind = error instanceof CallError ? error.kind : 'application'
     const header = encode(response, {
@@ -118,7 +118,7 @@ class Call implements CallContext {
   }
 }
 
-/** An error that is ours, not the method's. */
+/** An error raised by the RPC server itself rather than by a method handler. */
 class CallError extends RpcError {}
 const serverError = (text: string): CallError => new CallError(text, 'server')
 
@@ -153,10 +153,10 @@ class Server {
     const call = new Call(stream, (bytes) => {
       this.#callers.hold(stream.remotePeer, bytes)
     })
-    const served = this.#callers.run(stream.remotePeer, call.signal, async (caller, place) => {
-      await this.#serve(call, caller, place)
-    }).then((taken) => {
-      if (taken) return
+    const served = this.#callers.run(stream.remotePeer, call.signal, async (caller, permit) => {
+      await this.#serve(call, caller, permit)
+    }).then((accepted) => {
+      if (accepted) return
       stream.abort(new Error('rpc: too many calls wait'))
       this.#penalize(stream.remotePeer, 'more calls than may wait', 5)
     })
@@ -179,10 +179,10 @@ class Server {
     }))
   }
 
-  /** Never throws: failures are sent to the caller, unless it has gone. */
-  async #serve (call: Call, caller: Caller, place: Place): Promise<void> {
+  /** Serves one call. Never throws: errors are sent to the caller if it is still connected. */
+  async #serve (call: Call, caller: Caller, permit: Place): Promise<void> {
     try {
-      const request = await this.#request(call, caller, place)
+      const request = await this.#request(call, caller, permit)
       if (request !== undefined) await request()
     } catch (error) {
       this.#log.debug(
@@ -205,32 +205,32 @@ class Server {
     call.end()
   }
 
-  /** Reads what is called and by whom; undefined when the stream ended before. */
-  async #request (call: Call, caller: Caller, place: Place): Promise<(() => Promise<void>) | undefined> {
+  /** Reads and authorizes the call header. Returns a function that runs the call, or undefined if the stream ended. */
+  async #request (call: Call, caller: Caller, permit: Place): Promise<(() => Promise<void>) | undefined> {
     const bytes = await this.#read(call, maxServiceId)
     if (bytes === undefined) return undefined
     call.service = decoded(() => decode(serviceId, bytes))
     const method = this.#authorized(call)
     return async () => {
-      await this.#callers.runMethod(caller, place, method, call.signal, async (lent) => {
+      await this.#callers.runMethod(caller, permit, method, call.signal, async (lent) => {
         if (isUnary(method)) await this.#unary(call, method)
         else if (isStream(method)) await this.#stream(call, method, lent)
       })
     }
   }
 
-  /** The next value. It may take as long as the caller likes to begin where `isPatient` is set. */
-  async #read ({ reader, stream }: Call, maxBytes: number, isPatient = false): Promise<Uint8Array | undefined> {
+  /** Reads the next value. With `deferTimer`, the timeout starts only when its first bytes arrive. */
+  async #read ({ reader, stream }: Call, maxBytes: number, deferTimer = false): Promise<Uint8Array | undefined> {
     return await orReset(
       this.#clock,
       argumentTimeout,
       stream,
       async (onProgress) => await asServerErrors(async () => await reader.next(maxBytes, onProgress)),
-      isPatient
+      deferTimer
     )
   }
 
-  /** The method, once the table lets the caller call it. */
+  /** Returns the method name, or throws if the method is unknown or `rpcPolicy` denies the call. */
   #authorized ({ service, caller }: Call): RpcMethodName {
     const name = `${service.name}.${service.method}`
     if (name.length > maxNames) throw serverError('rpc: service and method names are too long')
@@ -282,7 +282,7 @@ class Server {
         () => handler(this.#arguments<M>(call, schema, receiving), call)
       )) await writer.write(encodeAfter(header, schema.reply, reply))
     } catch (error) {
-      // Replies that came before the error are sent before it.
+      // Flush the earlier replies before sending the error.
       if (!writer.failed) await writer.end()
       throw error
     }
@@ -292,18 +292,18 @@ class Server {
   async *#arguments<M extends RpcStreamName> (
     call: Call,
     schema: MethodSchema<M>,
-    place: Place | undefined
+    permit: Place | undefined
   ): AsyncGenerator<RpcMethods[M]['argument'], void> {
     const next = async (): Promise<Uint8Array | undefined> => await this.#read(call, schema.maxArgument, true)
     for (;;) {
-      const bytes = place === undefined ? await next() : await place.lend(next)
+      const bytes = permit === undefined ? await next() : await permit.lend(next)
       if (bytes === undefined) return
       yield decoded(() => decode(schema.argument, bytes))
     }
   }
 }
 
-/** The wire format has no place for a trace, so each call begins its own. */
+/** Returns the span options for a call. The wire format has no trace context, so each call starts a new trace. */
 const spanOf = ({ caller }: Call): SpanOptions => ({
   kind: 'server',
   attributes: { 'rpc.system': 'libp2p-gorpc', 'rpc.peer': caller.toString() },
@@ -312,13 +312,13 @@ const spanOf = ({ caller }: Call): SpanOptions => ({
 
 const services = new Set(Object.keys(rpcPolicy).map((name) => name.slice(0, name.indexOf('.'))))
 
-/** A method of the table that this peer does not serve looks like one that does not exist. */
+/** Returns the handler. A known method without a handler fails with the same error as an unknown method. */
 function served<T> (handler: T | undefined, { service }: Call): T {
   if (handler === undefined) throw serverError(`rpc: can't find method ${service.method}`)
   return handler
 }
 
-/** Whether only a caller that breaks the format or a limit causes this error. */
+/** Returns true if the error can only result from the caller violating the wire format or a limit. */
 const isOffence = (error: unknown): error is CallError => error instanceof CallError && error.cause instanceof Error
 
 const toServerError = (error: unknown): unknown =>
@@ -326,7 +326,7 @@ const toServerError = (error: unknown): unknown =>
     ? new CallError(error.message, 'server', { cause: error })
     : error
 
-/** What does not decode is the caller's fault, and answered as Go does. */
+/** Runs a decoder, and converts a DecodeError to the server error that the Go implementation would return. */
 function decoded<T> (decodeValue: () => T): T {
   try {
     return decodeValue()

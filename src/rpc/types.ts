@@ -1,4 +1,4 @@
-/** Schemas of every type that travels on RPC and the metrics topic. */
+/** Wire schemas of all types sent over RPC and the metrics topic. */
 import {
   bool,
   bytes,
@@ -25,7 +25,7 @@ import { type Pin, type PinMode, type PinType, pinTypeFlag, pinTypes } from '../
 import { statusFromBits, type TrackerStatus, trackerStatusBits } from '../pin/status.ts'
 import type { NodeWithMeta, PeerInfo } from './methods.ts'
 
-/** One bit on the wire; anything unknown reads as `bad-type`. */
+/** Encoded as a single bit flag. Unknown values decode as `bad-type`. */
 const pinType: Schema<PinType> = {
   zero: { value: 'bad-type' },
   isZero: () => false,
@@ -44,7 +44,7 @@ const pinMode: Schema<PinMode> = mapped(
   (mode) => mode === 'direct' ? 1 : 0
 )
 
-/** A single status bit; unknown bits read as `undefined`. */
+/** Encoded as a single status bit. Unknown bits decode as the `undefined` status. */
 export const trackerStatus: Schema<TrackerStatus> = mapped(int, statusFromBits, (status) => trackerStatusBits[status])
 
 export const pinFields: Fields<Pin> = {
@@ -91,7 +91,7 @@ export const ipfsId: Schema<IpfsId> = struct<IpfsId>('IPFSID', {
   error: ['e', str]
 })
 
-/** This answer does not say whether a peer is light. Its pings do. */
+/** The `light` flag is not part of this reply; it is sent in the peer's pings. */
 export const peerInfo: Schema<PeerInfo> = struct<Omit<PeerInfo, 'light'>>('ID', {
   id: ['i', peerId],
   addresses: ['a', list(multiaddr)],
@@ -105,7 +105,7 @@ export const peerInfo: Schema<PeerInfo> = struct<Omit<PeerInfo, 'light'>>('ID', 
   peerName: ['pn', str]
 })
 
-/** `Version`: the bare text in TypeScript. */
+/** The `Version` struct, represented as a plain string in TypeScript. */
 export const version: Schema<string> = mapped(
   struct<{ readonly version: string }>('Version', { version: ['v', str, 'always'] }),
   (value) => value.version,
@@ -123,7 +123,7 @@ export const nodeWithMeta: Schema<NodeWithMeta> = struct<NodeWithMeta>('NodeWith
   cumulativeSize: ['s', uint64]
 })
 
-/** Which method is called. */
+/** Identifies the method being called. */
 export interface ServiceId {
   readonly name: string
   readonly method: string

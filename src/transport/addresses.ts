@@ -1,4 +1,4 @@
-/** What multiaddresses say about where they lead. */
+/** Helpers for inspecting and classifying multiaddrs. */
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import type { Multiaddr } from '@multiformats/multiaddr'
@@ -6,43 +6,43 @@ import { multiaddr } from '@multiformats/multiaddr'
 
 const nameKinds: ReadonlySet<string> = new Set(['dns', 'dns4', 'dns6', 'dnsaddr'])
 
-/** The peer an address ends in, where it names one. */
+/** Returns the last peer ID in the address, if any. */
 export function peerOf (address: Multiaddr): PeerId | undefined {
   const text = address.getComponents().findLast(({ name }) => name === 'p2p')?.value
   return text === undefined ? undefined : peerIdFromString(text)
 }
 
-/** The address with `/p2p/<peer>` at its end, once. */
+/** Appends `/p2p/<peer>` unless the address already ends in it. */
 export const withPeer = (address: Multiaddr, peer: PeerId): Multiaddr =>
   peerOf(address)?.equals(peer) === true ? address : address.encapsulate(`/p2p/${peer.toString()}`)
 
-/** Names a host instead of giving its IP. */
+/** Returns true if the address starts with a DNS name. */
 export const isNamed = (address: Multiaddr): boolean => nameKinds.has(address.getComponents()[0]?.name ?? '')
 
-/** Goes through a relay. */
+/** Returns true if the address goes through a circuit relay. */
 export const isRelayed = (address: Multiaddr): boolean =>
   address.getComponents().some(({ name }) => name === 'p2p-circuit')
 
-/** WebRTC between peers that nobody can dial: they meet at a relay, and go on without it. */
+/** Returns true for a `/webrtc` address, which connects undialable peers directly after signaling through a relay. */
 export const isWebRtc = (address: Multiaddr): boolean => address.getComponents().some(({ name }) => name === 'webrtc')
 
-/** WebRTC to a peer that listens on UDP. */
+/** Returns true for a `/webrtc-direct` address, which belongs to a peer that listens on UDP. */
 export const isWebRtcDirect = (address: Multiaddr): boolean =>
   address.getComponents().some(({ name }) => name === 'webrtc-direct')
 
-/** QUIC in any version, which carries no private network. */
+/** Returns true for any version of QUIC, which does not support private networks. */
 export const isQuic = (address: Multiaddr): boolean =>
   address.getComponents().some(({ name }) => name === 'quic' || name === 'quic-v1')
 
-/** The IP an address begins with: 4 or 16 bytes. */
+/** Returns the leading IP address as 4 or 16 bytes, or undefined if there is none. */
 export function ipOf (address: Multiaddr): Uint8Array | undefined {
   const ip = address.getComponents().find(({ name }) => name !== 'ip6zone')
   if (ip === undefined || (ip.name !== 'ip4' && ip.name !== 'ip6')) return undefined
-  // One byte of protocol code, then the address itself.
+  // Skip the one-byte protocol code.
   return multiaddr(`/${ip.name}/${ip.value ?? ''}`).bytes.subarray(1)
 }
 
-/** Whether the first `bits` of both addresses are the same. */
+/** Returns true if the first `bits` bits of both IP addresses are equal. */
 function samePrefix (one: Uint8Array, other: Uint8Array, bits: number): boolean {
   if (one.byteLength !== other.byteLength) return false
   const whole = Math.floor(bits / 8)
@@ -53,23 +53,23 @@ function samePrefix (one: Uint8Array, other: Uint8Array, bits: number): boolean 
 
 const mapped = Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff)
 
-/** An IPv4 address written as IPv6 is that IPv4 address. */
-const plain = (ip: Uint8Array): Uint8Array =>
+/** Converts an IPv4-mapped IPv6 address to IPv4. */
+const unmapped = (ip: Uint8Array): Uint8Array =>
   ip.byteLength === 16 && samePrefix(ip.subarray(0, 12), mapped, 96) ? ip.subarray(12) : ip
 
-/** Loopback of either IP version. */
+/** Returns true for `localhost` and for IPv4 and IPv6 loopback addresses. */
 export function isLoopback (address: Multiaddr): boolean {
   const ip = ipOf(address)
   if (ip === undefined) return address.getComponents()[0]?.value === 'localhost'
-  const bytes = plain(ip)
+  const bytes = unmapped(ip)
   return bytes.byteLength === 4
     ? bytes[0] === 127
     : bytes.subarray(0, 15).every((byte) => byte === 0) && bytes[15] === 1
 }
 
 /**
- * Global unicast as Go's net package counts it: also private ranges, but neither unspecified, loopback, link-local,
- * multicast nor broadcast.
+ * Returns true for global unicast addresses as defined by Go's net package. This includes private ranges, and excludes
+ * unspecified, loopback, link-local, multicast and broadcast addresses.
  */
 function isGlobalUnicast (ip: Uint8Array): boolean {
   const [first = 0, second = 0] = ip
@@ -82,10 +82,13 @@ function isGlobalUnicast (ip: Uint8Array): boolean {
   return !loopback && first !== 0xff && !(first === 0xfe && (second & 0xc0) === 0x80)
 }
 
-/** Fit to be told to others, as in the ping metric: a name, or a global unicast IP with private ranges included. */
+/**
+ * Returns true if the address is worth advertising, for example in the ping metric: a DNS name or a global unicast IP
+ * address, including private ranges.
+ */
 export function isReachable (address: Multiaddr): boolean {
   const ip = ipOf(address)
-  return ip === undefined ? isNamed(address) : isGlobalUnicast(plain(ip))
+  return ip === undefined ? isNamed(address) : isGlobalUnicast(unmapped(ip))
 }
 
 const privateRanges: ReadonlyArray<readonly [string, number]> = [
@@ -98,17 +101,17 @@ const privateRanges: ReadonlyArray<readonly [string, number]> = [
   ['/ip6/fe80::', 10]
 ]
 
-/** Leads nowhere outside this machine or its local network. */
+/** Returns true if the address is not routable beyond this machine or its local network. */
 export function isLocal (address: Multiaddr): boolean {
   const ip = ipOf(address)
   if (ip === undefined) return isLoopback(address)
-  return isLoopback(address) || !isGlobalUnicast(plain(ip))
-    || privateRanges.some(([range, bits]) => samePrefix(plain(ip), ipOf(multiaddr(range)) ?? ip, bits))
+  return isLoopback(address) || !isGlobalUnicast(unmapped(ip))
+    || privateRanges.some(([range, bits]) => samePrefix(unmapped(ip), ipOf(multiaddr(range)) ?? ip, bits))
 }
 
 /**
- * Tells which addresses `no_announce_multiaddress` hides: each entry an exact address, or a range such as
- * `/ip4/10.0.0.0/ipcidr/8`.
+ * Returns a predicate for the addresses that `no_announce_multiaddress` hides. Each entry is an exact address or a
+ * range such as `/ip4/10.0.0.0/ipcidr/8`.
  */
 export function hiddenBy (entries: readonly Multiaddr[]): (address: Multiaddr) => boolean {
   const exact = new Set<string>()
@@ -126,13 +129,13 @@ export function hiddenBy (entries: readonly Multiaddr[]): (address: Multiaddr) =
   }
 }
 
-/** The text of an address up to its closing `/p2p/<peer>`. */
+/** Returns the address as a string without its trailing `/p2p/<peer>`. */
 export const withoutPeer = (address: Multiaddr): string => address.toString().replace(/\/p2p\/[^/]+$/, '')
 
 /**
- * The addresses to listen on, in the order that the transports need, without those of QUIC. All webrtc-direct listeners
- * of one port share a socket, and the first one decides how it is bound. `::` also takes IPv4, while `0.0.0.0` would
- * shut IPv6 out.
+ * Sorts listen addresses as the transports require, and drops QUIC addresses. All webrtc-direct listeners on a port
+ * share one socket, which the first listener binds. `::` goes first because it also accepts IPv4, whereas `0.0.0.0`
+ * would exclude IPv6.
  */
 export function listenOrder (listen: readonly Multiaddr[]): readonly Multiaddr[] {
   const usable = listen.filter((address) => !isQuic(address))

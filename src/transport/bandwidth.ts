@@ -1,7 +1,7 @@
-/** Bytes by protocol, as `bandwidth()` reports them. */
+/** Per-protocol traffic counters for `bandwidth()`. */
 import type { Bandwidth } from './transport.ts'
 
-/** Counts what passes one end of a stream. */
+/** Counts the bytes received and sent on a stream. */
 export interface ByteCounter {
   in: (bytes: number) => void
   out: (bytes: number) => void
@@ -18,7 +18,7 @@ interface Totals {
 
 const ratePeriod = 1000
 
-/** Totals since the start, and rates in bytes per second over the last period between two readings. */
+/** Tracks total bytes since startup, and rates in bytes per second between the last two readings. */
 export class BandwidthCounter {
   readonly #totals = new Map<string, Totals>()
   readonly #now: () => number

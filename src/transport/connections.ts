@@ -1,6 +1,4 @@
-/**
- * The connections that carry streams. Knows who is a neighbour, and which connection to close when there are too many.
- */
+/** Tracks the connected peers and the best connection to each, and trims connections when there are too many. */
 import type { Connection, PeerId } from '@libp2p/interface'
 import type { Libp2p } from 'libp2p'
 import { withTimeout } from '../async/signals.ts'
@@ -11,18 +9,18 @@ import { ipOf, isWebRtc } from './addresses.ts'
 export interface WaterMarks {
   readonly high: number
   readonly low: number
-  /** In ms. */
+  /** Minimum age at which a connection may be trimmed, in ms. */
   readonly grace: number
 }
 
-/** Checks that a connection is neither relayed nor WebRTC through a relay's signaling, which is slower than TCP. */
+/** Returns true if the connection is neither relayed nor relay-signaled WebRTC, which is slower than TCP. */
 export const isDirect = ({ limits, remoteAddr }: Connection): boolean => limits === undefined && !isWebRtc(remoteAddr)
 
 type Listener = (peer: PeerId) => void
 
 /**
- * Follows the node's events, so that the list is right when they fire. A relayed connection counts only if there is no
- * better one.
+ * Maintains the connection list from the node's events, so that it is current when listeners run. A relayed connection
+ * is included only if there is no better one.
  */
 export class Connections {
   readonly #byPeer = new Map<string, Set<Connection>>()
@@ -49,15 +47,15 @@ export class Connections {
   }
 
   /**
-   * The newest open connection to the peer, a direct one if there is one. A peer that changed its network has left the
-   * older ones behind.
+   * Returns the newest open connection to the peer, preferring direct ones. Older connections may be dead if the peer
+   * has changed networks.
    */
   to (peer: PeerId): Connection | undefined {
     const open = [...this.#byPeer.get(peer.toString()) ?? []].filter(({ status }) => status === 'open')
     return open.findLast(isDirect) ?? open.findLast(({ limits }) => limits === undefined) ?? open.at(-1)
   }
 
-  /** No better connection than this relayed one was found. It counts from now on. */
+  /** Starts using a relayed connection because no better one was found. */
   settleFor (connection: Connection): void {
     this.#add(connection)
   }
@@ -86,7 +84,7 @@ export class Connections {
       return
     }
     this.#byPeer.set(name, new Set([connection]))
-    this.#announce('connect', connection.remotePeer)
+    this.#emit('connect', connection.remotePeer)
     this.#trim()
   }
 
@@ -95,27 +93,27 @@ export class Connections {
     const connections = this.#byPeer.get(name)
     if (connections?.delete(connection) !== true || connections.size > 0) return
     this.#byPeer.delete(name)
-    this.#announce('disconnect', connection.remotePeer)
+    this.#emit('disconnect', connection.remotePeer)
   }
 
-  #announce (event: 'connect' | 'disconnect', peer: PeerId): void {
+  #emit (event: 'connect' | 'disconnect', peer: PeerId): void {
     for (const listener of this.#listeners[event]) listener(peer)
   }
 
   /**
-   * Above the high water connections are closed down to the low water, but neither protected nor young ones. Hosts with
-   * most of them come first, then the oldest.
+   * Above the high watermark, closes connections down to the low watermark, sparing protected and recent ones.
+   * Connections to the hosts with the most connections are closed first, oldest first.
    */
   #trim (): void {
     const all = [...this.#byPeer.values()].flatMap((connections) => [...connections])
     if (all.length <= this.#marks.high) return
     const hosts = Map.groupBy(all, ({ remoteAddr }) => hostOf(remoteAddr))
-    const crowd = ({ remoteAddr }: Connection): number => hosts.get(hostOf(remoteAddr))?.length ?? 0
+    const perHost = ({ remoteAddr }: Connection): number => hosts.get(hostOf(remoteAddr))?.length ?? 0
     const candidates = all
       .filter(({ remotePeer, timeline }) =>
         !this.isProtected(remotePeer) && timeSince(this.#clock, timeline.open) >= this.#marks.grace
       )
-      .toSorted((one, other) => crowd(other) - crowd(one) || one.timeline.open - other.timeline.open)
+      .toSorted((one, other) => perHost(other) - perHost(one) || one.timeline.open - other.timeline.open)
     for (const connection of candidates.slice(0, all.length - this.#marks.low)) {
       void withTimeout(this.#clock, 1000, {}, async (options) => {
         await connection.close(options)

@@ -1,4 +1,4 @@
-/** Errors every transport raises, by the names libp2p uses. */
+/** Errors shared by all transports. The names match those in libp2p. */
 
 /** No connection to the peer could be made. */
 export class DialError extends Error {
@@ -10,7 +10,7 @@ export class UnsupportedProtocolError extends Error {
   override name = 'UnsupportedProtocolError'
 }
 
-/** A protocol has one handler: a second one would take the streams of the first. */
+/** The protocol already has a handler. A second handler would take over the first one's streams. */
 export class DuplicateProtocolHandlerError extends Error {
   override name = 'DuplicateProtocolHandlerError'
   constructor (protocol: string) {
@@ -18,7 +18,7 @@ export class DuplicateProtocolHandlerError extends Error {
   }
 }
 
-/** The other side, or a lost connection, ended the stream before its time. */
+/** The stream was ended prematurely by the remote peer or by a lost connection. */
 export class StreamResetError extends Error {
   override name = 'StreamResetError'
   constructor (message = 'stream reset', options?: ErrorOptions) {
@@ -26,7 +26,7 @@ export class StreamResetError extends Error {
   }
 }
 
-/** A write to a stream that was closed for writing here. */
+/** A write was attempted after the stream was closed for writing locally. */
 export class StreamStateError extends Error {
   override name = 'StreamStateError'
 }
@@ -39,7 +39,7 @@ export class NotStartedError extends Error {
   }
 }
 
-/** The deciphered bytes are not libp2p: the remote uses another secret, or none. */
+/** The decrypted bytes are not valid libp2p, so the remote peer uses a different secret or none. */
 export class DifferentSecretError extends Error {
   override name = 'DifferentSecretError'
   constructor (options?: ErrorOptions) {
@@ -47,7 +47,7 @@ export class DifferentSecretError extends Error {
   }
 }
 
-/** A remote on a transport without a protector did not prove that it holds the cluster secret. */
+/** A remote peer on a transport without a connection protector failed to prove that it has the cluster secret. */
 export class MemberProofError extends Error {
   override name = 'MemberProofError'
 }

@@ -1,6 +1,6 @@
 /**
- * The parts and settings of a member's libp2p node. The package's declarations import this file, so it must not refer
- * to a bundled library.
+ * Components and options of a peer's libp2p node. The package's type declarations import this file, so it must not
+ * refer to a bundled library.
  */
 import type { MultiaddrResolveOptions, PeerDiscovery, PrivateKey, Transport } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
@@ -8,8 +8,8 @@ import type { Datastore } from 'interface-datastore'
 import type { Uint8ArrayList } from 'uint8arraylist'
 
 /**
- * A factory as libp2p packages export it. It has the type of a method, so that each factory may name the components
- * that it needs.
+ * A factory as exported by libp2p packages. It is typed as a method (bivariant), so that each factory can declare the
+ * components that it needs.
  */
 type Factory<Part> = { create(components: object): Part }['create']
 
@@ -19,7 +19,7 @@ interface KeyPair {
   privateKey: Uint8Array
 }
 
-/** Ciphers, hash and key agreement of noise, as `noise({ crypto })` takes them. */
+/** The cipher, hash and key agreement functions that `noise({ crypto })` accepts. */
 export interface NoiseCrypto {
   hashSHA256(data: Bytes): Uint8Array
   getHKDF(chainingKey: Uint8Array, input: Uint8Array): [Uint8Array, Uint8Array, Uint8Array]
@@ -36,79 +36,79 @@ export interface NoiseCrypto {
   ): Bytes
 }
 
-/** `cluster.pubsub`. */
+/** Gossipsub options, corresponding to `cluster.pubsub`. */
 export interface PubSubOptions {
-  /** In ms. @default 10_000 */
+  /** Interval between heartbeats, in ms. @default 10_000 */
   readonly heartbeatInterval?: number | undefined
-  /** Times 6 is the number of mesh peers that each topic aims at. @default 4 */
+  /** Scales the mesh size: each topic aims for 6 times this many mesh peers. @default 4 */
   readonly dFactor?: number | undefined
-  /** Heartbeats for which messages are kept. @default 6 */
+  /** Number of heartbeats for which messages stay cached. @default 6 */
   readonly historyLength?: number | undefined
-  /** Heartbeats whose messages are gossiped about. @default 2 */
+  /** Number of recent heartbeats whose messages are advertised in gossip. @default 2 */
   readonly historyGossip?: number | undefined
   /** How long a message id is remembered, in ms. @default 1_800_000 */
   readonly seenTtl?: number | undefined
-  /** Send own messages to all peers of a topic instead of its mesh. @default false */
+  /** Whether to publish to all of a topic's peers instead of only its mesh. @default false */
   readonly floodPublish?: boolean | undefined
-  /** Tell pruned peers of other peers; off in follower mode. @default true */
+  /** Whether to suggest other peers to a pruned peer. Disabled in follower mode. @default true */
   readonly peerExchange?: boolean | undefined
 }
 
-/** What the platform brings. */
+/** Platform-specific libp2p components. */
 export interface Libp2pComponents {
   readonly privateKey: PrivateKey
-  /** TCP, WebSocket…; the relay client is added here. */
+  /** Transports such as TCP and WebSocket. The relay client is added automatically. */
   readonly transports: Array<Factory<Transport>>
-  /** Finds members without being told of them (mDNS); whoever is found is dialled. */
+  /** Peer discovery mechanisms such as mDNS. Every discovered peer is dialed. */
   readonly peerDiscovery?: Array<Factory<PeerDiscovery>> | undefined
-  /** More services: the DHT, relaying, port mapping… */
+  /** Additional libp2p services, such as the DHT, the relay server and port mapping. */
   readonly services?: Record<string, Factory<unknown>> | undefined
-  /**
-   * Resolves names that stand for addresses.
-   * @default the library's own: the system's DNS, and public resolvers in browsers
-   */
+  /** DNS resolver for multiaddrs. @default libp2p uses the system's DNS, or public resolvers in browsers */
   readonly dns?: MultiaddrResolveOptions['dns'] | undefined
-  /** @default the library's own */
+  /** @default the Noise library's built-in implementation is used */
   readonly noiseCrypto?: NoiseCrypto | undefined
-  /** Keeps known peers and DHT records; in memory when absent. */
+  /** Stores known peers and DHT records. They are kept in memory if this is omitted. */
   readonly datastore?: Datastore | undefined
 }
 
-/** Settings of the private network, named after their keys in `cluster`. */
+/** Private network options, named after the corresponding keys in the `cluster` configuration section. */
 export interface Libp2pTransportOptions {
-  /** QUIC addresses are skipped: QUIC carries no private network. */
+  /** Listen addresses. QUIC addresses are skipped because QUIC does not support private networks. */
   readonly listen: readonly Multiaddr[]
-  /** Announced instead of what is listened on. @default [] */
+  /** Addresses to announce instead of the listen addresses. @default [] */
   readonly announce?: readonly Multiaddr[] | undefined
-  /** Never announced: exact addresses, or ranges such as `/ip4/10.0.0.0/ipcidr/8`. @default [] */
+  /** Addresses never to announce: exact addresses, or ranges such as `/ip4/10.0.0.0/ipcidr/8`. @default [] */
   readonly noAnnounce?: readonly Multiaddr[] | undefined
   /** 64 hex characters, or the empty string for an open swarm. */
   readonly secret: string
-  /** Secrets by which others are let in and reached, too, while the cluster changes to the one above. @default [] */
+  /** Older secrets that are still accepted and tried while the cluster rotates to `secret`. @default [] */
   readonly previousSecrets?: readonly string[] | undefined
-  /** How this program calls itself to other peers. @default 'pinswarm' */
+  /** Agent string reported to other peers. @default 'pinswarm' */
   readonly agentVersion?: string | undefined
-  /** Connections at which trimming begins. @default 400 */
+  /** Number of connections above which trimming starts. @default 400 */
   readonly highWater?: number | undefined
-  /** Connections that trimming leaves. @default 100 */
+  /** Number of connections that remain after trimming. @default 100 */
   readonly lowWater?: number | undefined
-  /** Age in ms up to which a connection is not trimmed. @default 120_000 */
+  /** Minimum age at which a connection may be trimmed, in ms. @default 120_000 */
   readonly gracePeriod?: number | undefined
-  /** For one address, in ms. One behind a relay has at least 8000. @default 3000 */
+  /** Dial timeout per address, in ms. Relayed addresses get at least 8000. @default 3000 */
   readonly dialTimeout?: number | undefined
-  /** Connections up to which members are connected to that are only heard of; a tab's way to other tabs. @default 0 */
+  /**
+   * Dials the authors of pubsub messages until this many peers are connected. Tabs use this to find each other.
+   * @default 0
+   */
   readonly seek?: number | undefined
   readonly pubsub?: PubSubOptions | undefined
   readonly streamLimits?: Partial<StreamLimits> | undefined
 }
 
 export interface StreamLimits {
-  /** Bytes of one peer, both ways. @default 67_108_864 */
+  /** Maximum bytes buffered for one peer, in both directions. @default 67_108_864 */
   readonly bytesPerPeer: number
-  /** Bytes of all peers; the one with most of them goes. @default 268_435_456 */
+  /** Maximum bytes buffered for all peers. Beyond it, the peer with the most is disconnected. @default 268_435_456 */
   readonly bytes: number
-  /** Streams that one peer opened. @default 2048 */
+  /** Maximum number of streams opened by one peer. @default 2048 */
   readonly streamsPerPeer: number
-  /** Connections to one peer; the newest go. @default 8 */
+  /** Maximum number of connections to one peer. Beyond it, the newest are closed. @default 8 */
   readonly connectionsPerPeer: number
 }

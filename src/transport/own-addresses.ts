@@ -1,7 +1,7 @@
 /**
  * Announces public interface addresses and port mappings without verification, as the Go implementation does.
  *
- * libp2p hides them until AutoNAT has confirmed them. The first peer of a private network has nobody to ask.
+ * libp2p hides them until AutoNAT confirms them, but the first peer of a private network has no peer to verify them.
  */
 import type { Startable } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'

@@ -1,4 +1,4 @@
 import type { PeerId } from '@libp2p/interface'
 
-/** A key of maps by peer; many times cheaper than the ID's text. */
+/** Returns a map key for a peer. Much cheaper than converting the ID to its string form. */
 export const peerKey = (peer: PeerId): string => String.fromCharCode(...peer.toMultihash().bytes)

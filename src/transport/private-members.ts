@@ -1,6 +1,6 @@
-/** Private members of libraries that are used here. If one is missing, a peer does not start. */
+/** Checks the private library properties that pinswarm depends on. The peer refuses to start if one is missing. */
 
-/** The versions that have them; the same as in package.json (a test compares them). */
+/** Library versions known to have these properties. A test checks that they match package.json. */
 export const testedVersions = {
   '@libp2p/circuit-relay-v2': '4.2.13',
   '@libp2p/gossipsub': '17.2.2',
@@ -9,12 +9,15 @@ export const testedVersions = {
   libp2p: '3.5.2'
 } as const
 
-/** `mcache.msgs` is a member of a member. One may have no value yet; the components of a node only give theirs. */
+/**
+ * Checks a property path such as `mcache.msgs`. Uses both `in` and a read, because a property may have no value yet,
+ * and a node's components only expose theirs when read.
+ */
 const has = (owner: unknown, [name = '', ...rest]: readonly string[]): boolean =>
   typeof owner === 'object' && owner !== null && (name in owner || Reflect.get(owner, name) !== undefined)
   && (rest.length === 0 || has(Reflect.get(owner, name), rest))
 
-/** Throws where the library's object lacks one of them. */
+/** Throws if the library object lacks any of the given properties. */
 export function needMembers (library: keyof typeof testedVersions, owner: object, paths: readonly string[]): void {
   const missing = paths.filter((path) => !has(owner, path.split('.')))
   if (missing.length > 0) {

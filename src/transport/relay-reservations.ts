@@ -1,8 +1,8 @@
 /**
- * Keeps a reservation at a relay, so that peers can connect to one that they cannot dial.
+ * Keeps a relay reservation, so that an undialable peer can still be reached.
  *
- * @libp2p/circuit-relay-v2 asks a relay only the first time it connects, accepts any peer as a relay, and throws an
- * uncaught exception if a reservation contains an address without a host.
+ * On its own, @libp2p/circuit-relay-v2 requests a reservation only on the first connection to a relay, accepts any peer
+ * as a relay, and throws an uncaught exception if a reservation contains an address without a host.
  */
 import type { Connection, PeerId, PeerStore, Startable, Transport } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
@@ -45,12 +45,12 @@ export const relayMembers = ['reservationStore.pendingReservations', 'reservatio
 /** The protocol that relays serve. */
 export const relayHop = '/libp2p/circuit/relay/0.2.0/hop'
 
-/** Checks that any host can be expected to reach this address. Port mappings and IPv6 are often filtered. */
+/** Returns true if the address should be reachable from any host. Port mappings and IPv6 are often filtered. */
 const isPublic = ({ multiaddr: address, type }: OwnAddress): boolean =>
   type === 'announce'
   || (type === 'transport' && ipOf(address)?.byteLength === 4 && !isLocal(address) && !isRelayed(address))
 
-/** Checks that an address names a host and leads to it without a relay. */
+/** Returns true if the address has a host and does not go through a relay. */
 const isHostAddress = (address: Multiaddr): boolean =>
   (ipOf(address) !== undefined || isNamed(address)) && !isRelayed(address) && !isWebRtc(address)
 
@@ -109,12 +109,14 @@ class RelayReservations implements Startable {
     })
   }
 
-  /** A relay in the same private network would not help a peer behind NAT. */
+  /** Returns true for a usable relay address. A relay in the same private network would not help a peer behind NAT. */
   #isUsable (address: Multiaddr): boolean {
     return isHostAddress(address) && !(this.#isAutomatic && isLocal(address))
   }
 
-  /** Returns the connections over which a reservation is useful. Only a dial shows that a relay is reachable. */
+  /**
+   * Returns the connections that are suitable for a reservation. Only an outbound one proves that a relay is reachable.
+   */
   #candidates (peer?: PeerId): readonly Connection[] {
     return this.#components.connectionManager.getConnections(peer).filter(({ remoteAddr, direction }) =>
       this.#isUsable(remoteAddr) && (direction === 'outbound' || !this.#isAutomatic)

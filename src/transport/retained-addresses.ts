@@ -16,7 +16,7 @@ export class RetainedAddresses {
 
   constructor (node: Pick<Libp2p, 'addEventListener' | 'peerStore'>) {
     node.addEventListener('connection:open', ({ detail: { direction, remotePeer, remoteAddr } }) => {
-      // An address that works replaces the IP addresses that were only given, so stale ones do not accumulate.
+      // A working address replaces the unverified IP addresses, so that stale ones do not accumulate.
       if (direction === 'outbound' && !isRelayed(remoteAddr)) {
         this.#set(remotePeer, [...this.#of(remotePeer).filter(isNamed), remoteAddr])
       }
@@ -29,7 +29,7 @@ export class RetainedAddresses {
     })
   }
 
-  /** Retains more addresses of a peer. Beyond the limit, the earlier ones win. */
+  /** Retains more addresses of a peer. If the limit is exceeded, the earlier addresses are kept. */
   add (peer: PeerId, addresses: readonly Multiaddr[]): void {
     this.#set(peer, [...this.#of(peer), ...addresses.filter((address) => !isRelayed(address))])
   }

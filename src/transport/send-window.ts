@@ -20,7 +20,7 @@ const minQuantum = 4096
 interface Ping {
   readonly id: number
   readonly sentAt: number
-  /** Total bytes sent before it. */
+  /** Total bytes sent before this ping. */
   readonly offset: number
   readonly inFlight: number
 }
@@ -60,7 +60,7 @@ export class SendWindow {
     this.#minRtt = Math.min(this.#minRtt, rtt)
   }
 
-  /** Handles the response to a ping. Returns false if the ping is not one of this window's. */
+  /** Handles a ping response. Returns false if the ping was not sent by this window. */
   onPong (id: number): boolean {
     const ping = this.#pings.find((each) => each.id === id)
     if (ping === undefined) return false
@@ -71,7 +71,7 @@ export class SendWindow {
     // Long paths get more slack, because their round-trip time varies more.
     const allowed = this.#minRtt + Math.max(targetDelay, this.#minRtt / 2)
     const ideal = ping.inFlight * Math.min(2, allowed / rtt) + fairShare
-    // A fast response to few bytes is no reason to shrink.
+    // Do not shrink the window after a fast response, even if few bytes were in flight.
     this.#size = Math.max(minSize, rtt > allowed ? ideal : Math.max(this.#size, ideal))
     this.onSent(0)
     return true

@@ -10,14 +10,14 @@ import { SendWindow } from './send-window.ts'
 
 /** A stream with no more than this many bytes to send goes before the others. */
 const smallMessage = 2048
-/** Ping IDs from here on belong to the send window. The library counts its own from 0. */
+/** Ping IDs from this value up belong to the send window. The library's own IDs start at 0. */
 const firstPingId = 2 ** 31
 
 export interface ScheduledMuxer {
   send: (frame: Uint8Array | Uint8ArrayList) => boolean
   handlePingResponse: (id: number) => void
   readonly sendPing: (id: number) => void
-  /** -1 until it is measured. */
+  /** Returns the round-trip time, or -1 if it has not been measured yet. */
   readonly getRTT: () => number
 }
 
@@ -34,7 +34,7 @@ const scheduledMembers = ['handlePingResponse', 'sendPing'] as const
 export class StreamScheduler {
   readonly #connection: MessageStream
   readonly #window: SendWindow
-  /** In the order of their turns. */
+  /** Streams waiting to send, in round-robin order. */
   readonly #waiting = new Set<ScheduledStream>()
   #turn: { readonly stream: ScheduledStream, remaining: number } | undefined
 
@@ -73,7 +73,7 @@ export class StreamScheduler {
         this.#waiting.add(stream)
         return { sentBytes: 0, canSendMore: false }
       }
-      // The library calls again with the rest.
+      // The library calls `sendData` again with the remaining bytes.
       const result = sendData(allowed < data.byteLength ? data.sublist(0, allowed) : data)
       if (turn !== undefined) turn.remaining -= result.sentBytes
       this.#window.onSent(result.sentBytes)
@@ -91,7 +91,7 @@ export class StreamScheduler {
       const small = [...this.#waiting].filter(({ writeBufferLength }) => writeBufferLength <= smallMessage)
       for (const stream of small) this.#giveTurn(stream)
     }
-    // A stream that has more to send after its turn is added again, and so comes up again in this loop.
+    // A stream with data left after its turn is re-added to the set, so this loop visits it again.
     for (const stream of this.#waiting) {
       if (this.#isBlocked) return
       this.#giveTurn(stream)

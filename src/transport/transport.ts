@@ -1,4 +1,4 @@
-/** The private network as the core sees it: streams between authenticated members, and broadcast. */
+/** The core's interface to the private network: streams between authenticated peers, and pubsub. */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Uint8ArrayList } from 'uint8arraylist'
@@ -11,31 +11,34 @@ export interface Bandwidth {
   readonly rateOut: number
 }
 
-/** One bidirectional stream; each direction ends on its own. */
+/** A bidirectional stream whose two directions can be closed independently. */
 export interface ByteStream {
   readonly remotePeer: PeerId
-  /** Ends when the remote closed its side; throws when it reset. Read it once. */
+  /** Incoming data. Ends when the remote peer closes its side, and throws on a reset. Can be iterated only once. */
   readonly source: AsyncIterable<Uint8Array>
-  /** Waits while the remote does not read (backpressure). A list is written as it is, without being joined. */
+  /** Writes bytes, waiting if there is backpressure. A Uint8ArrayList is written without being concatenated. */
   write: (bytes: Uint8Array | Uint8ArrayList, options?: AbortOptions) => Promise<void>
   closeWrite: (options?: AbortOptions) => Promise<void>
-  /** Ends both directions at once; the remote sees a reset. */
+  /** Closes both directions immediately. The remote peer sees a reset. */
   abort: (reason: Error) => void
-  /** Fires when the stream is gone for good (reset by either side or both sides closed). */
+  /** Aborts when the stream is fully closed: reset by either side, or closed by both. */
   readonly closed: AbortSignal
 }
 
 export interface PubSubMessage {
-  /** The signer, not who forwarded it. */
+  /** The peer that signed the message, not the one that forwarded it. */
   readonly from: PeerId
   readonly topic: string
   readonly data: Uint8Array
 }
 
 export interface PubSub {
-  /** Signed and sent to the topic's peers; nobody listening is not an error. Own messages do not come back. */
+  /** Signs and sends a message to the topic's peers, but not to itself. Succeeds even if there are no subscribers. */
   publish: (topic: string, data: Uint8Array) => Promise<void>
-  /** `validate` false: neither delivered nor forwarded. Returns the way to unsubscribe. */
+  /**
+   * Subscribes to a topic and returns a function that unsubscribes. If `validate` returns false, the message is neither
+   * delivered nor forwarded.
+   */
   subscribe: (
     topic: string,
     handler: (message: PubSubMessage) => void,
@@ -44,53 +47,58 @@ export interface PubSub {
 }
 
 export interface StreamHandlerOptions {
-  /** On one connection. @default 1024 */
+  /** Maximum number of inbound streams per connection. @default 1024 */
   maxInboundStreams?: number | undefined
 }
 
 export interface Transport extends Startable {
   readonly peerId: PeerId
   readonly pubsub: PubSub
-  /** Our announced addresses, each ending in /p2p/<id>. */
+  /** Returns this peer's announced addresses, each ending in /p2p/<id>. */
   addresses: () => readonly Multiaddr[]
-  /** Known addresses of these peers, each ending in /p2p/<id>. */
+  /** Returns the known addresses of the given peers, each ending in /p2p/<id>. */
   addressesOf: (peers: readonly PeerId[]) => Promise<readonly Multiaddr[]>
   connect: (target: PeerId | Multiaddr, options?: AbortOptions) => Promise<PeerId>
-  /** Peers with a direct connection, or a relayed one where nothing better was found. */
+  /** Returns the peers with a direct connection, or with a relayed one if no better connection was found. */
   connectedPeers: () => readonly PeerId[]
   onConnect: (listener: (peer: PeerId) => void) => () => void
   onDisconnect: (listener: (peer: PeerId) => void) => () => void
-  /** Dials when there is no connection. Limited (relayed) connections carry streams only where there is no direct way. */
+  /**
+   * Opens a stream, dialing the peer if needed. Uses a limited (relayed) connection only if no direct one is possible.
+   */
   openStream: (peer: PeerId, protocol: string, options?: AbortOptions) => Promise<ByteStream>
   handle: (protocol: string, handler: (stream: ByteStream) => void, options?: StreamHandlerOptions) => Promise<void>
   unhandle: (protocol: string) => Promise<void>
-  /** Keep the connection to this peer and its addresses (trusted peers). */
+  /** Prevents a trusted peer's connection and addresses from being pruned. */
   protect: (peer: PeerId) => void
   /**
-   * Reports something that no honest peer does. With 100 points in a short time, the peer is disconnected and refused
-   * for a while (misconduct.ts).
+   * Reports a protocol violation. A peer that reaches 100 points in a short time is disconnected and temporarily banned
+   * (see libp2p/peer-bans.ts).
    */
   penalize: (peer: PeerId, offence: string, points: number) => void
-  /** Peers that were members, or were named as such, and turned out to use another cluster secret. @default nobody */
+  /** Returns the former or configured peers that use a different cluster secret. Optional. */
   refusals?: () => Promise<readonly PeerId[]>
   /** Drops the addresses of a peer that was removed from the cluster, until it connects again. Optional. */
   forget?: (peer: PeerId) => void
-  /** Bytes by protocol, where the transport counts them. */
+  /** Returns traffic statistics by protocol, if the transport collects them. */
   bandwidth: () => ReadonlyMap<string, Bandwidth>
 }
 
-/** A known peer and where it may be reached; the addresses end in its /p2p/<id>. */
+/** A known peer and its addresses, each ending in /p2p/<id>. */
 export interface KnownPeer {
   readonly peer: PeerId
   readonly addresses: readonly Multiaddr[]
-  /** It uses another cluster secret, and was only found nearby: a member of somebody else's cluster. @default false */
+  /**
+   * Whether the peer belongs to another cluster: it was only discovered locally and uses a different secret.
+   * @default false
+   */
   readonly isStranger?: boolean | undefined
 }
 
-/** Where peers may be reached, whether connected or not. */
+/** Stores the addresses of peers, whether they are connected or not. */
 export interface AddressBook {
-  /** Addresses that name no peer are left out. */
+  /** Stores addresses. Those without a peer ID are ignored. */
   remember: (addresses: readonly Multiaddr[]) => Promise<void>
-  /** Everybody but this peer. */
+  /** Returns all known peers except this one. */
   known: () => Promise<readonly KnownPeer[]>
 }

@@ -1,4 +1,4 @@
-/** A connector that keeps everything in memory: for tests, which may make any of its operations fail or wait. */
+/** An in-memory IPFS connector for tests. Any of its operations can be made to fail or block. */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
@@ -14,15 +14,18 @@ import type { Pin } from '../../src/pin/pin.ts'
 export interface MemoryConnectorOptions {
   readonly id?: PeerId | undefined
   readonly addresses?: readonly Multiaddr[] | undefined
-  /** Bytes. @default 10 GiB */
+  /** Storage capacity, in bytes. @default 10 GiB */
   readonly storageMax?: bigint | undefined
-  /** True: a pin needs all its blocks, here or from `fetch`. False: any CID can be pinned at once. @default false */
+  /**
+   * Whether pinning requires all blocks, locally or from `fetch`. Otherwise any CID is pinned instantly.
+   * @default false
+   */
   readonly needsBlocks?: boolean | undefined
-  /** Where blocks that are not here come from. @default nowhere */
+  /** Fetches blocks that are not stored locally. @default missing blocks are not found */
   readonly fetch?: ((cid: CID, options: AbortOptions) => Promise<Uint8Array | undefined>) | undefined
 }
 
-/** Operations that can be made to fail or wait. */
+/** Operations that can be made to fail or block. */
 export type MemoryOperation =
   | 'id'
   | 'pin'
@@ -37,13 +40,13 @@ export type MemoryOperation =
   | 'blockPut'
   | 'blockGet'
 
-/** Runs before an operation, with its CID if it has one: throw to fail it, return a promise to hold it. */
+/** Runs before an operation, with its CID if any. Throw to fail the operation, or return a promise to delay it. */
 export type MemoryHook = (cid: CID | undefined, options: PinProgressOptions) => void | Promise<void>
 
 const keyOf = (cid: CID): string => cid.multihash.bytes.join(',')
 
 export class MemoryConnector implements IpfsConnector {
-  /** Every call in order, as `operation cid`. */
+  /** Log of all calls in order, each as `operation cid`. */
   readonly calls: string[] = []
   readonly #options: MemoryConnectorOptions
   readonly #hooks = new Map<MemoryOperation, MemoryHook>()
@@ -55,13 +58,13 @@ export class MemoryConnector implements IpfsConnector {
     this.#options = options
   }
 
-  /** Puts a hook before an operation; none takes it away. */
+  /** Sets the hook that runs before an operation. Omit `hook` to remove it. */
   before (operation: MemoryOperation, hook?: MemoryHook): void {
     if (hook === undefined) this.#hooks.delete(operation)
     else this.#hooks.set(operation, hook)
   }
 
-  /** Makes an operation fail until called without an error. */
+  /** Makes an operation fail with `error`. Omit `error` to restore it. */
   fail (operation: MemoryOperation, error?: Error): void {
     this.before(
       operation,
@@ -71,12 +74,12 @@ export class MemoryConnector implements IpfsConnector {
     )
   }
 
-  /** Removes a pin behind the peer's back. */
+  /** Removes a pin without the cluster peer's knowledge. */
   losePin (cid: CID): void {
     this.#pins.delete(cid.toString())
   }
 
-  /** Removes a block behind the peer's back. */
+  /** Removes a block without the cluster peer's knowledge. */
   loseBlock (cid: CID): void {
     this.#blocks.delete(keyOf(cid))
   }
@@ -86,12 +89,12 @@ export class MemoryConnector implements IpfsConnector {
     this.#blocks.set(keyOf(block.cid), block)
   }
 
-  /** Blocks held now. */
+  /** Number of stored blocks. */
   get blockCount (): number {
     return this.#blocks.size
   }
 
-  /** Connected IPFS peers, as `swarmPeers` shows them. */
+  /** Adds an IPFS peer to the result of `swarmPeers`. */
   addSwarmPeer (peer: PeerId): void {
     this.#connected.set(peer.toString(), peer)
   }

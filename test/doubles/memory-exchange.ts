@@ -1,4 +1,4 @@
-/** Block exchange in memory, for tests: members read each other's blocks directly. */
+/** An in-memory block exchange for tests, in which peers read each other's blocks directly. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { withAnySignal } from '../../src/async/signals.ts'
@@ -9,15 +9,15 @@ import type { Transport } from '../../src/transport/transport.ts'
 
 export interface MemoryExchangeOptions {
   readonly clock?: Clock | undefined
-  /** Pause in ms before everybody is asked again. @default 10 */
+  /** Delay before querying all peers again, in ms. @default 10 */
   readonly retryInterval?: number | undefined
-  /** Time in ms that one answer takes. @default 0 */
+  /** Latency of each response, in ms. @default 0 */
   readonly latency?: number | undefined
 }
 
-/** The place where members of one network meet to exchange blocks. */
+/** A registry through which the peers of one network exchange blocks. */
 export interface MemoryExchange {
-  /** A member that serves `blocks`, and fetches from members its transport is connected with. */
+  /** Returns an exchange that serves `blocks` and fetches from the peers connected to `transport`. */
   join: (transport: Pick<Transport, 'peerId' | 'connectedPeers'>, blocks: LocalBlocks) => BlockExchange
 }
 
@@ -26,7 +26,7 @@ export function createMemoryExchange (
 ): MemoryExchange {
   const serving = new Map<string, LocalBlocks>()
 
-  async function ask (peer: PeerId, cid: CID, options: FetchOptions): Promise<Uint8Array | undefined> {
+  async function request (peer: PeerId, cid: CID, options: FetchOptions): Promise<Uint8Array | undefined> {
     const blocks = serving.get(peer.toString())
     if (blocks === undefined) return undefined
     if (latency > 0) await clock.sleep(latency, options)
@@ -51,7 +51,7 @@ export function createMemoryExchange (
               const connected = transport.connectedPeers()
               const preferred = (options.from ?? []).filter((peer) => connected.some((other) => other.equals(peer)))
               for (const peer of [...preferred, ...connected]) {
-                const bytes = await ask(peer, cid, { signal })
+                const bytes = await request(peer, cid, { signal })
                 signal.throwIfAborted()
                 if (bytes !== undefined) return bytes
               }

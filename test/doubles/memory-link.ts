@@ -1,9 +1,8 @@
-/** A connection of the in-memory network. */
 import { onAbort } from '../../src/async/signals.ts'
 import { StreamResetError } from '../../src/transport/errors.ts'
 import type { ByteStream } from '../../src/transport/transport.ts'
 
-/** One connection between two members; closing it resets its streams. */
+/** A connection between two peers of the in-memory network. Closing it resets its streams. */
 export class MemoryLink {
   readonly #streams = new Set<ByteStream>()
 

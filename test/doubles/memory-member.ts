@@ -1,4 +1,4 @@
-/** The transport of one member of a network in memory. */
+/** The transport of one peer on an in-memory network. */
 import type { PeerId } from '@libp2p/interface'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { onAbort } from '../../src/async/signals.ts'
@@ -22,7 +22,7 @@ import type {
 } from '../../src/transport/transport.ts'
 import type { MemoryLink } from './memory-link.ts'
 
-/** What a member needs of its network. */
+/** The network operations that a peer's transport depends on. */
 export interface Switchboard {
   readonly clock: Clock
   readonly logger: ComponentLogger
@@ -43,7 +43,7 @@ interface Subscription {
   readonly validate: ((message: PubSubMessage) => boolean) | undefined
 }
 
-/** Message ids kept to recognise duplicates. */
+/** Number of message IDs kept to detect duplicates. */
 const seenLimit = 65_536
 
 export class Member implements Transport {
@@ -153,7 +153,7 @@ export class Member implements Transport {
     this.#handlers.delete(protocol)
   }
 
-  /** Nothing is ever pruned here. */
+  /** No-op: the in-memory network never prunes connections. */
   protect (): void {}
 
   penalize (peer: PeerId, offence: string, points: number): void {

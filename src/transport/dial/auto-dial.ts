@@ -1,4 +1,4 @@
-/** Connects to members that publish something. So tabs on one relay find each other, and go on without the relay. */
+/** Dials the authors of pubsub messages, so that tabs on the same relay find each other and connect directly. */
 import type { PeerId } from '@libp2p/interface'
 import { Backoff } from '../../async/backoff.ts'
 import type { AbortOptions, Clock, Logger } from '../../component.ts'
@@ -12,61 +12,61 @@ export interface SeekerComponents {
   readonly log: Logger
 }
 
-/** Of two peers that hear of each other one dials first, and the other one after this time, in ms. */
-const courtesy = 3_000
-/** Pause before somebody is tried again, doubled each time. In ms. */
-const firstPause = 15_000
-const longestPause = 600_000
-/** Peers that are dialled at once. */
-const maxAtOnce = 2
+/** When two peers discover each other, the one with the higher ID waits this long before dialing, in ms. */
+const tieBreakDelay = 3_000
+/** Initial backoff after a failed dial, in ms. It doubles with each failure. */
+const minBackoff = 15_000
+const maxBackoff = 600_000
+/** Maximum number of concurrent dials. */
+const maxDials = 2
 
 export class Seeker {
   readonly #components: SeekerComponents
-  readonly #enough: number
+  readonly #target: number
   readonly #abort = new AbortController()
   readonly #backoff: Backoff
-  readonly #seeking = new Map<string, Promise<void>>()
+  readonly #dialing = new Map<string, Promise<void>>()
 
-  /** `enough`: connections with which nobody more is sought. */
-  constructor (components: SeekerComponents, enough: number) {
+  /** `target` is the number of connected peers at which auto-dialing stops. */
+  constructor (components: SeekerComponents, target: number) {
     this.#components = components
-    this.#enough = enough
-    this.#backoff = new Backoff(components.clock, firstPause, longestPause)
+    this.#target = target
+    this.#backoff = new Backoff(components.clock, minBackoff, maxBackoff)
   }
 
-  /** The peer is a member: it published something. */
+  /** Dials a peer that published a message, unless it is connected, in backoff, or a limit is reached. */
   heard (peer: PeerId): void {
     const name = peer.toString()
     const { self, connectedPeers } = this.#components
     if (
-      this.#abort.signal.aborted || this.#seeking.has(name) || this.#seeking.size >= maxAtOnce || peer.equals(self)
+      this.#abort.signal.aborted || this.#dialing.has(name) || this.#dialing.size >= maxDials || peer.equals(self)
       || this.#backoff.isWaiting(name)
     ) return
-    const near = connectedPeers()
-    if (near.length >= this.#enough || near.some((other) => other.equals(peer))) return
-    this.#seeking.set(
+    const connected = connectedPeers()
+    if (connected.length >= this.#target || connected.some((other) => other.equals(peer))) return
+    this.#dialing.set(
       name,
-      this.#seek(peer, name).finally(() => {
-        this.#seeking.delete(name)
+      this.#dial(peer, name).finally(() => {
+        this.#dialing.delete(name)
       })
     )
   }
 
-  /** The network is another one: everybody may be tried at once. */
+  /** Clears all backoffs after a network change. */
   forgetPauses (): void {
     this.#backoff.clear()
   }
 
   async stop (): Promise<void> {
     this.#abort.abort(new Error('the transport stops'))
-    await Promise.all(this.#seeking.values())
+    await Promise.all(this.#dialing.values())
   }
 
-  async #seek (peer: PeerId, name: string): Promise<void> {
+  async #dial (peer: PeerId, name: string): Promise<void> {
     const { self, connectedPeers, connect, clock, log } = this.#components
     const { signal } = this.#abort
     try {
-      if (self.toString() > name) await clock.sleep(courtesy, { signal })
+      if (self.toString() > name) await clock.sleep(tieBreakDelay, { signal })
       if (connectedPeers().some((other) => other.equals(peer))) return
       await connect(peer, { signal })
       this.#backoff.succeeded(name)

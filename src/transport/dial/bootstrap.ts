@@ -1,6 +1,6 @@
 /**
- * Finds the way into the cluster and back into it. Dials known addresses at the start, and again while too few members
- * are connected.
+ * Connects and reconnects to the cluster. Dials known addresses at startup, and again while too few peers are
+ * connected.
  */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
@@ -13,17 +13,17 @@ import type { AddressBook, Transport } from '../transport.ts'
 import { isName, type NameResolver, resolveNames } from './dns-addresses.ts'
 
 export interface BootstrapOptions {
-  /** `cluster.peer_addresses`: kept for good and tried first. @default [] */
+  /** Permanent addresses (`cluster.peer_addresses`), which never expire and are dialed first. @default [] */
   readonly peerAddresses?: readonly Multiaddr[] | undefined
-  /** Addresses of the `peerstore` file. @default [] */
+  /** Addresses from the `peerstore` file. @default [] */
   readonly knownAddresses?: readonly Multiaddr[] | undefined
-  /** Connections with which nobody more is looked for. @default 100 */
+  /** Number of connected peers at which discovery rounds stop dialing. @default 100 */
   readonly lowWater?: number | undefined
-  /** For one peer, in ms. @default 3000 */
+  /** Timeout for dialing one peer, in ms. @default 3000 */
   readonly dialTimeout?: number | undefined
-  /** How often members are looked for while there are few, in ms. @default 30_000 */
+  /** Interval between discovery rounds while fewer than `lowWater` peers are connected, in ms. @default 30_000 */
   readonly interval?: number | undefined
-  /** How often one of `peerAddresses` is dialled anyway, in ms. @default 300_000 */
+  /** Interval at which one of `peerAddresses` is dialed regardless of the peer count, in ms. @default 300_000 */
   readonly priorityInterval?: number | undefined
 }
 
@@ -33,16 +33,16 @@ export interface BootstrapComponents {
   readonly clock?: Clock | undefined
   /** @default Math.random */
   readonly random?: (() => number) | undefined
-  /** Resolves `/dnsaddr` addresses. @default by DNS */
+  /** Resolves `/dnsaddr` addresses. @default DNS is queried */
   readonly resolve?: NameResolver | undefined
 }
 
-/** Peers that the start is content with. */
-const enough = 3
-/** Most peers dialled in one later round. */
+/** Number of peers to connect to at startup. */
+const startupPeers = 3
+/** Maximum number of peers to dial in each background round. */
 const roundSize = 10
 
-/** Use: `bootstrap()` once after the transport's start, then `start()` for the rounds in the background. */
+/** Call `bootstrap()` once after the transport has started, then `start()` to run the background rounds. */
 export class Bootstrap implements Startable {
   readonly #transport: BootstrapComponents['transport']
   readonly #log: Logger
@@ -51,17 +51,17 @@ export class Bootstrap implements Startable {
   readonly #resolve: NameResolver | undefined
   readonly #options: Required<{ [K in keyof BootstrapOptions]: NonNullable<BootstrapOptions[K]> }>
   readonly #abort = new AbortController()
-  /** The permanent ones by peer, resolved. */
+  /** Peers from the resolved permanent addresses. */
   readonly #priority = new Map<string, PeerId>()
   readonly #addresses = new Map<string, readonly Multiaddr[]>()
-  /** Names among the permanent addresses, and those of them that were not found yet. */
+  /** The permanent `/dnsaddr` addresses, and those among them that have not resolved yet. */
   readonly #names = new Map<string, Multiaddr>()
   #unresolved: readonly Multiaddr[] = []
-  /** Names that the log has told of. */
-  readonly #told = new Set<string>()
+  /** Names whose resolution failure has already been logged as a warning. */
+  readonly #logged = new Set<string>()
   #running: Promise<unknown> = Promise.resolve()
   #looking: Promise<void> | undefined
-  /** Something changed since that look began. */
+  /** Whether another round was requested while the current one was running. */
   #lookAgain = false
   #next = 0
 
@@ -85,7 +85,7 @@ export class Bootstrap implements Startable {
     this.#options = { peerAddresses, knownAddresses, lowWater, dialTimeout, interval, priorityInterval }
   }
 
-  /** Dials known peers, the permanent ones first, until three have answered or nobody is left; returns who did. */
+  /** Dials known peers, permanent ones first, until three are connected or none are left. Returns the peers reached. */
   async bootstrap (options: AbortOptions = {}): Promise<readonly PeerId[]> {
     await this.#import(this.#options.knownAddresses, options)
     await this.add(this.#options.peerAddresses, options)
@@ -93,9 +93,9 @@ export class Bootstrap implements Startable {
     const others = shuffled(known.filter((peer) => !this.#priority.has(peer.toString())), this.#random)
     const waiting = [...this.#priority.values(), ...others]
     const reached: PeerId[] = []
-    while (reached.length < enough && waiting.length > 0) {
+    while (reached.length < startupPeers && waiting.length > 0) {
       const tried = await Promise.all(
-        waiting.splice(0, enough - reached.length).map(async (peer) => await this.#dial(peer, options))
+        waiting.splice(0, startupPeers - reached.length).map(async (peer) => await this.#dial(peer, options))
       )
       reached.push(...tried.filter((peer) => peer !== undefined))
       options.signal?.throwIfAborted()
@@ -103,7 +103,7 @@ export class Bootstrap implements Startable {
     return reached
   }
 
-  /** Adds permanent addresses, as of a peer that was joined. */
+  /** Adds permanent addresses, such as those of a peer through which this one joined. */
   async add (addresses: readonly Multiaddr[], options: AbortOptions = {}): Promise<void> {
     for (const address of addresses) if (isName(address)) this.#names.set(address.toString(), address)
     for (
@@ -131,19 +131,19 @@ export class Bootstrap implements Startable {
     }
     this.#running = Promise.allSettled([
       every(this.#options.interval, async () => {
-        await this.#lookAround()
+        await this.#discover()
       }),
       every(this.#options.priorityInterval, async () => {
-        await this.#visitPriority()
+        await this.#dialPriority()
       })
     ])
   }
 
-  /** Looks for members at once: the network may be back, or the page was asleep. */
+  /** Starts a discovery round immediately, for example after the network returns or the page wakes up. */
   lookNow (): void {
     if (this.#abort.signal.aborted) return
     this.#lookAgain = this.#looking !== undefined
-    this.#looking ??= this.#lookAround()
+    this.#looking ??= this.#discover()
       .catch((error: unknown) => {
         this.#log.debug('looking for peers failed: %s', errorText(error))
       })
@@ -159,22 +159,24 @@ export class Bootstrap implements Startable {
     await this.#running
   }
 
-  async #lookAround (): Promise<void> {
-    const near = this.#transport.connectedPeers()
-    if (near.length >= this.#options.lowWater) return
-    // Who has lost everybody may look for them where they were.
-    const names = near.length === 0 ? [...this.#names.values()] : this.#unresolved
+  async #discover (): Promise<void> {
+    const connected = this.#transport.connectedPeers()
+    if (connected.length >= this.#options.lowWater) return
+    // If no peer is connected, resolve all names again because they may point to new addresses.
+    const names = connected.length === 0 ? [...this.#names.values()] : this.#unresolved
     this.#unresolved = []
     if (names.length > 0) await this.add(names)
-    const candidates = (await this.#known()).filter((peer) => !near.some((other) => other.equals(peer)))
+    const candidates = (await this.#known()).filter((peer) => !connected.some((other) => other.equals(peer)))
     await Promise.all(
-      shuffled(candidates, this.#random).slice(0, Math.min(roundSize, this.#options.lowWater - near.length)).map(async (
-        peer
-      ) => await this.#dial(peer))
+      shuffled(candidates, this.#random).slice(0, Math.min(roundSize, this.#options.lowWater - connected.length)).map(
+        async (
+          peer
+        ) => await this.#dial(peer)
+      )
     )
   }
 
-  async #visitPriority (): Promise<void> {
+  async #dialPriority (): Promise<void> {
     const peers = [...this.#priority.values()]
     const peer = peers[this.#next++ % peers.length]
     if (peer !== undefined) await this.#dial(peer)
@@ -186,12 +188,12 @@ export class Bootstrap implements Startable {
     onMissing: (name: Multiaddr) => void = () => {}
   ): Promise<readonly Multiaddr[]> {
     const onFailure = (address: Multiaddr, error: unknown): void => {
-      this.#log[this.#told.has(address.toString()) ? 'debug' : 'warn'](
+      this.#log[this.#logged.has(address.toString()) ? 'debug' : 'warn'](
         'could not resolve %s: %s',
         address,
         errorText(error)
       )
-      this.#told.add(address.toString())
+      this.#logged.add(address.toString())
       onMissing(address)
     }
     const resolved = await withTimeout(
@@ -200,7 +202,7 @@ export class Bootstrap implements Startable {
       { signal },
       async (limited) => await resolveNames(addresses, this.#resolve, { ...limited, onFailure })
     )
-    // The names are kept too, so that the peerstore file and later dials use them.
+    // Also store the unresolved names, so that the peerstore file and later dials use them.
     await this.#transport.remember([...addresses.filter(isName), ...resolved])
     return resolved
   }
@@ -215,7 +217,7 @@ export class Bootstrap implements Startable {
 
   async #dial (peer: PeerId, { signal }: AbortOptions = {}): Promise<PeerId | undefined> {
     try {
-      // The address book forgets; permanent addresses do not.
+      // Re-add the permanent addresses, because the address book expires its entries.
       await this.#transport.remember(this.#addresses.get(peer.toString()) ?? [])
       return await withAnySignal(
         [this.#abort.signal, signal],

@@ -1,7 +1,6 @@
 /**
- * Which address of a peer is dialled first. libp2p tries one after another within one timeout, so an address that never
- * answers would hide the others for ever. Addresses that failed therefore come last, the latest failure at the very
- * end.
+ * Orders a peer's addresses for dialing. libp2p tries them sequentially within one timeout, so an unresponsive address
+ * would always block the others. Failed addresses therefore go last, with the most recent failure at the end.
  */
 import type { Address } from '@libp2p/interface'
 import {
@@ -17,27 +16,27 @@ import type { Libp2pComponents } from '../libp2p-options.ts'
 
 type TransportFactory = Libp2pComponents['transports'][number]
 
-/** Addresses that are remembered. */
+/** Maximum number of failed addresses to remember. */
 const maxFailed = 1000
 
 const ascending = (one: number, other: number): -1 | 0 | 1 => one === other ? 0 : one < other ? -1 : 1
 
 export class DialOrder {
-  /** The later an address failed, the higher. */
+  /** Sequence number of each address's last failure. Higher is more recent. */
   readonly #failed = new LruMap<string, number>(maxFailed)
   #failures = 0
 
-  /** For the node's options. */
+  /** Comparator for libp2p's `addressSorter` option. */
   readonly compare = (
     { multiaddr: one, isCertified }: Address,
     { multiaddr: other, isCertified: isOtherCertified }: Address
   ): -1 | 0 | 1 =>
     circuitRelayAddressesLast(one, other) || ascending(this.#failure(one), this.#failure(other))
-    // As the library does it.
+    // The remaining criteria are libp2p's defaults.
     || loopbackAddressLast(one, other) || publicAddressesFirst(one, other)
     || ascending(Number(isOtherCertified), Number(isCertified)) || reliableTransportsFirst(one, other)
 
-  /** The same transport; what it dials is remembered. */
+  /** Wraps a transport factory to record failed dials. */
   watch (create: TransportFactory): TransportFactory {
     return (components) => {
       const transport = create(components)

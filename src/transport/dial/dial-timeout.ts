@@ -1,6 +1,6 @@
 /**
- * How long an address may take. libp2p has one limit for all of them. A dead address should soon make way for the next
- * one, while a peer that is met at a relay takes several handshakes.
+ * Per-address dial timeouts. libp2p uses one timeout for every address, but a dead direct address should fail quickly,
+ * while a relayed dial needs time for several handshakes.
  */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { withTimeout } from '../../async/signals.ts'
@@ -10,16 +10,16 @@ import type { Libp2pComponents } from '../libp2p-options.ts'
 
 type TransportFactory = Libp2pComponents['transports'][number]
 
-/** For a peer behind a relay, in ms. */
+/** Dial timeout for a relayed address, in ms. */
 const relayedTime = 8_000
 
-/** The longest of all, where a direct way may take `direct` ms. */
+/** Returns the longest per-address timeout, given the timeout for direct addresses in ms. */
 export const longestDial = (direct: number): number => Math.max(direct, relayedTime)
 
 export const dialTime = (address: Multiaddr, direct: number): number =>
   isRelayed(address) ? longestDial(direct) : direct
 
-/** The same transport, which gives each address up after its time. */
+/** Wraps a transport factory so that each dial has its address's timeout. */
 export const inTime = (create: TransportFactory, direct: number): TransportFactory => (components) => {
   const transport = create(components)
   const dial = transport.dial.bind(transport)

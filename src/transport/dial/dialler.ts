@@ -1,6 +1,6 @@
 /**
- * Finds a way to a member: a direct one if possible, WebRTC if only a relay knows the member, and the relay itself as
- * the last.
+ * Connects to a peer directly if possible, then by WebRTC signaled through a relay, and as a last resort over the relay
+ * itself.
  */
 import type { Connection, PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
@@ -19,17 +19,18 @@ import { dialTime, longestDial } from './dial-timeout.ts'
 import { isName } from './dns-addresses.ts'
 
 /**
- * Ms for each attempt of WebRTC. One first attempt in eight fails, however long one waits, and the next one succeeds.
+ * Timeout of each WebRTC attempt, in ms. About one in eight first attempts fails regardless of the timeout, and the
+ * next one succeeds.
  */
 const webRtcAttempts = [4_000, 5_000, 8_000] as const
 /**
- * Delays before attempts to replace a relayed or WebRTC connection with a direct one, in ms: the first (the remote tries
- * earlier), the second, and the limit of the backoff.
+ * Delays between attempts to upgrade a relayed or WebRTC connection to a direct one, in ms: the first delay (the remote
+ * peer tries earlier), the second delay, and the maximum backoff.
  */
 const firstUpgrade = 5_000
 const secondUpgrade = 120_000
 const lastUpgrade = 1_800_000
-/** Relays that are tried for a peer without known addresses. */
+/** Maximum number of relays to try for a peer without known addresses. */
 const maxRelays = 4
 
 export interface DiallerComponents {
@@ -47,27 +48,27 @@ export class Dialler {
   readonly #components: DiallerComponents
   readonly #timeout: number
   readonly #stop = new AbortController()
-  /** Peers that are being reached. */
+  /** Dials in progress, by peer. */
   readonly #reaching = new Map<string, Promise<Connection>>()
-  /** Relayed connections that a better one is looked for. */
-  readonly #improving = new Map<Connection, Promise<void>>()
+  /** Indirect connections that are being upgraded to direct ones. */
+  readonly #upgrading = new Map<Connection, Promise<void>>()
 
   constructor (components: DiallerComponents, timeout: number) {
     this.#components = components
     this.#timeout = timeout
     components.node.addEventListener('connection:open', ({ detail }) => {
-      if (!isDirect(detail)) this.#keepImproving(detail)
+      if (!isDirect(detail)) this.#startUpgrade(detail)
     })
-    // What is left may be a relayed one, for which nobody looks any more.
+    // If only a relayed connection remains, resume the attempts to upgrade it.
     components.node.addEventListener('connection:close', ({ detail }) => {
       const left = detail.limits === undefined ? this.#relayed(detail.remotePeer) : undefined
-      if (left !== undefined) this.#keepImproving(left)
+      if (left !== undefined) this.#startUpgrade(left)
     })
   }
 
   async stop (): Promise<void> {
     this.#stop.abort(new NotStartedError())
-    await Promise.all(this.#improving.values())
+    await Promise.all(this.#upgrading.values())
   }
 
   async dial (target: PeerId | Multiaddr, { signal }: AbortOptions = {}): Promise<Connection> {
@@ -81,7 +82,7 @@ export class Dialler {
     if (!isPeer && watch.isPaused(target)) throw new DifferentSecretError()
     try {
       if (isPeer) return await this.#firstConnection(target, signal)
-      // A relayed connection must not pass for the one that is asked for.
+      // Force a new dial, or libp2p would return the existing relayed connection.
       const force = known !== undefined && node.getConnections(known).length > 0
       const dial = async (options: { readonly signal: AbortSignal }): Promise<Connection> =>
         await node.dial(target, { force, ...options })
@@ -146,7 +147,7 @@ export class Dialler {
         return undefined
       }
     }
-    const addresses = await this.#ways(peer)
+    const addresses = await this.#routes(peer)
     const near = addresses.filter((address) => !isRelayed(address))
     const unlimited = (): Connection | undefined => {
       const connection = connections.to(peer)
@@ -164,7 +165,7 @@ export class Dialler {
       if (found !== undefined) return found
       // Without a relay that knows the peer, further attempts would fail too.
       if (fallback === undefined || this.#stop.signal.aborted) break
-      // Between two NATs every attempt fails, so requests use the relay meanwhile.
+      // Between two NATs every attempt fails, so requests use the relay in the meantime.
       connections.settleFor(fallback)
     }
     const last = relayed()
@@ -178,15 +179,15 @@ export class Dialler {
     }
     if (last.limits !== undefined) {
       connections.settleFor(last)
-      // There may have been a direct one since this was opened.
-      this.#keepImproving(last)
+      // Upgrade attempts may have ended if a direct connection existed in the meantime.
+      this.#startUpgrade(last)
     }
     return last
   }
 
   /**
-   * What the DHT of the members says, if there is one. It fills itself only once in five minutes, and takes an empty
-   * entry in the address book for an answer.
+   * Looks up the peer's addresses in the cluster's DHT, if there is one. Bypasses the cache, because the DHT refreshes
+   * only every five minutes and would treat an empty address book entry as a result.
    */
   async #lookUp (peer: PeerId): Promise<readonly Multiaddr[]> {
     try {
@@ -203,8 +204,8 @@ export class Dialler {
     }
   }
 
-  /** What the address book says, and the relays that we are connected to, since only its relay knows a tab. */
-  async #ways (peer: PeerId): Promise<readonly Multiaddr[]> {
+  /** Returns the peer's known addresses plus routes through connected relays, since only its relay can reach a tab. */
+  async #routes (peer: PeerId): Promise<readonly Multiaddr[]> {
     const { node, connections } = this.#components
     const known = await this.addressBook(peer)
     const relays = await Promise.all(
@@ -219,23 +220,23 @@ export class Dialler {
       })
     )
     const through = relays.flat().slice(0, maxRelays).flatMap((relay) =>
-      ['/p2p-circuit/webrtc', '/p2p-circuit'].map((way) => relay.encapsulate(`${way}/p2p/${peer.toString()}`))
+      ['/p2p-circuit/webrtc', '/p2p-circuit'].map((route) => relay.encapsulate(`${route}/p2p/${peer.toString()}`))
     )
     return [...new Map([...known, ...through].map((address) => [address.toString(), address])).values()]
   }
 
-  #keepImproving (connection: Connection): void {
-    if (this.#improving.has(connection)) return
-    this.#improving.set(
+  #startUpgrade (connection: Connection): void {
+    if (this.#upgrading.has(connection)) return
+    this.#upgrading.set(
       connection,
-      this.#improve(connection).catch(() => {}).finally(() => {
-        this.#improving.delete(connection)
+      this.#upgrade(connection).catch(() => {}).finally(() => {
+        this.#upgrading.delete(connection)
       })
     )
   }
 
-  /** Tries to open a direct connection for as long as there is only this relayed or WebRTC one. */
-  async #improve (connection: Connection): Promise<void> {
+  /** Keeps trying to open a direct connection for as long as only this relayed or WebRTC connection exists. */
+  async #upgrade (connection: Connection): Promise<void> {
     const { clock, connections, log } = this.#components
     const { remotePeer } = connection
     for (let attempts = 0;; attempts++) {

@@ -1,4 +1,4 @@
-/** `/dnsaddr/<name>`: a name that stands for whole addresses. */
+/** Resolves `/dnsaddr/<name>` addresses to full multiaddrs. */
 import type { MultiaddrResolveOptions } from '@libp2p/interface'
 import { logger } from '@libp2p/logger'
 import type { Multiaddr } from '@multiformats/multiaddr'
@@ -11,12 +11,12 @@ export interface ResolveOptions extends AbortOptions {
   readonly onFailure?: ((address: Multiaddr, error: unknown) => void) | undefined
 }
 
-/** Names may lead to further names, but not without end. */
+/** Maximum recursion depth, since a name may resolve to other names. */
 const depthLimit = 4
-const answerLimit = 32
+const recordLimit = 32
 
 const log = logger('pinswarm:dnsaddr')
-/** Resolves by DNS. @default that of libp2p */
+/** Creates a resolver that queries `dns`, or libp2p's default DNS if it is omitted. */
 export const resolverOf = (dns?: MultiaddrResolveOptions['dns']): NameResolver => async (address, { signal }) =>
   await dnsaddrResolver.resolve(address, {
     log,
@@ -24,12 +24,12 @@ export const resolverOf = (dns?: MultiaddrResolveOptions['dns']): NameResolver =
     ...signal === undefined ? {} : { signal }
   })
 
-/** Stands for other addresses. */
+/** Returns true for a `/dnsaddr` address. */
 export const isName = (address: Multiaddr): boolean => address.getComponents()[0]?.name === 'dnsaddr'
 
 /**
- * The same list with each `/dnsaddr` address replaced by those it stands for; what does not resolve is left out and
- * reported.
+ * Replaces each `/dnsaddr` address with the addresses it resolves to. Names that fail are omitted and reported to
+ * `onFailure`.
  */
 export async function resolveNames (
   addresses: readonly Multiaddr[],
@@ -42,7 +42,7 @@ export async function resolveNames (
     if (depth === depthLimit) return []
     try {
       const found = await resolve(address, options)
-      return await resolveNames(found.slice(0, answerLimit), resolve, options, depth + 1)
+      return await resolveNames(found.slice(0, recordLimit), resolve, options, depth + 1)
     } catch (error) {
       options.onFailure?.(address, error)
       return []

@@ -1,31 +1,31 @@
-/** Who has been away for so long that it need not be looked for any more. */
+/** Expires peers that have been disconnected for so long that they are no longer worth dialing. */
 import type { PeerId } from '@libp2p/interface'
 
-/** In ms. */
-const longest = 7 * 86_400_000
+/** How long a peer may be disconnected before it expires, in ms. */
+const maxAbsence = 7 * 86_400_000
 
 export class Absences {
-  /** Ms on a clock that never goes back. */
+  /** Monotonic clock, in ms. */
   readonly #now: () => number
-  /** When each was near last, or was heard of first. */
+  /** When each peer was last connected or, if it never was, first became known. */
   #seen: ReadonlyMap<string, number> = new Map()
 
-  /** @default performance.now */
+  /** `now` defaults to `performance.now`. */
   constructor (now = (): number => performance.now()) {
     this.#now = now
   }
 
   /**
-   * Those of all known peers who were away so long. A peer that is alone is itself the one that is away, and forgets
-   * nobody.
+   * Returns the known peers that have expired. If no peer is connected, this peer is assumed to be the one offline and
+   * none expire.
    */
-  long (known: readonly PeerId[], near: readonly PeerId[]): ReadonlySet<string> {
+  long (known: readonly PeerId[], connected: readonly PeerId[]): ReadonlySet<string> {
     const now = this.#now()
-    const names = new Set(near.map(String))
+    const names = new Set(connected.map(String))
     const seen = new Map(
       known.map(String).map((name) => [name, names.size === 0 || names.has(name) ? now : this.#seen.get(name) ?? now])
     )
     this.#seen = seen
-    return new Set([...seen].flatMap(([name, at]) => now - at > longest ? [name] : []))
+    return new Set([...seen].flatMap(([name, at]) => now - at > maxAbsence ? [name] : []))
   }
 }

@@ -14,17 +14,18 @@ import { ownAddresses } from '../own-addresses.ts'
 import { relayReservations } from '../relay-reservations.ts'
 
 export interface FullServicesOptions {
-  /** Relay connections between other members. @default true */
+  /** Whether to relay connections between other peers. @default true */
   readonly relayHop?: boolean | undefined
-  /** Find members' addresses through other members. @default true */
+  /** Whether to look up peer addresses in a DHT. @default true */
   readonly dht?: boolean | undefined
   /** Behind NAT, make a relay reservation and upgrade relayed connections to direct ones. @default true */
   readonly nat?: boolean | undefined
 }
 
 /**
- * What the relay gives to members; only they get as far as asking. Relayed connections are limited, so that libp2p
- * looks for a direct one. The limits are high, because content must get through where there is no direct way.
+ * Relay reservation limits. Only peers with the cluster secret can request a reservation. Relayed connections are
+ * limited so that libp2p tries to upgrade them, but the limits are high because content must get through if no direct
+ * connection is possible.
  */
 const reservations = {
   maxReservations: 1024,
@@ -47,7 +48,7 @@ function noRandomWalk ({ randomWalk }: { readonly randomWalk: { walk: () => Asyn
   return {}
 }
 
-/** For `Libp2pComponents.services`. */
+/** Returns the services to pass as `Libp2pComponents.services`. */
 export function fullServices (
   { relayHop = true, dht = true, nat = true }: FullServicesOptions = {}
 ): NonNullable<Libp2pComponents['services']> {

@@ -1,4 +1,6 @@
-/** The private network over libp2p 3: TCP, WebSocket and relays as the platform passes them in. */
+/**
+ * Implements the private network on libp2p 3, using relays and the platform's transports, such as TCP and WebSocket.
+ */
 import type { Libp2p, PeerDiscovery, PeerId, PeerInfo } from '@libp2p/interface'
 import { KEEP_ALIVE } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
@@ -28,14 +30,14 @@ export type { Libp2pComponents, Libp2pTransportOptions } from '../libp2p-options
 
 /** A Transport that also keeps an address book. */
 export interface Libp2pTransport extends Transport, AddressBook {
-  /** For components that are themselves parts of libp2p. */
+  /** The underlying node, for components that integrate with libp2p directly. */
   readonly node: Libp2p
   /**
-   * Tells of each neighbour that subscribes to the topic, which may be long after it connected, and at once of those
-   * that have. Returns the way to stop.
+   * Calls `listener` for each connected peer that subscribes to the topic, which may be long after it connects, and
+   * immediately for current subscribers. Returns a function that removes the listener.
    */
   onHearer: (topic: string, listener: (peer: PeerId) => void) => () => void
-  /** The network may have changed. Members that could not be reached may be tried again at once. */
+  /** Clears dial backoffs after a network change, so that unreachable peers can be retried immediately. */
   forgetPauses: () => void
 }
 
@@ -45,7 +47,7 @@ export interface Libp2pTransportComponents extends Libp2pComponents {
   readonly clock?: Clock | undefined
 }
 
-/** Throws InvalidConfigError for a malformed secret. */
+/** Creates the transport. Throws InvalidConfigError if the secret is malformed. */
 export async function createLibp2pTransport (
   components: Libp2pTransportComponents,
   options: Libp2pTransportOptions
@@ -69,13 +71,13 @@ export async function createLibp2pTransport (
 interface NodeTransportComponents {
   readonly watch: SecretWatch
   readonly misconduct: Misconduct
-  /** They tell of each peer every time. The node itself tells of new ones only. */
+  /** Listened to directly because they report every sighting of a peer, whereas the node only reports new peers. */
   readonly discoveries: readonly PeerDiscovery[]
   readonly log: Logger
   readonly clock: Clock
 }
 
-/** Addresses of one peer that are remembered at a time. */
+/** Maximum number of addresses per peer that are stored in one update. */
 const maxAddresses = 32
 
 class NodeTransport implements Libp2pTransport {
@@ -84,19 +86,19 @@ class NodeTransport implements Libp2pTransport {
   readonly #connections: Connections
   readonly #counters: BandwidthCounter
   readonly #watch: SecretWatch
-  readonly #misconduct: Misconduct
+  readonly #bans: Misconduct
   readonly #streams: StreamWatch
   readonly #log: Logger
   readonly #dialler: Dialler
-  readonly #seeker: Seeker
+  readonly #autoDialer: Seeker
   readonly #retained: RetainedAddresses
-  readonly #absences = new Absences()
-  /** Peers that were connected, or named by somebody, and not only found in the local network. */
+  readonly #expiry = new Absences()
+  /** Peers that were connected or explicitly added, as opposed to only discovered on the local network. */
   readonly #named = new LruMap<string, true>(1000)
   /** Removed peers. The DHT may put their addresses back into the peer store. */
   readonly #forgotten = new LruMap<string, true>(1000)
   readonly #background = new Set<Promise<void>>()
-  readonly #endTimers: () => void
+  readonly #clearTimers: () => void
 
   constructor (
     node: MemberNode,
@@ -104,11 +106,11 @@ class NodeTransport implements Libp2pTransport {
     { watch, misconduct, discoveries, log, clock }: NodeTransportComponents
   ) {
     this.node = node
-    this.#endTimers = leftoverTimers(node)
+    this.#clearTimers = leftoverTimers(node)
     this.#retained = new RetainedAddresses(node)
     this.#log = log
     this.#watch = watch
-    this.#misconduct = misconduct
+    this.#bans = misconduct
     this.#counters = new BandwidthCounter(clock.now)
     const penalize = (peer: PeerId, offence: string, points: number): void => {
       misconduct.report(peer, offence, points)
@@ -142,17 +144,17 @@ class NodeTransport implements Libp2pTransport {
     this.#streams = streams
     this.#connections = connections
     this.#dialler = dialler
-    this.#seeker = seeker
+    this.#autoDialer = seeker
     this.#listen(node, discoveries)
   }
 
   #listen (node: MemberNode, discoveries: readonly PeerDiscovery[]): void {
-    this.#misconduct.onRefused((peer) => {
+    this.#bans.onRefused((peer) => {
       for (const connection of node.getConnections(peer)) connection.abort(new Error('this peer misbehaves'))
     })
     for (const discovery of discoveries) {
       discovery.addEventListener('peer', ({ detail }) => {
-        this.#meet(detail)
+        this.#dialDiscovered(detail)
       })
     }
     node.addEventListener('connection:open', () => {
@@ -189,10 +191,10 @@ class NodeTransport implements Libp2pTransport {
 
   async stop (): Promise<void> {
     this.#pubsub.stop()
-    await Promise.all([this.#seeker.stop(), this.#dialler.stop()])
+    await Promise.all([this.#autoDialer.stop(), this.#dialler.stop()])
     await this.node.stop()
     await Promise.all(this.#background)
-    this.#endTimers()
+    this.#clearTimers()
   }
 
   addresses (): readonly Multiaddr[] {
@@ -227,7 +229,7 @@ class NodeTransport implements Libp2pTransport {
   async known (): Promise<readonly KnownPeer[]> {
     const { peerStore } = this.node
     const peers = (await peerStore.all()).filter(({ id }) => !id.equals(this.peerId))
-    const absent = this.#absences.long(peers.map(({ id }) => id), this.#connections.peers())
+    const absent = this.#expiry.long(peers.map(({ id }) => id), this.#connections.peers())
     const away = new Set([...absent, ...this.#forgotten.keys()])
     await Promise.all(peers.map(async ({ id }) => {
       if (!away.has(id.toString())) return
@@ -280,7 +282,7 @@ class NodeTransport implements Libp2pTransport {
 
   async openStream (peer: PeerId, protocol: string, { signal }: AbortOptions = {}): Promise<ByteStream> {
     const connection = this.#connections.to(peer) ?? await this.#dialler.dial(peer, { signal })
-    // A relayed connection is here only when nothing better was found.
+    // The connection is relayed only if no better one was found.
     const stream = await connection.newStream(protocol, {
       maxOutboundStreams: 4096,
       runOnLimitedConnection: true,
@@ -313,11 +315,11 @@ class NodeTransport implements Libp2pTransport {
   }
 
   penalize (peer: PeerId, offence: string, points: number): void {
-    this.#misconduct.report(peer, offence, points)
+    this.#bans.report(peer, offence, points)
   }
 
   forgetPauses (): void {
-    this.#seeker.forgetPauses()
+    this.#autoDialer.forgetPauses()
     this.#watch.forgetPauses()
   }
 
@@ -325,8 +327,8 @@ class NodeTransport implements Libp2pTransport {
     return this.#counters.snapshot()
   }
 
-  /** Dials somebody found in the neighbourhood. */
-  #meet ({ id, multiaddrs }: PeerInfo): void {
+  /** Dials a peer that was discovered on the local network. */
+  #dialDiscovered ({ id, multiaddrs }: PeerInfo): void {
     if (this.node.status !== 'started' || this.#connections.to(id) !== undefined || id.equals(this.peerId)) return
     this.#run(
       this.#store(multiaddrs.map((address) => withPeer(address, id)))
@@ -339,7 +341,7 @@ class NodeTransport implements Libp2pTransport {
     )
   }
 
-  /** libp2p identifies a peer once for each connection. One that answered too slowly would take part in nothing. */
+  /** Retries identify, which libp2p runs only once per connection. A peer that timed out would never join pubsub. */
   #identify ({ identify, pubsub }: MemberNode['services']): void {
     const identified = new Set(pubsub.getPeers().map(String))
     for (const peer of this.#connections.peers()) {
@@ -348,7 +350,7 @@ class NodeTransport implements Libp2pTransport {
     }
   }
 
-  /** The first tag keeps libp2p from closing the connection, the second makes it redial a few times when it breaks. */
+  /** Tags a protected peer, so that libp2p does not close its connection and redials a few times if it drops. */
   async #tag (peer: PeerId): Promise<void> {
     try {
       await this.node.peerStore.merge(peer, {
@@ -365,7 +367,7 @@ class NodeTransport implements Libp2pTransport {
   }
 }
 
-/** Which key of the configuration made listening fail. */
+/** Converts a listen error to an InvalidConfigError that includes the configuration key. */
 function listenFailure (error: unknown): unknown {
   const text = errorText(error)
   if (!(error instanceof Error) || !error.name.startsWith('UnsupportedListenAddress')) return error

@@ -1,10 +1,10 @@
-/** The ids by which pubsub messages are known to every member. */
+/** Computes pubsub message IDs, which must be the same on every peer. */
 import type { PeerId } from '@libp2p/interface'
 
-/** Bytes of the author's ID that count. */
+/** Number of leading bytes of the author's peer ID in a message ID. */
 export const prefixLength = 16
 
-/** First 16 bytes of the author's peer id, then the sequence number as 8 bytes, big-endian. */
+/** Returns the first 16 bytes of the author's peer ID, followed by the sequence number as 8 big-endian bytes. */
 export function messageId (from: PeerId, sequenceNumber: bigint): Uint8Array {
   const prefix = from.toMultihash().bytes.subarray(0, prefixLength)
   const id = new Uint8Array(prefix.byteLength + 8)

@@ -1,4 +1,4 @@
-/** The libp2p node behind the private network: which parts it has and how they are set. */
+/** Assembles and configures the libp2p node for the private network. */
 import { circuitRelayTransport } from '@libp2p/circuit-relay-v2'
 import type { GossipSub } from '@libp2p/gossipsub'
 import { gossipsub } from '@libp2p/gossipsub'
@@ -24,14 +24,14 @@ import { muxer } from './patches/yamux-window.ts'
 import type { Misconduct } from './peer-bans.ts'
 import { gossipOptions } from './pubsub.ts'
 
-/** Most bytes that a fast remote may send ahead of a reader of one stream, and that are kept when it does. */
+/** Maximum receive window and read buffer size of one stream, in bytes. */
 const streamWindow = 2_097_152
 const streamBuffer = 8_388_608
 const day = 86_400_000
 
 export type MemberNode = Libp2p<{ pubsub: GossipSub, identify: Identify }>
 
-/** A node that is not started yet. */
+/** Creates the node without starting it. */
 export async function createNode (
   components: Libp2pComponents,
   options: Libp2pTransportOptions,
@@ -78,18 +78,18 @@ export async function createNode (
         misconduct.isRefused(peer) || await denyOutboundEncryptedConnection?.(peer, connection) === true
     },
     connectionManager: {
-      // Trimming to the low water is ours; this is only the last resort.
+      // `Connections` trims to the low watermark, so this limit is only a last resort.
       maxConnections: 2 * highWater,
       dialTimeout,
       addressDialTimeout: longestDial(dialTimeout),
       addressSorter: order.compare,
-      // Many members may share one host or one NAT.
+      // Many peers may share one host or NAT.
       inboundConnectionThreshold: 1000,
       maxIncomingPendingConnections: 200
     },
     connectionMonitor: { pingInterval: 15_000, pingTimeout: { minTimeout: 20_000 } },
-    // The library counts from when it first heard of an address, even if the peer is still connected. absences.ts
-    // forgets instead.
+    // libp2p measures an address's age from when it was first seen, even if the peer is still connected, so expiry is
+    // handled in dial/peer-expiry.ts instead.
     peerStore: { maxAddressAge: Infinity, maxPeerAge: 7 * day },
     ...components.peerDiscovery === undefined ? {} : { peerDiscovery: components.peerDiscovery },
     ...components.datastore === undefined ? {} : { datastore: components.datastore },
@@ -112,10 +112,10 @@ export async function createNode (
   return node
 }
 
-/** Of the node that libp2p makes. */
+/** Private properties of the libp2p node that this module uses. */
 export const nodeMembers = ['components.datastore'] as const
 
-/** It is made by libp2p, and shared by its parts. */
+/** Returns the datastore that libp2p created and shares between its components. */
 export function datastoreOf (node: object): Datastore {
   needMembers('libp2p', node, nodeMembers)
   return (node as { readonly components: { readonly datastore: Datastore } }).components.datastore

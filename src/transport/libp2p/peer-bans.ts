@@ -1,7 +1,7 @@
 /**
- * Points for members that do what no honest one does. Points fade. A member with too many is disconnected and refused
- * for a while, longer each time. Who has the secret can make new identities, so this only stops accidents and single
- * attackers. The limits elsewhere hold without it.
+ * Assigns penalty points, which decay over time, to misbehaving peers. A peer with too many is disconnected and banned,
+ * for longer each time. Anyone with the secret can create new identities, so this only stops accidents and individual
+ * attackers. Other limits do not depend on it.
  */
 import type { PeerId } from '@libp2p/interface'
 import { backoffTime } from '../../async/backoff.ts'
@@ -12,20 +12,20 @@ import { peerKey } from '../peer-key.ts'
 
 export interface MisconductComponents {
   readonly log: Logger
-  /** Ms on a clock that never goes back. @default performance.now */
+  /** Monotonic clock, in ms. @default performance.now */
   readonly now?: (() => number) | undefined
 }
 
-/** Points at which a peer is refused. */
+/** Number of points at which a peer is banned. */
 export const misconductLimit = 100
-/** Time in which half of the points are forgotten, in ms. */
+/** Half-life of penalty points, in ms. */
 const halfLife = 60_000
-/** How long a peer is refused, doubled each time it happens again, in ms. */
-const firstRefusal = 60_000
-const longestRefusal = 3_600_000
-/** Peers that are remembered; those that were heard of longest ago go first. */
+/** Duration of the first ban, in ms. It doubles with each further ban. */
+const minBan = 60_000
+const maxBan = 3_600_000
+/** Maximum number of tracked peers. The least recently seen are evicted first. */
 const maxPeers = 4096
-/** Lines in the log: of more at a time only the number is told. */
+/** Rate limit for ban warnings in the log. Suppressed warnings are only counted. */
 const lines = { perSecond: 1 / 30, atOnce: 10 }
 
 interface Record {
@@ -40,8 +40,8 @@ export class Misconduct {
   readonly #now: () => number
   readonly #records = new LruMap<string, Record>(maxPeers)
   readonly #lines: TokenBucket
-  #untold = 0
-  #onRefused: ((peer: PeerId) => void) | undefined
+  #suppressed = 0
+  #onBanned: ((peer: PeerId) => void) | undefined
 
   constructor (components: MisconductComponents) {
     this.#components = components
@@ -49,7 +49,7 @@ export class Misconduct {
     this.#lines = new TokenBucket(lines, this.#now)
   }
 
-  /** Peers that are remembered. */
+  /** Number of tracked peers. */
   get size (): number {
     return this.#records.size
   }
@@ -58,12 +58,12 @@ export class Misconduct {
     return (this.#records.get(peerKey(peer))?.refusedUntil ?? -Infinity) > this.#now()
   }
 
-  /** Calls the listener for each peer that is left alone from now on. */
+  /** Sets the listener that is called when a peer is banned. */
   onRefused (listener: (peer: PeerId) => void): void {
-    this.#onRefused = listener
+    this.#onBanned = listener
   }
 
-  /** `points`: 100 are too much. */
+  /** Adds penalty points to a peer, and bans it at 100. */
   report (peer: PeerId, offence: string, points: number): void {
     const now = this.#now()
     const name = peerKey(peer)
@@ -74,16 +74,16 @@ export class Misconduct {
     record.at = now
     this.#records.set(name, record)
     if (record.points < misconductLimit) return
-    const length = backoffTime(++record.refusals, firstRefusal, longestRefusal)
+    const length = backoffTime(++record.refusals, minBan, maxBan)
     record.points = 0
     record.refusedUntil = now + length
-    this.#tell(peer, offence, length)
-    this.#onRefused?.(peer)
+    this.#logBan(peer, offence, length)
+    this.#onBanned?.(peer)
   }
 
-  #tell (peer: PeerId, offence: string, length: number): void {
+  #logBan (peer: PeerId, offence: string, length: number): void {
     if (!this.#lines.take(1)) {
-      this.#untold++
+      this.#suppressed++
       return
     }
     this.#components.log.warn(
@@ -91,8 +91,8 @@ export class Misconduct {
       peer.toString(),
       offence,
       length / 1000,
-      this.#untold > 0 ? `; so were ${this.#untold} others that are not in the log` : ''
+      this.#suppressed > 0 ? `; so were ${this.#suppressed} others that are not in the log` : ''
     )
-    this.#untold = 0
+    this.#suppressed = 0
   }
 }

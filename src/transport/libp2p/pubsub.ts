@@ -1,4 +1,4 @@
-/** Gossipsub as every member runs it, and as the core sees it. */
+/** Configures gossipsub and adapts it to the PubSub interface. */
 import type { GossipSub, GossipsubOpts, Message, SignedMessage, SubscriptionChangeData } from '@libp2p/gossipsub'
 import { StrictSign, TopicValidatorResult } from '@libp2p/gossipsub'
 import type { Connection, PeerId } from '@libp2p/interface'
@@ -10,9 +10,9 @@ import type { PubSub, PubSubMessage } from '../transport.ts'
 import { messageId, prefixLength } from './message-id.ts'
 import { GossipGuard } from './patches/gossip-guard.ts'
 
-/** Most bytes of one pubsub frame, as in Go. */
+/** Maximum size of a pubsub frame, in bytes. Same as in Go. */
 const maxFrame = 1_048_576
-/** Below any score a member can get: Go does not score at all. */
+/** A threshold below any possible peer score, because the Go implementation does not score peers. */
 const never = -Number.MAX_SAFE_INTEGER
 
 export function gossipOptions (options: PubSubOptions = {}): Partial<GossipsubOpts> {
@@ -31,7 +31,7 @@ export function gossipOptions (options: PubSubOptions = {}): Partial<GossipsubOp
       if (message.type !== 'signed') throw new Error('unsigned message')
       return messageId(message.from, message.sequenceNumber)
     },
-    // The same ID before the signature is checked. Most messages are copies of what another neighbour has brought.
+    // Computes the same ID before signature verification. Most messages are duplicates from other neighbors.
     fastMsgIdFn: ({ from, seqno }) =>
       from === undefined || seqno === undefined
         ? ''
@@ -45,8 +45,8 @@ export function gossipOptions (options: PubSubOptions = {}): Partial<GossipsubOp
     mcacheLength: historyLength,
     mcacheGossip: historyGossip,
     seenTTL: seenTtl,
-    // A peer that restarts must not be refused by the meshes that it just left. Go would keep it out for a minute, and
-    // it would hear nobody's pings.
+    // A restarted peer must be able to rejoin the meshes it just left. With the default backoff, Go peers would exclude
+    // it for a minute and it would receive no pings.
     unsubcribeBackoff: 1_000,
     D: 6 * dFactor,
     Dlo: 5 * dFactor,
@@ -55,14 +55,14 @@ export function gossipOptions (options: PubSubOptions = {}): Partial<GossipsubOp
     Dout: 2 * dFactor,
     Dlazy: 6 * dFactor,
     maxInboundDataLength: maxFrame,
-    // A neighbour's messages are dealt with one after the other (gossip-guard.ts).
+    // Process each neighbor's messages sequentially (see gossip-guard.ts).
     awaitRpcHandler: true,
     awaitRpcMessageHandler: true,
     maxTopicBytesPerPeer: 131_072,
     maxInboundStreams: 16,
     maxOutboundStreams: 64,
     gossipsubIWantFollowupMs: 3 * heartbeatInterval,
-    // Nobody is scored; those who leave need not be remembered.
+    // Scoring is not used, so the scores of disconnected peers need not be retained.
     scoreParams: { retainScore: 1, IPColocationFactorWeight: 0, behaviourPenaltyWeight: 0, appSpecificWeight: 0 },
     scoreThresholds: {
       gossipThreshold: never,
@@ -79,38 +79,40 @@ interface Subscription {
   readonly validate: ((message: PubSubMessage) => boolean) | undefined
 }
 
-/** What the transport says of members that gossip. */
+/** Callbacks through which the transport observes and restricts gossiping peers. */
 export interface GossipPolicy {
-  /** Told who published what was delivered. */
+  /** Called with the author of each delivered message. */
   readonly heard: (author: PeerId) => void
   readonly isRefused: (author: PeerId) => boolean
   readonly penalize: (peer: PeerId, offence: string, points: number) => void
   readonly clock: Clock
-  /** Told whenever something comes. */
+  /** Called whenever data is received. */
   readonly onBytes: () => void
-  /** A connection to each neighbour. */
+  /** Returns one connection for each connected peer. */
   readonly neighbours: () => readonly Connection[]
 }
 
 interface Internals {
   readonly streamsOutbound: ReadonlyMap<string, unknown>
-  /** Does nothing for who has not said what he speaks. Never rejects. */
+  /** No-op until identify has reported the peer's protocols. Never rejects. */
   createOutboundStream: (peer: PeerId, connection: Connection) => Promise<void>
 }
 
-/** What is used of them to speak to a neighbour again. */
+/** Private gossipsub properties that are used to reopen an outbound stream. */
 export const speakingMembers = ['streamsOutbound', 'createOutboundStream'] as const
 
 const plain = ({ from, topic, data }: SignedMessage): PubSubMessage => ({ from, topic, data })
 
-/** Several subscribers may share a topic. A message passes if no subscriber's check refuses it. */
+/**
+ * PubSub that supports several subscribers per topic. A message is accepted unless any of their validators rejects it.
+ */
 export class GossipPubSub implements PubSub {
   readonly #gossip: GossipSub
   readonly #log: Logger
   readonly #subscriptions = new Map<string, Set<Subscription>>()
   readonly #policy: Pick<GossipPolicy, 'isRefused'>
   readonly #guard: GossipGuard
-  /** Neighbours to whom a stream is being opened anew. */
+  /** Peers whose outbound stream is being reopened. */
   readonly #opening = new Set<string>()
   #running = false
 
@@ -136,15 +138,15 @@ export class GossipPubSub implements PubSub {
       this.#deliver(plain(detail))
     })
     gossip.addEventListener('gossipsub:heartbeat', () => {
-      for (const connection of neighbours()) void this.#speakTo(connection)
+      for (const connection of neighbours()) void this.#reopenStream(connection)
     })
   }
 
   /**
-   * The library opens one stream to a neighbour for all connections. If it ends with one of them, the neighbour would
-   * hear nothing any more.
+   * Reopens a missing outbound stream. The library opens one stream per peer, so if that stream's connection closes,
+   * the peer would receive no more messages on its other connections.
    */
-  async #speakTo (connection: Connection): Promise<void> {
+  async #reopenStream (connection: Connection): Promise<void> {
     const { remotePeer } = connection
     const inner = this.#gossip as unknown as Internals
     const name = remotePeer.toString()
@@ -186,7 +188,7 @@ export class GossipPubSub implements PubSub {
     }
   }
 
-  /** Tells of each neighbour that subscribes to the topic, and at once of those that have. Returns the way to stop. */
+  /** Calls `listener` for each current and future subscriber of the topic. Returns a function that removes it. */
   onHearer (topic: string, listener: (peer: PeerId) => void): () => void {
     const onChange = ({ detail: { peerId, subscriptions } }: CustomEvent<SubscriptionChangeData>): void => {
       if (subscriptions.some((change) => change.subscribe && change.topic === topic) && this.#guard.mayCome(peerId)) {
@@ -202,8 +204,7 @@ export class GossipPubSub implements PubSub {
 
   #check (message: Message): TopicValidatorResult {
     if (message.type !== 'signed') return TopicValidatorResult.Reject
-    // The author may be refused here only, or publish too much for us only. So the neighbour that brings it is not to
-    // blame.
+    // Ignore rather than reject: bans and rate limits are local decisions, so the forwarding peer is not at fault.
     if (this.#policy.isRefused(message.from) || !this.#guard.allows(message.from)) return TopicValidatorResult.Ignore
     try {
       return [...this.#subscriptions.get(message.topic) ?? []].every(({ validate }) =>

@@ -1,4 +1,4 @@
-/** Limits what members make us keep: unread and unsent bytes on their streams, streams, and connections. */
+/** Limits the buffered bytes, streams and connections that each peer can hold on this one. */
 import type { Connection, PeerId, Stream } from '@libp2p/interface'
 import type { StreamLimits } from '../libp2p-options.ts'
 import { misconductLimit } from './peer-bans.ts'
@@ -7,7 +7,7 @@ import { unreadBytes } from './stream.ts'
 export interface StreamWatchComponents {
   readonly connections: () => readonly Connection[]
   readonly penalize: (peer: PeerId, offence: string, points: number) => void
-  /** Ms on a clock that never goes back. @default performance.now */
+  /** Monotonic clock, in ms. @default performance.now */
   readonly now?: (() => number) | undefined
 }
 
@@ -18,10 +18,10 @@ export const defaultStreamLimits: StreamLimits = {
   connectionsPerPeer: 8
 }
 
-/** Between two looks, in ms. */
+/** Minimum interval between checks, in ms. */
 const interval = 250
 
-interface Holding {
+interface Usage {
   readonly peer: PeerId
   readonly connections: Connection[]
   bytes: number
@@ -32,7 +32,7 @@ export class StreamWatch {
   readonly #components: StreamWatchComponents
   readonly #limits: StreamLimits
   readonly #now: () => number
-  #lookedAt = -Infinity
+  #checkedAt = -Infinity
 
   constructor (components: StreamWatchComponents, limits: Partial<StreamLimits> = {}) {
     this.#components = components
@@ -40,51 +40,51 @@ export class StreamWatch {
     this.#now = components.now ?? (() => performance.now())
   }
 
-  /** Something came. Looks, if the last look was a while ago. It needs no timer: if nothing comes, nothing grows. */
+  /** Runs a check if one is due. Call it when data arrives. No timer is needed, since usage only grows with traffic. */
   touch (): void {
     const now = this.#now()
-    if (now - this.#lookedAt < interval) return
-    this.#lookedAt = now
+    if (now - this.#checkedAt < interval) return
+    this.#checkedAt = now
     this.look()
   }
 
-  /** One look; who holds too much is disconnected. */
+  /** Checks all peers and disconnects those that exceed a limit. */
   look (): void {
     const { penalize } = this.#components
     const { bytes, bytesPerPeer, streamsPerPeer, connectionsPerPeer } = this.#limits
-    const holdings = [...this.#holdings().values()].sort((one, other) => other.bytes - one.bytes)
-    let all = holdings.reduce((sum, holding) => sum + holding.bytes, 0)
-    for (const holding of holdings) {
-      for (const connection of holding.connections.slice(connectionsPerPeer)) {
+    const usages = [...this.#usages().values()].sort((one, other) => other.bytes - one.bytes)
+    let all = usages.reduce((sum, usage) => sum + usage.bytes, 0)
+    for (const usage of usages) {
+      for (const connection of usage.connections.slice(connectionsPerPeer)) {
         connection.abort(new Error('too many connections of one peer'))
       }
-      if (holding.connections.length > connectionsPerPeer) penalize(holding.peer, 'too many connections', 5)
-      const offence = holding.bytes > bytesPerPeer
-        ? `${holding.bytes} bytes wait on its streams`
+      if (usage.connections.length > connectionsPerPeer) penalize(usage.peer, 'too many connections', 5)
+      const offence = usage.bytes > bytesPerPeer
+        ? `${usage.bytes} bytes wait on its streams`
         : all > bytes
         ? `most of ${all} bytes that wait on streams`
-        : holding.streams > streamsPerPeer
-        ? `${holding.streams} streams`
+        : usage.streams > streamsPerPeer
+        ? `${usage.streams} streams`
         : undefined
       if (offence === undefined) continue
-      all -= holding.bytes
-      penalize(holding.peer, offence, misconductLimit)
+      all -= usage.bytes
+      penalize(usage.peer, offence, misconductLimit)
     }
   }
 
-  #holdings (): Map<string, Holding> {
-    const holdings = new Map<string, Holding>()
+  #usages (): Map<string, Usage> {
+    const usages = new Map<string, Usage>()
     for (const connection of this.#components.connections()) {
       const name = connection.remotePeer.toString()
-      const holding = holdings.get(name) ?? { peer: connection.remotePeer, connections: [], bytes: 0, streams: 0 }
-      holdings.set(name, holding)
-      holding.connections.push(connection)
+      const usage = usages.get(name) ?? { peer: connection.remotePeer, connections: [], bytes: 0, streams: 0 }
+      usages.set(name, usage)
+      usage.connections.push(connection)
       for (const stream of connection.streams) {
-        holding.bytes += held(stream)
-        if (stream.direction === 'inbound') holding.streams++
+        usage.bytes += held(stream)
+        if (stream.direction === 'inbound') usage.streams++
       }
     }
-    return holdings
+    return usages
   }
 }
 

@@ -1,4 +1,4 @@
-/** A libp2p stream as a ByteStream: pulled instead of pushed, with backpressure both ways. */
+/** Adapts a push-based libp2p stream to a pull-based ByteStream with backpressure in both directions. */
 import type { PeerId, Stream } from '@libp2p/interface'
 import type { Uint8ArrayList } from 'uint8arraylist'
 import { raceSignal } from '../../async/signals.ts'
@@ -8,17 +8,17 @@ import { StreamResetError } from '../errors.ts'
 import type { ByteStream } from '../transport.ts'
 
 /**
- * Bytes per write to the muxer, so that a large write waits between its parts. With the muxer's header they fill one
- * Noise message.
+ * Maximum bytes per write to the muxer, so that backpressure applies within a large write. Together with the muxer's
+ * header, this fills one Noise message.
  */
 const writeSize = 65_519 - 12
-/** Unread bytes at which the remote must wait, and at which it may go on. */
+/** Numbers of unread bytes at which the stream is paused and resumed. */
 const readHigh = 262_144
 const readLow = 65_536
 
 const unread = new WeakMap<Stream, () => number>()
 
-/** Bytes that the library has handed over and that nobody has read. */
+/** Returns the number of bytes that libp2p has delivered but the consumer has not read. */
 export const unreadBytes = (stream: Stream): number => unread.get(stream)?.() ?? 0
 
 export class Libp2pByteStream implements ByteStream {
@@ -30,7 +30,7 @@ export class Libp2pByteStream implements ByteStream {
   #received: Uint8Array[] = []
   #unread = 0
   #isResuming = false
-  /** The remote closed its side in order; a lost connection does not look like that. */
+  /** Whether the remote peer closed its side gracefully, as opposed to the connection being lost. */
   #remoteClosed = false
   #ended = false
   #failure: Error | undefined
@@ -109,7 +109,9 @@ export class Libp2pByteStream implements ByteStream {
     }
   }
 
-  /** The protocol negotiation gives back what it read too much. That may happen after the stream has ended. */
+  /**
+   * Also checks the read buffer, because protocol negotiation may push back excess bytes after the stream has ended.
+   */
   #atEnd (): boolean {
     return this.#remoteClosed && this.#stream.readableEnded && this.#stream.readBufferLength === 0
   }
@@ -127,8 +129,8 @@ export class Libp2pByteStream implements ByteStream {
   }
 
   /**
-   * The library hands over what has waited, and then lets the remote go on. A pause in between would not reach the
-   * remote.
+   * Resumes the stream without pausing it in between. libp2p first emits the buffered data and then tells the remote
+   * peer to continue, which would override such a pause.
    */
   #resume (): void {
     this.#isResuming = true
@@ -155,7 +157,7 @@ export class Libp2pByteStream implements ByteStream {
     if (this.closed.aborted) throw new StreamResetError('stream is closed')
   }
 
-  /** Waits for the stream to move: data, drain or end. */
+  /** Waits for the next data, drain or end event. */
   async #change (signal: AbortSignal | undefined): Promise<void> {
     await raceSignal(this.#changed.promise, signal)
   }

@@ -1,4 +1,4 @@
-/** XSalsa20 as one endless stream, which is how libp2p's private network uses it. */
+/** XSalsa20 as a continuous keystream, as used by libp2p private networks. */
 import { hsalsa, xsalsa20 } from '@noble/ciphers/salsa.js'
 import { concat } from '../../encoding/bytes.ts'
 import { quarters } from './salsa-module.ts'
@@ -6,10 +6,10 @@ import type { Salsa } from './salsa-wasm.ts'
 import { wasmSalsa } from './salsa-wasm.ts'
 
 const blockSize = 64
-/** The library counts blocks in 32 bits (256 GiB); what lies beyond is computed here. */
+/** The cipher library has a 32-bit block counter (256 GiB). Later blocks are computed in this module. */
 const libraryBlocks = 2 ** 32 - 1
 
-/** XORs consecutive pieces with consecutive keystream. */
+/** XORs consecutive chunks with the keystream. */
 export class KeyStream {
   readonly #key: Uint8Array
   readonly #nonce: Uint8Array
@@ -18,7 +18,7 @@ export class KeyStream {
   /** Bytes of keystream already used. */
   #position: number
 
-  /** `salsa` computes; null is the library, a quarter as fast. @default WebAssembly, where there is any */
+  /** `salsa` defaults to WebAssembly if available. Null selects the JavaScript library, which is four times slower. */
   constructor (key: Uint8Array, nonce: Uint8Array, position = 0, salsa: Salsa | null = wasmSalsa() ?? null) {
     this.#key = key
     this.#nonce = nonce
@@ -27,12 +27,12 @@ export class KeyStream {
     this.#words = firstWords(key, nonce)
   }
 
-  /** A new array of the same length. */
+  /** Returns the XORed bytes in a new array. */
   xor (bytes: Uint8Array): Uint8Array {
     return this.xorParts([bytes], new Uint8Array(bytes.length))
   }
 
-  /** All parts, joined in `into`, which has their length; it may be where the only part is. */
+  /** Concatenates and XORs `parts` into `into`, which must have their total length. A single part may alias `into`. */
   xorParts (parts: Iterable<Uint8Array>, into: Uint8Array): Uint8Array {
     if (this.#salsa === null) into.set(this.#byLibrary(concat([...parts])))
     else this.#salsa.xor(this.#words, this.#position, parts, into)
@@ -64,7 +64,9 @@ const words = (bytes: Uint8Array): Uint32Array => {
 
 const at = (list: Uint32Array, index: number): number => list[index] ?? 0
 
-/** The 16 words of the stream's first block: those of Salsa20 by a key that is made of the first part of the nonce. */
+/**
+ * Returns the initial 16-word Salsa20 state, with a subkey derived from the key and the first 16 bytes of the nonce.
+ */
 export function firstWords (key: Uint8Array, nonce: Uint8Array): Uint32Array {
   const subkey = new Uint32Array(8)
   hsalsa(sigma, words(key), words(nonce.subarray(0, 16)), subkey)
@@ -89,7 +91,7 @@ export function firstWords (key: Uint8Array, nonce: Uint8Array): Uint32Array {
   )
 }
 
-/** The same cipher with a 64-bit block counter. */
+/** XORs bytes with the keystream using a 64-bit block counter. */
 export function xorFar (first: Uint32Array, bytes: Uint8Array, firstBlock: number): Uint8Array {
   const output = new Uint8Array(bytes.byteLength)
   for (let start = 0; start < bytes.byteLength; start += blockSize) {

@@ -1,7 +1,7 @@
-/** Which protector guards the private swarm. */
+/** Selects the connection protector for the private network. */
 
-// @libp2p/pnet 3.0.27 dies or stalls under bulk load. Its cipher has one wasm memory, which grows until it is
-// exhausted, and it puts a whole write buffer into one WebSocket message. When a release passes
-// test/node/transport/bulk.test.ts, change this line to: export { pnetProtector as connectionProtector } from
-// './pnet.ts'. But the library takes one secret only, and changing the cluster secret needs several.
+// Under bulk load, @libp2p/pnet 3.0.27 crashes or stalls: its cipher's single WebAssembly memory grows until it is
+// exhausted, and it sends a whole write buffer as one WebSocket message. Once a release passes
+// test/node/transport/bulk.test.ts, `pnetProtector` from ./library-protector.ts can be exported here instead. However,
+// the library accepts only one secret, and secret rotation needs several.
 export { pskProtector as connectionProtector } from './psk.ts'

@@ -1,4 +1,4 @@
-/** Guards a swarm by a shared secret, on the wire the same as go-libp2p's private network. */
+/** Protects connections with a pre-shared key. Wire-compatible with go-libp2p's private networks. */
 import type { AbortOptions, ConnectionProtector, MultiaddrConnection } from '@libp2p/interface'
 import type { SendResult } from '@libp2p/utils'
 import { AbstractMultiaddrConnection, byteStream } from '@libp2p/utils'
@@ -12,15 +12,15 @@ import type { AttemptOptions, SecretAttempt } from './secret-choice.ts'
 import { opening, SecretChoice } from './secret-choice.ts'
 
 export interface ProtectorOptions {
-  /** 32 bytes that every member knows. */
+  /** The 32-byte cluster secret. */
   readonly secret: Uint8Array
-  /** Secrets by which remotes are let in, too, while the cluster changes to the one above. @default [] */
+  /** Older secrets that are still accepted while the cluster rotates to `secret`. @default [] */
   readonly previous?: readonly Uint8Array[] | undefined
-  /** Time in ms for the exchange of nonces. @default 5000 */
+  /** Timeout for the nonce exchange, in ms. @default 5000 */
   readonly timeout?: number | undefined
-  /** Told when a remote turns out to use another secret. */
+  /** Called when a remote peer uses a different secret. */
   readonly onDifferentSecret?: ((remote: Multiaddr, direction: 'inbound' | 'outbound') => void) | undefined
-  /** Told when a remote came in, or was reached, by one of `previous`. */
+  /** Called when an inbound or outbound connection uses one of the `previous` secrets. */
   readonly onPreviousSecret?: ((remote: Multiaddr, direction: 'inbound' | 'outbound') => void) | undefined
 }
 
@@ -28,13 +28,13 @@ export type ProtectorFactory = (options: ProtectorOptions) => () => ConnectionPr
 
 const nonceLength = 24
 /**
- * Most bytes per write: a full message of noise with its length. One write is one WebSocket message, and receivers
- * refuse huge ones.
+ * Maximum bytes per write: a full Noise message with its length prefix. Each write becomes one WebSocket message, and
+ * receivers reject very large ones.
  */
 const frameSize = 65_537
-/** For closing a connection in order, in ms. */
-const farewellTime = 1000
-/** Our own protector; why not the library's: protector.ts. */
+/** Timeout for closing a connection gracefully, in ms. */
+const closeTimeout = 1000
+/** pinswarm's own protector. See protector.ts for why `@libp2p/pnet` is not used. */
 export const pskProtector: ProtectorFactory = (options) => {
   const { timeout = 5000 } = options
   return (): ConnectionProtector => ({
@@ -59,7 +59,7 @@ export const pskProtector: ProtectorFactory = (options) => {
   })
 }
 
-/** What libp2p passes on of the dial: `initiator` is false where the other side speaks first although we dialled. */
+/** Dial options passed by libp2p. `initiator` is false if the remote peer sends first on an outbound connection. */
 interface ProtectOptions extends AbortOptions, AttemptOptions {
   readonly initiator?: boolean | undefined
 }
@@ -77,13 +77,13 @@ class ProtectedConnection extends AbstractMultiaddrConnection {
   #outgoing: KeyStream
   #incoming: KeyStream
   /**
-   * Set until the remote's first bytes show which of several secrets it uses. What arrives before is kept: less than an
-   * opening and a message.
+   * Set until the remote peer's first bytes identify its secret. Data received until then is buffered, and is smaller
+   * than the multistream header plus one message.
    */
   #choice: SecretChoice | undefined
   #held: readonly Uint8Array[] = []
   #usesPrevious: boolean
-  /** Bytes of the opening that have arrived. */
+  /** Number of bytes of the multistream header received so far. */
   #opened = 0
 
   constructor (raw: MultiaddrConnection, components: ProtectedComponents) {
@@ -110,7 +110,7 @@ class ProtectedConnection extends AbstractMultiaddrConnection {
       this.onMuxerDrain()
     })
     raw.addEventListener('close', (event) => {
-      // A remote that cannot read us may end without a word that tells so.
+      // A peer that cannot decrypt the data may close the connection without sending anything.
       if (attempt !== undefined && this.#opened < opening.byteLength) attempt.refused = true
       if (event.error === undefined) this.onTransportClosed()
       else if (event.local === true) this.abort(event.error)
@@ -128,10 +128,10 @@ class ProtectedConnection extends AbstractMultiaddrConnection {
 
   sendReset (error: Error): void {
     this.#raw.abort(error)
-    // A WebSocket refuses the close code its connection resets with, and would stay open.
+    // Also close explicitly: a WebSocket rejects the close code used for a reset, and would stay open.
     if (this.#raw instanceof AbstractMultiaddrConnection) {
       const raw = this.#raw
-      withTimeout(systemClock, farewellTime, {}, async (options) => {
+      withTimeout(systemClock, closeTimeout, {}, async (options) => {
         await raw.sendClose(options)
       }).catch(() => {})
     }
@@ -177,14 +177,14 @@ class ProtectedConnection extends AbstractMultiaddrConnection {
   #receive (bytes: Uint8Array): void {
     for (let start = 0; start < bytes.byteLength && this.readStatus !== 'closed'; start += frameSize) {
       const part = bytes.subarray(start, start + frameSize)
-      // What came from the network is nobody else's: it is read where it stands.
+      // Decrypt in place, since nothing else uses the received buffer.
       const plain = this.#incoming.xorParts([part], part)
       if (!this.#checkOpening(plain)) return
       this.onData(plain)
     }
   }
 
-  /** With another secret the opening is unreadable. So this is noticed at once, and not by a later timeout. */
+  /** Verifies the multistream header, so that a wrong secret is detected immediately instead of by a timeout. */
   #checkOpening (plain: Uint8Array): boolean {
     for (let index = 0; index < plain.byteLength && this.#opened < opening.byteLength; index++) {
       if (plain[index] !== opening[this.#opened++]) {
@@ -198,7 +198,10 @@ class ProtectedConnection extends AbstractMultiaddrConnection {
     return true
   }
 
-  /** A reset alone would not tell the dialler why. So it gets our opening first, which it cannot read either. */
+  /**
+   * Refuses the connection. A dialer is first sent the encrypted header, which it cannot decrypt, because a reset alone
+   * would not reveal the cause.
+   */
   #refuse (): void {
     const error = new DifferentSecretError()
     const { attempt } = this.#components
@@ -209,7 +212,7 @@ class ProtectedConnection extends AbstractMultiaddrConnection {
       return
     }
     this.#raw.send(this.#outgoing.xor(opening))
-    withTimeout(systemClock, farewellTime, {}, async (options) => {
+    withTimeout(systemClock, closeTimeout, {}, async (options) => {
       await this.#raw.close(options)
     }).catch(() => {}).finally(() => {
       this.abort(error)

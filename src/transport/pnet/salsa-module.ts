@@ -1,14 +1,14 @@
 /**
- * Salsa20 as a WebAssembly module, written instruction by instruction. With SIMD it does four blocks at a time, four
- * times as fast as JavaScript.
+ * Assembles a WebAssembly module for Salsa20. It processes four blocks at a time with SIMD, which is four times as fast
+ * as JavaScript.
  *
- * Its memory has the 16 words of the state, then the bytes. Words 8 and 9 are the counter. `xor(at, groups)` XORs
- * `groups` times 256 bytes in place with the key stream, and moves the counter on.
+ * Memory holds the 16 state words followed by the data. Words 8 and 9 are the counter. `xor(at, groups)` XORs `groups`
+ * times 256 bytes with the keystream in place, and advances the counter.
  */
 
-/** Bytes of four blocks. */
+/** Size of a group of four blocks, in bytes. */
 export const groupSize = 256
-/** Where the words of the state end. */
+/** Size of the state at the start of memory, in bytes. */
 export const stateSize = 64
 
 const v128 = 0x7b
@@ -49,7 +49,7 @@ function unsigned (value: number): number[] {
   return value < 0x80 ? [value] : [(value & 0x7f) | 0x80, ...unsigned(value >>> 7)]
 }
 
-/** LEB128 of a small number that is not negative. */
+/** Encodes a small non-negative number as signed LEB128. */
 const signed = (value: number): number[] =>
   value < 0x40 ? [value] : value < 0x80 ? [value | 0x80, 0] : [(value & 0x7f) | 0x80, ...signed(value >>> 7)]
 
@@ -102,7 +102,7 @@ const doubleRound = quarters.flatMap((
   [a, b, c, d]
 ) => [...mix(b, a, d, 7), ...mix(c, b, a, 9), ...mix(d, c, b, 13), ...mix(a, d, c, 18)])
 
-/** 32-bit lanes of two vectors, 0 to 3 and 4 to 7. */
+/** Selects 32-bit lanes from two vectors, whose lanes are numbered 0 to 3 and 4 to 7. */
 const shuffle = (...lanes: number[]): number[] =>
   wide(simd.shuffle, ...lanes.flatMap((lane) => [4 * lane, 4 * lane + 1, 4 * lane + 2, 4 * lane + 3]))
 const pick = (one: number, other: number, ...lanes: number[]): number[] => [
@@ -112,7 +112,7 @@ const pick = (one: number, other: number, ...lanes: number[]): number[] => [
 ]
 
 const loadCounter = [...constant(0), op.i64Load, 3, counterOffset]
-/** The counter and `first`, `second` more. */
+/** Builds the vector `[counter + first, counter + second]`. */
 const counters = (first: number, second: number): number[] => [
   ...loadCounter,
   ...wide(simd.splat64),
@@ -124,7 +124,7 @@ const initial = (index: number): number[] =>
   index === 8 ? get(low) : index === 9 ? get(high) : [...constant(0), ...wide(simd.loadSplat32, 2, 4 * index)]
 const everyWord = Array.from({ length: 16 }, (_, index) => index)
 
-/** XORs what stands at `offset` with the lanes that are chosen of two vectors. */
+/** XORs the data at `offset` with the selected lanes of two vectors. */
 const xorAt = (offset: number, one: number, other: number, ...lanes: number[]): number[] => [
   ...get(at),
   ...get(at),
@@ -134,7 +134,7 @@ const xorAt = (offset: number, one: number, other: number, ...lanes: number[]): 
   ...wide(simd.store, 0, ...unsigned(offset))
 ]
 
-/** Four words of four blocks stand across: they are turned, and XORed onto each block. */
+/** Transposes four words of four blocks, and XORs them into each block. */
 const putWords = (first: number): number[] => {
   const [a, b, c, d] = [word(first), word(first + 1), word(first + 2), word(first + 3)]
   return [
@@ -204,7 +204,7 @@ const section = (id: number, content: readonly number[]): number[] => [id, ...un
 const sized = (content: readonly number[]): number[] => [...unsigned(content.length), ...content]
 const name = (text: string): number[] => sized(Array.from(text, (letter) => letter.charCodeAt(0)))
 
-/** The module; `pages` is how many times 64 KiB its memory has. */
+/** Returns the module's binary. `pages` is its memory size in 64 KiB pages. */
 export const salsaModule = (pages: number): Uint8Array<ArrayBuffer> => Uint8Array.from([
   0x00,
   0x61,

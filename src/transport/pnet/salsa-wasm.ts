@@ -1,17 +1,15 @@
-/** Runs the Salsa20 module of salsa-module.ts. One instance serves all streams: each call brings its state. */
+/** Runs the module from salsa-module.ts. All streams share one instance, and each call passes its own state. */
 import { groupSize, salsaModule, stateSize } from './salsa-module.ts'
 
-/** XORs consecutive bytes with keystream from any position on. */
+/** XORs bytes with the keystream, starting at any position. */
 export interface Salsa {
-  /** `parts` joined in `into`, XORed with what follows `position` in the keystream of these 16 words. */
+  /** Concatenates `parts` into `into`, XORed with the keystream of the state `words` from `position` on. */
   readonly xor: (words: Uint32Array, position: number, parts: Iterable<Uint8Array>, into: Uint8Array) => void
 }
 
 const pages = 2
 const pageSize = 65_536
-/**
- * Bytes per call into the module. They fit into the processor's cache, and leave room for partial blocks at both ends.
- */
+/** Bytes per call into the module. This fits in the CPU cache and leaves space for partial blocks at both ends. */
 const windowSize = pageSize
 const blockSize = 64
 
@@ -60,12 +58,12 @@ class WasmSalsa implements Salsa {
   }
 }
 
-let made: { readonly salsa: Salsa | undefined } | undefined
+let cached: { readonly salsa: Salsa | undefined } | undefined
 
-/** Undefined where WebAssembly or its SIMD is missing or forbidden. */
+/** Returns the shared instance, or undefined if WebAssembly or SIMD is unavailable or blocked. */
 export function wasmSalsa (): Salsa | undefined {
-  made ??= { salsa: instantiate() }
-  return made.salsa
+  cached ??= { salsa: instantiate() }
+  return cached.salsa
 }
 
 function instantiate (): Salsa | undefined {

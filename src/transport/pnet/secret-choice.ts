@@ -1,7 +1,9 @@
-/** While a cluster changes its secret, members have several. The first bytes of a caller show which one it uses. */
+/**
+ * Supports secret rotation, during which peers have several secrets. A dialer's first bytes identify the one it uses.
+ */
 import { KeyStream } from './key-stream.ts'
 
-/** Every connection opens with the header of multistream-select. */
+/** The multistream-select header, with which every connection starts. */
 export const opening: Uint8Array = new TextEncoder().encode('\u0013/multistream/1.0.0\n')
 
 interface Candidate {
@@ -16,51 +18,51 @@ export type Choice = { readonly state: 'open' } | { readonly state: 'none' } | {
 }
 
 /**
- * Finds the secret with which the remote's first bytes become the opening. Each secret deciphers at most the length of
- * the opening.
+ * Finds the secret that decrypts the remote peer's first bytes to the multistream header. Each secret decrypts at most
+ * the length of that header.
  */
 export class SecretChoice {
   readonly #candidates: readonly Candidate[]
-  #heard = 0
+  #received = 0
 
-  /** `nonce` is the remote's. */
+  /** `nonce` is the remote peer's nonce. */
   constructor (secrets: readonly Uint8Array[], nonce: Uint8Array) {
     this.#candidates = secrets.map((secret) => ({ secret, stream: new KeyStream(secret, nonce), fits: true }))
   }
 
-  /** Takes what has arrived next. It always looks at all bytes with all secrets, so that the time shows nothing. */
+  /** Processes received bytes. Always checks every byte against every secret to avoid a timing side channel. */
   hear (bytes: Uint8Array): Choice {
-    const part = bytes.subarray(0, opening.byteLength - this.#heard)
+    const part = bytes.subarray(0, opening.byteLength - this.#received)
     for (const candidate of this.#candidates) {
       let difference = 0
       for (const [index, byte] of candidate.stream.xor(part).entries()) {
-        difference |= byte ^ (opening[this.#heard + index] ?? 0)
+        difference |= byte ^ (opening[this.#received + index] ?? 0)
       }
       candidate.fits = candidate.fits && difference === 0
     }
-    this.#heard += part.byteLength
+    this.#received += part.byteLength
     const fitting = this.#candidates.filter(({ fits }) => fits)
     const [first] = fitting
     if (first === undefined) return { state: 'none' }
-    return this.#heard < opening.byteLength ? { state: 'open' } : { state: 'found', secret: first.secret }
+    return this.#received < opening.byteLength ? { state: 'open' } : { state: 'found', secret: first.secret }
   }
 }
 
-/** One of the attempts to dial an address, each with another secret. */
+/** One attempt to dial an address with a particular secret. */
 export interface SecretAttempt {
   readonly secret: Uint8Array
-  /** Another attempt follows a refusal of this one. */
+  /** Whether there are no more secrets to try if this one is refused. */
   readonly isLast: boolean
-  /** The remote does not seem to use this secret. */
+  /** Whether the remote peer appears not to use this secret. */
   refused: boolean
 }
 
-/** Options of an upgrade that a dial with several secrets passes on. */
+/** Connection upgrade options that carry the current attempt when dialing with several secrets. */
 export interface AttemptOptions {
   readonly secretAttempt?: SecretAttempt | undefined
 }
 
-/** Dials with the first secret, and with the next where the remote turns out not to use it. */
+/** Dials with each secret in order until the remote peer accepts one. */
 export async function dialInTurn<T> (
   secrets: readonly Uint8Array[],
   dial: (attempt: SecretAttempt | undefined) => Promise<T>,

@@ -1,10 +1,10 @@
-/** The cluster secret: 64 hex characters that close the swarm. */
+/** Parses the cluster secret, the 64 hex characters that make the swarm private. */
 import { base16 } from 'multiformats/bases/base16'
 import { InvalidConfigError } from '../../errors.ts'
 
 /**
- * The 32 bytes of `cluster.secret`; undefined for the empty string, which means no private network. The text never gets
- * into the error.
+ * Returns the 32 bytes of `cluster.secret`, or undefined for the empty string, which disables the private network.
+ * Errors never include the secret.
  */
 export function parseSecret (hex: string): Uint8Array | undefined {
   if (hex === '') return undefined

@@ -1,4 +1,4 @@
-/** Remembers who turned out to use another secret: one log line each in a while, and no dialling storm. */
+/** Tracks peers that use a different secret, in order to rate-limit warnings and back off from dialing them. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { Backoff } from '../../async/backoff.ts'
 import { LruMap } from '../../collections/bounded-map.ts'
@@ -6,27 +6,27 @@ import type { Clock, Logger } from '../../component.ts'
 import { timeSince } from '../../component.ts'
 import { ipOf, withoutPeer } from '../addresses.ts'
 
-/** The same host is named in the log again after this time, in ms. */
+/** Minimum interval between warnings about the same host, in ms. */
 const logInterval = 600_000
-/** An address is dialled again after 1 min, then after twice that each time, up to half an hour. */
-const firstPause = 60_000
-const longestPause = 1_800_000
-/** Hosts, and addresses, that are remembered. */
+/** Dial backoff: starts at 1 minute and doubles up to 30 minutes. */
+const minBackoff = 60_000
+const maxBackoff = 1_800_000
+/** Maximum number of hosts, and of addresses, to track. */
 const maxRemembered = 1000
 
-/** What the protector reports and the dialler asks. */
+/** Records the secret mismatches reported by the protector, for the dialer to query. */
 export class SecretWatch {
   readonly #clock: Clock
   readonly #log: Logger
   readonly #logged = new LruMap<string, number>(maxRemembered)
   readonly #backoff: Backoff
-  /** Addresses that were dialled in vain, until one succeeds. */
+  /** Addresses that refused the secret. An entry is removed after a successful connection. */
   readonly #refused = new LruMap<string, true>(maxRemembered)
 
   constructor (clock: Clock, log: Logger) {
     this.#clock = clock
     this.#log = log
-    this.#backoff = new Backoff(clock, firstPause, longestPause)
+    this.#backoff = new Backoff(clock, minBackoff, maxBackoff)
   }
 
   report (remote: Multiaddr, direction: 'inbound' | 'outbound'): void {
@@ -34,7 +34,7 @@ export class SecretWatch {
       this.#backoff.failed(withoutPeer(remote))
       this.#refused.set(withoutPeer(remote), true)
     }
-    this.#say(
+    this.#warn(
       '',
       remote,
       direction,
@@ -42,36 +42,36 @@ export class SecretWatch {
     )
   }
 
-  /** The remote was let in, or reached, by a secret that the cluster is leaving. */
+  /** Logs that a connection uses a previous cluster secret. */
   reportPrevious (remote: Multiaddr, direction: 'inbound' | 'outbound'): void {
-    this.#say('previous ', remote, direction, 'uses a previous cluster secret: that peer has not got the new one yet')
+    this.#warn('previous ', remote, direction, 'uses a previous cluster secret: that peer has not got the new one yet')
   }
 
-  #say (kind: string, remote: Multiaddr, direction: 'inbound' | 'outbound', what: string): void {
-    // Inbound connections come from a new port each time, and whom we dial often dials us.
+  #warn (kind: string, remote: Multiaddr, direction: 'inbound' | 'outbound', what: string): void {
+    // Key by host, because inbound connections use a new port each time and peers often dial each other.
     const host = kind + (ipOf(remote)?.join('.') ?? withoutPeer(remote))
     if (timeSince(this.#clock, this.#logged.get(host) ?? -Infinity) < logInterval) return
     this.#logged.set(host, this.#clock.now())
     this.#log.warn(`connection ${direction === 'inbound' ? 'from' : 'to'} ${withoutPeer(remote)} ${what}`)
   }
 
-  /** The address was found to use another secret a short while ago. */
+  /** Returns true if the address is in backoff because it recently used a different secret. */
   isPaused (address: Multiaddr): boolean {
     return this.#backoff.isWaiting(withoutPeer(address))
   }
 
-  /** The address used another secret when it was dialled last. */
+  /** Returns true if the address used a different secret when it was last dialed. */
   isRefused (address: Multiaddr): boolean {
     return this.#refused.has(withoutPeer(address))
   }
 
-  /** Other hosts may have these addresses now. */
+  /** Clears all backoffs after a network change, since the addresses may now belong to other hosts. */
   forgetPauses (): void {
     this.#backoff.clear()
     this.#refused.clear()
   }
 
-  /** A connection to the address succeeded. */
+  /** Clears the state of an address after a successful connection. */
   forget (address: Multiaddr): void {
     this.#backoff.succeeded(withoutPeer(address))
     this.#refused.delete(withoutPeer(address))

@@ -1,6 +1,6 @@
 /**
- * One data channel as a connection, so that yamux multiplexes WebRTC, too. The library opens a data channel for each
- * stream and cannot hold a writer back. It ends a stream when 4 MiB wait for a reader.
+ * Wraps a single data channel as a connection, so that WebRTC also uses yamux. The library's own muxer opens a data
+ * channel per stream, has no backpressure, and aborts a stream with 4 MiB of unread data.
  */
 import type { AbortOptions, MultiaddrConnection } from '@libp2p/interface'
 import type { SendResult } from '@libp2p/utils'
@@ -9,17 +9,17 @@ import type { Uint8ArrayList } from 'uint8arraylist'
 import { systemClock } from '../../component.ts'
 import type { DataChannel } from './data-channel.ts'
 
-/** Unsent bytes at which a writer must wait, and at which it may go on. */
+/** Numbers of buffered bytes at which writing pauses and resumes. */
 const bufferHigh = 1_048_576
 const bufferLow = 262_144
-/** How often a closing channel is asked whether all is sent, in ms. */
+/** Interval for checking whether a closing channel has flushed its buffer, in ms. */
 const drainInterval = 10
 
 export class ChannelConnection extends AbstractMultiaddrConnection {
   readonly #raw: MultiaddrConnection
   readonly #channel: DataChannel
 
-  /** `raw` is the peer connection below; it lives and ends with this one. */
+  /** `raw` is the underlying peer connection. Closing either connection closes the other. */
   constructor (raw: MultiaddrConnection, channel: DataChannel, maxMessageSize: number) {
     super({ log: raw.log.newScope('channel'), remoteAddr: raw.remoteAddr, direction: raw.direction, maxMessageSize })
     this.#raw = raw
@@ -44,7 +44,7 @@ export class ChannelConnection extends AbstractMultiaddrConnection {
     try {
       this.#channel.send(new Uint8Array(data.subarray()))
     } catch {
-      // Closed a moment ago: its event is on the way, and says so to everybody.
+      // The channel has just closed and its event is still pending, so treat this as a normal close.
       queueMicrotask(() => {
         this.#ended()
       })
@@ -63,7 +63,7 @@ export class ChannelConnection extends AbstractMultiaddrConnection {
     await this.#raw.close(signal === undefined ? {} : { signal })
   }
 
-  /** Each stream has its window: nothing here waits longer than that. */
+  /** No-op: the yamux window of each stream already limits buffering. */
   sendPause (): void {}
   sendResume (): void {}
 

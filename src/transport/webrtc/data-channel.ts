@@ -1,4 +1,4 @@
-/** What is used of WebRTC: its types belong to pages, and this runs in Node too. */
+/** The subset of the WebRTC API that pinswarm uses. Declared here because the DOM types are not available in Node. */
 
 /** An RTCDataChannel. */
 export interface DataChannel {
@@ -23,7 +23,7 @@ export interface PeerConnection {
   readonly localDescription: Description | null
   readonly remoteDescription: Description | null
   readonly sctp?: { readonly maxMessageSize: number } | null | undefined
-  /** Of a webrtc-direct listener, which learns the dialler's certificate from its handshake only. */
+  /** Only set on a webrtc-direct listener, which learns the dialer's certificate solely from the handshake. */
   readonly remoteFingerprint?: (() => { readonly value: string }) | undefined
   readonly createDataChannel: (
     label: string,
@@ -31,10 +31,10 @@ export interface PeerConnection {
   ) => DataChannel
 }
 
-/** Most bytes that any implementation of webrtc-direct takes in one message. */
+/** The largest message that every webrtc-direct implementation accepts, in bytes. */
 const smallMessage = 16_384
 const largeMessage = 65_536
 
-/** Bytes that may go into one message. */
+/** Returns the maximum message size of a connection, in bytes. */
 export const messageSize = ({ sctp }: PeerConnection): number =>
   Math.min(sctp?.maxMessageSize ?? smallMessage, largeMessage) || largeMessage

@@ -1,10 +1,10 @@
 /**
- * Proof of the cluster secret where no protector guards the connection (WebRTC). Both sides show that they have the
- * secret before libp2p gets the connection. A proof is bound to new nonces, both identities and both ends of the
- * encrypted channel. Frames: docs/protocol.md. What it protects against: docs/threat-model.md.
+ * Mutual proof of the cluster secret for connections without a protector (WebRTC). It completes before libp2p gets the
+ * connection. Each proof is bound to fresh nonces, both peer IDs and both ends of the encrypted channel. See
+ * docs/protocol.md for the frames and docs/threat-model.md for the threats.
  *
- * The dialler repeats its nonce until it is answered. It proves itself first, so that a stranger who dials gets no
- * proof of ours. Nothing else is sent twice, and nothing after the last proof.
+ * The dialer repeats its nonce until it gets a response. It sends its proof first, so that an outsider cannot obtain a
+ * proof by dialing. No other frame is repeated, and nothing is sent after the last proof.
  */
 import type { PeerId } from '@libp2p/interface'
 import { hmac } from '@noble/hashes/hmac.js'
@@ -17,7 +17,7 @@ export type ProofRole = 'dialler' | 'listener'
 const bodyLength = 32
 const kinds = { nonce: 1, proof: 2, refusal: 3 } as const
 const context = 'pinswarm-member-proof/1'
-/** Most frames of one exchange, with all repetitions. */
+/** Maximum number of frames in one exchange, including repetitions. */
 const maxFrames = 256
 
 export function encodeProofFrame (frame: ProofFrame): Uint8Array<ArrayBuffer> {
@@ -28,7 +28,7 @@ export function encodeProofFrame (frame: ProofFrame): Uint8Array<ArrayBuffer> {
   return bytes
 }
 
-/** Throws MemberProofError for anything that is not a frame. */
+/** Decodes a frame. Throws MemberProofError if it is malformed. */
 export function decodeProofFrame (bytes: Uint8Array): ProofFrame {
   const [first] = bytes
   if (first === kinds.refusal && bytes.length === 1) return { kind: 'refusal' }
@@ -39,24 +39,24 @@ export function decodeProofFrame (bytes: Uint8Array): ProofFrame {
 }
 
 export interface ProofComponents {
-  /** 32 bytes that every member knows. */
+  /** The 32-byte cluster secret. */
   readonly secret: Uint8Array
-  /** Secrets by which a dialler may prove itself, too; the listener answers by the same. @default [] */
+  /** Additional secrets accepted from a dialer. The listener responds with the secret that matched. @default [] */
   readonly others?: readonly Uint8Array[] | undefined
   readonly role: ProofRole
   readonly self: PeerId
-  /** As the connection's own handshake has proven it. */
+  /** The remote peer ID, as authenticated by the connection's handshake. */
   readonly remote: PeerId
-  /** 32 bytes, new for each connection. */
+  /** 32 random bytes, unique to each connection. */
   readonly nonce: Uint8Array
-  /** What names both ends of the encrypted channel, as each of them sees it: nobody in between can have the same. */
+  /** Identifiers of both ends of the encrypted channel. A man in the middle cannot reproduce them. */
   readonly channel: { readonly dialler: string, readonly listener: string }
 }
 
-/** One side of the exchange, without any I/O: frames in, frames out. */
+/** State machine for one side of the exchange. It consumes and returns frames, and performs no I/O. */
 export class MemberProof {
   readonly #components: ProofComponents
-  #theirs: Uint8Array | undefined
+  #remoteNonce: Uint8Array | undefined
   #done = false
   #frames = 0
 
@@ -64,22 +64,22 @@ export class MemberProof {
     this.#components = components
   }
 
-  /** The remote has proven itself, and our own proof is among what was to be sent. */
+  /** Whether the remote proof is verified and the local proof has been returned for sending. */
   get done (): boolean {
     return this.#done
   }
 
-  /** What begins the exchange; the dialler's to send. */
+  /** The first frame of the exchange, which the dialer sends. */
   get opening (): ProofFrame {
     return { kind: 'nonce', body: this.#components.nonce }
   }
   get answered (): boolean {
-    return this.#theirs !== undefined
+    return this.#remoteNonce !== undefined
   }
 
   /**
-   * What to answer. Throws DifferentSecretError where the remote uses another secret, MemberProofError where it breaks
-   * the rules.
+   * Processes a frame and returns the frames to send in response. Throws DifferentSecretError if the remote peer uses a
+   * different secret, and MemberProofError on a protocol violation.
    */
   receive (frame: ProofFrame): readonly ProofFrame[] {
     const { role, nonce } = this.#components
@@ -87,38 +87,38 @@ export class MemberProof {
     if (frame.kind === 'refusal') throw new DifferentSecretError()
     const { kind, body } = frame
     if (kind === 'nonce') {
-      if (this.#theirs !== undefined && !equal(body, this.#theirs)) {
+      if (this.#remoteNonce !== undefined && !equal(body, this.#remoteNonce)) {
         throw new MemberProofError('the remote changed its nonce')
       }
       if (equal(body, nonce)) throw new MemberProofError('the remote sent our own nonce back')
-      const isRepeated = this.#theirs !== undefined
-      this.#theirs = body
+      const isRepeated = this.#remoteNonce !== undefined
+      this.#remoteNonce = body
       if (role === 'listener') return [this.opening]
       return isRepeated ? [] : [this.#proof('dialler', body)]
     }
-    if (this.#theirs === undefined || this.#done) throw new MemberProofError('the remote sent a proof out of turn')
-    const secret = this.#secretOf(body, this.#theirs)
+    if (this.#remoteNonce === undefined || this.#done) throw new MemberProofError('the remote sent a proof out of turn')
+    const secret = this.#secretOf(body, this.#remoteNonce)
     if (secret === undefined) throw new DifferentSecretError()
     this.#done = true
-    return role === 'listener' ? [this.#proof('listener', this.#theirs, secret)] : []
+    return role === 'listener' ? [this.#proof('listener', this.#remoteNonce, secret)] : []
   }
 
-  /** The secret that the remote has proven; all are tried, whichever it is. */
-  #secretOf (proof: Uint8Array, theirs: Uint8Array): Uint8Array | undefined {
+  /** Returns the secret that matches the remote proof. Always tries every secret. */
+  #secretOf (proof: Uint8Array, remoteNonce: Uint8Array): Uint8Array | undefined {
     const { secret, others = [], role } = this.#components
     return [secret, ...others].filter((each) =>
-      equal(proof, this.#proof(role === 'dialler' ? 'listener' : 'dialler', theirs, each).body)
+      equal(proof, this.#proof(role === 'dialler' ? 'listener' : 'dialler', remoteNonce, each).body)
     )[0]
   }
 
   #proof (
     by: ProofRole,
-    theirs: Uint8Array,
+    remoteNonce: Uint8Array,
     secret = this.#components.secret
   ): { readonly kind: 'proof', readonly body: Uint8Array } {
     const { role, self, remote, nonce, channel } = this.#components
     const [dialler, listener] = role === 'dialler' ? [self, remote] : [remote, self]
-    const [first, second] = role === 'dialler' ? [nonce, theirs] : [theirs, nonce]
+    const [first, second] = role === 'dialler' ? [nonce, remoteNonce] : [remoteNonce, nonce]
     const mac = hmac.create(sha256, secret)
     for (const part of [
       text(context),
@@ -138,7 +138,7 @@ export class MemberProof {
 
 const text = (value: string): Uint8Array => new TextEncoder().encode(value)
 
-/** Takes the same time wherever they differ. */
+/** Compares two byte arrays in constant time. */
 function equal (one: Uint8Array, other: Uint8Array): boolean {
   let difference = one.length ^ other.length
   for (let index = 0; index < one.length; index++) difference |= (one[index] ?? 0) ^ (other[index] ?? 0)

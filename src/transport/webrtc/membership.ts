@@ -1,6 +1,6 @@
 /**
- * Lets only members through. Before libp2p gets a connection, it has passed the protector, or the remote has proven the
- * secret.
+ * Admits only peers that have the cluster secret. Every connection must pass the protector or the membership proof
+ * before libp2p uses it.
  */
 import type {
   ConnectionGater,
@@ -25,19 +25,19 @@ import type { ProofRole } from './member-proof.ts'
 import { openProven } from './proof-channel.ts'
 
 export interface MembershipOptions {
-  /** 32 bytes that every member knows; none in an open swarm, where everybody is one. */
+  /** The 32-byte cluster secret, or undefined for an open swarm that admits any peer. */
   readonly secret: Uint8Array | undefined
-  /** Secrets by which others are members, too, while the cluster changes to the one above. @default [] */
+  /** Older secrets that are still accepted while the cluster rotates to `secret`. @default [] */
   readonly previous?: readonly Uint8Array[] | undefined
   readonly self: PeerId
   readonly watch: Pick<SecretWatch, 'report' | 'reportPrevious'>
-  /** For the whole proof, in ms. @default 4000 */
+  /** Timeout for the whole membership proof, in ms. @default 4000 */
   readonly proofTimeout?: number | undefined
 }
 
 type TransportFactory = Libp2pComponents['transports'][number]
 
-/** What keeps strangers out, on every transport and in both directions. */
+/** Enforces the cluster secret on all transports, for both inbound and outbound connections. */
 export class Membership {
   readonly #options: MembershipOptions
   /** Connections that went through the protector or the proof. */
@@ -48,8 +48,8 @@ export class Membership {
   }
 
   /**
-   * For the node's options: the protector, and a gater that refuses every connection that passed neither protector nor
-   * proof.
+   * The libp2p options that enforce the secret: the protector, and a gater that denies any connection that passed
+   * neither the protector nor the proof.
    */
   get guards (): {
     readonly connectionProtector?: () => ConnectionProtector,
@@ -87,18 +87,18 @@ export class Membership {
   }
 
   /**
-   * The same transport. Connections that bypass the protector (WebRTC) prove the secret first, and are multiplexed as
-   * all others are.
+   * Wraps a transport factory. Connections that bypass the protector (WebRTC) must first prove the secret, and then use
+   * the same muxer as all others.
    */
   guard (create: TransportFactory): (components: { readonly upgrader: Upgrader }) => Transport {
     return (components) => {
-      // The node's components answer for what is not replaced.
+      // Override only the upgrader, and inherit the node's other components.
       const transport = create(
         Object.create(components, { upgrader: { value: this.#upgrader(components.upgrader) } }) as typeof components
       )
       const dial = transport.dial.bind(transport)
       const createListener = transport.createListener.bind(transport)
-      // Some transports pass the options on and others the upgrader, so the secret goes with both.
+      // Some transports forward the options and others the upgrader, so pass the secret through both.
       transport.dial = async (address, options) =>
         await dialInTurn(this.#secrets, async (secretAttempt) => {
           const attempt: AttemptOptions = secretAttempt === undefined ? {} : { secretAttempt }
@@ -180,12 +180,12 @@ export class Membership {
 
 type UpgradeOptions = Parameters<Upgrader['upgradeOutbound']>[1] & { readonly remotePeer?: PeerId | undefined }
 
-/** Its own multiplexer is not used. */
+/** Removes the transport's own muxer from the upgrade options. */
 function admitted (options: UpgradeOptions): UpgradeOptions {
   const { muxerFactory, ...others } = options
   return muxerFactory === undefined ? options : others
 }
 
-/** Private to @libp2p/webrtc, but only by its types. If a release hides it, every proof fails and none passes. */
+/** Reads a property that @libp2p/webrtc declares private. If a release hides it, every proof fails (fails closed). */
 const peerConnectionOf = (connection: object): PeerConnection | undefined =>
   (connection as { readonly peerConnection?: PeerConnection }).peerConnection

@@ -1,4 +1,4 @@
-/** Opens the one data channel of a connection between members, and has both sides prove the secret over it first. */
+/** Opens the single data channel of a WebRTC connection and runs the membership proof over it. */
 import type { PeerId } from '@libp2p/interface'
 import { onAbort } from '../../async/signals.ts'
 import { systemClock } from '../../component.ts'
@@ -8,9 +8,9 @@ import type { ProofComponents, ProofFrame, ProofRole } from './member-proof.ts'
 import { decodeProofFrame, encodeProofFrame, MemberProof } from './member-proof.ts'
 
 export interface ProveOptions {
-  /** None in an open swarm, where nothing is to be proven. */
+  /** The cluster secret, or undefined for an open swarm. */
   readonly secret: Uint8Array | undefined
-  /** By which the remote may prove itself, too. @default [] */
+  /** Additional secrets accepted from the remote peer. @default [] */
   readonly others?: readonly Uint8Array[] | undefined
   readonly role: ProofRole
   readonly self: PeerId
@@ -19,18 +19,18 @@ export interface ProveOptions {
 }
 
 /**
- * Both sides use this ID, so that neither has to open the channel for the other. It is higher than those of streams.
+ * Pre-negotiated channel ID, so that neither side has to announce the channel. It is above the IDs used for streams.
  */
 const channelId = 1000
 const repeatInterval = 50
-/** What all members of an open swarm know. */
+/** The well-known secret used in an open swarm. */
 const openSwarm = new Uint8Array(32)
-/** How long a refusal may take to get out, in ms. */
-const farewellTime = 200
+/** Time allowed for a refusal frame to be sent, in ms. */
+const refusalDelay = 200
 
 /**
- * Resolves to what `adopt` makes of the channel. `adopt` is called at the moment when both sides have proven the
- * secret, so that no later byte is missed.
+ * Runs the proof and resolves with the result of `adopt`. `adopt` is called synchronously when the proof completes, so
+ * that no later data is missed.
  */
 export async function openProven<T> (
   connection: PeerConnection,
@@ -47,7 +47,7 @@ export async function openProven<T> (
       adopt
     ).run(signal)
     if (adopted !== closed) return adopted
-    // The remote had not opened its end yet: browsers drop what comes before that, libdatachannel closes the channel.
+    // Retry: the remote end was not open yet. Browsers drop early data, but libdatachannel closes the channel.
     await systemClock.sleep(repeatInterval, { signal }).catch(() => {
       throw unproven(signal)
     })
@@ -56,7 +56,7 @@ export async function openProven<T> (
 
 const closed = Symbol('closed')
 
-/** The proof over one channel. */
+/** Runs the proof over one data channel. */
 class Exchange<T> {
   readonly #channel: DataChannel
   readonly #proof: MemberProof
@@ -72,7 +72,7 @@ class Exchange<T> {
     channel.binaryType = 'arraybuffer'
   }
 
-  /** Resolves to `closed` where the channel closed under it. */
+  /** Runs the exchange. Resolves with `closed` if the channel closes first. */
   async run (signal: AbortSignal): Promise<T | typeof closed> {
     const repeat = setInterval(() => {
       this.#open()
@@ -86,7 +86,7 @@ class Exchange<T> {
     this.#channel.onmessage = ({ data }) => {
       this.#receive(data)
     }
-    const leave = onAbort(signal, () => {
+    const unsubscribe = onAbort(signal, () => {
       this.#end.reject(unproven(signal))
     })
     try {
@@ -94,11 +94,11 @@ class Exchange<T> {
       return await this.#end.promise
     } catch (error) {
       this.#channel.onopen = this.#channel.onclose = this.#channel.onmessage = null
-      if (!signal.aborted) await farewell(this.#channel)
+      if (!signal.aborted) await sendRefusal(this.#channel)
       throw error
     } finally {
       clearInterval(repeat)
-      leave()
+      unsubscribe()
     }
   }
 
@@ -130,18 +130,18 @@ class Exchange<T> {
 const unproven = (signal: AbortSignal): MemberProofError =>
   new MemberProofError('the remote did not prove that it is a member', { cause: signal.reason })
 
-/** Tells the remote why, and lets that get out before the connection is torn down. */
-async function farewell (channel: DataChannel): Promise<void> {
+/** Sends a refusal frame and waits briefly, so that it is delivered before the connection is closed. */
+async function sendRefusal (channel: DataChannel): Promise<void> {
   if (channel.readyState !== 'open') return
   try {
     channel.send(encodeProofFrame({ kind: 'refusal' }))
-    await systemClock.sleep(farewellTime)
+    await systemClock.sleep(refusalDelay)
   } catch {
-    // It is gone already.
+    // The channel is already closed.
   }
 }
 
-/** Of our certificate and the remote's, as the DTLS handshake has them. */
+/** Returns the fingerprints of the local and remote DTLS certificates. */
 function fingerprints (connection: PeerConnection): readonly [string, string] {
   const local = fingerprintOf(connection.localDescription?.sdp)
   const remote = connection.remoteFingerprint?.().value.toUpperCase()

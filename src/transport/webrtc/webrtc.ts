@@ -1,35 +1,38 @@
 /**
- * WebRTC in Node and in browsers: tab to tab through a relay, and tab to a Node peer directly. Membership is proven in
- * membership.ts.
+ * WebRTC transports for Node and browsers: tab to tab through a relay, and tab to Node peer directly. The cluster
+ * secret is enforced in membership.ts.
  */
 import { webRTC, webRTCDirect } from '@libp2p/webrtc'
 import type { Libp2pComponents } from '../libp2p-options.ts'
 
-/** An RTCIceServer, which not every home's types know. */
+/** An RTCIceServer, declared here because not every platform's types include it. */
 interface IceServer {
   urls: string | string[]
   username?: string
   credential?: string
 }
 
-/** That of `@libp2p/webrtc`, said here once more: declarations of the package must not need what is bundled. */
+/** Duplicates a type from `@libp2p/webrtc`, because the package's declarations must not depend on bundled libraries. */
 export interface DirectCertificate {
-  /** PEM. */
+  /** PEM-encoded private key. */
   readonly privateKey: string
   readonly pem: string
   readonly certhash: string
 }
 
 export interface WebRtcOptions {
-  /** STUN and TURN servers. @default none: nobody outside is asked */
+  /** STUN and TURN servers. @default no external servers are contacted */
   readonly iceServers?: readonly IceServer[] | undefined
-  /** Of a webrtc-direct listener; its hash is part of the address. @default a new one at each start */
+  /**
+   * Certificate of a webrtc-direct listener. Its hash is part of the address.
+   * @default a new one is generated on each start
+   */
   readonly certificate?: DirectCertificate | undefined
 }
 
 /**
- * `/webrtc` connects peers that nobody can dial. They agree on it over a relayed connection. With `/webrtc-direct` a
- * Node peer listens on UDP, and needs neither a domain nor a certificate authority.
+ * Returns both WebRTC transports. `/webrtc` connects undialable peers by signaling over a relayed connection. With
+ * `/webrtc-direct`, a Node peer listens on UDP and needs neither a domain nor a certificate authority.
  */
 export function webRtcTransports (
   { iceServers = [], certificate }: WebRtcOptions = {}

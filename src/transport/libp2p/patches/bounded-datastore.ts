@@ -1,15 +1,12 @@
-/**
- * Limits what libp2p keeps in memory for members: addresses of all peers that it heard of, and records and providers of
- * the DHT.
- */
+/** Limits the memory that other peers can make libp2p use for peer addresses, DHT records and provider records. */
 import type { Datastore, Key } from 'interface-datastore'
 
 export interface DatastoreLimits {
-  /** Entries of one kind. @default 20_000 */
+  /** Maximum number of entries per key prefix. @default 20_000 */
   readonly entries: number
-  /** Bytes of one kind. @default 33_554_432 */
+  /** Maximum total bytes per key prefix. @default 33_554_432 */
   readonly bytes: number
-  /** Bytes of one entry; larger ones are refused. @default 65_536 */
+  /** Maximum size of one entry, in bytes. Larger entries are refused. @default 65_536 */
   readonly entryBytes: number
 }
 
@@ -21,8 +18,8 @@ interface Kind {
 }
 
 /**
- * If there is too much of a kind (`/peers`, `/dht`), the oldest entries go, but none of `needed`: the keys of connected
- * peers.
+ * Patches the datastore to evict the oldest entries when a key prefix (`/peers`, `/dht`) exceeds its limits. The keys
+ * returned by `needed`, those of connected peers, are never evicted.
  */
 export function boundDatastore (
   datastore: Datastore,

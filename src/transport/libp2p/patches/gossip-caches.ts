@@ -1,24 +1,24 @@
-/** Limits what @libp2p/gossipsub remembers of messages. By itself it forgets only by time. */
+/** Adds size limits to the caches of @libp2p/gossipsub, which otherwise only expire entries by time. */
 
-/** Messages kept for members that missed them. */
+/** Maximum number of messages cached for peers that missed them. */
 const maxMessages = 50_000
 const maxMessageBytes = 33_554_432
 /**
- * IDs of known messages, and those by which copies are recognised. If there are too many, the oldest are forgotten
- * early.
+ * Maximum sizes of the seen cache and of the fast message ID cache that detects duplicates. Beyond them, the oldest
+ * entries are evicted early.
  */
 const maxSeen = 200_000
 export const maxCopied = 20_000
 
-interface Kept {
+interface CacheEntry {
   readonly message: { readonly data?: Uint8Array | undefined }
 }
 
 export interface MessageCache {
-  readonly msgs: Map<string, Kept>
+  readonly msgs: Map<string, CacheEntry>
   put: (
     id: { readonly msgId: Uint8Array, readonly msgIdStr: string },
-    message: Kept['message'],
+    message: CacheEntry['message'],
     validated?: boolean
   ) => boolean
   shift: () => void
@@ -29,7 +29,9 @@ export interface SeenCache {
   put: (key: string | number, value: unknown) => boolean
 }
 
-/** Beyond the limit, messages are passed on but not kept for peers that missed them. */
+/**
+ * Limits the message cache. When it is full, messages are still forwarded but not cached for peers that missed them.
+ */
 export function boundMessageCache (cache: MessageCache): void {
   const put = cache.put.bind(cache)
   const shift = cache.shift.bind(cache)

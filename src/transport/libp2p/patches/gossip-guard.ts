@@ -1,9 +1,9 @@
 /**
- * Limits what members can make gossipsub do and remember. A neighbour that sends more has to wait, and an author that
- * publishes more is ignored.
+ * Limits the work and memory that peers can cause in gossipsub. A neighbor that exceeds its rate is throttled, and an
+ * author that exceeds its rate is ignored.
  *
- * @libp2p/gossipsub 17 has no such limits, and reads ahead of its work without end. The methods and caches that are
- * replaced here are private to it, so a start checks that they are there.
+ * Version 17 of @libp2p/gossipsub has no such limits and reads ahead without bound. The methods and caches patched here
+ * are private, so their presence is checked at startup.
  */
 import type { GossipSub } from '@libp2p/gossipsub'
 import type { PeerId, Stream } from '@libp2p/interface'
@@ -21,26 +21,26 @@ export interface GossipGuardComponents {
   readonly log: Logger
   readonly isSubscribed: (topic: string) => boolean
   readonly penalize: (peer: PeerId, offence: string, points: number) => void
-  /** Told whenever something comes. */
+  /** Called whenever data is received. */
   readonly onBytes?: (() => void) | undefined
 }
 
-/** From one neighbour, with the messages that it passes on. Beyond this it has to wait. */
+/** Rate limits per neighbor, including the messages that it forwards. A neighbor that exceeds them is throttled. */
 const messagesOfNeighbour = { perSecond: 3000, atOnce: 10_000 }
 const bytesOfNeighbour = { perSecond: 8_388_608, atOnce: 33_554_432 }
-/** By one author, whoever brings them. Beyond this they are neither taken nor passed on. */
+/** Rate limit per author, across all neighbors. Excess messages are neither delivered nor forwarded. */
 const messagesOfAuthor = { perSecond: 1000, atOnce: 20_000 }
-/** Peers whose token buckets are remembered. */
+/** Maximum number of peers whose token buckets are kept. */
 const maxRemembered = 4096
-/** Messages that are checked before others get their turn. */
+/** Number of messages to validate before yielding to the event loop. */
 const slice = 64
-/** Peers that one neighbour may tell us of when it prunes us, a minute. */
+/** Rate limit for the peers that a neighbor may suggest in PRUNE messages (peer exchange). */
 const introductions = { perSecond: 1, atOnce: 16 }
-/** How often a neighbour may subscribe to a topic and be greeted for it. */
+/** Rate limit for the subscription events from one neighbor that are passed to listeners. */
 const arrivals = { perSecond: 1 / 10, atOnce: 8 }
-/** Bytes of messages that go together. Neighbours take no frame of more than 1 MiB. */
-const bytesTogether = 1_000_000
-/** What a message has beside its data, in bytes: topic, author, key, signature. */
+/** Maximum bytes of messages per frame. Peers reject frames larger than 1 MiB. */
+const maxFrameBytes = 1_000_000
+/** Per-message overhead for the topic, author, key and signature, in bytes. */
 const envelope = 512
 
 interface Rpc {
@@ -52,7 +52,7 @@ interface Internals {
   createInboundStream: (peer: PeerId, stream: Stream) => void
   pipePeerReadStream: (peer: PeerId, source: AsyncIterable<Frame>) => Promise<void>
   handleReceivedRpc: (from: PeerId, rpc: Rpc) => Promise<void>
-  /** False where there is no way to the neighbour. */
+  /** Returns false if there is no stream to the peer. */
   sendRpc: (to: string, rpc: Rpc) => boolean
   readonly mcache: MessageCache
   readonly seenCache: SeenCache
@@ -60,7 +60,7 @@ interface Internals {
   readonly score: { rejectInvalidMessage: (from: string, topic: string) => void }
 }
 
-/** What is replaced, and what the replacements use. */
+/** Private gossipsub properties that are patched or used by the patches. */
 export const guardedMembers = [
   'createInboundStream',
   'pipePeerReadStream',
@@ -76,7 +76,7 @@ export const guardedMembers = [
   'score.rejectInvalidMessage'
 ] as const
 
-interface Lane {
+interface PeerLimits {
   readonly messages: TokenBucket
   readonly bytes: TokenBucket
   readonly introductions: TokenBucket
@@ -86,7 +86,7 @@ interface Lane {
 
 export class GossipGuard {
   readonly #components: GossipGuardComponents
-  readonly #lanes = new LruMap<string, Lane>(maxRemembered)
+  readonly #neighbours = new LruMap<string, PeerLimits>(maxRemembered)
   readonly #authors = new LruMap<string, TokenBucket>(maxRemembered)
   readonly #abort = new AbortController()
 
@@ -101,21 +101,21 @@ export class GossipGuard {
     this.#limitWork(inner)
     limitFrames(inner)
     const reject = inner.score.rejectInvalidMessage.bind(inner.score)
-    // Every member checks signatures before it passes a message on. So a neighbour that brings a false one has made it.
+    // Peers verify signatures before forwarding, so the sender of an invalid message must have forged it.
     inner.score.rejectInvalidMessage = (from, topic) => {
       components.penalize(peerIdFromString(from), 'messages that are not signed well', 2)
       reject(from, topic)
     }
   }
 
-  /** Peers whose token buckets are remembered. */
+  /** Number of peers whose token buckets are kept. */
   get size (): number {
-    return Math.max(this.#lanes.size, this.#authors.size)
+    return Math.max(this.#neighbours.size, this.#authors.size)
   }
 
-  /** Whether one more message of this author is taken now. */
+  /** Returns true if the author's rate limit allows another message. */
   allows (author: PeerId): boolean {
-    return remembered(
+    return getOrCreate(
       this.#authors,
       peerKey(author),
       () => new TokenBucket(messagesOfAuthor, this.#components.clock.now)
@@ -123,19 +123,19 @@ export class GossipGuard {
       .take(1)
   }
 
-  /** Whether this neighbour may be greeted once more for subscribing to the topic. */
+  /** Returns true if the neighbor's rate limit allows another subscription event. */
   mayCome (peer: PeerId): boolean {
-    return this.#lane(peer).arrivals.take(1)
+    return this.#limitsOf(peer).arrivals.take(1)
   }
 
-  /** Whoever waits for tokens is let go. */
+  /** Aborts all waits for rate limit tokens. */
   stop (): void {
     this.#abort.abort(new Error('the transport stops'))
   }
 
-  #lane (peer: PeerId): Lane {
+  #limitsOf (peer: PeerId): PeerLimits {
     const { clock: { now } } = this.#components
-    return remembered(this.#lanes, peerKey(peer), () => ({
+    return getOrCreate(this.#neighbours, peerKey(peer), () => ({
       messages: new TokenBucket(messagesOfNeighbour, now),
       bytes: new TokenBucket(bytesOfNeighbour, now),
       introductions: new TokenBucket(introductions, now),
@@ -144,7 +144,7 @@ export class GossipGuard {
     }))
   }
 
-  /** Frames are taken off a stream only as fast as they are dealt with. */
+  /** Applies backpressure, so that frames are read from a stream only as fast as they are processed. */
   #limitReading (inner: Internals): void {
     const create = inner.createInboundStream.bind(inner)
     const read = inner.pipePeerReadStream.bind(inner)
@@ -158,20 +158,17 @@ export class GossipGuard {
       await read(
         peer,
         intake === undefined ? source : intake.frames(source, async (bytes) => {
-          await this.#wait(this.#lane(peer).bytes, bytes)
+          await this.#wait(this.#limitsOf(peer).bytes, bytes)
         })
       )
     }
   }
 
-  /**
-   * Messages of topics that we do not use are dropped first, before they cost anything. The others are checked a few at
-   * a time.
-   */
+  /** Drops messages for unsubscribed topics before any processing, and validates the rest in small batches. */
   #limitWork (inner: Internals): void {
     const handle = inner.handleReceivedRpc.bind(inner)
     inner.handleReceivedRpc = async (from, { messages: all, control, ...others }) => {
-      const lane = this.#lane(from)
+      const limits = this.#limitsOf(from)
       const messages = all.filter(({ topic }) => this.#components.isSubscribed(topic))
       if (messages.length < all.length) {
         this.#components.penalize(from, 'messages of topics that nobody here has subscribed to', 3)
@@ -179,28 +176,28 @@ export class GossipGuard {
       await handle(from, { ...others, messages: [] })
       for (let at = 0; at < messages.length; at += slice) {
         const part = messages.slice(at, at + slice)
-        await this.#wait(lane.messages, part.length)
+        await this.#wait(limits.messages, part.length)
         await handle(from, { messages: part })
         if (at + slice < messages.length) await this.#components.clock.sleep(0, { signal: this.#abort.signal })
       }
       if (control !== undefined) {
         const prune = (control.prune ?? []).map((entry) => ({
           ...entry,
-          peers: lane.busy ? [] : entry.peers?.filter(() => lane.introductions.take(1)) ?? []
+          peers: limits.busy ? [] : entry.peers?.filter(() => limits.introductions.take(1)) ?? []
         }))
-        this.#control(lane, () => handle(from, { messages: [], control: { ...control, prune } }))
+        this.#control(limits, () => handle(from, { messages: [], control: { ...control, prune } }))
       }
     }
   }
 
   /**
-   * Dialling the peers that a neighbour names takes time, and its messages go on meanwhile. Until then it may name no
-   * more.
+   * Handles control messages in the background, because dialing suggested peers is slow. Further suggestions from that
+   * neighbor are ignored until it finishes.
    */
-  #control (lane: Lane, work: () => Promise<void>): void {
-    lane.busy = true
+  #control (limits: PeerLimits, work: () => Promise<void>): void {
+    limits.busy = true
     void work().catch(() => {}).finally(() => {
-      lane.busy = false
+      limits.busy = false
     })
   }
 
@@ -210,14 +207,14 @@ export class GossipGuard {
   }
 }
 
-/** A neighbour that missed many messages asks for all of them at once. The library would send them in one frame. */
+/** Splits large sends into several frames. The library would send all the messages a peer missed in a single frame. */
 function limitFrames (inner: Internals): void {
   const send = inner.sendRpc.bind(inner)
   inner.sendRpc = (to, rpc) => {
     let [first, size] = [0, 0]
     for (const [index, { data }] of rpc.messages.entries()) {
       const more = (data?.byteLength ?? 0) + envelope
-      if (index > first && size + more > bytesTogether) {
+      if (index > first && size + more > maxFrameBytes) {
         send(to, { messages: rpc.messages.slice(first, index) })
         first = index
         size = 0
@@ -228,8 +225,8 @@ function limitFrames (inner: Internals): void {
   }
 }
 
-/** The value of this name, which now was used last. */
-function remembered<T> (map: LruMap<string, T>, name: string, create: () => T): T {
+/** Returns the entry for `name`, creating it if needed, and marks it as most recently used. */
+function getOrCreate<T> (map: LruMap<string, T>, name: string, create: () => T): T {
   const value = map.get(name) ?? create()
   map.set(name, value)
   return value

@@ -1,6 +1,6 @@
 /**
- * Reads a neighbour's gossip only as fast as it is processed. libp2p's streams, read as a sequence, take in everything
- * that comes.
+ * Reads gossip from a peer only as fast as it is processed. libp2p streams buffer without limit when they are read as
+ * async iterables.
  */
 import type { Stream } from '@libp2p/interface'
 import { asError } from '../../../component.ts'
@@ -9,10 +9,10 @@ export interface Frame {
   readonly byteLength: number
 }
 
-/** Unread bytes at which the neighbour must wait, and at which it may go on. */
+/** Numbers of unread bytes at which the stream is paused and resumed. */
 const high = 262_144
 const low = 65_536
-/** Unread bytes that hold a whole frame in any case. */
+/** Number of unread bytes that is guaranteed to contain a complete frame. */
 const whole = 1_048_576 + 8
 
 type Source = Pick<Stream, 'addEventListener' | 'readStatus' | 'pause' | 'resume' | 'abort'>
@@ -20,25 +20,25 @@ type Source = Pick<Stream, 'addEventListener' | 'readStatus' | 'pause' | 'resume
 export class Intake {
   readonly #stream: Source
   #unread = 0
-  /** The rest of a frame is waited for: it must be let in. */
-  #hungry = false
+  /** Whether the reader is waiting for the rest of a frame, in which case the stream must keep flowing. */
+  #needsMore = false
 
   readonly #onBytes: () => void
 
-  /** Create it before anybody reads the stream. */
+  /** Must be created before the stream is first read. */
   constructor (stream: Source, onBytes: () => void = () => {}) {
     this.#stream = stream
     this.#onBytes = onBytes
   }
 
-  /** Bytes that have come and are not dealt with. */
+  /** Number of bytes received but not yet processed. */
   get unread (): number {
     return this.#unread
   }
 
   /**
-   * The frames of the stream, each once `allow` has let its bytes pass. A frame that is too long ends the stream. The
-   * library would only stop reading, and the neighbour would go on speaking there.
+   * Yields each frame once `allow` has resolved for its size. An oversized frame aborts the stream, whereas the library
+   * would only stop reading and leave the peer writing to it.
    */
   async *frames<T extends Frame> (
     source: AsyncIterable<T>,
@@ -46,7 +46,7 @@ export class Intake {
   ): AsyncGenerator<T> {
     const iterator = source[Symbol.asyncIterator]()
     let first: Promise<IteratorResult<T, unknown>> | undefined = iterator.next()
-    // Only now: what came before goes to the first who listens.
+    // Add this listener after starting the iterator, because buffered data goes to the first listener.
     this.#stream.addEventListener('message', ({ data }) => {
       this.#unread += data.byteLength
       this.#pause()
@@ -56,15 +56,15 @@ export class Intake {
       while (true) {
         const coming = first ?? iterator.next()
         first = undefined
-        // A frame that is here comes before any timer.
+        // A buffered frame resolves before this timer fires.
         const timer = setTimeout(() => {
-          this.#hungry = true
+          this.#needsMore = true
           this.#resume()
         }, 0)
         const next = await coming.finally(() => {
           clearTimeout(timer)
         })
-        this.#hungry = false
+        this.#needsMore = false
         if (next.done === true) return
         this.#unread -= next.value.byteLength + prefixLength(next.value.byteLength)
         this.#pause()
@@ -81,7 +81,7 @@ export class Intake {
   }
 
   #pause (): void {
-    if (this.#unread >= (this.#hungry ? whole : high) && this.#stream.readStatus === 'readable') this.#stream.pause()
+    if (this.#unread >= (this.#needsMore ? whole : high) && this.#stream.readStatus === 'readable') this.#stream.pause()
   }
 
   #resume (): void {
@@ -89,5 +89,5 @@ export class Intake {
   }
 }
 
-/** Bytes of the length before a frame. */
+/** Returns the size of a frame's varint length prefix, in bytes. */
 const prefixLength = (length: number): number => length < 0x80 ? 1 : length < 0x4000 ? 2 : length < 0x20_0000 ? 3 : 4

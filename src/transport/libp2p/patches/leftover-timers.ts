@@ -1,7 +1,7 @@
 /**
- * Timers that parts of libp2p leave behind when they stop. They keep a process alive: gossipsub's next heartbeat for up
- * to ten seconds, two others for one second. They are private to the libraries. If a release hides them, a stop only
- * takes longer.
+ * Clears the timers that libp2p components leave running after they stop. These keep the process alive: the gossipsub
+ * heartbeat for up to ten seconds, and two others for one second. The timers are private; if a release hides them,
+ * shutdown merely takes longer.
  */
 interface Debounced {
   (): void
@@ -16,11 +16,11 @@ interface Internals {
   readonly services: { readonly identifyPush?: { _push?: Debounced }, readonly pubsub?: Heartbeat }
 }
 
-/** Of a libp2p node, to be called before it stops; what it returns, afterwards. */
+/** Patches a libp2p node before it stops. Returns a function to call after it has stopped. */
 export function leftoverTimers (node: object): () => void {
   const { components, services: { identifyPush, pubsub } } = node as Internals
   const stop = pubsub?.stop?.bind(pubsub)
-  // Its own stop forgets which timer it was.
+  // Clear the timer first, because gossipsub's own `stop` discards the handle.
   if (pubsub !== undefined && stop !== undefined) {
     pubsub.stop = async () => {
       clearTimeout(pubsub.status?.heartbeatTimeout)
@@ -30,7 +30,7 @@ export function leftoverTimers (node: object): () => void {
   return () => {
     identifyPush?._push?.stop?.()
     components?.addressManager?._updatePeerStoreAddresses?.stop?.()
-    // What ends late in the library would set them again.
+    // Replace both functions, because late callbacks in the library would restart the timers.
     if (identifyPush !== undefined) identifyPush._push = () => {}
     if (components?.addressManager !== undefined) components.addressManager._updatePeerStoreAddresses = () => {}
   }

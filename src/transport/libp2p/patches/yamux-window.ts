@@ -1,7 +1,7 @@
 /**
- * Yamux as Go's speaks it: the receiver announces room once half of the window is used. The library answers every frame
- * with a window update. Most messages between members are small, so that doubled the number of frames to send and
- * encrypt.
+ * Makes yamux send a window update only once half of the window is used, as the Go implementation does. The library
+ * sends one for every frame. Most messages between peers are small, so that doubles the number of frames to encrypt and
+ * send.
  */
 import { yamux } from '@libp2p/yamux'
 import { StreamState } from '@libp2p/yamux/stream'
@@ -11,10 +11,10 @@ import { StreamScheduler } from '../../stream-scheduler.ts'
 import { defaultStreamLimits } from '../stream-limits.ts'
 
 /**
- * Bytes to which the windows of one connection grow together. A slow reader holds twice its window, so the remote could
- * otherwise pass the limit of a peer with what it was granted.
+ * Maximum combined window size of a connection's streams, in bytes. A slow reader buffers twice its window, so larger
+ * windows would let a well-behaved peer exceed the per-peer limit.
  */
-const mostGranted = defaultStreamLimits.bytesPerPeer / 8
+const maxGranted = defaultStreamLimits.bytesPerPeer / 8
 
 interface Windowed {
   readonly state: StreamState
@@ -28,7 +28,7 @@ interface Internals extends ScheduledMuxer {
   _newStream: (...args: readonly unknown[]) => Windowed & ScheduledStream
 }
 
-/** Of its streams, which keep them to themselves. */
+/** Private properties of yamux streams that this module uses. */
 export const windowMembers = [
   'state',
   'recvWindow',
@@ -57,18 +57,18 @@ export const muxer = (options: Parameters<typeof yamux>[0]): ReturnType<typeof y
   return factory
 }
 
-/** The same stream, which now tells of room as seldom as Go's. `all` are those of its connection. */
+/** Patches a stream to send window updates as rarely as Go does. `all` lists the streams of its connection. */
 export function sparing (stream: Windowed, all: readonly Windowed[]): Windowed {
   needMembers('@libp2p/yamux', stream, windowMembers)
   const send = stream.sendWindowUpdate.bind(stream)
   const largest = stream.maxStreamWindowSize
   stream.sendWindowUpdate = () => {
-    // Before it is established, an update carries what opens it.
+    // Until the stream is established, window updates carry the flags that open it and must not be skipped.
     if (stream.state === StreamState.Established) {
       if (stream.recvWindowCapacity > stream.recvWindow / 2) return
       const granted = all.reduce((sum, { recvWindow }) => sum + recvWindow, 0)
       // The library doubles a window that is used up quickly.
-      stream.maxStreamWindowSize = granted + stream.recvWindow > mostGranted ? stream.recvWindow : largest
+      stream.maxStreamWindowSize = granted + stream.recvWindow > maxGranted ? stream.recvWindow : largest
     }
     send()
   }
