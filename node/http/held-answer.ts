@@ -53,7 +53,7 @@ class ReadAhead {
     this.#grown = Promise.withResolvers()
   }
 
-  letGo (): void {
+  release (): void {
     this.#isAhead = false
   }
 
@@ -73,15 +73,15 @@ class ReadAhead {
         else yield value
       }
     } finally {
-      await this.leave()
+      await this.close()
     }
   }
 
   /**
    * Discards the buffer and closes the source without waiting for it, because the source may be busy for a long time.
    */
-  async leave (): Promise<void> {
-    this.letGo()
+  async close (): Promise<void> {
+    this.release()
     if (!this.#isEnded) this.#source.return?.().catch(() => {})
     await this.#spool.close()
   }
@@ -107,7 +107,7 @@ export async function whenUploaded (response: ApiResponse, upload: Upload | null
   const ahead = new ReadAhead(body)
   if (isEarly && !upload.isForwarded) {
     void upload.ended().then(() => {
-      ahead.letGo()
+      ahead.release()
     })
     return withBody(response, ahead.read())
   }
@@ -117,9 +117,9 @@ export async function whenUploaded (response: ApiResponse, upload: Upload | null
   })
   await Promise.race([upload.ended(), taken])
   if (isAwaited) await Promise.race([taken, sleep(failureWait, undefined, { ref: false })])
-  ahead.letGo()
+  ahead.release()
   const other = instead?.(failure)
   if (other === undefined) return withBody(response, ahead.read())
-  await ahead.leave()
+  await ahead.close()
   return other
 }

@@ -36,7 +36,7 @@ interface LazyComponents {
   readonly name: string
   readonly load: () => Promise<Factory>
   /** Returns true for addresses that this transport dials and listens on. */
-  readonly isOurs: (address: Multiaddr) => boolean
+  readonly supports: (address: Multiaddr) => boolean
   readonly listen: readonly Multiaddr[]
   readonly log: Logger
   /** Registers the signaling protocol. Undefined for webrtc-direct, which does not use it. */
@@ -63,7 +63,7 @@ class LazyTransport implements Transport, Startable {
   }
 
   async start (): Promise<void> {
-    const { registrar, listen, isOurs, log } = this.#config
+    const { registrar, listen, supports, log } = this.#config
     await registrar?.handle(signalling, async (stream, connection) => {
       try {
         await this.#load()
@@ -73,7 +73,7 @@ class LazyTransport implements Transport, Startable {
       }
       await this.#onSignal(stream, connection)
     }, { runOnLimitedConnection: true })
-    const addresses = listen.filter(isOurs)
+    const addresses = listen.filter(supports)
     if (addresses.length === 0) return
     await this.#load().catch((error: unknown) => {
       log.warn(
@@ -94,7 +94,7 @@ class LazyTransport implements Transport, Startable {
     return this.#loaded?.listenFilter(addresses) ?? []
   }
   dialFilter (addresses: Multiaddr[]): Multiaddr[] {
-    return addresses.filter(this.#config.isOurs)
+    return addresses.filter(this.#config.supports)
   }
 
   createListener (options: CreateListenerOptions): Listener {
@@ -154,7 +154,7 @@ export function lazyWebRtc (
       new LazyTransport(components, {
         name: '@libp2p/webrtc',
         load: async () => (await transports())[0],
-        isOurs: isWebRtc,
+        supports: isWebRtc,
         listen,
         log,
         registrar: (components as { readonly registrar: Registrar }).registrar
@@ -163,7 +163,7 @@ export function lazyWebRtc (
       new LazyTransport(components, {
         name: '@libp2p/webrtc-direct',
         load: async () => lastingListener((await transports())[1]),
-        isOurs: isWebRtcDirect,
+        supports: isWebRtcDirect,
         listen,
         log
       })

@@ -35,7 +35,7 @@ interface Want {
   readonly cid: CID
   readonly waiters: Set<PromiseWithResolvers<Uint8Array>>
   /** Waiters that are rejected as soon as all peers report that they lack the block. */
-  readonly impatient: Set<PromiseWithResolvers<Uint8Array>>
+  readonly failFast: Set<PromiseWithResolvers<Uint8Array>>
   /** Peers that the caller suggested or that reported having the block. */
   readonly likely: Set<string>
   /** Peers that lacked the block or timed out in this round. */
@@ -43,7 +43,7 @@ interface Want {
   /** Peers that sent DONT_HAVE in this round. */
   readonly refused: Set<string>
   /** Peers that received this want and therefore need a cancel. */
-  readonly told: Set<string>
+  readonly sentTo: Set<string>
   /** Timestamps of the last block request and of the start of this round, in ms. */
   askedAt: number
   roundAt: number
@@ -104,7 +104,7 @@ export class BitswapWants {
     const state = this.#peers.get(name)
     this.#peers.delete(name)
     for (const want of state?.asked ?? []) {
-      want.told.delete(name)
+      want.sentTo.delete(name)
       this.#request(want)
     }
   }
@@ -126,11 +126,11 @@ export class BitswapWants {
       ?? {
         cid,
         waiters: new Set(),
-        impatient: new Set(),
+        failFast: new Set(),
         likely: new Set(),
         tried: new Set(),
         refused: new Set(),
-        told: new Set(),
+        sentTo: new Set(),
         askedAt: this.#options.clock.now(),
         roundAt: this.#options.clock.now(),
         broadcast: false
@@ -138,7 +138,7 @@ export class BitswapWants {
     const waiter = Promise.withResolvers<Uint8Array>()
     if (onlyNow && this.#isNowhere(want)) throw new BlockNotFoundError(cid)
     want.waiters.add(waiter)
-    if (onlyNow) want.impatient.add(waiter)
+    if (onlyNow) want.failFast.add(waiter)
     for (const peer of from) want.likely.add(peer.toString())
     this.#wants.set(key, want)
     const leave = onAbort(signal, waiter.reject)
@@ -149,7 +149,7 @@ export class BitswapWants {
     } finally {
       leave()
       want.waiters.delete(waiter)
-      want.impatient.delete(waiter)
+      want.failFast.delete(waiter)
       if (want.waiters.size === 0 && this.#wants.get(key) === want) this.#end(key, want)
     }
   }
@@ -168,7 +168,7 @@ export class BitswapWants {
         state.latency += (this.#options.clock.now() - want.askedAt - state.latency) * smoothing
       }
     }
-    want.told.delete(name)
+    want.sentTo.delete(name)
     this.#end(key, want)
     for (const waiter of want.waiters) waiter.resolve(data)
     return true
@@ -191,8 +191,8 @@ export class BitswapWants {
       want.tried.add(name)
       want.refused.add(name)
       this.#peers.get(name)?.asked.delete(want)
-      if (want.impatient.size > 0 && this.#isNowhere(want)) {
-        for (const waiter of want.impatient) waiter.reject(new BlockNotFoundError(want.cid))
+      if (want.failFast.size > 0 && this.#isNowhere(want)) {
+        for (const waiter of want.failFast) waiter.reject(new BlockNotFoundError(want.cid))
       }
       if (!this.#isAsked(want)) this.#request(want)
     }
@@ -227,7 +227,7 @@ export class BitswapWants {
     this.#queue.delete(want)
     const [name, state] = best.entry
     state.asked.add(want)
-    want.told.add(name)
+    want.sentTo.add(name)
     want.askedAt = now
     state.peer.want({ cid: want.cid, want: 'block', sendDontHave: true })
   }
@@ -245,7 +245,7 @@ export class BitswapWants {
     want.broadcast = true
     for (const [name, { peer, asked }] of [...this.#peers].slice(0, broadcastLimit)) {
       if (asked.has(want)) continue
-      want.told.add(name)
+      want.sentTo.add(name)
       peer.want({ cid: want.cid, want: 'have', sendDontHave: true })
     }
   }
@@ -254,7 +254,7 @@ export class BitswapWants {
     this.#wants.delete(key)
     this.#queue.delete(want)
     for (const { asked } of this.#peers.values()) asked.delete(want)
-    for (const name of want.told) this.#peers.get(name)?.peer.want({ cid: want.cid, want: 'cancel' })
+    for (const name of want.sentTo) this.#peers.get(name)?.peer.want({ cid: want.cid, want: 'cancel' })
     this.#advance(1)
   }
 

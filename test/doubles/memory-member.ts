@@ -168,7 +168,7 @@ export class Member implements Transport {
     for (const listener of this.#listeners[event]) listener(other.peerId)
   }
 
-  /** A broadcast arrives from a neighbour: each id once, checked before it is delivered and passed on. */
+  /** Handles a pubsub message from a neighbor: deduplicates it by ID, validates it, then delivers and forwards it. */
   receive (id: string, message: PubSubMessage, from: Member | undefined): void {
     const subscriptions = this.#subscriptions.get(message.topic)
     if (!this.started || subscriptions === undefined || this.#seen.has(id) || this.misconduct.isRefused(message.from)) {

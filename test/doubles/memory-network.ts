@@ -1,4 +1,4 @@
-/** A whole private network in memory: for tests, simulations and several peers in one process. */
+/** An in-memory private network for tests, simulations and running several peers in one process. */
 import type { PeerId } from '@libp2p/interface'
 import { type Clock, type ComponentLogger, silentLogger, systemClock } from '../../src/component.ts'
 import { DialError, StreamResetError } from '../../src/transport/errors.ts'
@@ -9,15 +9,15 @@ import { memoryStreamPair } from './memory-stream.ts'
 import { seededRandom } from './random.ts'
 
 export interface MemoryNetworkOptions {
-  /** One-way delay in ms of a stream chunk or a hop of a broadcast; two numbers are a range to draw from. @default 0 */
+  /** One-way delay of a stream chunk or pubsub hop, in ms. A pair is a range to sample from. @default 0 */
   readonly latency?: number | readonly [min: number, max: number] | undefined
-  /** Share of broadcast hops that get lost, 0 to 1. Streams stay reliable. @default 0 */
+  /** Fraction of pubsub hops that are dropped, from 0 to 1. Streams stay reliable. @default 0 */
   readonly loss?: number | undefined
-  /** Share of broadcast hops that arrive twice. @default 0 */
+  /** Fraction of pubsub hops that are delivered twice. @default 0 */
   readonly duplicate?: number | undefined
-  /** Most bytes a stream delivers at once; two numbers are a range to draw from. @default 65_536 */
+  /** Maximum bytes that a stream delivers at once. A pair is a range to sample from. @default 65_536 */
   readonly chunkSize?: number | readonly [min: number, max: number] | undefined
-  /** Bytes a stream's writer may be ahead of its reader. @default 262_144 */
+  /** Number of unread bytes at which a stream's writer blocks. @default 262_144 */
   readonly window?: number | undefined
   /** @default a generator seeded with 1 */
   readonly random?: (() => number) | undefined
@@ -25,18 +25,18 @@ export interface MemoryNetworkOptions {
   readonly logger?: ComponentLogger | undefined
 }
 
-/** Adds members, and makes and breaks their connections. */
+/** Adds peers to the network and controls their connections. */
 export interface MemoryNetwork {
-  /** A new member; it takes part once started. */
+  /** Adds a peer and returns its transport, which must be started before use. */
   join: (peerId: PeerId) => Transport
-  /** Connects every started member with every other one that it can reach. */
+  /** Connects every started peer to every other reachable one. */
   connectAll: () => Promise<void>
   disconnect: (one: PeerId, other: PeerId) => void
-  /** Cuts connections between the groups and refuses new ones; peers in no group form one more group. */
+  /** Closes the connections between the groups and refuses new ones. Unlisted peers form one more group. */
   partition: (...groups: ReadonlyArray<readonly PeerId[]>) => void
-  /** Ends the partition and restores the connections that it cut. */
+  /** Ends the partition and restores the connections that it closed. */
   heal: () => void
-  /** Resolves when no broadcast is on its way. */
+  /** Resolves when no pubsub message is in flight. */
   settled: () => Promise<void>
 }
 

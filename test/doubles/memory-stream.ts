@@ -1,4 +1,4 @@
-/** Streams of the in-memory network: bounded buffers, half-close and reset as over a real muxer. */
+/** Streams for the in-memory network, with bounded buffers, half-close and reset like a real muxer. */
 import type { PeerId } from '@libp2p/interface'
 import type { Uint8ArrayList } from 'uint8arraylist'
 import { pauseFor, raceSignal } from '../../src/async/signals.ts'
@@ -11,9 +11,9 @@ export interface PipeOptions {
   readonly clock: Clock
   /** One-way delay of each chunk, in ms. */
   readonly latency: () => number
-  /** Most bytes of one chunk, as if the network had cut it there. */
+  /** Returns the maximum size of the next chunk, to simulate fragmentation by the network. */
   readonly chunkSize: () => number
-  /** Bytes a writer may be ahead of the reader. */
+  /** Number of unread bytes at which the writer blocks. */
   readonly window: number
 }
 
@@ -61,7 +61,7 @@ export class Pipe {
     this.#notify()
   }
 
-  /** Ends both ends of this direction at once; what was not read is lost. */
+  /** Fails both the reader and the writer immediately, discarding unread data. */
   fail (readFailure: Error, writeFailure: Error): void {
     this.#readFailure ??= readFailure
     this.#writeFailure ??= writeFailure
@@ -162,7 +162,7 @@ class MemoryStream implements ByteStream {
   }
 }
 
-/** The two ends of a new stream. */
+/** Creates a stream and returns its two ends. */
 export function memoryStreamPair (
   dialer: PeerId,
   listener: PeerId,

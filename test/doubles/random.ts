@@ -1,4 +1,4 @@
-/** A small seeded generator (mulberry32), so that a failing run can be repeated; numbers in [0, 1). */
+/** Returns a seeded random number generator (mulberry32) for [0, 1), so that a failing run can be reproduced. */
 export function seededRandom (seed: number): () => number {
   let state = seed >>> 0
   return () => {

@@ -30,7 +30,7 @@ async function messages (source: AsyncIterable<Uint8Array>, limit = 1000): Promi
   return all
 }
 
-it('reads what Go sends, and answers as Go was seen to accept', async () => {
+it('decodes a want sent by Go, and encodes a block response in the form that Go accepts', async () => {
   const cid = base16.encode(v1.bytes).slice(1)
   const want = decodeMessage(base16.baseDecode(`0a300a2e0a24${cid}10ffffffff072001`))
   expect(want).toEqual({
@@ -43,7 +43,7 @@ it('reads what Go sends, and answers as Go was seen to accept', async () => {
   )
 })
 
-it('gives back every part of a message', () => {
+it('round-trips every field of a message', () => {
   const message = {
     full: true,
     wants: [
@@ -58,7 +58,7 @@ it('gives back every part of a message', () => {
   expect(decodeMessage(encodeMessage(message))).toEqual(message)
 })
 
-it('says less to peers of older versions', () => {
+it('omits the fields that older protocol versions do not support', () => {
   const message = {
     ...emptyMessage,
     wants: [{ cid: v1, want: 'block' as const }],
@@ -73,7 +73,7 @@ it('says less to peers of older versions', () => {
   }
 })
 
-it('hashes a block as its prefix says, and only as it says', async () => {
+it('hashes a block according to its prefix, and rejects invalid prefixes', async () => {
   expect(await hashBlock({ prefix: prefixOf(v0), data: block })).toEqual(multihash.bytes)
   expect(await hashBlock({ prefix: prefixOf(v1), data: block })).toEqual(multihash.bytes)
   for (const prefix of [
@@ -91,18 +91,18 @@ it('hashes a block as its prefix says, and only as it says', async () => {
   }
 })
 
-it.each(hashFunctions)('hashes blocks of $name', async ({ name: hash, code }) => {
+it.each(hashFunctions)('hashes blocks with $name', async ({ name: hash, code }) => {
   const cid = await cidMaker({ pin: defaultPinOptions, hash, cidVersion: 1 })(0x55, block)
   expect(cid.multihash.code).toBe(code)
   expect(await hashBlock({ prefix: prefixOf(cid), data: block })).toEqual(cid.multihash.bytes)
 })
 
-it('takes no more wants from a message than it keeps', () => {
+it('decodes at most 1024 wants from a message', () => {
   const wants = Array.from({ length: 3000 }, () => ({ cid: v1, want: 'block' as const }))
   expect(decodeMessage(encodeMessage({ ...emptyMessage, wants })).wants.length).toBe(1024)
 })
 
-it('cuts a stream into its messages however it arrives', async () => {
+it('splits a stream into messages regardless of chunk boundaries', async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.array(fc.uint8Array({ maxLength: 400 }), { maxLength: 6 }),
@@ -115,7 +115,7 @@ it('cuts a stream into its messages however it arrives', async () => {
   )
 })
 
-it('refuses messages that are too long or cut off', async () => {
+it('rejects oversized and truncated messages', async () => {
   await expect(messages(inPieces(frameMessage(new Uint8Array(1001)), 10))).rejects.toMatchObject({
     name: 'DecodeError'
   })

@@ -3,7 +3,7 @@ import { silentLogger, systemClock } from '../../src/component.ts'
 import { BitswapPeer } from '../../src/exchange/bitswap-peer.ts'
 import { testCid, testPeer } from '../contract/values.ts'
 
-it('sends the block to who asks for it while its question whether we have it is being answered', async () => {
+it('sends the block if a `have` want is upgraded to a `block` want during the lookup', async () => {
   const cid = testCid(1)
   const { signal } = new AbortController()
   let sent = 0

@@ -42,9 +42,9 @@ const open = (options: MemoryNetworkOptions) => async (count: number, blocks: (i
   }))
 
 exchangeContract('bitswap', open({}))
-exchangeContract('bitswap, slow and in pieces', open({ latency: [0, 2], chunkSize: [1, 5000] }))
+exchangeContract('bitswap with latency and fragmentation', open({ latency: [0, 2], chunkSize: [1, 5000] }))
 
-/** One real member, and one whose messages the test writes and reads itself. */
+/** Starts one real bitswap peer, and one scripted peer whose messages the test reads and writes. */
 async function withScript (options = {}) {
   const [self, other] = await connected(2) as [Transport, Transport]
   const store = new Map<string, Uint8Array>()
@@ -55,22 +55,22 @@ async function withScript (options = {}) {
   }, options)
   await exchange.start()
   onTestFinished(() => exchange.stop())
-  const heard: BitswapMessage[] = []
+  const received: BitswapMessage[] = []
   await other.handle(bitswapProtocols[0], (stream) => {
     void (async () => {
-      for await (const bytes of readMessages(stream.source, 1e7)) heard.push(decodeMessage(bytes))
+      for await (const bytes of readMessages(stream.source, 1e7)) received.push(decodeMessage(bytes))
     })().catch(() => {})
   })
-  const say = async (message: Partial<BitswapMessage>): Promise<ByteStream> => {
+  const send = async (message: Partial<BitswapMessage>): Promise<ByteStream> => {
     const stream = await other.openStream(self.peerId, bitswapProtocols[0])
     await stream.write(frameMessage(encodeMessage({ ...emptyMessage, ...message })))
     return stream
   }
-  return { self, other, store, exchange, heard, say }
+  return { self, other, store, exchange, received, send }
 }
 
-it('answers Go: a block for a small HAVE, HAVE for a large one, DONT_HAVE only when asked for, silence otherwise', async () => {
-  const { store, heard, say } = await withScript()
+it('responds to a HAVE want with the block if small, HAVE if large, and DONT_HAVE only if requested', async () => {
+  const { store, received, send } = await withScript()
   const [small, large, missing, silent] = [
     await newBlock('small'),
     await newBlock('large', 5000),
@@ -78,7 +78,7 @@ it('answers Go: a block for a small HAVE, HAVE for a large one, DONT_HAVE only w
     await newBlock('silent')
   ]
   for (const { cid, bytes } of [small, large]) store.set(cid.toString(), bytes)
-  await say({
+  await send({
     wants: [
       { cid: small.cid, want: 'have' },
       { cid: large.cid, want: 'have' },
@@ -87,80 +87,80 @@ it('answers Go: a block for a small HAVE, HAVE for a large one, DONT_HAVE only w
     ]
   })
   await vi.waitFor(() => {
-    expect(heard.length).toBe(1)
+    expect(received.length).toBe(1)
   })
-  expect(heard[0]).toMatchObject({
+  expect(received[0]).toMatchObject({
     blocks: [{ prefix: prefixOf(small.cid), data: small.bytes }],
     haves: [large.cid],
     dontHaves: [missing.cid]
   })
-  await say({ wants: [{ cid: large.cid, want: 'block' }] })
+  await send({ wants: [{ cid: large.cid, want: 'block' }] })
   await vi.waitFor(() => {
-    expect(heard[1]?.blocks[0]?.data).toEqual(large.bytes)
+    expect(received[1]?.blocks[0]?.data).toEqual(large.bytes)
   })
 })
 
 it('sends a wanted block once it is offered, unless it was cancelled', async () => {
-  const { store, heard, say, exchange } = await withScript()
+  const { store, received, send, exchange } = await withScript()
   const [late, cancelled, dropped] = [await newBlock('late'), await newBlock('cancelled'), await newBlock('dropped')]
-  await say({ wants: [{ cid: dropped.cid, want: 'block' }] })
-  await say({
+  await send({ wants: [{ cid: dropped.cid, want: 'block' }] })
+  await send({
     full: true,
     wants: [late, cancelled].map(({ cid }) => ({ cid, want: 'block' as const, sendDontHave: true }))
   })
   await vi.waitFor(() => {
-    expect(heard.at(-1)?.dontHaves.length).toBe(2)
+    expect(received.at(-1)?.dontHaves.length).toBe(2)
   })
-  await say({
+  await send({
     wants: [
       { cid: cancelled.cid, want: 'cancel' },
       { cid: (await newBlock('marker')).cid, want: 'block', sendDontHave: true }
     ]
   })
   await vi.waitFor(() => {
-    expect(heard.at(-1)?.dontHaves.length).toBe(1)
+    expect(received.at(-1)?.dontHaves.length).toBe(1)
   })
-  heard.length = 0
+  received.length = 0
   for (const { cid, bytes } of [dropped, cancelled, late]) {
     store.set(cid.toString(), bytes)
     exchange.offer(cid)
   }
   await vi.waitFor(() => {
-    expect(heard.flatMap(({ blocks }) => blocks).map(({ data }) => data)).toEqual([late.bytes])
+    expect(received.flatMap(({ blocks }) => blocks).map(({ data }) => data)).toEqual([late.bytes])
   })
 })
 
-it('groups wants into few messages, asks at most so many of one peer, and cancels what is given up', async () => {
-  const { exchange, heard, other } = await withScript({ inFlight: 10, patience: 60_000, retryInterval: 60_000 })
+it('batches wants, limits in-flight requests per peer, and cancels aborted wants', async () => {
+  const { exchange, received, other } = await withScript({ inFlight: 10, patience: 60_000, retryInterval: 60_000 })
   const blocks = await Promise.all(Array.from({ length: 30 }, async (_, index) => await newBlock(`wanted ${index}`)))
   const abort = new AbortController()
   const fetching = Promise.allSettled(
     blocks.map(async ({ cid }) => await exchange.fetch(cid, { signal: abort.signal, from: [other.peerId] }))
   )
   await vi.waitFor(() => {
-    expect(heard.flatMap(({ wants }) => wants).length).toBe(10)
+    expect(received.flatMap(({ wants }) => wants).length).toBe(10)
   })
-  expect(heard.length).toBeLessThanOrEqual(2)
+  expect(received.length).toBeLessThanOrEqual(2)
   abort.abort(new Error('given up'))
   await fetching
-  const lastWords = (): Map<string, string> =>
-    new Map(heard.flatMap(({ wants }) => wants).map(({ cid, want }) => [cid.toString(), want]))
+  const lastWants = (): Map<string, string> =>
+    new Map(received.flatMap(({ wants }) => wants).map(({ cid, want }) => [cid.toString(), want]))
   await vi.waitFor(() => {
-    expect([...new Set(lastWords().values())]).toEqual(['cancel'])
+    expect([...new Set(lastWants().values())]).toEqual(['cancel'])
   })
-  expect(lastWords().size).toBeGreaterThanOrEqual(10)
+  expect(lastWants().size).toBeGreaterThanOrEqual(10)
 })
 
-it('opens one stream for many messages, and another when the remote has ended that one', async () => {
+it('reuses one stream for many messages, and opens a new one if the remote peer resets it', async () => {
   const { exchange, other } = await withScript({ patience: 60_000, retryInterval: 60_000 })
   const streams: ByteStream[] = []
-  const heard: string[] = []
+  const received: string[] = []
   await other.unhandle(bitswapProtocols[0])
   await other.handle(bitswapProtocols[0], (stream) => {
     streams.push(stream)
     void (async () => {
       for await (const bytes of readMessages(stream.source, 1e7)) {
-        heard.push(...decodeMessage(bytes).wants.map(({ cid, want }) => `${want} ${cid.toString()}`))
+        received.push(...decodeMessage(bytes).wants.map(({ cid, want }) => `${want} ${cid.toString()}`))
       }
     })().catch(() => {})
   })
@@ -169,12 +169,12 @@ it('opens one stream for many messages, and another when the remote has ended th
     const abort = new AbortController()
     const fetching = exchange.fetch(cid, { from: [other.peerId], signal: abort.signal })
     await vi.waitFor(() => {
-      expect(heard).toContain(`block ${cid.toString()}`)
+      expect(received).toContain(`block ${cid.toString()}`)
     })
     abort.abort(new Error('given up'))
     await expect(fetching).rejects.toThrow('given up')
     await vi.waitFor(() => {
-      expect(heard).toContain(`cancel ${cid.toString()}`)
+      expect(received).toContain(`cancel ${cid.toString()}`)
     })
   }
   await ask('first')
@@ -185,23 +185,23 @@ it('opens one stream for many messages, and another when the remote has ended th
   expect(streams.length).toBe(2)
 })
 
-it('takes no block that does not hash to what it asked for', async () => {
-  const { exchange, heard, say } = await withScript({ patience: 60_000, retryInterval: 60_000 })
+it('ignores a block whose hash does not match the requested CID', async () => {
+  const { exchange, received, send } = await withScript({ patience: 60_000, retryInterval: 60_000 })
   const [wanted, forged] = [await newBlock('wanted'), await newBlock('forged')]
   const fetching = exchange.fetch(wanted.cid, { signal: AbortSignal.timeout(10_000) })
   await vi.waitFor(() => {
-    expect(heard.length).toBeGreaterThan(0)
+    expect(received.length).toBeGreaterThan(0)
   })
-  await say({
+  await send({
     blocks: [{ prefix: prefixOf(wanted.cid), data: forged.bytes }, { prefix: Uint8Array.of(9), data: wanted.bytes }]
   })
-  await say({ blocks: [{ prefix: prefixOf(wanted.cid), data: wanted.bytes }] })
+  await send({ blocks: [{ prefix: prefixOf(wanted.cid), data: wanted.bytes }] })
   expect(await fetching).toEqual(wanted.bytes)
 })
 
-it('resets a stream that brings nonsense, floods or oversized messages, and serves on', async () => {
-  const { self, other, store, heard, say } = await withScript()
-  const flood = await say({
+it('resets streams with malformed, unsolicited or oversized messages, and keeps serving', async () => {
+  const { self, other, store, received, send } = await withScript()
+  const flood = await send({
     blocks: Array.from({ length: 300 }, (_, index) => ({
       prefix: Uint8Array.of(1, 0x70, 0x12, 0x20),
       data: Uint8Array.of(index & 0xff, index >> 8)
@@ -219,13 +219,13 @@ it('resets a stream that brings nonsense, floods or oversized messages, and serv
   }
   const { cid, bytes } = await newBlock('still there')
   store.set(cid.toString(), bytes)
-  await say({ wants: [{ cid, want: 'block' }] })
+  await send({ wants: [{ cid, want: 'block' }] })
   await vi.waitFor(() => {
-    expect(heard.at(-1)?.blocks[0]?.data).toEqual(bytes)
+    expect(received.at(-1)?.blocks[0]?.data).toEqual(bytes)
   })
 })
 
-it('turns to another peer when one refuses, is silent or leaves', async () => {
+it('falls back to another peer if one lacks the block, does not respond or disconnects', async () => {
   const [self, refusing, silent, leaving, helpful] = await connected(5) as [
     Transport,
     Transport,
@@ -258,7 +258,7 @@ it('turns to another peer when one refuses, is silent or leaves', async () => {
   ).toEqual(bytes)
 })
 
-it('asks a member that starts again when it speaks', async () => {
+it('retries a starting peer once it has registered the bitswap protocol', async () => {
   const [self, starting] = await connected(2) as [Transport, Transport]
   const { cid, bytes } = await newBlock('with the one that starts')
   const exchange = bitswapExchange(
@@ -278,7 +278,7 @@ it('asks a member that starts again when it speaks', async () => {
   expect(await fetching).toEqual(bytes)
 })
 
-it('gives a large block the time that a slow line takes', async () => {
+it('extends the write timeout for a large block on a slow link', async () => {
   const clock = new ManualClock()
   let sent = 0
   const stream: Partial<ByteStream> = {
@@ -304,7 +304,7 @@ it('gives a large block the time that a slow line takes', async () => {
   expect(sent).toBeGreaterThan(2_000_000)
 })
 
-it('tells who asks for what is there now that nobody has it, once everybody has said so', async () => {
+it('rejects an `onlyNow` fetch once every peer has reported that it lacks the block', async () => {
   const [self, one, other] = await connected(3) as [Transport, Transport, Transport]
   const { cid } = await newBlock('nowhere')
   const exchange = bitswapExchange(
@@ -326,7 +326,7 @@ it('tells who asks for what is there now that nobody has it, once everybody has 
   await expect(waiting).rejects.toThrow('exchange stopped')
 })
 
-it('leaves a peer alone for longer and longer that does not answer, although it announces everything', async () => {
+it('backs off from a peer that is suggested for every block but never responds', async () => {
   const [self, silent, helpful] = await connected(3) as [Transport, Transport, Transport]
   const blocks = await Promise.all(Array.from({ length: 40 }, async (_, index) => await newBlock(`block ${index}`)))
   const held = new Map(blocks.map(({ cid, bytes }) => [cid.toString(), bytes]))
@@ -351,13 +351,13 @@ it('leaves a peer alone for longer and longer that does not answer, although it 
       }
     })().catch(() => {})
   })
-  // One after the other, as a chain is walked, each time named by the silent one only.
+  // Fetch sequentially, as when walking a chain, and always suggest only the silent peer.
   for (const { cid, bytes } of blocks) expect(await exchange.fetch(cid, { from: [silent.peerId] })).toEqual(bytes)
   expect(asked.size).toBeGreaterThan(0)
   expect(asked.size).toBeLessThanOrEqual(5)
 })
 
-it('asks again in time although the clock is put back', async () => {
+it('retries on schedule even if the system clock is set back', async () => {
   const clock = new ManualClock()
   const stop = new AbortController()
   const wants = new BitswapWants({
@@ -385,7 +385,7 @@ it('asks again in time although the clock is put back', async () => {
   clock.now = () => now() - 3_600_000
   await clock.advance(4000)
   expect(asked.slice(2)).toContain('2 one')
-  // It was silent, and rests no longer than at any other time.
+  // The peer timed out, and its backoff ends after the usual time.
   await clock.advance(60_000)
   fetching.push(wants.fetch(testCid(2), { from }).catch(() => {}))
   expect(asked.at(-1)).toBe('2 other')

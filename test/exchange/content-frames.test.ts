@@ -19,13 +19,13 @@ const aCid = fc.uint8Array({ minLength: 32, maxLength: 32 }).map((bytes) =>
   CID.createV1(0x55, digest.create(0x12, bytes))
 )
 const aWant = fc.constantFrom<Want>('block', 'have')
-const anAnswer: fc.Arbitrary<ContentAnswer> = fc.oneof(
+const aResponse: fc.Arbitrary<ContentAnswer> = fc.oneof(
   fc.constant({ here: false } as const),
   fc.constant({ here: true } as const),
   fc.uint8Array({ maxLength: 300 }).map((bytes) => ({ here: true, bytes } as const))
 )
 
-/** The bytes, cut where the numbers say. */
+/** Splits the bytes into chunks of the given sizes. */
 function cut (bytes: Uint8Array, sizes: readonly number[]): Uint8Array[] {
   const chunks: Uint8Array[] = []
   let offset = 0
@@ -39,7 +39,7 @@ function cut (bytes: Uint8Array, sizes: readonly number[]): Uint8Array[] {
 
 const join = (parts: readonly Uint8Array[]): Uint8Array => Uint8Array.from(parts.flatMap((part) => [...part]))
 
-it('reads the requests it writes, however the stream cuts them', async () => {
+it('round-trips requests regardless of chunk boundaries', async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.array(fc.record({ want: aWant, cids: fc.array(aCid, { maxLength: 10 }) }), { maxLength: 5 }),
@@ -55,17 +55,17 @@ it('reads the requests it writes, however the stream cuts them', async () => {
   )
 })
 
-it('reads the answers it writes, however the stream cuts them', async () => {
+it('round-trips responses regardless of chunk boundaries', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(anAnswer, { maxLength: 8 }), fc.array(fc.nat({ max: 50 })), async (answers, sizes) => {
-      const bodies = await collect(framesOf(each(cut(join(answers.map(encodeAnswer)), sizes)), maxAnswerLength))
-      expect(bodies.map(decodeAnswer)).toEqual(answers)
+    fc.asyncProperty(fc.array(aResponse, { maxLength: 8 }), fc.array(fc.nat({ max: 50 })), async (responses, sizes) => {
+      const bodies = await collect(framesOf(each(cut(join(responses.map(encodeAnswer)), sizes)), maxAnswerLength))
+      expect(bodies.map(decodeAnswer)).toEqual(responses)
     }),
     { numRuns: 100 }
   )
 })
 
-it('refuses more CIDs, longer frames and cut frames', async () => {
+it('rejects too many CIDs, oversized frames and truncated frames', async () => {
   const { cid } = await rawBlock('x')
   const most = encodeRequest({ want: 'block', cids: Array.from({ length: maxCids }, () => cid) })
   expect(decodeRequest(most.subarray(4)).cids).toHaveLength(maxCids)

@@ -61,14 +61,14 @@ const at = (list: readonly Member[], index: number): Member => {
   return member
 }
 
-it('finds a block with whoever has it, beside members that do not speak the protocol', async () => {
+it('fetches a block from the peer that has it, even if other peers do not support the protocol', async () => {
   const { members: all } = await members(4)
   const block = await rawBlock('with the last one')
   at(all, 3).ipfs.addBlock(block)
   expect(await at(all, 0).content.fetchNow(block.cid)).toEqual(block.bytes)
 })
 
-it('asks a member that starts again when it speaks the protocol', async () => {
+it('retries a starting peer once it has registered the content protocol', async () => {
   const { members: all, plain } = await members(1, { refusalTime: 20 })
   const { cid, bytes } = await rawBlock('with the one that starts')
   expect(await at(all, 0).content.fetchNow(cid)).toBeUndefined()
@@ -80,7 +80,7 @@ it('asks a member that starts again when it speaks the protocol', async () => {
   })
 })
 
-it('asks the named member first, and keeps to who had the last block', async () => {
+it('queries the suggested peer first, then prefers the peer that had the previous block', async () => {
   const { members: all } = await members(3)
   const [first, second] = [await rawBlock('first'), await rawBlock('second')]
   for (const { ipfs } of [at(all, 1), at(all, 2)]) {
@@ -93,7 +93,7 @@ it('asks the named member first, and keeps to who had the last block', async () 
   expect(at(all, 1).ipfs.calls).toHaveLength(0)
 })
 
-it('says that nobody has a block, and waits for it when asked to', async () => {
+it('fetchNow returns undefined for a missing block, while fetch waits for it', async () => {
   const { members: all } = await members(3)
   const block = await rawBlock('comes later')
   expect(await at(all, 0).content.fetchNow(block.cid)).toBeUndefined()
@@ -105,7 +105,7 @@ it('says that nobody has a block, and waits for it when asked to', async () => {
   expect(await waiting).toEqual(block.bytes)
 })
 
-it('gives up when the signal fires', async () => {
+it('rejects a fetch when its signal aborts', async () => {
   const { members: all } = await members(2)
   const controller = new AbortController()
   const waiting = at(all, 0).content.fetch((await rawBlock('never')).cid, { signal: controller.signal })
@@ -113,7 +113,7 @@ it('gives up when the signal fires', async () => {
   await expect(waiting).rejects.toThrow('enough')
 })
 
-it('carries thousands of blocks asked for at the same time', async () => {
+it('fetches thousands of blocks concurrently', async () => {
   const { members: all } = await members(2)
   const blocks = await Promise.all(Array.from({ length: 2000 }, (_, index) => rawBlock(`block ${index} `.repeat(50))))
   for (const block of blocks) at(all, 1).ipfs.addBlock(block)
@@ -121,7 +121,7 @@ it('carries thousands of blocks asked for at the same time', async () => {
   expect(fetched).toEqual(blocks.map(({ bytes }) => bytes))
 })
 
-it('takes a block of 4 MiB, and refuses a bigger one', async () => {
+it('transfers a block of 4 MiB, but not a larger one', async () => {
   const { members: all } = await members(2)
   const biggest = await rawBlock('x'.repeat(4 * 1024 * 1024))
   const bigger = await rawBlock('x'.repeat(4 * 1024 * 1024 + 1))
@@ -130,7 +130,7 @@ it('takes a block of 4 MiB, and refuses a bigger one', async () => {
   expect(await at(all, 0).content.fetchNow(bigger.cid)).toBeUndefined()
 })
 
-it('throws away what does not match, and asks the next', async () => {
+it('discards a corrupt block and fetches it from the next peer', async () => {
   const { members: all } = await members(3)
   const block = await rawBlock('true')
   at(all, 1).ipfs.addBlock({ cid: block.cid, bytes: new TextEncoder().encode('false') })
@@ -142,44 +142,44 @@ it('throws away what does not match, and asks the next', async () => {
   expect(at(all, 1).ipfs.calls).toHaveLength(calls)
 })
 
-it('one damaged block costs a member that block, and not the others that are asked for', async () => {
+it('keeps fetching other blocks from a peer that sent one corrupt block', async () => {
   const clock = new ManualClock()
   const { members: all } = await members(2, {}, clock)
-  const [asker, giver] = [at(all, 0), at(all, 1)]
+  const [requester, provider] = [at(all, 0), at(all, 1)]
   const blocks = await Promise.all(Array.from({ length: 100 }, (_, index) => rawBlock(`block ${index}`)))
   const [damaged, ...whole] = blocks as [Block, ...Block[]]
-  giver.ipfs.addBlock({ cid: damaged.cid, bytes: new TextEncoder().encode('broken') })
-  for (const block of whole) giver.ipfs.addBlock(block)
-  const from = [giver.transport.peerId]
+  provider.ipfs.addBlock({ cid: damaged.cid, bytes: new TextEncoder().encode('broken') })
+  for (const block of whole) provider.ipfs.addBlock(block)
+  const from = [provider.transport.peerId]
   const asked = async (): Promise<readonly unknown[]> =>
-    await Promise.all(blocks.map(({ cid }) => asker.content.fetchNow(cid, { from })))
-  // It is not sent in vain again and again either.
+    await Promise.all(blocks.map(({ cid }) => requester.content.fetchNow(cid, { from })))
+  // The corrupt block is not requested again either.
   for (let times = 0; times < 10; times++) {
     expect(await asked()).toEqual([undefined, ...whole.map(({ bytes }) => bytes)])
   }
-  expect(giver.ipfs.calls.filter((call) => call.includes(damaged.cid.toString()))).toHaveLength(1)
-  giver.ipfs.addBlock(damaged)
+  expect(provider.ipfs.calls.filter((call) => call.includes(damaged.cid.toString()))).toHaveLength(1)
+  provider.ipfs.addBlock(damaged)
   await clock.advance(30_000)
-  expect(await asker.content.fetchNow(damaged.cid, { from })).toEqual(damaged.bytes)
+  expect(await requester.content.fetchNow(damaged.cid, { from })).toEqual(damaged.bytes)
 })
 
-it('leaves a member alone for a while that sends damaged blocks one after another', async () => {
+it('temporarily skips a peer that repeatedly sends corrupt blocks', async () => {
   const clock = new ManualClock()
   const { members: all } = await members(2, {}, clock)
-  const [asker, giver] = [at(all, 0), at(all, 1)]
+  const [requester, provider] = [at(all, 0), at(all, 1)]
   const blocks = await Promise.all(Array.from({ length: 20 }, (_, index) => rawBlock(`block ${index}`)))
-  for (const { cid } of blocks) giver.ipfs.addBlock({ cid, bytes: new TextEncoder().encode('broken') })
+  for (const { cid } of blocks) provider.ipfs.addBlock({ cid, bytes: new TextEncoder().encode('broken') })
   const whole = await rawBlock('whole')
-  giver.ipfs.addBlock(whole)
-  const from = [giver.transport.peerId]
-  for (const { cid } of blocks) expect(await asker.content.fetchNow(cid, { from })).toBeUndefined()
-  expect(giver.ipfs.calls.length).toBeLessThan(10)
-  expect(await asker.content.fetchNow(whole.cid, { from })).toBeUndefined()
+  provider.ipfs.addBlock(whole)
+  const from = [provider.transport.peerId]
+  for (const { cid } of blocks) expect(await requester.content.fetchNow(cid, { from })).toBeUndefined()
+  expect(provider.ipfs.calls.length).toBeLessThan(10)
+  expect(await requester.content.fetchNow(whole.cid, { from })).toBeUndefined()
   await clock.advance(30_000)
-  expect(await asker.content.fetchNow(whole.cid, { from })).toEqual(whole.bytes)
+  expect(await requester.content.fetchNow(whole.cid, { from })).toEqual(whole.bytes)
 })
 
-it('does not ask for what it cannot check', async () => {
+it('does not request a block whose hash it cannot verify', async () => {
   const { members: all } = await members(2)
   const cid = CID.createV1(0x55, Digest.create(0x1234, new Uint8Array(32)))
   const whole = await rawBlock('whole')
@@ -188,7 +188,7 @@ it('does not ask for what it cannot check', async () => {
   expect(await at(all, 0).content.fetchNow(whole.cid)).toEqual(whole.bytes)
 })
 
-it('does not wait for ever for a member that says nothing', async () => {
+it('times out on an unresponsive peer and tries another', async () => {
   const { members: all, plain } = await members(2, { answerTimeout: 500 })
   await plain.handle(contentProtocol, () => {})
   const block = await rawBlock('from the other one')
@@ -196,7 +196,7 @@ it('does not wait for ever for a member that says nothing', async () => {
   expect(await at(all, 0).content.fetchNow(block.cid, { from: [plain.peerId] })).toEqual(block.bytes)
 })
 
-it('asks a member that could not be asked again in time although the clock is put back', async () => {
+it('retries a failed peer even if the system clock is set back', async () => {
   const clock = new ManualClock()
   const { members: all, plain } = await members(1, { refusalTime: 30_000 }, clock)
   const block = await rawBlock('with the one that is put off')
@@ -209,7 +209,7 @@ it('asks a member that could not be asked again in time although the clock is pu
   expect(await at(all, 0).content.fetchNow(block.cid)).toEqual(block.bytes)
 })
 
-it('sends a large block over a line that many share', async () => {
+it('sends a large block over a slow link without timing out', async () => {
   const clock = new ManualClock()
   const bytes = new Uint8Array(4 * 1024 * 1024)
   const closed = new AbortController()
@@ -242,7 +242,7 @@ it('sends a large block over a line that many share', async () => {
   expect([sent > bytes.length, penalize.mock.calls]).toEqual([true, []])
 })
 
-it('tells of bytes of blocks, not of answers that there is none', async () => {
+it('calls onBytes for block data but not for negative responses', async () => {
   const { members: all } = await members(3)
   const block = await rawBlock('x'.repeat(1000))
   const onBytes = vi.fn()
@@ -253,7 +253,7 @@ it('tells of bytes of blocks, not of answers that there is none', async () => {
   expect(onBytes).toHaveBeenCalled()
 })
 
-it('survives answers that are no answers', async () => {
+it('falls back to another peer after a malformed response', async () => {
   const { members: all, plain } = await members(2)
   const block = await rawBlock('among noise')
   at(all, 1).ipfs.addBlock(block)
@@ -263,7 +263,7 @@ it('survives answers that are no answers', async () => {
   expect(await at(all, 0).content.fetchNow(block.cid, { from: [plain.peerId] })).toEqual(block.bytes)
 })
 
-it('ends the stream of an asker that sends nonsense', async () => {
+it('resets the stream of a peer that sends a malformed request', async () => {
   const { members: all, plain } = await members(1)
   const stream = await plain.openStream(at(all, 0).transport.peerId, contentProtocol)
   await stream.write(Uint8Array.of(0, 0, 0, 2, 9, 9))

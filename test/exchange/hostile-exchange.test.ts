@@ -1,4 +1,4 @@
-/** Members that ask for blocks in ways that no honest one does. */
+/** Tests the block exchanges against peers that send abusive requests. */
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { CID } from 'multiformats/cid'
@@ -35,12 +35,12 @@ async function open (blocks: LocalBlocks, clock = new ManualClock()) {
     await exchange.start()
     onTestFinished(() => exchange.stop())
   }
-  const say = async (protocol: string, bytes: Uint8Array): Promise<ByteStream> => {
+  const send = async (protocol: string, bytes: Uint8Array): Promise<ByteStream> => {
     const stream = await evil.openStream(self.peerId, protocol)
     await stream.write(bytes)
     return stream
   }
-  /** What an honest member gets, by both ways. */
+  /** Fetches a block as a well-behaved peer, over both bitswap and the content protocol. */
   const honestFetch = async (cid: CID): Promise<readonly Uint8Array[]> => {
     const theirs = [
       bitswapExchange({ transport: honest, blocks: { get: async () => undefined }, logger: silentLogger }),
@@ -55,14 +55,14 @@ async function open (blocks: LocalBlocks, clock = new ManualClock()) {
       await stopAll(theirs)
     }
   }
-  return { clock, self, evil, isConnected, say, honestFetch }
+  return { clock, self, evil, isConnected, send, honestFetch }
 }
 
 const repeated = (bytes: Uint8Array, count: number): Uint8Array =>
   Uint8Array.from({ length: bytes.length * count }, (_, index) => bytes[index % bytes.length] ?? 0)
 const varint = (value: number): readonly number[] =>
   value < 128 ? [value] : [(value & 127) | 128, ...varint(value >>> 7)]
-/** A wantlist of so many entries that say nothing. */
+/** Encodes a wantlist with `count` empty entries. */
 const emptyWants = (count: number): Uint8Array =>
   concat([Uint8Array.of(0x0a, ...varint(2 * count)), repeated(Uint8Array.of(0x0a, 0), count)])
 
@@ -78,12 +78,12 @@ it.each([
       wants: [{ cid: CID.createV1(0x55, Digest.create(identity.code, new Uint8Array(1_000_000))), want: 'block' }]
     })
   ]
-])('bitswap refuses %s before it becomes objects, and disconnects who repeats it', async (_, message) => {
+])('bitswap rejects %s before decoding, and disconnects a peer that keeps sending it', async (_, message) => {
   expect(() => decodeMessage(message)).toThrow('bitswap message')
   const { cid, bytes } = await newBlock('a block')
-  const { say, isConnected, honestFetch } = await open({ get: async (asked) => asked.equals(cid) ? bytes : undefined })
+  const { send, isConnected, honestFetch } = await open({ get: async (asked) => asked.equals(cid) ? bytes : undefined })
   for (let times = 0; times < 12 && isConnected(); times++) {
-    const stream = await say(bitswapProtocols[0], frameMessage(message)).catch(() => undefined)
+    const stream = await send(bitswapProtocols[0], frameMessage(message)).catch(() => undefined)
     if (stream !== undefined) {
       await vi.waitFor(() => {
         expect(stream.closed.aborted).toBe(true)
@@ -94,18 +94,18 @@ it.each([
   expect(await honestFetch(cid)).toEqual([bytes, bytes])
 }, 30_000)
 
-it('unknown fields of a bitswap message are not kept', () => {
+it('discards unknown fields of a bitswap message', () => {
   expect(decodeMessage(repeated(Uint8Array.of(0x30, 0), 1_000_000))).toEqual(emptyMessage)
 })
 
-it('bitswap holds only so much of messages that never become complete', async () => {
+it('bitswap disconnects a peer that sends too many bytes of incomplete messages', async () => {
   const { cid, bytes } = await newBlock('a block')
-  const { say, isConnected, honestFetch } = await open({ get: async (asked) => asked.equals(cid) ? bytes : undefined })
-  // Four megabytes are announced, and one less comes.
+  const { send, isConnected, honestFetch } = await open({ get: async (asked) => asked.equals(cid) ? bytes : undefined })
+  // Declare a 4 MiB message but send only 3 MiB.
   const almost = concat([Uint8Array.of(...varint(4_194_304)), new Uint8Array(3_145_728)])
   const streams: ByteStream[] = []
   for (let number = 0; number < 40 && isConnected(); number++) {
-    await say(bitswapProtocols[0], almost).then((stream) => {
+    await send(bitswapProtocols[0], almost).then((stream) => {
       streams.push(stream)
     }, () => {})
   }
@@ -116,11 +116,11 @@ it('bitswap holds only so much of messages that never become complete', async ()
   expect(await honestFetch(cid)).toEqual([bytes, bytes])
 })
 
-it('an asker of content that does not read has only so many blocks loaded, and only so long', async () => {
+it('limits the blocks loaded for a peer that does not read them, and eventually disconnects it', async () => {
   const { cid, bytes } = await newBlock('large', 1_000_000)
   const small = await newBlock('small')
   let loaded = 0
-  const { say, isConnected, honestFetch, clock } = await open({
+  const { send, isConnected, honestFetch, clock } = await open({
     get: async (asked) => {
       if (asked.equals(small.cid)) return small.bytes
       loaded++
@@ -131,7 +131,7 @@ it('an asker of content that does not read has only so many blocks loaded, and o
     Array.from(
       { length: 16 },
       async () =>
-        await say(contentProtocol, encodeRequest({ want: 'block', cids: Array.from({ length: 128 }, () => cid) }))
+        await send(contentProtocol, encodeRequest({ want: 'block', cids: Array.from({ length: 128 }, () => cid) }))
     )
   )
   await vi.waitFor(() => {

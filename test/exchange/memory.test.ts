@@ -18,7 +18,7 @@ exchangeContract('memory', async (count, blocks) => {
   return transports.map((transport, index) => ({ transport, exchange: exchange.join(transport, blocks(index)) }))
 })
 
-it('fetches from connected members, also blocks that appear later, until the signal fires', async () => {
+it('fetches a block once a peer that has it connects, and stops waiting when the signal aborts', async () => {
   const network = createMemoryNetwork()
   const exchange = createMemoryExchange()
   const transports = await Promise.all(

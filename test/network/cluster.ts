@@ -1,4 +1,4 @@
-/** The main job of a cluster on test hosts: join, add, replicate, read back, keep running, stop. */
+/** Runs a cluster's core workflow on test hosts: join, add, replicate, read back, keep running and stop. */
 import { createHash, randomBytes } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
@@ -23,7 +23,7 @@ interface StatusJson {
   readonly peer_map: Readonly<Record<string, { readonly status: string }>>
 }
 
-/** A soak test repeats the main job at this interval, in ms. */
+/** Interval at which a soak test repeats the add-and-verify workflow, in ms. */
 const jobInterval = 600_000
 
 export class Cluster {
@@ -114,7 +114,7 @@ export class Cluster {
     }
   }
 
-  /** Replicates in both ways: the first daemon sends blocks to the others, and the others fetch from the last. */
+  /** Tests replication by push (the first daemon sends blocks) and by pull (the others fetch from the last daemon). */
   async mainJob (megabytes = 2): Promise<void> {
     const [first] = this.#running
     const last = this.#running.at(-1)

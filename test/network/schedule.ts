@@ -14,7 +14,7 @@ export const eventually = async <T>(check: () => Promise<T>): Promise<T> =>
 
 const cpu = new Semaphore(availableParallelism())
 
-/** Runs work that needs much CPU time. Only one scenario per core does so at a time, or requests would time out. */
+/** Runs CPU-heavy work. Only one scenario per core does so at a time, because requests would otherwise time out. */
 export async function busy<T> (work: () => Promise<T>): Promise<T> {
   await cpu.acquire()
   try {

@@ -16,7 +16,7 @@ import { Internet } from './internet.ts'
 import { busy, cpuIsIdle, eventually, soakMinutes } from './schedule.ts'
 import { Tab } from './tab.ts'
 
-/** Minutes that exceed the five-minute timers of libp2p and of the cluster (docs/network.md). */
+/** Run time in minutes that exceeds the five-minute timers of libp2p and the cluster (see docs/network.md). */
 const allTimers = 5.25
 const secret = randomBytes(32).toString('hex')
 
@@ -57,7 +57,7 @@ describe.runIf(has('network')).concurrent(`network topologies${needs('network')}
     return async () => await rm(folder, { recursive: true })
   })
 
-  it('the harness starts no daemon on a host with an unknown interface', async ({ onTestFinished }) => {
+  it('the harness refuses to start a daemon on a host with an unknown interface', async ({ onTestFinished }) => {
     const cluster = new Cluster(await Internet.create(), 'crdt')
     onTestFinished(async () => await cluster.remove())
     const { host } = await cluster.internet.server('one')
@@ -65,19 +65,22 @@ describe.runIf(has('network')).concurrent(`network topologies${needs('network')}
     await expect(cluster.found(host)).rejects.toThrow('one has interfaces that may lead outside: uplink')
   })
 
-  it.for(['private', 'public'])('one public host, embedded store with network: %s', async (network, context) => {
-    await scenario('crdt', async (cluster, internet) => {
-      const { host, ip4 } = await internet.server('one')
-      const daemon = await cluster.found(host, network === 'public' ? { CLUSTER_HELIA_NETWORK: network } : {})
-      const address = `/ip4/${ip4}/tcp/9096/p2p/${await daemon.peerId()}`
-      expect(await addressesOf(daemon)).toContain(address)
-      await eventually(async () => expect(daemon.log.split('  Addresses')[1]).toContain(address))
-      await cluster.mainJob()
-    }, allTimers)(context)
-  })
+  it.for(['private', 'public'])(
+    'runs on one public host with the embedded store and network: %s',
+    async (network, context) => {
+      await scenario('crdt', async (cluster, internet) => {
+        const { host, ip4 } = await internet.server('one')
+        const daemon = await cluster.found(host, network === 'public' ? { CLUSTER_HELIA_NETWORK: network } : {})
+        const address = `/ip4/${ip4}/tcp/9096/p2p/${await daemon.peerId()}`
+        expect(await addressesOf(daemon)).toContain(address)
+        await eventually(async () => expect(daemon.log.split('  Addresses')[1]).toContain(address))
+        await cluster.mainJob()
+      }, allTimers)(context)
+    }
+  )
 
   it.runIf(has('kubo'))(
-    `one public host with kubo${needs('kubo')}`,
+    `runs on one public host with kubo${needs('kubo')}`,
     scenario('crdt', async (cluster, internet) => {
       const { host } = await internet.server('one')
       const daemon = cluster.daemon(host)
@@ -107,7 +110,7 @@ describe.runIf(has('network')).concurrent(`network topologies${needs('network')}
   })
 
   it(
-    'three public hosts, a home behind NAT and a browser tab',
+    'replicates between three public hosts, a home peer behind NAT and a browser tab',
     scenario('crdt', async (cluster, internet) => {
       const first = await cluster.found((await internet.server('first')).host)
       for (const name of ['second', 'third']) await cluster.join((await internet.server(name)).host, first)
@@ -122,7 +125,7 @@ describe.runIf(has('network')).concurrent(`network topologies${needs('network')}
     const minutes = consensus === 'raft' ? 0 : undefined
 
     it(
-      'dual stack: an IPv4-only and an IPv6-only peer meet at a dual-stack peer',
+      'connects an IPv4-only and an IPv6-only peer through a dual-stack peer',
       scenario(consensus, async (cluster, internet) => {
         const env = { CLUSTER_LISTENMULTIADDRESS: '/ip4/0.0.0.0/tcp/9096,/ip6/::/tcp/9096' }
         const { host, ip6 } = await internet.server('dual', [4, 6])
@@ -135,7 +138,7 @@ describe.runIf(has('network')).concurrent(`network topologies${needs('network')}
     )
 
     it(
-      'a cloud host behind 1:1 NAT is found again at the address that it was joined through',
+      'reconnects to a cloud host behind 1:1 NAT at the address used for joining',
       scenario(consensus, async (cluster, internet) => {
         const vpc = await internet.lan('gateway', '10.0.0')
         const cloud = await cluster.found(await vpc.host('cloud', '1-65535'), { CLUSTER_SECRET: secret })
@@ -150,7 +153,7 @@ describe.runIf(has('network')).concurrent(`network topologies${needs('network')}
     )
 
     it(
-      'two homes behind separate NATs and one public peer',
+      'replicates between two home peers behind separate NATs and one public peer',
       scenario(consensus, async (cluster, internet) => {
         const server = await cluster.found((await internet.server('server')).host)
         for (const name of ['north', 'south']) {
@@ -164,7 +167,7 @@ describe.runIf(has('network')).concurrent(`network topologies${needs('network')}
     )
 
     it(
-      'a container bridge: one container announces its published ports, and one has none',
+      'replicates between containers on a bridge network, with and without published ports',
       scenario(consensus, async (cluster, internet) => {
         const machine = await internet.server('machine')
         const bridge = await internet.lan(machine, '172.17.0')
@@ -181,7 +184,7 @@ describe.runIf(has('network')).concurrent(`network topologies${needs('network')}
     )
 
     it(
-      'DNS names whose addresses change; a removed peer leaves the peerstore',
+      'follows DNS names whose addresses change, and drops a removed peer from the peerstore',
       scenario(consensus, async (cluster, internet) => {
         const names = ['pod0', 'pod1', 'pod2']
         const schedule = async () => {
@@ -219,7 +222,7 @@ describe.runIf(has('network')).concurrent(`network topologies${needs('network')}
     )
 
     it(
-      '10 Mbit/s uplinks: a 15 MB add causes no election and no expired ping',
+      'adding 15 MB over 10 Mbit/s uplinks causes no election and no expired ping',
       scenario(consensus, async (cluster, internet) => {
         for (const name of ['first', 'second', 'third']) {
           const site = await internet.server(name)
@@ -242,7 +245,7 @@ describe.runIf(has('network')).concurrent(`network topologies${needs('network')}
     )
 
     it(
-      'three public hosts and a home behind NAT: a partition that heals',
+      'three public hosts and a home peer behind NAT recover from a network partition',
       scenario(consensus, async (cluster, internet) => {
         const first = await cluster.found((await internet.server('first')).host)
         await cluster.join((await internet.server('second')).host, first)

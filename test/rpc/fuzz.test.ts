@@ -14,14 +14,14 @@ const requests = [
   ...streams.map(({ client_to_server_hex: hex }) => hex),
   ...live.calls_probe_to_go.map(({ request_hex: hex }) => hex)
 ].map(fromHex)
-const answers = [
+const responses = [
   ...streams.map(({ server_to_client_hex: hex }) => hex),
   ...live.calls_probe_to_go.map(({ response_hex: hex }) => hex)
 ].filter((hex) => hex !== '').map(fromHex)
 
 const joined = (...parts: Uint8Array[]): Uint8Array => fromHex(parts.map(toHex).join(''))
-/** Valid bytes with a byte changed, cut off, or with anything after them. */
-const spoiled = (valid: readonly Uint8Array[]): fc.Arbitrary<Uint8Array> =>
+/** Generates valid messages with one byte changed, and optionally truncated or followed by random bytes. */
+const corrupted = (valid: readonly Uint8Array[]): fc.Arbitrary<Uint8Array> =>
   fc.tuple(fc.constantFrom(...valid), fc.nat(), fc.nat(255), fc.nat(), fc.uint8Array({ maxLength: 20 })).map(
     ([bytes, at, byte, cut, more]) => {
       const changed = bytes.with(at % bytes.length, byte)
@@ -38,7 +38,7 @@ const oversized = fc.tuple(
 const anyArgument = fc.tuple(fc.constantFrom(...methods), fc.uint8Array({ maxLength: 60 })).map(([method, bytes]) =>
   joined(callHeader(method), bytes)
 )
-const input = fc.oneof(fc.uint8Array({ maxLength: 100 }), spoiled(requests), oversized, anyArgument)
+const input = fc.oneof(fc.uint8Array({ maxLength: 100 }), corrupted(requests), oversized, anyArgument)
 
 const drained = async function* (values: AsyncIterable<unknown>): AsyncGenerator<never> {
   for await (const value of values) expect(value).toBeDefined()
@@ -53,7 +53,7 @@ const handlers = Object.fromEntries(
   ])
 ) as RpcHandlers
 
-it('the server answers any bytes or ends the stream, and goes on serving', async () => {
+it('the server responds to arbitrary bytes or closes the stream, and keeps serving', async () => {
   const served = await openServed(
     { ...handlers, 'Cluster.Version': async () => 'alive' },
     { patient: true, network: { chunkSize: [1, 64] } }
@@ -71,18 +71,18 @@ it('the server answers any bytes or ends the stream, and goes on serving', async
   )
 }, 30_000)
 
-it('the client takes any bytes for a value or a typed error', async () => {
+it('the client turns arbitrary response bytes into a value or a typed error', async () => {
   const pair = await openPair({ chunkSize: [1, 64] })
-  let answer: Uint8Array = new Uint8Array()
+  let response: Uint8Array = new Uint8Array()
   await pair.callee.handle(rpcProtocol, (stream) => {
-    stream.write(answer).then(async () => {
+    stream.write(response).then(async () => {
       await stream.closeWrite()
       await readAll(stream)
     }).catch(() => {})
   })
   await fc.assert(
-    fc.asyncProperty(fc.oneof(fc.uint8Array({ maxLength: 100 }), spoiled(answers)), async (bytes) => {
-      answer = bytes
+    fc.asyncProperty(fc.oneof(fc.uint8Array({ maxLength: 100 }), corrupted(responses)), async (bytes) => {
+      response = bytes
       const outcomes = await Promise.allSettled([
         pair.client.call(pair.callee.peerId, 'Cluster.ID', {}),
         pair.client.call(pair.callee.peerId, 'IPFSConnector.SwarmPeers', {}),

@@ -29,17 +29,22 @@ const partsOf = async function* (count: number, error = ''): AsyncGenerator<Repo
   yield { ...part, keys: [], error }
 }
 
-it.each([1, 7, 4096])('reads what a Go peer sends, in pieces of %d, and writes the same bytes', async (size) => {
-  const parts = await collect(readReport(reading(golden, size)))
-  expect((await wholeReports(readReport(reading(golden, size)))).values().next().value).toEqual(decode(repoGc, golden))
-  expect(toHex(concat(
-    await encodeReport((async function* () {
-      yield* parts
-    })())
-  ))).toBe(toHex(golden))
-})
+it.each([1, 7, 4096])(
+  "decodes a Go peer's report in chunks of %d bytes, and re-encodes it identically",
+  async (size) => {
+    const parts = await collect(readReport(reading(golden, size)))
+    expect((await wholeReports(readReport(reading(golden, size)))).values().next().value).toEqual(
+      decode(repoGc, golden)
+    )
+    expect(toHex(concat(
+      await encodeReport((async function* () {
+        yield* parts
+      })())
+    ))).toBe(toHex(golden))
+  }
+)
 
-it('millions of keys go from peer to peer in parts, and the error at their end', async () => {
+it('streams a large report between peers in parts, with the error in the last part', async () => {
   const count = 70_000
   const served = await openServed(
     { 'Cluster.RepoGCLocal': () => partsOf(count, 'the disk failed') },
@@ -57,7 +62,7 @@ it('millions of keys go from peer to peer in parts, and the error at their end',
   expect([keys, largest, last?.error, last?.peerName]).toEqual([count, 1000, 'the disk failed', 'alpha'])
 })
 
-it('a caller that leaves ends the collection', async () => {
+it('cancels the garbage collection when the caller aborts', async () => {
   const left = vi.fn()
   const served = await openServed({
     'Cluster.RepoGCLocal': async function* (_requests, { signal }) {
@@ -87,15 +92,15 @@ it.each([
   ['is cut off', toHex(golden).slice(0, 120)],
   ['is no map', '93010203'],
   [
-    'has no list of keys',
+    'has a non-array key list',
     '82a170da00260024080112208a88e3dd7409f195fd52db2d3cba5d72ca6709bf1d94121bf3748801b40f6f5ca16b05'
   ],
   [
-    'has a key without end',
+    'has an oversized key',
     '82a170da00260024080112208a88e3dd7409f195fd52db2d3cba5d72ca6709bf1d94121bf3748801b40f6f5ca16b91dbffffffff'
   ],
   ['has too many fields', 'deffff'],
-  ['names no peer', '81a16b90']
-])('a report that %s is refused', async (_what, hex) => {
+  ['has no peer ID', '81a16b90']
+])('rejects a report that %s', async (_what, hex) => {
   await expect(collect(readReport(reading(fromHex(hex), 5)))).rejects.toMatchObject({ name: 'DecodeError' })
 })

@@ -21,7 +21,7 @@ const vector = (name: string): { readonly client: string, readonly server: strin
   return { client: found.client_to_server_hex, server: kept(found.server_to_client_hex) }
 }
 
-/** A handler's answer that takes all and gives nothing. */
+/** A stream handler that consumes all arguments and yields no replies. */
 async function* sink<T> (values: AsyncIterable<T>, take: (value: T) => void): AsyncGenerator<Record<string, never>> {
   for await (const value of values) take(value)
   yield* []
@@ -31,7 +31,7 @@ async function* once (bytes: Uint8Array): AsyncGenerator<Uint8Array> {
   yield bytes
 }
 
-/** The replies of a golden answer. */
+/** Decodes the replies in a golden response. */
 async function repliesOf<T> (hex: string, schema: Schema<T>): Promise<T[]> {
   const reader = new ValueReader(once(fromHex(hex)))
   const replies: T[] = []
@@ -69,10 +69,10 @@ async function handlersOf (): Promise<RpcHandlers> {
   }
 }
 
-describe('our server, byte for byte', () => {
+describe('RPC server against golden vectors', () => {
   for (const chunkSize of [1, 13, 65_536]) {
     for (const { name, client_to_server_hex: request, server_to_client_hex: answer } of streams) {
-      it(`answers ${name} as Go does, in pieces of ${chunkSize}`, async () => {
+      it(`responds to ${name} as Go does, in chunks of ${chunkSize} bytes`, async () => {
         const served = await openServed(await handlersOf(), {
           trusted: !name.startsWith('auth error'),
           network: { chunkSize }
@@ -86,12 +86,12 @@ describe('our server, byte for byte', () => {
     const refused = answer.includes('a745727254797065')
     const fixed = /RepoStat|SwarmPeers|Version/.test(call)
     if (!refused && !fixed) continue
-    it(`answers the live call ${call} as the live Go peer did`, async () => {
+    it(`responds to the recorded call ${call} as the Go peer did`, async () => {
       expect(await exchange(await openServed(await handlersOf()), request, { halfClose: false })).toBe(answer)
     })
   }
 
-  it('answers everything a live Go peer asked', async () => {
+  it('responds without an error to the calls recorded from a Go peer', async () => {
     const served = await openServed({
       ...await handlersOf(),
       'PinTracker.Recover': (await handlersOf())['PinTracker.Status'] as never,
@@ -128,7 +128,7 @@ const calls: Calls = {
   'IPFSConnector.SwarmPeers': async (client, peer) => await client.call(peer, 'IPFSConnector.SwarmPeers', {})
 }
 
-describe('our client, byte for byte', () => {
+describe('RPC client against golden vectors', () => {
   const unary = [
     ...streams.filter(({ name }) => name.endsWith(' unary') && !name.startsWith('auth')).map((stream) => ({
       call: stream.name,
@@ -140,7 +140,7 @@ describe('our client, byte for byte', () => {
     ).map((stream) => ({ call: stream.call, request: stream.request_hex, answer: stream.response_hex }))
   ]
   for (const { call, request, answer } of unary) {
-    it(`${call}: asks as Go does, keeps its side open until the answer is in, and understands it`, async () => {
+    it(`${call}: sends the same request as Go, keeps the stream open until the reply, and decodes it`, async () => {
       const method = call.split(' ')[0] as RpcMethodName
       const pair = await openPair({ chunkSize: 17 })
       const recorded = await replay(pair, answer, request.length / 2)
@@ -155,7 +155,7 @@ describe('our client, byte for byte', () => {
   }
 
   for (const name of ['Cluster.IDStream', 'PinTracker.StatusAll'] as const) {
-    it(`${name}: asks as Go does, ends its side, and understands the answer`, async () => {
+    it(`${name}: sends the same request as Go, half-closes the stream, and decodes the replies`, async () => {
       const { client: request, server: answer } = vector(name)
       const pair = await openPair({ chunkSize: 17 })
       const recorded = await replay(pair, answer)
@@ -166,7 +166,7 @@ describe('our client, byte for byte', () => {
     })
   }
 
-  it('BlockStream: sends its blocks as Go does', async () => {
+  it('BlockStream: encodes blocks as Go does', async () => {
     const { client: request, server: answer } = vector('IPFSConnector.BlockStream')
     const pair = await openPair()
     const recorded = await replay(pair, answer)
@@ -178,7 +178,7 @@ describe('our client, byte for byte', () => {
     expect(recorded.sent).toBe(request)
   })
 
-  it('asks with the bytes a live Go peer asks with', async () => {
+  it('sends the same request bytes as a recorded Go peer', async () => {
     for (const { call, request_hex: request } of live.calls_go_to_probe) {
       const pair = await openPair()
       const recorded = await replay(pair, 'c0', request.length / 2)
@@ -187,7 +187,7 @@ describe('our client, byte for byte', () => {
     }
   })
 
-  it('names the kind of an error and drops the body after it', async () => {
+  it('reports the kind of an RPC error and ignores the body after it', async () => {
     const refusals = live.calls_probe_to_go.filter(({ response_hex: hex }) => hex.includes('a745727254797065')).map((
       { response_hex: hex }
     ) => hex)

@@ -1,4 +1,7 @@
-/** What our values cannot tell: parts of a ms, and an empty string whose Go pointer is not nil (it slips through Go's omitempty). */
+/**
+ * Removes details from golden hex that pinswarm's values cannot represent: sub-millisecond times, and empty strings
+ * behind a non-nil Go pointer (which omitempty keeps).
+ */
 export const kept = (hex: string): string =>
   hex
     .replaceAll('a81d6f34546553f100', 'a81d5353006553f100')

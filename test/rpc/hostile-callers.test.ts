@@ -1,4 +1,4 @@
-/** A caller that knows the secret and means harm, beside one that does not. */
+/** Tests the RPC server with a malicious caller that has the secret, alongside an honest caller. */
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { expect, it, onTestFinished, vi } from 'vitest'
@@ -20,7 +20,7 @@ import { createMemoryNetwork } from '../doubles/memory-network.ts'
 
 const peerOf = async (seed: number) =>
   peerIdFromPrivateKey(await generateKeyPairFromSeed('Ed25519', new Uint8Array(32).fill(seed)))
-const untilGone = async ({ signal }: CallContext): Promise<never> => {
+const untilAborted = async ({ signal }: CallContext): Promise<never> => {
   if (!signal.aborted) {
     await new Promise((resolve) => {
       signal.addEventListener('abort', resolve, { once: true })
@@ -65,13 +65,13 @@ async function open (handlers: RpcHandlers, { limits, maxInboundStreams }: RpcSe
   return { clock, self, evil, call, honestCall, isConnected }
 }
 
-it('runs so many calls of one caller, lets so many wait, and ends the connection of who goes on', async () => {
+it("limits a caller's running and queued calls, and disconnects it if it keeps exceeding them", async () => {
   let [running, most] = [0, 0]
   const { call, honestCall, isConnected } = await open(
     {
       'Cluster.ID': async (_, context) => {
         most = Math.max(most, ++running)
-        return await untilGone(context).finally(() => {
+        return await untilAborted(context).finally(() => {
           running--
         })
       }
@@ -95,7 +95,7 @@ it('runs so many calls of one caller, lets so many wait, and ends the connection
   expect(await honestCall()).toBe('1')
 })
 
-it('what waits gets its turn, in order, and one that left is not waited for', async () => {
+it('runs queued calls in order, and skips a call that was aborted', async () => {
   const turns: string[] = []
   const gate = Promise.withResolvers<void>()
   const { call, evil, self } = await open(
@@ -118,13 +118,13 @@ it('what waits gets its turn, in order, and one that left is not waited for', as
   expect(turns).toHaveLength(2)
 })
 
-it('lists everything a few times at once for one caller, however often it asks', async () => {
+it('limits the concurrent listings of one caller', async () => {
   let listing = 0
   const { call, honestCall, isConnected } = await open(
     {
       'PinTracker.StatusAll': async function* (_, context) {
         listing++
-        await untilGone(context)
+        await untilAborted(context)
         yield* []
       }
     },
@@ -139,7 +139,7 @@ it('lists everything a few times at once for one caller, however often it asks',
   expect(isConnected()).toBe(true)
 })
 
-it('a listing that its caller does not read makes way for the others of that caller', async () => {
+it("a listing that is not being read releases its permit to the caller's other listings", async () => {
   const info: PinInfo = {
     cid: testCid(1),
     name: 'x'.repeat(10_000),
@@ -181,13 +181,13 @@ it('a listing that its caller does not read makes way for the others of that cal
   expect(listing).toBe(1)
   await clock.advance(10_000)
   expect(await next).toHaveLength(100)
-  // It is still whole.
+  // The unread listing is still delivered in full.
   let length = 0
   for await (const part of unread.source) length += part.length
   expect(length).toBeGreaterThan(1_000_000)
 })
 
-it('blocks that are long in coming make way for other calls of the same caller', async () => {
+it("a stalled block upload releases its permit to the caller's other calls", async () => {
   const blocks = new Channel<NodeWithMeta>(10)
   const received: string[] = []
   const { clock, evil, self } = await open(
@@ -215,7 +215,7 @@ it('blocks that are long in coming make way for other calls of the same caller',
   expect(received).toHaveLength(2)
 })
 
-it('holds only so much of arguments that never become complete', async () => {
+it('disconnects a caller that sends too many bytes of incomplete arguments', async () => {
   const { call, honestCall, isConnected } = await open(
     {
       'IPFSConnector.BlockStream': async function* (blocks) {
@@ -225,7 +225,7 @@ it('holds only so much of arguments that never become complete', async () => {
     },
     { limits: { bytes: 1_000_000 } }
   )
-  // One byte less than it says.
+  // One byte fewer than the declared length.
   const almost = concat([Uint8Array.of(0x81, 0xa1, 0x64, 0xdb, 0, 1, 0, 0), new Uint8Array(65_535)])
   const streams: ByteStream[] = []
   for (let number = 0; number < 200 && isConnected(); number++) {
@@ -236,7 +236,7 @@ it('holds only so much of arguments that never become complete', async () => {
   await vi.waitFor(() => {
     expect(isConnected()).toBe(false)
   })
-  // So many fit.
+  // At least 15 incomplete arguments fit within the limit.
   expect(streams.length).toBeGreaterThanOrEqual(15)
   expect(await honestCall()).toBe('1')
 })
@@ -258,7 +258,7 @@ it.each([
       return stream
     }
   ]
-])('waits a minute for the rest of %s', async (_, begin) => {
+])('resets the stream after waiting a minute for the rest of %s', async (_, begin) => {
   const { clock, evil, self, honestCall } = await open({
     'IPFSConnector.BlockStream': async function* (blocks) {
       for await (const block of blocks) expect(block).toBeDefined()
@@ -284,7 +284,7 @@ it.each<[string, RpcMethodName, Uint8Array]>([
     encode(nodeWithMeta, { cid: testCid(1), bytes: new Uint8Array(5), cumulativeSize: 5n })
   ],
   ['a call', 'Cluster.Version', Uint8Array.of(0x80)]
-])('lets %s come over minutes, as long as it goes on coming', async (_, method, argument) => {
+])('accepts %s that arrives over several minutes, as long as bytes keep arriving', async (_, method, argument) => {
   let taken = 0
   const { clock, evil, self } = await open({
     'IPFSConnector.BlockStream': async function* (blocks) {
@@ -307,7 +307,7 @@ it.each<[string, RpcMethodName, Uint8Array]>([
   })
 })
 
-it('disconnects who sends what does not decode, again and again', async () => {
+it('disconnects a caller that repeatedly sends malformed arguments', async () => {
   const { call, honestCall, isConnected } = await open({
     'Cluster.PeerAdd': async () => {
       throw new Error('called')
@@ -325,25 +325,25 @@ it('disconnects who sends what does not decode, again and again', async () => {
   expect(await honestCall()).toBe('1')
 })
 
-it('arguments have small bounds where what they carry is small', async () => {
+it('limits the argument size to 4096 bytes for methods with small arguments', async () => {
   const { call } = await open({
     'Cluster.PeerAdd': async () => {
       throw new Error('called')
     }
   })
   const stream = await call('Cluster.PeerAdd', concat([Uint8Array.of(0xda, 0x20, 0), new Uint8Array(100)]))
-  let answer = ''
-  for await (const part of stream.source) answer += new TextDecoder().decode(part)
-  expect(answer).toContain('value of more than 4096 bytes')
+  let response = ''
+  for await (const part of stream.source) response += new TextDecoder().decode(part)
+  expect(response).toContain('value of more than 4096 bytes')
 })
 
-it("calls that others refuse for lack of rights are nobody's fault", async () => {
+it('does not penalize a caller for calls that are refused', async () => {
   const { call, isConnected } = await open({})
   for (let number = 0; number < 200; number++) await call('Cluster.RepoGCLocal')
   expect(isConnected()).toBe(true)
 })
 
-it('a peer that is asked and says nothing for five minutes is not waited for', async () => {
+it('times out a call if the peer sends nothing for five minutes', async () => {
   const { clock, self, evil } = await open({})
   await evil.handle(rpcProtocol, () => {})
   const client = createRpcClient({ transport: self, local: {}, clock })
@@ -358,7 +358,7 @@ it('a peer that is asked and says nothing for five minutes is not waited for', a
   await outcome
 })
 
-it('a peer that takes no more of a block for five minutes is not waited for', async () => {
+it('times out an upload if the peer reads nothing for five minutes', async () => {
   const { clock, self, evil } = await open({})
   await evil.handle(rpcProtocol, () => {})
   const client = createRpcClient({ transport: self, local: {}, clock })
@@ -376,7 +376,7 @@ it('a peer that takes no more of a block for five minutes is not waited for', as
   await outcome
 })
 
-it('a peer that is still being sent blocks owes no answer, however long that takes', async () => {
+it('does not time out waiting for a reply while blocks are still being uploaded', async () => {
   const received: string[] = []
   const { clock, self, evil } = await open({
     'IPFSConnector.BlockStream': async function* (blocks) {

@@ -1,4 +1,4 @@
-/** Go's JSON of each type, from our values: what the golden vectors compare with. */
+/** Converts values to the Go implementation's JSON format, for comparison with the golden vectors. */
 import { nilList } from '../../src/encoding/go/nil.ts'
 import { formatGoTime } from '../../src/encoding/go/time.ts'
 import type { IpfsId } from '../../src/ipfs/ipfs.ts'

@@ -1,4 +1,4 @@
-/** Two members of a network in memory, and streams of bare bytes between them. */
+/** Test helpers for two peers on an in-memory network, and for raw byte streams between them. */
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { fromHex, toHex } from 'multiformats/bytes'
@@ -20,7 +20,7 @@ export interface Pair {
 const peerOf = async (seed: number) =>
   peerIdFromPrivateKey(await generateKeyPairFromSeed('Ed25519', new Uint8Array(32).fill(seed)))
 
-/** A caller with a client, and a callee that does not serve yet. */
+/** Creates a caller with an RPC client, and a callee without a server. */
 export async function openPair (options: MemoryNetworkOptions = {}, local: RpcHandlers = {}): Promise<Pair> {
   const network = createMemoryNetwork(options)
   const [caller, callee] = [network.join(await peerOf(1)), network.join(await peerOf(2))]
@@ -35,7 +35,7 @@ export interface Served extends Pair {
   readonly stop: () => Promise<void>
 }
 
-/** A caller, and a callee that serves `handlers`; a patient one lets everything pass. */
+/** Creates a caller, and a callee that serves `handlers`. With `patient`, the callee never penalizes the caller. */
 export async function openServed (
   handlers: RpcHandlers,
   { trusted = true, patient = false, network, ...options }: RpcServerOptions & {
@@ -57,14 +57,14 @@ export async function openServed (
   return { ...pair, stop }
 }
 
-/** Everything until the remote closes its side. */
+/** Reads a stream to its end and returns the bytes as hex. */
 export async function readAll (stream: ByteStream): Promise<string> {
   let hex = ''
   for await (const bytes of stream.source) hex += toHex(bytes)
   return hex
 }
 
-/** Sends bytes, and returns all that comes back. */
+/** Sends hex-encoded bytes and returns the whole response as hex. */
 export async function exchange (
   { caller, callee }: Pair,
   hex: string,
@@ -83,7 +83,10 @@ export interface Recorded {
   events: string[]
 }
 
-/** A callee that answers every call with these bytes once it has got `length` bytes, or the end when that is not given; records what it was sent. */
+/**
+ * Makes the callee respond to every call with the given bytes, and records what it receives. It responds after `length`
+ * bytes, or at the end of the stream if `length` is omitted.
+ */
 export async function replay ({ callee }: Pair, answer: string, length?: number): Promise<Recorded> {
   const recorded: Recorded = { sent: '', events: [] }
   const serve = async (stream: ByteStream): Promise<void> => {

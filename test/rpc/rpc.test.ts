@@ -21,8 +21,8 @@ const all = async <T>(values: AsyncIterable<T>): Promise<T[]> => {
   return list
 }
 
-/** Rejects when the caller is gone. */
-const untilGone = async ({ signal }: CallContext): Promise<never> => {
+/** Rejects when the call is aborted. */
+const untilAborted = async ({ signal }: CallContext): Promise<never> => {
   if (!signal.aborted) {
     await new Promise((resolve) => {
       signal.addEventListener('abort', resolve, { once: true })
@@ -50,7 +50,7 @@ const infoOf = (peer: PinInfo['peer'], attemptCount: number): PinInfo => ({
 })
 
 describe('unary calls', () => {
-  it('carry values both ways and name the caller', async () => {
+  it("pass the argument, the reply and the caller's ID", async () => {
     const served = await openServed({
       'PinTracker.Status': async (asked, { caller }) => ({ ...infoOf(caller, 3), cid: asked })
     })
@@ -58,7 +58,7 @@ describe('unary calls', () => {
     expect(info).toEqual(infoOf(served.caller.peerId, 3))
   })
 
-  it('to ourselves never touch the network and keep their errors', async () => {
+  it('bypass the network and preserve errors when addressed to the local peer', async () => {
     const failure = new TypeError('mine')
     const pair = await openPair(
       {},
@@ -80,7 +80,7 @@ describe('unary calls', () => {
     expect(open).not.toHaveBeenCalled()
   })
 
-  it('bring the error of the method', async () => {
+  it("propagate the handler's error", async () => {
     const served = await openServed({
       'Cluster.Version': async () => {
         throw new Error('boom')
@@ -93,7 +93,7 @@ describe('unary calls', () => {
     })
   })
 
-  it('never bring an empty error text', async () => {
+  it('replace an empty error message with "unknown error"', async () => {
     const served = await openServed({
       'Cluster.Version': async () => {
         throw new Error('')
@@ -105,13 +105,13 @@ describe('unary calls', () => {
     })
   })
 
-  it('fail with the reason of the signal, and cancel the method', async () => {
+  it('reject with the abort reason and cancel the handler', async () => {
     const gone = Promise.withResolvers<unknown>()
     const called = Promise.withResolvers<void>()
     const served = await openServed({
       'Cluster.Version': async (_argument, context) => {
         called.resolve()
-        return await untilGone(context).catch((error: unknown) => {
+        return await untilAborted(context).catch((error: unknown) => {
           gone.resolve(error)
           throw error
         })
@@ -128,12 +128,12 @@ describe('unary calls', () => {
       .toBe(reason)
   })
 
-  it('a caller that ends its side early still gets its answer', async () => {
+  it('still get a reply if the caller half-closes the stream early', async () => {
     const served = await openServed({ 'Cluster.Version': async () => '1' })
     expect(await exchange(served, toHex(callHeader('Cluster.Version')) + '80', { halfClose: true })).toContain('a131')
   })
 
-  it('that get no answer say so', async () => {
+  it('reject if the stream is closed or reset without a reply', async () => {
     const pair = await openPair()
     await pair.callee.handle(rpcProtocol, (stream) => {
       stream.closeWrite().catch(() => {})
@@ -151,26 +151,26 @@ describe('unary calls', () => {
     })
   })
 
-  it('refuse replies that are broken, cut off or too large', async () => {
+  it('reject malformed, truncated or oversized replies', async () => {
     const pair = await openPair()
-    for (const answer of ['c1', '80' + '81a176', '80' + '81a17601', 'dbffffffff', '80' + 'c6ffffffff', '80']) {
+    for (const response of ['c1', '80' + '81a176', '80' + '81a17601', 'dbffffffff', '80' + 'c6ffffffff', '80']) {
       await pair.callee.unhandle(rpcProtocol)
       await pair.callee.handle(rpcProtocol, (stream) => {
-        stream.write(fromHex(answer)).then(async () => {
+        stream.write(fromHex(response)).then(async () => {
           await stream.closeWrite()
         }).catch(() => {})
       })
-      await expect(pair.client.call(pair.callee.peerId, 'Cluster.Version', {}), answer).rejects.toMatchObject({
+      await expect(pair.client.call(pair.callee.peerId, 'Cluster.Version', {}), response).rejects.toMatchObject({
         name: 'DecodeError'
       })
     }
   })
 })
 
-describe('access', () => {
+describe('access control', () => {
   const methods = Object.entries(rpcPolicy)
 
-  it('follows the table for every name, before any argument is read', async () => {
+  it('enforces rpcPolicy for every method before reading any argument', async () => {
     const reached: string[] = []
     const handlers = Object.fromEntries(methods.map(([name]) => [name, () => {
       reached.push(name)
@@ -190,9 +190,9 @@ describe('access', () => {
             await stream.closeWrite()
           })
         }
-        const answer = await readAll(stream)
+        const response = await readAll(stream)
         expect(
-          answer.includes(toHex(new TextEncoder().encode(`client does not have permissions to call ${name}`))),
+          response.includes(toHex(new TextEncoder().encode(`client does not have permissions to call ${name}`))),
           `${name}, trusted: ${trusted}`
         ).toBe(refused)
         await stream.closeWrite()
@@ -206,7 +206,7 @@ describe('access', () => {
     expect(reached).toContain('Cluster.IDStream')
   })
 
-  it('can be closed further', async () => {
+  it('refuses additional methods listed in the closed option', async () => {
     const served = await openServed(
       {
         'Cluster.RepoGCLocal': async function* (_requests, { caller }) {
@@ -221,7 +221,7 @@ describe('access', () => {
     })
   })
 
-  it('tells a stream caller while it still sends', async () => {
+  it('reports an authorization error to a streaming caller that is still sending', async () => {
     const served = await openServed(
       {
         'IPFSConnector.BlockStream': async function* () {
@@ -250,7 +250,7 @@ describe('access', () => {
     expect(taken).toBeLessThan(100)
   })
 
-  it('a method of the table that is not served does not exist', async () => {
+  it('reports a known method without a handler as not found', async () => {
     const served = await openServed({})
     await expect(served.client.call(served.callee.peerId, 'Consensus.AddPeer', served.caller.peerId)).rejects
       .toMatchObject({ kind: 'server', message: "rpc: can't find method AddPeer" })
@@ -262,7 +262,7 @@ describe('access', () => {
 })
 
 describe('stream calls', () => {
-  it('carry many values both ways', async () => {
+  it('stream many values in both directions', async () => {
     const served = await openServed(
       {
         'PinTracker.StatusAll': async function* (filters, { caller }) {
@@ -275,7 +275,7 @@ describe('stream calls', () => {
     expect(infos.map(({ attemptCount }) => attemptCount)).toEqual([...Array(1000).keys(), ...Array(2000).keys()])
   })
 
-  it('answer while arguments still come', async () => {
+  it('yield replies while arguments are still being sent', async () => {
     const served = await openServed({
       'PinTracker.StatusAll': async function* (filters, { caller }) {
         for await (const filter of filters) yield infoOf(caller, filter)
@@ -299,7 +299,7 @@ describe('stream calls', () => {
     expect(counts).toEqual([0, 1, 2])
   })
 
-  it('bring values and then the error', async () => {
+  it('yield the earlier replies before throwing an error', async () => {
     const served = await openServed({
       'PinTracker.StatusAll': async function* (_filters, { caller }) {
         yield infoOf(caller, 1)
@@ -315,7 +315,7 @@ describe('stream calls', () => {
     expect(seen).toEqual([1])
   })
 
-  it('reset when the caller leaves early, which cancels the method', async () => {
+  it('reset the stream and cancel the handler when the caller stops iterating', async () => {
     const gone = Promise.withResolvers<void>()
     const served = await openServed({
       'PinTracker.StatusAll': async function* (_filters, { caller, signal }) {
@@ -331,11 +331,11 @@ describe('stream calls', () => {
     await gone.promise
   })
 
-  it('end with the reason of the signal', async () => {
+  it('reject with the abort reason', async () => {
     const served = await openServed({
       'PinTracker.StatusAll': async function* (_filters, context) {
         yield infoOf(context.caller, 0)
-        await untilGone(context)
+        await untilAborted(context)
       }
     })
     const abort = new AbortController()
@@ -349,7 +349,7 @@ describe('stream calls', () => {
       .rejects.toBe(reason)
   })
 
-  it('fail with the error of the arguments, which resets the stream', async () => {
+  it('reject and reset the stream if the argument source throws', async () => {
     const ended = Promise.withResolvers<unknown>()
     const taken = Promise.withResolvers<void>()
     const served = await openServed({
@@ -374,7 +374,7 @@ describe('stream calls', () => {
     expect(await ended.promise).toBeInstanceOf(Error)
   })
 
-  it('bring what a source has ready whole and in order, whatever its size', async () => {
+  it('deliver batched arguments of any size intact and in order', async () => {
     const came: number[] = []
     const served = await openServed({
       'IPFSConnector.BlockStream': async function* (nodes) {
@@ -390,7 +390,7 @@ describe('stream calls', () => {
     expect(came).toEqual(sizes)
   })
 
-  it('make the source of blocks wait for the peer that stores them', async () => {
+  it('apply backpressure to the block source', async () => {
     const size = 100_000
     const window = 300_000
     let [sent, stored, furthestAhead] = [0, 0, 0]
@@ -419,7 +419,7 @@ describe('stream calls', () => {
     expect(stored).toBe(50 * size)
   })
 
-  it('send a large block over a line that many share', async () => {
+  it('send a large block over a slow link without timing out', async () => {
     const clock = new ManualClock()
     const closed = new AbortController()
     let sent = 0
@@ -456,7 +456,7 @@ describe('stream calls', () => {
     expect(sent).toBeGreaterThan(2_000_000)
   })
 
-  it('to ourselves never touch the network; leaving early ends the method', async () => {
+  it('bypass the network for the local peer, and end the handler when the caller stops iterating', async () => {
     let left = false
     const pair = await openPair(
       {},
@@ -485,16 +485,16 @@ describe('stream calls', () => {
     expect(open).not.toHaveBeenCalled()
   })
 
-  it('refuse broken arguments and replies', async () => {
+  it('reject malformed arguments and replies', async () => {
     const served = await openServed({
       'PinTracker.StatusAll': async function* (filters, { caller }) {
         for await (const filter of filters) yield infoOf(caller, filter)
       }
     })
-    const answer = await exchange(served, toHex(callHeader('PinTracker.StatusAll')) + '05' + 'a178', {
+    const response = await exchange(served, toHex(callHeader('PinTracker.StatusAll')) + '05' + 'a178', {
       halfClose: true
     })
-    expect(answer).toContain('a745727254797065' + '01' + 'c0')
+    expect(response).toContain('a745727254797065' + '01' + 'c0')
     const pair = await openPair()
     await pair.callee.handle(rpcProtocol, (stream) => {
       stream.write(fromHex('8080')).then(async () => {
@@ -507,13 +507,13 @@ describe('stream calls', () => {
   })
 })
 
-describe('stopping', () => {
-  it('resets what is running and serves no more', async () => {
+describe('stopping the RPC server', () => {
+  it('resets running calls and refuses new ones', async () => {
     const called = Promise.withResolvers<void>()
     const served = await openServed({
       'Cluster.Version': async (_argument, context) => {
         called.resolve()
-        return await untilGone(context)
+        return await untilAborted(context)
       }
     })
     const call = served.client.call(served.callee.peerId, 'Cluster.Version', {})
@@ -527,8 +527,8 @@ describe('stopping', () => {
   })
 })
 
-describe('a caller that says nothing', () => {
-  it('is cut off in time, so that its stream is free again', async () => {
+describe('a caller that sends nothing', () => {
+  it('has its stream reset after the timeout', async () => {
     const pair = await openPair()
     const sleeps: Array<() => void> = []
     const stop = await serveRpc({

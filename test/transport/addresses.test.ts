@@ -16,7 +16,7 @@ const id = '12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5'
 const all = (test: (address: ReturnType<typeof multiaddr>) => boolean, texts: readonly string[]): boolean[] =>
   texts.map((text) => test(multiaddr(text)))
 
-it('tells what is fit for a ping: names and global unicast, private ranges included', () => {
+it('treats DNS names and global unicast addresses, including private ranges, as reachable', () => {
   const yes = [
     '/ip4/192.168.1.2/tcp/1',
     '/ip4/10.0.0.1/udp/1',
@@ -45,7 +45,7 @@ it('tells what is fit for a ping: names and global unicast, private ranges inclu
   expect(all(isReachable, no)).toEqual(no.map(() => false))
 })
 
-it('tells the local network from the world, and loopback from both', () => {
+it('distinguishes loopback, local network and public addresses', () => {
   expect(
     all(isLocal, [
       '/ip4/127.0.0.1/tcp/1',
@@ -87,7 +87,7 @@ it('hides exact addresses and ranges', () => {
   ).toEqual([false, false, false, false, false])
 })
 
-it('finds and adds the peer', () => {
+it('extracts, appends and strips the peer ID of an address, and detects QUIC', () => {
   const bare = multiaddr('/ip4/1.2.3.4/tcp/1')
   const peer = peerOf(multiaddr(`/ip4/1.2.3.4/tcp/1/p2p/${id}`))
   if (peer === undefined) throw new Error('no peer')
@@ -101,7 +101,7 @@ it('finds and adds the peer', () => {
   ])
 })
 
-it('listens by webrtc-direct first where one socket hears both families, and not by QUIC', () => {
+it('orders the dual-stack webrtc-direct address before the IPv4 one, and drops QUIC', () => {
   const order = (...texts: string[]): string[] => listenOrder(texts.map((text) => multiaddr(text))).map(String)
   const [four, six, tcp] = [
     '/ip4/0.0.0.0/udp/9098/webrtc-direct',
@@ -109,7 +109,7 @@ it('listens by webrtc-direct first where one socket hears both families, and not
     '/ip4/0.0.0.0/tcp/9096'
   ]
   expect(order(tcp, four, '/ip4/0.0.0.0/udp/9096/quic-v1', six)).toEqual([tcp, six, four])
-  // Each of these has a socket that hears nothing else.
+  // Each of these addresses has its own socket, so their order is unchanged.
   const local = ['/ip4/127.0.0.1/udp/1/webrtc-direct', '/ip6/::1/udp/1/webrtc-direct']
   expect(order(...local)).toEqual(local)
 })

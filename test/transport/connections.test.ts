@@ -5,7 +5,7 @@ import { expect, it } from 'vitest'
 import { Connections } from '../../src/transport/connections.ts'
 import { ManualClock, testPeer } from '../contract/values.ts'
 
-it('too many connections are closed, but for young ones, also when the clock was put back', async () => {
+it('trims excess connections except recent ones, even if the system clock is set back', async () => {
   const clock = new ManualClock()
   const node = new EventTarget()
   const connections = new Connections(node as unknown as Libp2p, { high: 3, low: 1, grace: 60_000 }, clock)

@@ -1,4 +1,4 @@
-/** What is put between libp2p's streams and gossipsub, and around its caches. */
+/** Tests the backpressure between libp2p streams and gossipsub, and the limits on gossipsub's caches. */
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import {
@@ -11,7 +11,7 @@ import { Intake } from '../../src/transport/libp2p/patches/gossip-intake.ts'
 
 const megabyte = 1_048_576
 
-/** As gossipsub keeps them: each message for one shift. */
+/** Creates a bounded mock of gossipsub's message cache that keeps each message until the next shift. */
 function messageCache (): MessageCache & { readonly bytes: () => number } {
   const msgs: MessageCache['msgs'] = new Map()
   const cache: MessageCache = {
@@ -33,7 +33,7 @@ function messageCache (): MessageCache & { readonly bytes: () => number } {
 
 const id = (number: number) => ({ msgId: Uint8Array.of(number), msgIdStr: String(number) })
 
-it('keeps messages for those that missed them up to a number of bytes, and takes in new ones when old ones are gone', () => {
+it('limits the message cache by bytes and count, and caches again after old messages expire', () => {
   const cache = messageCache()
   const data = new Uint8Array(megabyte)
   for (let number = 0; number < 1000; number++) expect(cache.put(id(number), { data })).toBe(true)
@@ -46,7 +46,7 @@ it('keeps messages for those that missed them up to a number of bytes, and takes
   expect(small.msgs.size).toBe(50_000)
 })
 
-it('knows so many messages only, the newest', () => {
+it('limits the seen cache to the newest message IDs', () => {
   const entries = new Map<string | number, unknown>()
   const seen: SeenCache = { entries, put: (key) => entries.has(key) || entries.set(key, 1).size < 0 }
   boundSeenCache(seen)
@@ -55,7 +55,7 @@ it('knows so many messages only, the newest', () => {
   expect([entries.has(99), entries.has(100), entries.has(200_099)]).toEqual([false, true, true])
 })
 
-/** A stream whose other side sends as long as it is let, and a reader of frames that takes in whatever comes, as libp2p's do. */
+/** Mocks a stream that sends until it is paused, and a frame reader that buffers without limit, as libp2p's does. */
 function flood (lengths: readonly number[]) {
   let listener: (event: { data: Uint8Array }) => void = () => {}
   const total = lengths.reduce(
@@ -99,7 +99,7 @@ function flood (lengths: readonly number[]) {
   return { stream, send, frames, state }
 }
 
-it('takes a flood in piece by piece, whole and in order, however long each frame is and takes', async () => {
+it('reads a flood of frames intact, in order and with bounded buffering, for any frame size and speed', async () => {
   const length = fc.oneof(fc.nat(200), fc.nat(20_000), fc.nat(megabyte))
   await fc.assert(
     fc.asyncProperty(fc.array(length, { maxLength: 40 }), fc.nat(3), async (lengths, slow) => {
@@ -114,7 +114,7 @@ it('takes a flood in piece by piece, whole and in order, however long each frame
       })) got.push(frame.byteLength)
       expect(got).toEqual(lengths)
       expect(intake.unread).toBe(0)
-      // One whole frame, and the end of what came at once.
+      // At most one whole frame plus the rest of the last chunk is buffered.
       expect(state.most).toBeLessThanOrEqual(megabyte + 20_000)
     }),
     { numRuns: 60 }

@@ -22,16 +22,16 @@ async function openMembers (count: number, options?: MemoryNetworkOptions) {
 
 transportContract('memory', async (count) => (await openMembers(count)).members)
 transportContract(
-  'memory, slow and in pieces',
+  'memory with latency and fragmentation',
   async (count) => (await openMembers(count, { latency: [0, 2], chunkSize: [1000, 50_000] })).members
 )
 
-it('partitions cut connections and broadcasts, and heal', async () => {
+it('a partition blocks connections and pubsub until it is healed', async () => {
   const { network, members } = await openMembers(4)
   await network.connectAll()
-  const heard = members.map(() => [] as number[])
+  const received = members.map(() => [] as number[])
   for (const [index, member] of members.entries()) {
-    member.pubsub.subscribe('topic', ({ data }) => heard[index]?.push(data[0] ?? -1))
+    member.pubsub.subscribe('topic', ({ data }) => received[index]?.push(data[0] ?? -1))
   }
   const [first, second, third, fourth] = members as [Transport, Transport, Transport, Transport]
   network.partition([first.peerId, second.peerId])
@@ -40,33 +40,33 @@ it('partitions cut connections and broadcasts, and heal', async () => {
   await first.pubsub.publish('topic', Uint8Array.of(1))
   await fourth.pubsub.publish('topic', Uint8Array.of(2))
   await network.settled()
-  expect(heard).toEqual([[], [1], [2], []])
+  expect(received).toEqual([[], [1], [2], []])
   network.heal()
   expect(members.map((member) => member.connectedPeers().length)).toEqual([3, 3, 3, 3])
   await first.pubsub.publish('topic', Uint8Array.of(3))
   await network.settled()
-  expect(heard).toEqual([[], [1, 3], [2, 3], [3]])
+  expect(received).toEqual([[], [1, 3], [2, 3], [3]])
 })
 
-it('loses and repeats broadcasts by its seeded random only', async () => {
+it('drops and duplicates pubsub messages deterministically for a given seed', async () => {
   const run = async (seed: number): Promise<number[]> => {
     const { network, members } = await openMembers(2, { loss: 0.5, duplicate: 0.5, random: seededRandom(seed) })
     await network.connectAll()
     const [first, second] = members as [Transport, Transport]
-    const heard: number[] = []
-    second.pubsub.subscribe('topic', ({ data }) => heard.push(data[0] ?? -1))
+    const received: number[] = []
+    second.pubsub.subscribe('topic', ({ data }) => received.push(data[0] ?? -1))
     for (let number = 0; number < 100; number++) await first.pubsub.publish('topic', Uint8Array.of(number))
     await network.settled()
-    return heard
+    return received
   }
-  const heard = await run(7)
-  expect(heard.length).toBeGreaterThan(25)
-  expect(heard.length).toBeLessThan(75)
-  expect(new Set(heard).size).toBe(heard.length)
-  expect(await run(7)).toEqual(heard)
+  const received = await run(7)
+  expect(received.length).toBeGreaterThan(25)
+  expect(received.length).toBeLessThan(75)
+  expect(new Set(received).size).toBe(received.length)
+  expect(await run(7)).toEqual(received)
 })
 
-it('takes no part before its start', async () => {
+it('cannot dial or be dialed before it is started', async () => {
   const network = createMemoryNetwork()
   const [one, other] = [network.join(await newPeerId()), network.join(await newPeerId())]
   await expect(one.connect(other.peerId)).rejects.toMatchObject({ name: 'NotStartedError' })

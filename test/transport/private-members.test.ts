@@ -1,4 +1,4 @@
-/** A library that no longer has what is used of it is named at the start, not by a crash later. */
+/** Checks that a missing private library property is reported at startup instead of causing a crash later. */
 import type { GossipSub } from '@libp2p/gossipsub'
 import type { Transport } from '@libp2p/interface'
 import { expect, it } from 'vitest'
@@ -13,7 +13,7 @@ import type { RelayReservationsComponents } from '../../src/transport/relay-rese
 import { relayMembers, relayReservations } from '../../src/transport/relay-reservations.ts'
 import { ManualClock } from '../contract/values.ts'
 
-/** An object with these members, but one. */
+/** Builds an object with all the given properties except `missing`. */
 function without (paths: readonly string[], missing: string): Record<string, unknown> {
   const owner: Record<string, Record<string, unknown>> = {}
   for (const path of paths) {
@@ -29,13 +29,13 @@ const log = silentLogger.forComponent('test')
 const named = (library: keyof typeof testedVersions, member: string): RegExp =>
   new RegExp(`^${library} has no ${member.replace('.', '\\.')}, .*${testedVersions[library].replaceAll('.', '\\.')}`)
 
-it.each(guardedMembers)('gossipsub without %s', (member) => {
+it.each(guardedMembers)('GossipGuard throws if gossipsub lacks %s', (member) => {
   const gossip = without(guardedMembers, member) as unknown as GossipSub
   expect(() => new GossipGuard(gossip, { clock: new ManualClock(), log, isSubscribed: () => true, penalize: () => {} }))
     .toThrow(named('@libp2p/gossipsub', member))
 })
 
-it.each(speakingMembers)('gossipsub without %s', (member) => {
+it.each(speakingMembers)('GossipPubSub throws if gossipsub lacks %s', (member) => {
   const gossip = without(speakingMembers, member) as unknown as GossipSub
   expect(() =>
     new GossipPubSub(gossip, log, {
@@ -49,7 +49,7 @@ it.each(speakingMembers)('gossipsub without %s', (member) => {
   ).toThrow(named('@libp2p/gossipsub', member))
 })
 
-it.each(relayMembers)('the relay client without %s', (member) => {
+it.each(relayMembers)('throws if the relay client lacks %s', (member) => {
   const transport = {
     ...without(relayMembers, member),
     [Symbol.toStringTag]: '@libp2p/circuit-relay-v2-transport'
@@ -59,17 +59,17 @@ it.each(relayMembers)('the relay client without %s', (member) => {
   expect(() => service.start()).toThrow(named('@libp2p/circuit-relay-v2', member))
 })
 
-it.each(windowMembers)('a stream of yamux without %s', (member) => {
+it.each(windowMembers)('throws if a yamux stream lacks %s', (member) => {
   expect(() => sparing(without(windowMembers, member) as unknown as Parameters<typeof sparing>[0], [])).toThrow(
     named('@libp2p/yamux', member)
   )
 })
 
-it.each(nodeMembers)('libp2p without %s', (member) => {
+it.each(nodeMembers)('throws if libp2p lacks %s', (member) => {
   expect(() => datastoreOf(without(nodeMembers, member))).toThrow(named('libp2p', member))
 })
 
-it('the versions are those that are installed and bundled', () => {
+it('the tested library versions match package.json', () => {
   const { devDependencies } = manifest
   expect(
     Object.fromEntries(

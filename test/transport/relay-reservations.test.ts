@@ -1,4 +1,4 @@
-/** When a Node peer makes a relay reservation by itself. */
+/** Tests when a Node peer makes a relay reservation automatically. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import type { OwnAddress } from '../../src/transport/own-addresses.ts'
@@ -19,26 +19,32 @@ it.each<[string, string, OwnAddress['type'], string, 'inbound' | 'outbound', boo
   ['in the same LAN as the relay', atHome, 'transport', '/ip4/192.168.1.3/tcp/1', 'outbound', false],
   ['that was dialed by the relay', atHome, 'transport', remote, 'inbound', false],
   ['with an inbound WebRTC connection', atHome, 'transport', `/webrtc/p2p/${relay.toString()}`, 'inbound', false]
-])('a peer %s', async (_, own, type, remoteAddress, direction, reserves) => {
-  const addRelay = vi.fn<() => Promise<void>>(async () => {})
-  const pendingReservations: string[] = []
-  const reservationStore = Object.assign(new EventTarget(), { pendingReservations, addRelay })
-  const events = new EventTarget()
-  const service = relayReservations({ automatic: true })({
-    events,
-    addressManager: { getListenAddrs: () => [], getAddressesWithMetadata: () => [{ multiaddr: multiaddr(own), type }] },
-    connectionManager: {
-      getConnections: () => [{ remotePeer: relay, remoteAddr: multiaddr(remoteAddress), direction }]
-    },
-    peerStore: { get: async () => ({ protocols: [relayHop] }) },
-    transportManager: {
-      getTransports: () => [{ reservationStore, [Symbol.toStringTag]: '@libp2p/circuit-relay-v2-transport' }],
-      listen: async () => pendingReservations.push('wanted')
-    }
-  } as unknown as RelayReservationsComponents)
-  await service.start()
-  onTestFinished(async () => await service.stop())
-  events.dispatchEvent(new Event('peer:identify'))
-  await new Promise((resolve) => setTimeout(resolve))
-  expect(addRelay.mock.calls).toEqual(reserves ? [[relay, 'discovered']] : [])
-})
+])(
+  'decides whether to make a relay reservation for a peer %s',
+  async (_, own, type, remoteAddress, direction, reserves) => {
+    const addRelay = vi.fn<() => Promise<void>>(async () => {})
+    const pendingReservations: string[] = []
+    const reservationStore = Object.assign(new EventTarget(), { pendingReservations, addRelay })
+    const events = new EventTarget()
+    const service = relayReservations({ automatic: true })({
+      events,
+      addressManager: {
+        getListenAddrs: () => [],
+        getAddressesWithMetadata: () => [{ multiaddr: multiaddr(own), type }]
+      },
+      connectionManager: {
+        getConnections: () => [{ remotePeer: relay, remoteAddr: multiaddr(remoteAddress), direction }]
+      },
+      peerStore: { get: async () => ({ protocols: [relayHop] }) },
+      transportManager: {
+        getTransports: () => [{ reservationStore, [Symbol.toStringTag]: '@libp2p/circuit-relay-v2-transport' }],
+        listen: async () => pendingReservations.push('wanted')
+      }
+    } as unknown as RelayReservationsComponents)
+    await service.start()
+    onTestFinished(async () => await service.stop())
+    events.dispatchEvent(new Event('peer:identify'))
+    await new Promise((resolve) => setTimeout(resolve))
+    expect(addRelay.mock.calls).toEqual(reserves ? [[relay, 'discovered']] : [])
+  }
+)

@@ -1,4 +1,4 @@
-/** Real muxers on a simulated link with an unbounded queue, in simulated time. */
+/** Tests real muxers on a simulated link with an unbounded queue, in simulated time. */
 import type { Stream } from '@libp2p/interface'
 import { logger } from '@libp2p/logger'
 import type { SendResult } from '@libp2p/utils'

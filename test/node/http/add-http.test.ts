@@ -1,4 +1,4 @@
-/** `POST /add` of a real peer, over HTTP. */
+/** Tests `POST /add` against a real peer over HTTP. */
 import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'
 import { request } from 'node:http'
@@ -25,8 +25,8 @@ describe('POST /add over HTTP', () => {
     })
     outgoing.end(body)
     const [incoming] = await once(outgoing, 'response') as [IncomingMessage]
-    const answer = await text(incoming)
+    const response = await text(incoming)
     await server.stop()
-    return { status: incoming.statusCode ?? 0, text: answer, streamError: incoming.trailers['x-stream-error'] }
+    return { status: incoming.statusCode ?? 0, text: response, streamError: incoming.trailers['x-stream-error'] }
   })
 })

@@ -1,4 +1,4 @@
-/** Asks an API over a connection of its own. */
+/** Test helper that sends API requests, each on a new connection. */
 import { once } from 'node:events'
 import type { IncomingMessage, RequestOptions } from 'node:http'
 import { request } from 'node:http'
@@ -11,7 +11,7 @@ import type { Question } from '../../contract/rest-api-cases.ts'
 const lower = (pairs: ReadonlyArray<readonly [string, string]>): Answered['headers'] =>
   pairs.map(([name, value]) => [name.toLowerCase(), value])
 
-/** Asks a server. */
+/** Sends a request and returns the response. For an endless response, returns only the first chunk. */
 export async function ask (
   where: RequestOptions,
   isSecure: boolean,

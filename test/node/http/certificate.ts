@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
-/** A certificate for this name that nobody has signed, as PEM texts. */
+/** Creates a self-signed certificate and key for `name`, in PEM format. */
 export function certificate (name = 'localhost'): { readonly cert: string, readonly key: string } {
   const folder = mkdtempSync(join(tmpdir(), 'pinswarm-tls-'))
   try {

@@ -5,7 +5,7 @@ import { text } from 'node:stream/consumers'
 import { expect, it, onTestFinished } from 'vitest'
 import { nodeTransport } from '../../../node/http/client-transport.ts'
 
-it('leaves nothing on the signal of its caller, after an answer or a failure', async () => {
+it("removes its listeners from the caller's signal after a response or a failure", async () => {
   const server = createServer(({ url }, response) => url === '/cut' ? response.destroy() : response.end('fine'))
   await once(server.listen(0, '127.0.0.1'), 'listening')
   onTestFinished(() => {

@@ -1,4 +1,4 @@
-/** `GET /events` on Node's HTTP server: at once, bounded for who does not read, over at stop. */
+/** Tests `GET /events` on Node's HTTP server: immediate delivery, bounded buffering and shutdown. */
 import { CID } from 'multiformats/cid'
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
@@ -27,7 +27,7 @@ async function serve () {
   return { cluster, server, port, client: new ClusterClient({ url: `http://127.0.0.1:${port}` }) }
 }
 
-test('each event is there at once, and the stream ends with the server', async () => {
+test('delivers each event immediately, and ends the stream when the server stops', async () => {
   const { cluster, server, client } = await serve()
   const events: ApiEvent[] = []
   const reading = (async () => {
@@ -42,13 +42,13 @@ test('each event is there at once, and the stream ends with the server', async (
       expect(events).toHaveLength(count)
     })
   }
-  // The server would wait a minute for an answer that does not end.
+  // If the stream did not end, the server would wait a minute for it.
   await server.stop()
   await reading
   expect(cluster.listeners).toBe(0)
 })
 
-test('a client that goes away is forgotten', async () => {
+test('removes the event listener when a client disconnects', async () => {
   const { cluster, client } = await serve()
   const abort = new AbortController()
   const reading = (async () => {
@@ -64,7 +64,7 @@ test('a client that goes away is forgotten', async () => {
   })
 })
 
-test('many clients are no leak: nobody is warned of one, and each hears everything', async () => {
+test('delivers events to many clients without a listener leak warning', async () => {
   const warnings: Error[] = []
   const onWarning = (warning: Error): void => {
     warnings.push(warning)
@@ -85,7 +85,7 @@ test('many clients are no leak: nobody is warned of one, and each hears everythi
   expect(warnings).toEqual([])
 })
 
-/** Reads until the text is there. */
+/** Reads from the socket until `text` appears. */
 async function until (socket: Socket, text: string): Promise<string> {
   let seen = ''
   for await (const data of socket) {
@@ -95,7 +95,7 @@ async function until (socket: Socket, text: string): Promise<string> {
   return seen
 }
 
-test('who does not read is told how much it missed, and nothing piles up', async () => {
+test('drops events for a client that does not read, and notifies it with events:dropped', async () => {
   const { cluster, port } = await serve()
   const socket = connect({ port, host: '127.0.0.1' })
   await once(socket, 'connect')
@@ -105,7 +105,7 @@ test('who does not read is told how much it missed, and nothing piles up', async
   })
   socket.pause()
   const before = process.memoryUsage().arrayBuffers
-  // A little in each turn of the loop, 30 MB in all.
+  // Emit a few events per event loop turn, 30 MB in total.
   for (let round = 0; round < 3_000; round++) {
     for (let count = 0; count < 100; count++) cluster.emitter.emit('pin:removed', cid)
     await new Promise((resolve) => setImmediate(resolve))

@@ -1,4 +1,4 @@
-/** Requests that are sent on: over TCP and Unix sockets, both ways as they come. */
+/** Tests streaming request forwarding over TCP and Unix sockets. */
 import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
 import type { IncomingMessage, RequestListener } from 'node:http'
@@ -12,16 +12,16 @@ import { createForwarder } from '../../../node/http/forward.ts'
 import { createHttpServer } from '../../../node/http/server.ts'
 import { silentLogger } from '../../../src/component.ts'
 
-/** A server behind, and before it one that sends everything on. */
+/** Starts an upstream server and a forwarding server in front of it. Returns the forwarding server's port. */
 async function serve (listener: RequestListener, socketPath?: string): Promise<number> {
-  const behind = createServer(listener)
+  const upstream = createServer(listener)
   await new Promise<void>((resolve) => {
-    if (socketPath === undefined) behind.listen(0, '127.0.0.1', resolve)
-    else behind.listen(socketPath, resolve)
+    if (socketPath === undefined) upstream.listen(0, '127.0.0.1', resolve)
+    else upstream.listen(socketPath, resolve)
   })
   const { forward, close } = createForwarder(
     socketPath === undefined
-      ? { host: '127.0.0.1', port: (behind.address() as AddressInfo).port, secure: false }
+      ? { host: '127.0.0.1', port: (upstream.address() as AddressInfo).port, secure: false }
       : { socketPath }
   )
   const server = createHttpServer(
@@ -32,8 +32,8 @@ async function serve (listener: RequestListener, socketPath?: string): Promise<n
   onTestFinished(async () => {
     await server.stop()
     close()
-    behind.closeAllConnections()
-    behind.close()
+    upstream.closeAllConnections()
+    upstream.close()
   })
   return Number(server.addresses()[0]?.split('/')[4])
 }
@@ -60,21 +60,21 @@ const echo: RequestListener = (incoming, outgoing) => {
   })
 }
 
-test('method, path, headers and body arrive as they were sent; status, headers, body and trailers come back as they are', async () => {
+test('forwards the method, path, headers and body, and returns the status, headers, body and trailers unchanged', async () => {
   const port = await serve(echo)
-  const answer = await call(port, 'POST', '/api/v0//x/../y?arg=%2Fa+b&arg=%C3%BC', {
+  const response = await call(port, 'POST', '/api/v0//x/../y?arg=%2Fa+b&arg=%C3%BC', {
     'X-Given': 'yes',
     Host: 'cluster.example',
     Connection: 'close, X-Hop',
     'X-Hop': 'no'
   }, 'hello')
-  expect([answer.statusCode, answer.headers['x-own'], answer.headers['set-cookie'], answer.trailers]).toEqual([
+  expect([response.statusCode, response.headers['x-own'], response.headers['set-cookie'], response.trailers]).toEqual([
     299,
     'a, b',
     ['one', 'two'],
     { 'x-stream-error': 'half of it' }
   ])
-  const seen = JSON.parse(answer.text) as { url: string, body: string, headers: Record<string, string> }
+  const seen = JSON.parse(response.text) as { url: string, body: string, headers: Record<string, string> }
   expect(seen).toMatchObject({
     method: 'POST',
     url: '/api/v0//x/../y?arg=%2Fa+b&arg=%C3%BC',
@@ -84,7 +84,7 @@ test('method, path, headers and body arrive as they were sent; status, headers, 
   expect(seen.headers['x-hop']).toBeUndefined()
 })
 
-test('requests without a body, and answers without one, keep what they say of it', async () => {
+test('preserves the headers of requests and responses that have no body', async () => {
   const port = await serve((incoming, outgoing) => {
     if (incoming.method === 'HEAD') outgoing.writeHead(200, { 'Content-Length': '12345' })
     else if (incoming.method === 'DELETE') outgoing.writeHead(304, { Etag: '"x"' })
@@ -100,7 +100,7 @@ test('requests without a body, and answers without one, keep what they say of it
   expect((await call(port, 'POST', '/', { 'Content-Length': '0' })).text).toBe('0')
 })
 
-test('a Unix socket is as good', async () => {
+test('forwards to a Unix socket', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-forward-'))
   onTestFinished(async () => {
     await rm(folder, { recursive: true, force: true })
@@ -113,7 +113,7 @@ test('a Unix socket is as good', async () => {
   })
 })
 
-test('an answer is read while the upload still runs', async () => {
+test('streams the response while the upload is still in progress', async () => {
   const port = await serve((incoming, outgoing) => {
     outgoing.flushHeaders()
     incoming.on('data', (data: Buffer) => outgoing.write(data))
@@ -128,7 +128,7 @@ test('an answer is read while the upload still runs', async () => {
   expect(String((await reader.next()).value)).toBe('two')
 })
 
-test('when the client leaves, the request behind ends; when the server behind breaks off, the client learns it', async () => {
+test('propagates a client disconnect to the upstream, and an upstream failure to the client', async () => {
   const left = Promise.withResolvers<void>()
   const port = await serve((incoming, outgoing) => {
     outgoing.write('first')

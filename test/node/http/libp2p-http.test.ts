@@ -1,4 +1,4 @@
-/** The API over libp2p: a host of its own, asked by the client and by `ipfs-cluster-ctl`. */
+/** Tests the API on a dedicated libp2p host, using the client library and `ipfs-cluster-ctl`. */
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect, onTestFinished, test } from 'vitest'
@@ -77,7 +77,7 @@ async function all<T> (items: AsyncIterable<T>): Promise<T[]> {
   return found
 }
 
-test('calls, listings with trailers, uploads', async () => {
+test('serves calls, listings with trailers and uploads over libp2p', async () => {
   const { cluster, address, log } = await serve()
   const client = await clientOf(address)
   expect(await client.version()).toBe('1.1.6')
@@ -93,17 +93,17 @@ test('calls, listings with trailers, uploads', async () => {
   expect(log[0]).toMatch(/^12D3Koo\w+ - - \[.*\] "GET \/version HTTP\/1.1" 200 /)
 })
 
-test('whoever asks over libp2p without a login is not told the secret', async () => {
+test('omits the secret from an invitation requested over libp2p without credentials', async () => {
   const { address } = await serve()
   expect(await (await clientOf(address)).invite()).toMatchObject({ hasSecret: false })
 })
 
-test('credentials are asked for', async () => {
+test('responds with 401 if credentials are required but missing', async () => {
   const { address } = await serve({ credentials: { user: 'pass' } })
   await expect((await clientOf(address)).id()).rejects.toMatchObject({ code: 401 })
 })
 
-test('who stops in the middle, or sends no HTTP, leaves nothing behind', async () => {
+test('keeps serving and pins nothing after aborted or non-HTTP requests', async () => {
   const { address, cluster } = await serve()
   const raw = await connectLibp2pHttp(address, undefined)
   onTestFinished(async () => {
@@ -132,7 +132,7 @@ test('who stops in the middle, or sends no HTTP, leaves nothing behind', async (
   expect(cluster.pinset.size).toBe(0)
 })
 
-test('a stream on which no request follows is given up', async () => {
+test('closes an idle stream after the idle timeout', async () => {
   const { address, log } = await serve({ idleTimeout: 50 })
   const raw = await connectLibp2pHttp(address, undefined)
   onTestFinished(async () => {
@@ -147,11 +147,11 @@ test('a stream on which no request follows is given up', async () => {
   expect(log).toHaveLength(1)
 })
 
-test('a name that did not resolve is asked for again, one that did is not', async () => {
+test('retries a failed name lookup and caches a successful one', async () => {
   const { address } = await serve()
-  let asked = 0
+  let lookups = 0
   const raw = await connectLibp2pHttp('/dnsaddr/api.example', undefined, async () => {
-    if (asked++ === 0) throw new Error('no such name')
+    if (lookups++ === 0) throw new Error('no such name')
     return [multiaddr(address)]
   })
   onTestFinished(async () => {
@@ -160,11 +160,11 @@ test('a name that did not resolve is asked for again, one that did is not', asyn
   const { signal } = new AbortController()
   await expect(raw.open(signal)).rejects.toThrow('/dnsaddr/api.example names no peer: no such name')
   const streams = [await raw.open(signal), await raw.open(signal)]
-  expect(asked).toBe(2)
+  expect(lookups).toBe(2)
   for (const stream of streams) stream.on('error', () => {}).destroy(new Error('enough'))
 })
 
-test('a request that is given up leaves the look-up of its name to the others', async () => {
+test('aborting one request does not cancel the name lookup that it shares with others', async () => {
   const { address } = await serve()
   const { promise: named, resolve: name } = Promise.withResolvers<void>()
   const raw = await connectLibp2pHttp('/dnsaddr/api.example', undefined, async (_name, { signal } = {}) => {
@@ -192,7 +192,7 @@ test('sends no request to a peer other than the RSA peer ID in the address', asy
   expect(log).toEqual([])
 })
 
-test('ipfs-cluster-ctl: --host …/p2p/<ID>, a wrong ID, and a secret that is none', async () => {
+test('ipfs-cluster-ctl connects with --host …/p2p/<ID>, and rejects a wrong ID or a malformed secret', async () => {
   const { address, peer } = await serve()
   const id = await run('ipfs-cluster-ctl', ['--host', address, 'version'])
   expect([id.code, id.stdout.toString(), id.stderr]).toEqual([0, '1.1.6\n', ''])
@@ -204,7 +204,7 @@ test('ipfs-cluster-ctl: --host …/p2p/<ID>, a wrong ID, and a secret that is no
   expect(bad.stderr).toBe('error : --secret must be 64 hexadecimal characters\n')
 })
 
-test('only QUIC addresses are refused', async () => {
+test('rejects a listen configuration with only QUIC addresses', async () => {
   await expect(
     openLibp2pHttp({
       privateKey: await generateKeyPair('Ed25519'),

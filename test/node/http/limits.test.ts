@@ -1,4 +1,4 @@
-/** Refusals at the limits of docs/limits.md name the limit. */
+/** Checks that errors for the limits in docs/limits.md state the limit. */
 import * as dagCbor from '@ipld/dag-cbor'
 import { CID } from 'multiformats/cid'
 import { mkdtemp, rm } from 'node:fs/promises'
@@ -14,7 +14,7 @@ import { localTransport } from '../../../src/api/client/transport.ts'
 import { runningCluster } from '../../cluster/test-cluster.ts'
 import { collect } from '../../contract/values.ts'
 
-test('a link target, a file name, a block and a pin that are too large', async () => {
+test('reports the limit for an oversized link target, file name, block or pin', async () => {
   const client = new ClusterClient({ transport: localTransport(createApi((await runningCluster(1)).at(0).peer)) })
   const content = new Uint8Array(1)
   await expect(collect(client.add([{ kind: 'symlink', path: 'a', target: 'x'.repeat(4097) }]))).rejects.toThrow(
@@ -24,7 +24,7 @@ test('a link target, a file name, a block and a pin that are too large', async (
     '16384 bytes'
   )
   const header = dagCbor.encode({ version: 1, roots: [CID.parse('bafkqaaa')] })
-  // A section that announces 8 MiB.
+  // A CAR section that declares a length of 8 MiB.
   const car = Uint8Array.of(header.length, ...header, 0x80, 0x80, 0x80, 0x04)
   await expect(collect(client.add([{ kind: 'file', path: 'a', content: car }], { format: 'car' }))).rejects.toThrow(
     '4194304 bytes'
@@ -32,7 +32,7 @@ test('a link target, a file name, a block and a pin that are too large', async (
   await expect(client.pin('bafkqaaa', { name: 'x'.repeat(2 ** 20) })).rejects.toThrow('1044480 bytes')
 })
 
-test('a token beyond the limit is refused, and the others stay readable', async () => {
+test('refuses to store more tokens than the limit, and keeps the existing ones readable', async () => {
   const path = await mkdtemp(join(tmpdir(), 'pinswarm-limits-'))
   onTestFinished(async () => {
     await rm(path, { recursive: true })

@@ -1,4 +1,4 @@
-/** Where HTTP servers listen, in a network of their own: these are addresses that others reach. */
+/** Tests HTTP listen addresses in a separate network namespace, because they would be reachable from other hosts. */
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
@@ -7,7 +7,7 @@ import { alone, canBeAlone } from '../../namespace.ts'
 
 const library = join(import.meta.dirname, '../../../node/http/listen.ts')
 
-/** Which of 127.0.0.1 and ::1 connect to a server that listens there. */
+/** Listens on the addresses, and returns which of 127.0.0.1 and ::1 can connect. */
 const reachedBy = (...addresses: readonly string[]): unknown => {
   const [program, ...args] = alone([
     process.execPath,
@@ -32,7 +32,7 @@ const reachedBy = (...addresses: readonly string[]): unknown => {
 }
 
 test.skipIf(!canBeAlone || !existsSync('/proc/net/if_inet6'))(
-  'an IPv6 address takes IPv4, too, unless another one has it on that port [skipped where absent: unshare, ip, IPv6]',
+  'an IPv6 wildcard also accepts IPv4 unless an IPv4 address uses the same port [skipped where absent: unshare, ip, IPv6]',
   () => {
     expect(reachedBy('/ip6/::/tcp/9094')).toEqual(['127.0.0.1', '::1'])
     expect(reachedBy('/ip6/::/tcp/9094', '/ip4/127.0.0.1/tcp/9095')).toEqual(['127.0.0.1', '::1'])

@@ -1,4 +1,7 @@
-/** A reverse proxy that treats uploads as nginx does: it reads each whole first unless told not to, and stops sending it when the headers of its answer have come. */
+/**
+ * A mock reverse proxy that handles uploads like nginx: it buffers the whole upload unless configured otherwise, and
+ * stops sending it once the response headers arrive.
+ */
 import { once } from 'node:events'
 import type { AddressInfo, Socket } from 'node:net'
 import { connect, createServer } from 'node:net'
@@ -23,7 +26,7 @@ async function headOf (client: Socket): Promise<readonly [head: string, rest: Bu
   return [read.subarray(0, at).toString('latin1'), read.subarray(at + endOfHead.length)]
 }
 
-/** The body that a Content-Length announces, as it comes. */
+/** Yields the request body as it arrives, up to its Content-Length. */
 async function* bodyOf (client: Socket, begin: Buffer, length: number): AsyncGenerator<Buffer> {
   yield begin
   let left = length - begin.length
@@ -59,7 +62,7 @@ async function serve (client: Socket, port: number, { version, isBuffering }: Ng
   }
 }
 
-/** Its port. Requests have a Content-Length, and a connection of their own. */
+/** Starts the proxy and returns its port. Each request must have a Content-Length and its own connection. */
 export async function nginxStandIn (port: number, settings: NginxSettings): Promise<number> {
   const clients = new Set<Socket>()
   const server = createServer((client) => {

@@ -1,4 +1,4 @@
-/** What the programs fetch goes the way that HTTP_PROXY, HTTPS_PROXY and NO_PROXY name, as with Go's. */
+/** Checks that the CLI programs honor HTTP_PROXY, HTTPS_PROXY and NO_PROXY as the Go programs do. */
 import { once } from 'node:events'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import type { Server } from 'node:http'
@@ -22,27 +22,27 @@ import { run } from '../../processes.ts'
 import { runInside } from '../commands/run-inside.ts'
 import { certificate } from './certificate.ts'
 
-describe('which proxy', () => {
+describe('proxy selection', () => {
   const proxies = { HTTP_PROXY: 'web-proxy:3128', HTTPS_PROXY: 'http://ana:pw@tls-proxy:3129' }
-  const way = (url: string, environment: Record<string, string>): string =>
+  const route = (url: string, environment: Record<string, string>): string =>
     proxyFor(new URL(url), environment)?.host ?? 'direct'
 
-  it('goes by the scheme; upper case first, an empty variable is none, a scheme may be missing', () => {
-    expect([way('http://example.com', proxies), way('https://example.com', proxies)]).toEqual([
+  it('selects by URL scheme, prefers uppercase variables, ignores empty ones and defaults to http://', () => {
+    expect([route('http://example.com', proxies), route('https://example.com', proxies)]).toEqual([
       'web-proxy:3128',
       'tls-proxy:3129'
     ])
-    expect(way('http://example.com', { HTTP_PROXY: '', http_proxy: 'small:1' })).toBe('small:1')
-    expect(way('http://example.com', { HTTPS_PROXY: 'x:1' })).toBe('direct')
-    expect(() => way('http://example.com', { HTTP_PROXY: 'http://[' })).toThrow(
+    expect(route('http://example.com', { HTTP_PROXY: '', http_proxy: 'small:1' })).toBe('small:1')
+    expect(route('http://example.com', { HTTPS_PROXY: 'x:1' })).toBe('direct')
+    expect(() => route('http://example.com', { HTTP_PROXY: 'http://[' })).toThrow(
       'HTTP_PROXY is not the address of a proxy'
     )
-    expect(() => way('http://example.com', { ...proxies, REQUEST_METHOD: 'GET' })).toThrow('CGI')
+    expect(() => route('http://example.com', { ...proxies, REQUEST_METHOD: 'GET' })).toThrow('CGI')
   })
 
-  it('is none for this machine', () => {
+  it('never uses a proxy for loopback hosts', () => {
     for (const host of ['localhost', '127.0.0.1:8080', '127.1.2.3', '[::1]:5001']) {
-      expect(way(`http://${host}/`, proxies)).toBe('direct')
+      expect(route(`http://${host}/`, proxies)).toBe('direct')
     }
   })
 
@@ -74,15 +74,15 @@ describe('which proxy', () => {
       ['http://192.168.1.5', 'http://[2001:db8::1]:81']
     ],
     [',/,:80,x/y', [], ['http://example.com', 'http://10.0.0.1']]
-  ])('NO_PROXY=%s', (noProxy, direct, proxied) => {
+  ])('bypasses the proxy only for hosts that match NO_PROXY=%s', (noProxy, direct, proxied) => {
     const environment = { ...proxies, NO_PROXY: noProxy }
-    for (const url of direct) expect(way(url, environment), url).toBe('direct')
-    for (const url of proxied) expect(way(url, environment), url).not.toBe('direct')
+    for (const url of direct) expect(route(url, environment), url).toBe('direct')
+    for (const url of proxied) expect(route(url, environment), url).not.toBe('direct')
   })
 })
 
-describe('the programs', () => {
-  const asked: string[] = []
+describe('CLI programs behind a proxy', () => {
+  const requests: string[] = []
   let proxy: Server
   let files: Server
   let port = 0
@@ -96,10 +96,10 @@ describe('the programs', () => {
       response.end(`${request.url ?? ''} from afar`)
     }).listen(0, '127.0.0.1')
     proxy = createServer((request, response) => {
-      asked.push(`${request.method ?? ''} ${request.url ?? ''} ${request.headers['proxy-authorization'] ?? ''}`)
+      requests.push(`${request.method ?? ''} ${request.url ?? ''} ${request.headers['proxy-authorization'] ?? ''}`)
       if (request.method === 'POST') {
         void text(request).then((body) => {
-          asked.push(body.includes('from afar') ? 'with the content' : body)
+          requests.push(body.includes('from afar') ? 'with the content' : body)
           response.end('{}')
         })
       } else if (request.url?.endsWith('/moved') === true) {
@@ -112,7 +112,7 @@ describe('the programs', () => {
     }).listen(0, '127.0.0.1')
     await Promise.all([once(proxy, 'listening'), once(files, 'listening')])
     proxy.on('connect', (request, socket: Socket) => {
-      asked.push(`CONNECT ${request.url ?? ''}`)
+      requests.push(`CONNECT ${request.url ?? ''}`)
       if (request.url !== 'files.invalid:443') {
         socket.end('HTTP/1.1 502 no\r\n\r\n')
         return
@@ -137,7 +137,7 @@ describe('the programs', () => {
     await rm(folder, { recursive: true, force: true })
   })
 
-  it('fetch a configuration through it, redirects included', async () => {
+  it('fetch a remote configuration through the proxy, following redirects', async () => {
     for (const [name, value] of Object.entries(env)) vi.stubEnv(name, value)
     onTestFinished(() => {
       vi.unstubAllEnvs()
@@ -146,25 +146,25 @@ describe('the programs', () => {
     const login = `Basic ${btoa('ana:pw')}`
     for (const command of [['config', 'export'], ['identity', 'new']]) {
       expect(await runInside(runService, command, { env })).toMatchObject({ code: 0 })
-      expect(asked.splice(0)).toEqual([
+      expect(requests.splice(0)).toEqual([
         `GET http://config.invalid/moved ${login}`,
         `GET http://elsewhere.invalid/service.json ${login}`
       ])
     }
   })
 
-  it('and what is added by its URL; the API on this machine is reached directly', async () => {
+  it('fetch an added URL through the proxy, but connect to a local API directly', async () => {
     await run('ipfs-cluster-ctl', ['--host', `/ip4/127.0.0.1/tcp/${port}`, 'add', 'https://files.invalid/a'], { env })
-    expect(asked.splice(0)).toEqual([
+    expect(requests.splice(0)).toEqual([
       'CONNECT files.invalid:443',
       expect.stringMatching(/^POST \/add/),
       'with the content'
     ])
     await run('ipfs-cluster-ctl', ['--host', `/ip4/127.0.0.1/tcp/${port}`, 'id'], { env })
-    expect(asked.splice(0)).toEqual(['GET /id '])
+    expect(requests.splice(0)).toEqual(['GET /id '])
   })
 
-  it('and an API that is not reached directly, which is tried first', async () => {
+  it('fall back to the proxy if a direct connection to the API fails', async () => {
     const hosts = '/ip4/10.1.2.3/tcp/9094,/ip6/fd00::1/tcp/9094,/ip4/127.0.0.1/tcp/9094,/unix/a'
     const endpoints = await parseHosts(hosts, false, undefined, {
       HTTP_PROXY: 'web-proxy:3128',
@@ -185,9 +185,9 @@ describe('the programs', () => {
         })
       })
     expect((await behind('http').json.id())['cluster']).toBeDefined()
-    expect(asked.splice(0)).toEqual([`GET http://member.invalid:9094/id Basic ${btoa('ana:pw')}`])
+    expect(requests.splice(0)).toEqual([`GET http://member.invalid:9094/id Basic ${btoa('ana:pw')}`])
     await expect(behind('https').json.id()).rejects.toThrow(/ECONNREFUSED.*; by the proxy 127\.0\.0\.1:\d+: .*502/)
-    expect(asked.splice(0)).toEqual(['CONNECT member.invalid:9094'])
+    expect(requests.splice(0)).toEqual(['CONNECT member.invalid:9094'])
     await expect(behind('http', 'http://127.0.0.1:1').json.id()).rejects.toThrow(
       'by the proxy 127.0.0.1:1: connect ECONNREFUSED'
     )

@@ -1,4 +1,4 @@
-/** The API on Node's HTTP server: what only a real connection shows. */
+/** Tests behavior of the API on Node's HTTP server that requires a real connection. */
 import { CID } from 'multiformats/cid'
 import { identity } from 'multiformats/hashes/identity'
 import { spawnSync } from 'node:child_process'
@@ -50,14 +50,14 @@ async function serve (options: Partial<HttpServerOptions> = {}, api?: Pick<Api, 
   return { cluster, server, log, port, base: `http://127.0.0.1:${port}` }
 }
 
-/** What is written to a socket as it is, and everything that comes back until the server closes it. */
+/** Writes raw text to a socket, and returns everything received until the server closes it. */
 async function raw (port: number, text: string): Promise<string> {
   const socket = connect(port, '127.0.0.1')
   socket.on('error', () => {})
   socket.write(text)
-  let answer = ''
-  for await (const data of socket) answer += String(data)
-  return answer
+  let reply = ''
+  for await (const data of socket) reply += String(data)
+  return reply
 }
 
 async function all<T> (items: AsyncIterable<T>): Promise<T[]> {
@@ -82,14 +82,14 @@ async function call (
 test('listings over HTTP/1.0 have no trailers and end with the connection', async () => {
   const { port, cluster } = await serve()
   await cluster.pin(CID.parse(cid))
-  const answer = await raw(port, 'GET /allocations HTTP/1.0\r\n\r\n')
-  expect(answer).toMatch(/^HTTP\/1\.1 200 OK\r\n/)
-  expect(answer).not.toMatch(/^(?:trailer|transfer-encoding|x-stream-error):/im)
-  expect(JSON.parse(answer.slice(answer.indexOf('\r\n\r\n')))).toMatchObject({ cid })
+  const reply = await raw(port, 'GET /allocations HTTP/1.0\r\n\r\n')
+  expect(reply).toMatch(/^HTTP\/1\.1 200 OK\r\n/)
+  expect(reply).not.toMatch(/^(?:trailer|transfer-encoding|x-stream-error):/im)
+  expect(JSON.parse(reply.slice(reply.indexOf('\r\n\r\n')))).toMatchObject({ cid })
 })
 
 test.each(['before its end', 'at its end'])(
-  'a listing over HTTP/1.0 that breaks %s resets the connection: its end would be taken for that of the listing',
+  'resets the connection if a listing over HTTP/1.0 fails %s, so that it does not look complete',
   async (where) => {
     const body = async function* (): AsyncGenerator<Uint8Array> {
       yield new Uint8Array(100)
@@ -113,13 +113,13 @@ test.each(['before its end', 'at its end'])(
   }
 )
 
-test('listings end with trailers; small answers have a length and keep the connection', async () => {
+test('listings end with trailers, and small responses have a Content-Length and keep the connection open', async () => {
   const { port } = await serve()
-  const answer = await raw(
+  const reply = await raw(
     port,
     `POST /pins/${cid}?name=a HTTP/1.1\r\nHost: x\r\n\r\nGET /allocations HTTP/1.1\r\nHost: x\r\n\r\nGET /health HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n`
   )
-  const [pin = '', list = '', health = ''] = answer.split(/(?=HTTP\/1\.1)/)
+  const [pin = '', list = '', health = ''] = reply.split(/(?=HTTP\/1\.1)/)
   expect(pin).toMatch(/^HTTP\/1\.1 200 OK\r\nContent-Type: application\/json\r\n[^]*Content-Length: \d+\r\n/)
   expect(list).toMatch(
     /Trailer: X-Stream-Error\r\n[^]*Transfer-Encoding: chunked\r\n\r\n[0-9a-f]+\r\n\{[^]*\}\n\r\n0\r\nX-Stream-Error: \r\n\r\n$/
@@ -128,31 +128,31 @@ test('listings end with trailers; small answers have a length and keep the conne
   expect(health).not.toContain('Content-Length')
 })
 
-test('a listing without items is complete without a body', async () => {
+test('a listing without items responds with no body', async () => {
   const { port } = await serve()
   for (const path of ['/allocations', '/pins/recover']) {
-    const answer = await call(port, { method: path === '/allocations' ? 'GET' : 'POST', path })
-    expect([answer.statusCode, answer.text]).toEqual([204, ''])
+    const reply = await call(port, { method: path === '/allocations' ? 'GET' : 'POST', path })
+    expect([reply.statusCode, reply.text]).toEqual([204, ''])
   }
 })
 
-test('an empty listing is 204 without a body', async () => {
+test('an empty listing responds with 204, the JSON content type and no body', async () => {
   const { port } = await serve()
   for (const [method, path] of [['GET', '/allocations'], ['GET', '/pins'], ['POST', '/pins/recover']] as const) {
-    const answer = await call(port, { method, path })
-    expect([answer.statusCode, answer.headers['content-type'], answer.text]).toEqual([204, 'application/json', ''])
+    const reply = await call(port, { method, path })
+    expect([reply.statusCode, reply.headers['content-type'], reply.text]).toEqual([204, 'application/json', ''])
   }
 })
 
-test('texts in trailers are UTF-8 without line ends', async () => {
+test('encodes trailer values as UTF-8 and removes line breaks', async () => {
   const { port, cluster } = await serve()
   await cluster.pin((await import('multiformats/cid')).CID.parse(cid))
   cluster.pinLines = async function* () {
     yield [new TextEncoder().encode('{}')]
     throw new Error('broken\r\nX-Injected: höher €')
   }
-  const answer = await call(port, { path: '/allocations' })
-  expect(Buffer.from(answer.trailers['x-stream-error'] ?? '', 'latin1').toString()).toBe('broken X-Injected: höher €')
+  const reply = await call(port, { path: '/allocations' })
+  expect(Buffer.from(reply.trailers['x-stream-error'] ?? '', 'latin1').toString()).toBe('broken X-Injected: höher €')
   await expect(
     all(
       new ClusterClient({ transport: nodeTransport({ endpoints: [{ protocol: 'http', host: '127.0.0.1', port }] }) })
@@ -161,7 +161,7 @@ test('texts in trailers are UTF-8 without line ends', async () => {
   ).rejects.toMatchObject({ code: 500, message: 'broken\r\nX-Injected: höher €' })
 })
 
-test('an upload is answered while it is still being sent, where its progress is asked for', async () => {
+test('streams the response during the upload if progress is requested', async () => {
   const { port } = await serve()
   const outgoing = request({
     host: '127.0.0.1',
@@ -192,7 +192,7 @@ test('an upload is answered while it is still being sent, where its progress is 
   expect(lines.map(({ name }) => name)).toEqual(['one', 'two'])
 })
 
-test('an upload goes no faster than it is taken', async () => {
+test('applies backpressure to an upload', async () => {
   let release = (): void => {}
   const held = new Promise<void>((resolve) => {
     release = resolve
@@ -211,11 +211,11 @@ test('an upload goes no faster than it is taken', async () => {
     }
   )
   const outgoing = request({ host: '127.0.0.1', port, method: 'POST', path: '/add' })
-  const answer = once(outgoing, 'response') as Promise<[IncomingMessage]>
+  const reply = once(outgoing, 'response') as Promise<[IncomingMessage]>
   const chunk = Buffer.alloc(1 << 20)
   let sent = 0
   while (sent < 256 && outgoing.write(chunk)) sent++
-  // What waits is in the buffers of the kernel, not in this process.
+  // The pending data is in kernel buffers, not in this process.
   await vi.waitFor(() => {
     expect(taken).toBeGreaterThan(1_000_000)
   })
@@ -223,13 +223,13 @@ test('an upload goes no faster than it is taken', async () => {
   release()
   for (; sent < 64; sent++) if (!outgoing.write(chunk)) await once(outgoing, 'drain')
   outgoing.end()
-  const [incoming] = await answer
+  const [incoming] = await reply
   expect(String(await all(incoming as AsyncIterable<Buffer>).then((parts) => Buffer.concat(parts)))).toBe(
     String(outgoing.writableEnded ? (sent + 1) * 2 ** 20 : 0)
   )
 })
 
-test('a host that says nothing is passed over in time', async () => {
+test('the client fails over from an unresponsive host within its timeout', async () => {
   const { port } = await serve()
   const silent = {
     protocol: 'libp2p',
@@ -247,7 +247,7 @@ test('a host that says nothing is passed over in time', async () => {
   )
 })
 
-test('a stop does not wait for who connects and never begins to speak TLS', async () => {
+test('stop does not wait for a client that never starts the TLS handshake', async () => {
   const { port, server } = await serve({ tls: certificate(), readHeaderTimeout: 0 })
   const silent = connect(port, '127.0.0.1').on('error', () => {}).resume()
   await once(silent, 'ready')
@@ -256,7 +256,7 @@ test('a stop does not wait for who connects and never begins to speak TLS', asyn
   await closed
 }, 10_000)
 
-test('an answer that comes before the end of an upload is read by the client', async () => {
+test('the client receives an error response that is sent before the upload ends', async () => {
   const { port, log } = await serve()
   const client = new ClusterClient({
     transport: nodeTransport({ endpoints: [{ protocol: 'http', host: '127.0.0.1', port }] })
@@ -274,7 +274,7 @@ test('an answer that comes before the end of an upload is read by the client', a
   })
 })
 
-test('a client that leaves ends the work', async () => {
+test('cancels the request when the client disconnects', async () => {
   let ended = 0
   const { port } = await serve(
     {},
@@ -314,7 +314,7 @@ test('a client that leaves ends the work', async () => {
   }
 })
 
-test('a body that breaks cuts the connection: it never looks complete', async () => {
+test('destroys the connection if the response body fails, so that it never looks complete', async () => {
   const { port } = await serve(
     {},
     {
@@ -332,7 +332,7 @@ test('a body that breaks cuts the connection: it never looks complete', async ()
     .toThrow()
 })
 
-test('a URL or headers beyond their limit get a 431 that names the limits', async () => {
+test('responds with a 431 that states the limits if the URL or headers are too large', async () => {
   const { port } = await serve()
   const ask = async (urlBytes: number, headerBytes: number): Promise<string> =>
     await raw(
@@ -353,10 +353,10 @@ test('a URL or headers beyond their limit get a 431 that names the limits', asyn
   expect(await raw(port, 'not http\r\n\r\n')).toMatch(/^HTTP\/1\.1 400 /)
 })
 
-test('a Pinning Service query takes 1,000 CIDs, and its refusals name the limit', async () => {
+test('a Pinning Service query accepts 1,000 CIDs, and errors for more state the limit', async () => {
   const { base } = await serve({ problem: pinsvcProblem }, createPinsvcApi(new MemoryCluster()))
   const query = async (count: number): Promise<readonly [number, unknown]> => {
-    // As long as a CID with a 512-bit hash.
+    // Each CID has the length of one with a 512-bit hash.
     const cids = Array.from(
       { length: count },
       (_, index) => CID.createV1(0x55, identity.digest(Buffer.from(String(index).padEnd(64))))
@@ -369,7 +369,7 @@ test('a Pinning Service query takes 1,000 CIDs, and its refusals name the limit'
   expect(await query(5000)).toEqual([431, { error: { reason: expect.stringContaining('131072 bytes') as string } }])
 })
 
-test('headers that do not come in time', async () => {
+test('responds with 408 if the headers do not arrive in time', async () => {
   const { port } = await serve({ readHeaderTimeout: 300 })
   expect(await raw(port, 'GET /id HTTP/1.1\r\nHost')).toMatch(/^HTTP\/1\.1 408 /)
 })
@@ -378,12 +378,12 @@ test.each([
   { readTimeout: 3000 },
   { readTimeout: 1500.5, readHeaderTimeout: 0 },
   { readHeaderTimeout: 0.5, idleTimeout: 0.25 }
-])('any times that a configuration may hold: %o', async (times) => {
+])('accepts any timeouts that the configuration allows: %o', async (times) => {
   const { port } = await serve(times)
   expect((await call(port, { path: '/version' })).statusCode).toBe(200)
 })
 
-test('an answer without a body does not wait for the rest of an upload: the connection goes on', async () => {
+test('rejects a request without waiting for its body, and keeps the connection usable', async () => {
   const { port } = await serve()
   const socket = connect(port, '127.0.0.1')
   socket.write('POST /version HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\n')
@@ -392,7 +392,7 @@ test('an answer without a body does not wait for the rest of an upload: the conn
   expect(await text(socket)).toContain('{"version":"1.1.6"}')
 })
 
-test('the whole address in place of a path, as proxies are asked', async () => {
+test('accepts an absolute URL as the request target', async () => {
   const { port } = await serve()
   for (const target of ['http://peer.example:9094/version?x=1', 'HTTPS://peer.example/version']) {
     expect(await raw(port, `GET ${target} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n`)).toContain(
@@ -404,7 +404,7 @@ test('the whole address in place of a path, as proxies are asked', async () => {
   )
 })
 
-test('a connection that is handed in after the stop is closed', async () => {
+test('closes a connection that is passed to accept after stop', async () => {
   const { server } = await serve()
   await server.stop()
   const [socket] = duplexPair()
@@ -412,13 +412,13 @@ test('a connection that is handed in after the stop is closed', async () => {
   expect(socket.destroyed).toBe(true)
 })
 
-test('a Unix socket beside TCP; one that was left behind is replaced, one in use is not', async () => {
+test('listens on a Unix socket alongside TCP, replacing a stale socket but not one in use', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-http-'))
   onTestFinished(async () => {
     await rm(folder, { recursive: true, force: true })
   })
   const path = join(folder, 'api')
-  // A process that is killed leaves its socket.
+  // A killed process leaves its socket file behind.
   spawnSync(process.execPath, [
     '-e',
     'require("net").createServer().listen(process.argv[1], () => process.kill(process.pid, "SIGKILL"))',
@@ -442,7 +442,7 @@ test('a Unix socket beside TCP; one that was left behind is replaced, one in use
   expect(await client.version()).toBe('1.1.6')
 })
 
-test('addresses that cannot be listened on name the configuration key', async () => {
+test('reports the configuration key for an address that it cannot listen on', async () => {
   const { port } = await serve()
   const refused: Readonly<Record<string, string>> = {
     [`/ip4/127.0.0.1/tcp/${port}`]: `127.0.0.1:${port} is already in use`,
@@ -461,7 +461,7 @@ test('addresses that cannot be listened on name the configuration key', async ()
   }
 })
 
-test('stop waits for what runs, then cancels it', async () => {
+test('stop waits for running requests, and cancels them after the timeout', async () => {
   const begun = Promise.withResolvers<void>()
   const finish = Promise.withResolvers<void>()
   const { server, base } = await serve(
@@ -474,11 +474,11 @@ test('stop waits for what runs, then cancels it', async () => {
       }
     }
   )
-  const answer = fetch(base)
+  const reply = fetch(base)
   await begun.promise
   const stopped = server.stop()
   finish.resolve()
-  expect(await (await answer).text()).toBe('done')
+  expect(await (await reply).text()).toBe('done')
   await stopped
   await expect(fetch(base)).rejects.toThrow()
   await server.stop()
@@ -514,7 +514,7 @@ test('the access log is in the Common Log Format and holds no secrets', async ()
   )
 })
 
-test('the next address is tried when there is no connection, and only then', async () => {
+test('the client fails over to the next address only if connecting fails', async () => {
   const { port } = await serve()
   const closed = createServer().listen(0, '127.0.0.1')
   await once(closed, 'listening')
@@ -524,7 +524,7 @@ test('the next address is tried when there is no connection, and only then', asy
   const http = (at: number) => ({ protocol: 'http' as const, host: '127.0.0.1', port: at })
   const client = new ClusterClient({ transport: nodeTransport({ endpoints: [http(dead), http(port)] }) })
   expect(await client.version()).toBe('1.1.6')
-  // The body is read once there is a connection, so nothing of it is lost.
+  // The body is read only after connecting, so failover loses none of it.
   const content = async function* (): AsyncGenerator<Uint8Array> {
     yield Buffer.from('once')
   }
@@ -556,7 +556,7 @@ test('the next address is tried when there is no connection, and only then', asy
   ).rejects.toMatchObject({ code: 0, message: expect.stringContaining('no whole answer within 2 seconds') as string })
 })
 
-test('over TLS, with a curve that the reference offers', async () => {
+test('serves over TLS with a curve that the Go client supports', async () => {
   const { port } = await serve({ tls: certificate() })
   const endpoints = [{ protocol: 'https' as const, host: '127.0.0.1', port }]
   expect(await new ClusterClient({ transport: nodeTransport({ endpoints, checkCertificate: false }) }).version()).toBe(

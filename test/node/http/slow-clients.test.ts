@@ -1,4 +1,4 @@
-/** Clients that are slow, silent, greedy or gone: what they hold is bounded and let go, and others are answered meanwhile. */
+/** Checks that slow, silent, flooding or vanished clients hold bounded resources and do not block other clients. */
 import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
 import type { Socket } from 'node:net'
@@ -22,13 +22,13 @@ import { certificate } from './certificate.ts'
 
 setFlagsFromString('--expose-gc')
 const collectGarbage = runInNewContext('gc') as () => void
-/** Bytes of buffers that something holds. */
+/** Returns the bytes retained in buffers after a garbage collection. */
 const held = (): number => {
   collectGarbage()
   return process.memoryUsage().arrayBuffers
 }
 
-const patience = { timeout: 20_000, interval: 20 }
+const waitOptions = { timeout: 20_000, interval: 20 }
 
 async function serve (options: Partial<HttpServerOptions> = {}, create: (cluster: MemoryCluster) => Api = createApi) {
   const cluster = new MemoryCluster()
@@ -57,8 +57,8 @@ async function serve (options: Partial<HttpServerOptions> = {}, create: (cluster
   }
 }
 
-describe('who reads slowly', () => {
-  test('gets no more of a long listing than it takes, others are answered, and nothing is left of it when it is gone', async () => {
+describe('a client that reads slowly', () => {
+  test('applies backpressure to a long listing, does not block others, and is cleaned up on disconnect', async () => {
     const { cluster, open, ask: get } = await serve()
     const line = new Uint8Array(1000).fill(0x20)
     const lines = Array.from({ length: 100 }, () => line)
@@ -78,25 +78,25 @@ describe('who reads slowly', () => {
     const sockets = Array.from({ length: 30 }, () => open('GET /allocations HTTP/1.1\r\nHost: x\r\n\r\n').pause())
     await vi.waitFor(() => {
       expect(reading).toBe(30)
-    }, patience)
-    // It stands still once the buffers of the system are full.
+    }, waitOptions)
+    // The listing stalls once the operating system's buffers are full.
     await vi.waitFor(async () => {
       const seen = taken
       for (let count = 0; count < 20; count++) expect((await get('/version')).status).toBe(200)
       expect(taken).toBe(seen)
-    }, patience)
+    }, waitOptions)
     await vi.waitFor(() => {
       expect(held() - before).toBeLessThan(30 * 2 ** 19)
-    }, patience)
+    }, waitOptions)
     for (const socket of sockets) socket.destroy()
     await vi.waitFor(() => {
       expect(reading).toBe(0)
-    }, patience)
+    }, waitOptions)
   })
 })
 
-describe('who says nothing, or little at a time', () => {
-  test('a thousand silent connections end with the time for headers, and keep nobody out', async () => {
+describe('a client that sends nothing or sends slowly', () => {
+  test('closes a thousand silent connections at the header timeout, while serving other clients', async () => {
     const { open, ask: get } = await serve({ readHeaderTimeout: 1500 })
     const sockets = Array.from({ length: 1000 }, () => open())
     const closed = Promise.all(sockets.map(async (socket) => await text(socket)))
@@ -104,13 +104,13 @@ describe('who says nothing, or little at a time', () => {
     expect(new Set(await closed)).toEqual(new Set(['HTTP/1.1 408 Request Timeout\r\nConnection: close\r\n\r\n']))
   })
 
-  test('over TLS, too', async () => {
+  test('closes silent TLS connections at the header timeout', async () => {
     const { open } = await serve({ readHeaderTimeout: 1000, tls: certificate() })
     expect(await text(open())).toBe('')
     expect(await text(open('GET'))).toBe('')
   })
 
-  test('headers that come byte by byte have no more time than others', async () => {
+  test('does not extend the header timeout for headers sent byte by byte', async () => {
     const { open } = await serve({ readHeaderTimeout: 1000 })
     const socket = open('GET /version HTTP/1.1\r\nX: ')
     const timer = setInterval(() => socket.write('x'), 50)
@@ -122,12 +122,12 @@ describe('who says nothing, or little at a time', () => {
     expect(String(await once(socket, 'data'))).toMatch(/^HTTP\/1\.1 408 /)
   })
 
-  test('a connection that waits for its next request is closed after the idle time', async () => {
+  test('closes a keep-alive connection after the idle timeout', async () => {
     const { open } = await serve({ idleTimeout: 300 })
     expect(await text(open('GET /version HTTP/1.1\r\nHost: x\r\n\r\n'))).toMatch(/^HTTP\/1\.1 200 /)
   })
 
-  test('an upload that stands still ends with the read time, and leaves nothing', async () => {
+  test('aborts a stalled upload at the read timeout, and stores nothing', async () => {
     const { cluster, open } = await serve({ readTimeout: 1500, readHeaderTimeout: 1000 })
     const socket = open(
       `POST /add HTTP/1.1\r\nHost: x\r\nContent-Type: ${
@@ -138,22 +138,22 @@ describe('who says nothing, or little at a time', () => {
     expect([cluster.pinset.size, cluster.contents.size]).toEqual([0, 0])
   })
 
-  test.runIf(process.platform === 'linux')('one that is gone without a word is found out by the system', async () => {
+  test.runIf(process.platform === 'linux')('enables TCP keep-alive to detect a vanished client', async () => {
     const { open, port } = await serve({ readHeaderTimeout: 0 })
     const socket = open('POST /add HTTP/1.1\r\n')
     await once(socket, 'ready')
     const hex = (value: number): string => `0100007F:${value.toString(16).toUpperCase().padStart(4, '0')}`
-    // The timer of a connection: 02 is that of keepalive probes.
+    // In the timer column, 02 means the keep-alive timer.
     await vi.waitFor(async () => {
       const row = (await readFile('/proc/net/tcp', 'utf8')).split('\n').map((line) => line.trim().split(/\s+/)).find((
         [, local, remote]
       ) => local === hex(port) && remote === hex(socket.localPort ?? 0))
       expect(row?.[5]).toMatch(/^02:/)
-    }, patience)
+    }, waitOptions)
   })
 })
 
-describe('who leaves in the middle of an upload', () => {
+describe('a client that disconnects during an upload', () => {
   const behind = (seen: string[]): (cluster: MemoryCluster) => Api => (cluster) => createProxy(cluster, {
     resolve: async () => {
       throw new Error('not asked for')
@@ -161,7 +161,7 @@ describe('who leaves in the middle of an upload', () => {
     forward: async ({ url, body }) => {
       if (!url.includes('/put')) return new ApiResponse({ status: 200 })
       try {
-        for await (const _ of body ?? []) { /* as a kubo reads it */ }
+        for await (const _ of body ?? []) { /* consume the body, as kubo would */ }
       } catch (error) {
         seen.push('broken')
         throw error
@@ -179,7 +179,7 @@ describe('who leaves in the middle of an upload', () => {
     ['the proxy', '/api/v0/dag/put?pin=true', file],
     ['the pinning service', '/pins', json],
     ['the pinning service', `/pins/${unknown}`, json]
-  ])('of %s, %s, changes nothing', async (where, path, begun) => {
+  ])('leaves the pinset unchanged (%s, %s)', async (where, path, begun) => {
     const seen: string[] = []
     const { cluster, open, ask: get } = await serve({}, where === 'the proxy' ? behind(seen) : createPinsvcApi)
     for (const leave of ['end', 'destroy'] as const) {
@@ -198,15 +198,15 @@ describe('who leaves in the middle of an upload', () => {
     if (path.includes('/put')) {
       await vi.waitFor(() => {
         expect(seen.length).toBeGreaterThan(1)
-      }, patience)
+      }, waitOptions)
     }
     expect((await get('/health')).status).toBeLessThan(300)
     expect([cluster.pinset.size, cluster.contents.size]).toEqual([0, 0])
   })
 })
 
-describe('who does not wait for answers', () => {
-  test('is answered in the order of its requests', async () => {
+describe('a client that pipelines requests', () => {
+  test('receives the responses in request order', async () => {
     const { cluster, open } = await serve()
     const pin = cluster.pin.bind(cluster)
     cluster.pin = async (...args) => {
@@ -218,8 +218,8 @@ describe('who does not wait for answers', () => {
     const requests = [`POST /pins/${cid}`, `DELETE /pins/${cid}`, `POST /pins/${unknown}`, 'GET /allocations'].map((
       line
     ) => `${line} HTTP/1.1\r\nHost: x\r\n\r\n`)
-    const answer = await text(open(`${requests.join('')}GET /nope HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n`))
-    expect([...answer.matchAll(/^HTTP\/1\.1 (\d+) /gm)].map(([, status]) => status)).toEqual([
+    const response = await text(open(`${requests.join('')}GET /nope HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n`))
+    expect([...response.matchAll(/^HTTP\/1\.1 (\d+) /gm)].map(([, status]) => status)).toEqual([
       '200',
       '200',
       '200',
@@ -229,7 +229,7 @@ describe('who does not wait for answers', () => {
     expect([...cluster.pinset.keys()]).toEqual([unknown])
   })
 
-  test('has one request at work however many it sends, and those behind it end with the connection', async () => {
+  test('has only one request running at a time, and its queued requests are dropped on disconnect', async () => {
     const { cluster, open, ask: get } = await serve({ readHeaderTimeout: 1000 })
     const socket = open(`${'GET /events?types=pin:added HTTP/1.1\r\nHost: x\r\n\r\n'.repeat(20_000)}GET`)
     await once(socket, 'data')
@@ -238,20 +238,20 @@ describe('who does not wait for answers', () => {
     socket.destroy()
     await vi.waitFor(() => {
       expect(cluster.listeners).toBe(0)
-    }, patience)
+    }, waitOptions)
   })
 
-  test('is not listened to behind an answer that ends the connection', async () => {
+  test('has its requests ignored after a response that closes the connection', async () => {
     const { cluster, open, ask: get } = await serve()
     const file = upload(['a.txt', 'abc'])
-    const answer = await text(
+    const response = await text(
       open(
         `POST /add?no-pin=true HTTP/1.1\r\nHost: x\r\nContent-Type: ${
           multipart['content-type']
         }\r\nContent-Length: ${file.length}\r\n\r\n${file}POST /pins/${unknown} HTTP/1.1\r\nHost: x\r\n\r\n`
       )
     )
-    expect([...answer.matchAll(/^HTTP\/1\.1 (\d+) /gm)].map(([, status]) => status)).toEqual(['200'])
+    expect([...response.matchAll(/^HTTP\/1\.1 (\d+) /gm)].map(([, status]) => status)).toEqual(['200'])
     expect((await get('/version')).status).toBe(200)
     expect(cluster.pinset.size).toBe(0)
   })

@@ -6,7 +6,7 @@ import { Spool } from '../../../node/http/spool.ts'
 const filesNow = async (): Promise<readonly string[]> =>
   (await readdir(tmpdir())).filter((name) => /^pinswarm-[\da-f]{8}-/.test(name))
 
-test('gives everything back in order, from memory and from its file, while more comes', async () => {
+test('returns all bytes in order, from memory and from its file, while more are written', async () => {
   const spool = new Spool({ maxHeld: 100_000 })
   let [wanted, got] = ['', '']
   const take = async (): Promise<number> => {

@@ -1,4 +1,4 @@
-/** A short request is answered before a long answer goes on; a long one ends all the same. */
+/** Checks that short requests take priority over streamed responses without starving them. */
 import { expect, onTestFinished, test } from 'vitest'
 import { createHttpServer } from '../../../node/http/server.ts'
 import type { TurnsOptions } from '../../../node/http/turns.ts'
@@ -14,54 +14,54 @@ const turn = async (): Promise<void> => {
     setImmediate(resolve)
   })
 }
-/** Longer than any test. */
+/** A duration longer than any test, in ms. */
 const long = 600_000
 
-test('a long answer waits until all short requests are answered', async () => {
+test('a streamed response waits until all short requests are complete', async () => {
   const turns = new Turns({ patience: long, short: long })
   await turns.next()
   const [first, second] = [turns.begin(), turns.begin()]
-  let gone = 0
+  let resumed = 0
   const going = [turns.next(), turns.next()].map(async (next) => {
     await next
-    gone++
+    resumed++
   })
   await expect.poll(() => turns.waiting).toBe(2)
   first()
   await turn()
-  expect(gone).toBe(0)
+  expect(resumed).toBe(0)
   second()
   await Promise.all(going)
   expect(turns.waiting).toBe(0)
 })
 
-test('however many long answers there are, a few go on in one turn of the loop', async () => {
+test('only a few streamed responses continue per event loop turn, however many are waiting', async () => {
   const turns = new Turns()
-  let gone = 0
+  let resumed = 0
   const all = Promise.all(Array.from({ length: 100 }, async () => {
     await turns.next()
-    gone++
+    resumed++
   }))
-  for (let before = 0; gone < 100; before = gone) {
+  for (let before = 0; resumed < 100; before = resumed) {
     await turn()
-    expect(gone - before).toBeLessThanOrEqual(8)
+    expect(resumed - before).toBeLessThanOrEqual(8)
   }
   await all
 })
 
-test('it waits no longer than its patience, and not for requests that are no short ones', async () => {
+test('a streamed response waits at most `patience` ms, and does not wait for long-running requests', async () => {
   const impatient = new Turns({ patience: 1, short: long })
   impatient.begin()
   await impatient.next()
-  // nothing is left of those that have gone on, however long the others take
+  // Resumed responses leave no waiter behind, even while other requests are still running.
   expect(impatient.waiting).toBe(0)
   const used = new Turns({ patience: long, short: -1 })
   used.begin()
   await used.next()
 })
 
-/** `/long` streams pieces until it may end; what else is asked for, `answer` answers. */
-async function serve (answer: () => Promise<void>, mayEnd: (pieces: number) => boolean, turns?: TurnsOptions) {
+/** Starts a server on which `/long` streams chunks until `mayEnd` returns true, and other paths wait for `respond`. */
+async function serve (respond: () => Promise<void>, mayEnd: (pieces: number) => boolean, turns?: TurnsOptions) {
   const started = Promise.withResolvers<void>()
   const made = { pieces: 0 }
   async function* body (): AsyncGenerator<Uint8Array> {
@@ -74,7 +74,7 @@ async function serve (answer: () => Promise<void>, mayEnd: (pieces: number) => b
     close: () => {},
     fetch: async ({ url }: ApiRequest) => {
       if (url.endsWith('/long')) return new ApiResponse({ status: 200, body: body() })
-      await answer()
+      await respond()
       return new ApiResponse({ status: 200, body: 'short' })
     }
   }
@@ -94,7 +94,7 @@ async function serve (answer: () => Promise<void>, mayEnd: (pieces: number) => b
   }
 }
 
-test('nothing of a long answer is made while a short request is', async () => {
+test('a streamed response produces no chunks while a short request is running', async () => {
   const asked = Promise.withResolvers<void>()
   const answered = Promise.withResolvers<void>()
   let mayEnd = false
@@ -112,7 +112,7 @@ test('nothing of a long answer is made while a short request is', async () => {
   await asked.promise
   const before = made.pieces
   for (let turns = 0; turns < 50; turns++) await turn()
-  // One may have been asked for already.
+  // One chunk may already have been requested.
   expect(made.pieces).toBeLessThanOrEqual(before + 1)
   answered.resolve()
   await short
@@ -121,7 +121,7 @@ test('nothing of a long answer is made while a short request is', async () => {
   expect(await whole).toBe(made.pieces * piece.length)
 })
 
-test('a long answer ends although short requests never do', async () => {
+test('a streamed response completes despite a constant stream of short requests', async () => {
   const { started, get } = await serve(async () => {
     for (let turns = 0; turns < 3; turns++) await turn()
   }, (made) => made === pieces)

@@ -1,4 +1,7 @@
-/** When uploads are answered: proxies stop sending when the answer begins, some clients read nothing before they have sent all. */
+/**
+ * Tests when the response to an upload starts. Proxies stop sending once it starts, and some clients read nothing until
+ * they have sent everything.
+ */
 import { once } from 'node:events'
 import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http'
 import { request } from 'node:http'
@@ -38,11 +41,11 @@ const part = (name: string, content: string): string =>
   `--B\r\nContent-Disposition: form-data; name="file"; filename="${name}"\r\n\r\n${content}\r\n`
 const end = '--B--\r\n'
 const type = 'multipart/form-data; boundary=B'
-/** More than sockets hold by themselves. */
+/** An upload that is larger than the socket buffers. */
 const files = Array.from({ length: 24 }, (_, index) => part(`d/${index}`, `${index}`.padEnd(600_000))).join('')
-/** Of what was added; lines about progress name nothing. */
-const namesIn = (answer: string): readonly string[] =>
-  answer.trim().split('\n').flatMap((line) => {
+/** Returns the names of the added entries, skipping progress lines, which have no name. */
+const namesIn = (response: string): readonly string[] =>
+  response.trim().split('\n').flatMap((line) => {
     const { name, Name } = JSON.parse(line) as { readonly name?: string, readonly Name?: string }
     return name ?? Name ?? ''
   }).filter((name) => name !== '')
@@ -75,30 +78,30 @@ const settings = [
 ] as const
 
 describe.each(settings)('behind nginx, HTTP/$version, buffering $isBuffering', (given) => {
-  test('takes what is larger than any buffer', async () => {
+  test('accepts an upload that is larger than any buffer', async () => {
     const { port, cluster } = await serve()
-    const answer = await upload(await nginxStandIn(port, given), '/add', files + end)
-    expect([answer.statusCode, namesIn(await text(answer))]).toEqual([200, allNames])
+    const response = await upload(await nginxStandIn(port, given), '/add', files + end)
+    expect([response.statusCode, namesIn(await text(response))]).toEqual([200, allNames])
     expect(cluster.pinset.size).toBe(1)
   })
 
-  test('what fails says so, however early or late', async () => {
+  test('responds with an error status whether a small or a large upload fails', async () => {
     const { port } = await serve()
     for (const body of [part('a', 'x') + end, files + end]) {
-      const answer = await upload(await nginxStandIn(port, given), '/add?replication-min=9&replication-max=9', body, {
+      const response = await upload(await nginxStandIn(port, given), '/add?replication-min=9&replication-max=9', body, {
         'x-forwarded-for': '192.0.2.1'
       })
-      expect([answer.statusCode, JSON.parse(await text(answer))]).toEqual([
+      expect([response.statusCode, JSON.parse(await text(response))]).toEqual([
         500,
         expect.objectContaining({ code: 500, message: expect.stringContaining('not enough peers') as string })
       ])
     }
   })
 
-  test('a refusal does not wait for the upload', async () => {
+  test('responds with 401 without waiting for the upload', async () => {
     const { port } = await serve((cluster) => createApi(cluster, { login: loginWith(() => ({ ana: 'secret' })) }))
-    const answer = await upload(await nginxStandIn(port, given), '/add', files + end)
-    expect([answer.statusCode, JSON.parse(await text(answer))]).toEqual([401, {
+    const response = await upload(await nginxStandIn(port, given), '/add', files + end)
+    expect([response.statusCode, JSON.parse(await text(response))]).toEqual([401, {
       code: 401,
       message: 'unauthorized: no auth provided'
     }])
@@ -106,7 +109,7 @@ describe.each(settings)('behind nginx, HTTP/$version, buffering $isBuffering', (
 })
 
 test.each([{}, { 'x-forwarded-for': '192.0.2.1' }, { via: '1.1 front' }])(
-  "kubo's add through a proxy that sends %o, also where progress is asked for",
+  "serves kubo's add route with progress through a proxy that sends %o",
   async (headers) => {
     const { port } = await serve((cluster) =>
       createProxy(
@@ -121,17 +124,17 @@ test.each([{}, { 'x-forwarded-for': '192.0.2.1' }, { via: '1.1 front' }])(
       )
     )
     const version = Object.keys(headers).length === 0 ? '1.0' : '1.1'
-    const answer = await upload(
+    const response = await upload(
       await nginxStandIn(port, { version, isBuffering: true }),
       '/api/v0/add?progress=true',
       files + end,
       headers
     )
-    expect([answer.statusCode, namesIn(await text(answer))]).toEqual([200, allNames])
+    expect([response.statusCode, namesIn(await text(response))]).toEqual([200, allNames])
   }
 )
 
-test('a failure after the answer has begun is in its last line, over HTTP/1.0 too', async () => {
+test('reports a failure after the response has started in the last line, even over HTTP/1.0', async () => {
   const { port, cluster } = await serve()
   const failed = Promise.withResolvers<void>()
   cluster.add = async function* (entries) {
@@ -145,14 +148,14 @@ test('a failure after the answer has begun is in its last line, over HTTP/1.0 to
   socket.write(
     `POST /add HTTP/1.0\r\nAccept: application/x-ndjson; status=line\r\nContent-Type: ${type}\r\nContent-Length: ${body.length}\r\n\r\n${body}`
   )
-  // The answer begins before the outcome is known.
+  // The response starts before the outcome is known.
   const [begin] = await once(socket, 'data') as [Buffer]
   expect(begin.toString()).toContain('200 OK')
   failed.resolve()
   expect(await text(socket)).toContain('{"stream_status":"failed","code":500,"message":"the disk is full"')
 })
 
-test('the answer begins with the last byte of the upload: not before, and at once', async () => {
+test('starts the response right after the last byte of the upload, and not before', async () => {
   const { port, cluster } = await serve()
   const added = Promise.withResolvers<void>()
   const add = cluster.add.bind(cluster)
@@ -165,24 +168,24 @@ test('the answer begins with the last byte of the upload: not before, and at onc
     await added.promise
   }
   const outgoing = request({ host: '127.0.0.1', port, path: '/add', method: 'POST', headers: { 'content-type': type } })
-  let answer: IncomingMessage | undefined
+  let response: IncomingMessage | undefined
   outgoing.once('response', (incoming) => {
-    answer = incoming
+    response = incoming
   })
   outgoing.write(files)
   await vi.waitFor(() => {
     expect(read).toBe(23)
   }, 20_000)
-  expect(answer).toBeUndefined()
+  expect(response).toBeUndefined()
   outgoing.end(end)
   await vi.waitFor(() => {
-    expect(answer?.statusCode).toBe(200)
+    expect(response?.statusCode).toBe(200)
   })
   added.resolve()
-  if (answer !== undefined) expect(namesIn(await text(answer))).toEqual(allNames)
+  if (response !== undefined) expect(namesIn(await text(response))).toEqual(allNames)
 })
 
-test('who reads nothing before all is sent gets all of a long answer', async () => {
+test('delivers a long response in full to a client that reads only after finishing its upload', async () => {
   const { port, cluster } = await serve()
   cluster.add = async function* (entries) {
     for await (const entry of entries) {
@@ -199,18 +202,18 @@ test('who reads nothing before all is sent gets all of a long answer', async () 
   for (let at = 0; at < body.length; at += 65_536) {
     if (!socket.write(body.subarray(at, at + 65_536))) await once(socket, 'drain')
   }
-  const answer = await text(socket)
-  expect(answer.length).toBeGreaterThan(16 * 2 ** 20)
-  expect(answer).toMatch(/\r\n0\r\n(?:.*\r\n)*\r\n$/)
+  const response = await text(socket)
+  expect(response.length).toBeGreaterThan(16 * 2 ** 20)
+  expect(response).toMatch(/\r\n0\r\n(?:.*\r\n)*\r\n$/)
 })
 
-test('one answer at the end where no stream is asked for', async () => {
-  const asked: string[] = []
+test('sends a single response at the end if stream-channels is false', async () => {
+  const urls: string[] = []
   const { port } = await serve((cluster) => {
     const api = createApi(cluster)
     return {
       fetch: async (given) => {
-        asked.push(given.url)
+        urls.push(given.url)
         return await api.fetch(given)
       }
     }
@@ -224,13 +227,13 @@ test('one answer at the end where no stream is asked for', async () => {
   ] as const
   const streamed = await collect(client.add(entries))
   expect(await collect(client.add(entries, { streamChannels: false }))).toEqual(streamed)
-  expect(asked.map((url) => new URL(url).searchParams.get('stream-channels'))).toEqual(['true', 'false'])
+  expect(urls.map((url) => new URL(url).searchParams.get('stream-channels'))).toEqual(['true', 'false'])
   await expect(
     collect(client.add(entries, { streamChannels: false, replicationFactorMin: 9, replicationFactorMax: 9 }))
   ).rejects.toMatchObject({ code: 500, message: expect.stringContaining('not enough peers') as string })
 })
 
-test('who waits for a word before an upload is refused without it, or asked for it', async () => {
+test('with Expect: 100-continue, refuses an unauthorized upload up front and accepts an authorized one', async () => {
   const { port } = await serve((cluster) => createApi(cluster, { login: loginWith(() => ({ ana: 'secret' })) }))
   const ask = (headers: OutgoingHttpHeaders): ReturnType<typeof request> => {
     const outgoing = request({
@@ -244,19 +247,19 @@ test('who waits for a word before an upload is refused without it, or asked for 
     return outgoing
   }
   const refused = ask({})
-  const isAsked = vi.fn()
-  refused.on('continue', isAsked).on('error', () => {})
+  const onContinue = vi.fn()
+  refused.on('continue', onContinue).on('error', () => {})
   const [refusal] = await once(refused, 'response') as [IncomingMessage]
-  expect([refusal.statusCode, refusal.headers.connection, isAsked.mock.calls.length]).toEqual([401, 'close', 0])
+  expect([refusal.statusCode, refusal.headers.connection, onContinue.mock.calls.length]).toEqual([401, 'close', 0])
   refused.destroy()
   const welcome = ask({ authorization: `Basic ${btoa('ana:secret')}` })
   await once(welcome, 'continue')
   welcome.end(part('a', 'x') + end)
-  const [answer] = await once(welcome, 'response') as [IncomingMessage]
-  expect(namesIn(await text(answer))).toEqual(['a'])
+  const [response] = await once(welcome, 'response') as [IncomingMessage]
+  expect(namesIn(await text(response))).toEqual(['a'])
 })
 
-test('an answer that has begun shows signs of life while nothing more is added', async () => {
+test('sends keep-alive newlines while an add produces no output', async () => {
   const clock = new ManualClock()
   const { port, cluster } = await serve((given) => createApi(given, { clock }))
   const pinned = Promise.withResolvers<void>()
@@ -265,12 +268,12 @@ test('an answer that has begun shows signs of life while nothing more is added',
     await pinned.promise
     yield { name: 'a', allocations: [] }
   }
-  const answer = await upload(port, '/add', part('a', 'x') + end)
-  const silence = once(answer, 'data')
+  const response = await upload(port, '/add', part('a', 'x') + end)
+  const silence = once(response, 'data')
   await vi.waitFor(async () => {
     await clock.advance(20_000)
   })
   expect(String((await silence)[0])).toMatch(/^\n+$/)
   pinned.resolve()
-  expect(namesIn(await text(answer))).toEqual(['a'])
+  expect(namesIn(await text(response))).toEqual(['a'])
 })

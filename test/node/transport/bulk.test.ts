@@ -1,4 +1,4 @@
-/** The two loads under which @libp2p/pnet 3.0.27 dies or stalls; src/transport/pnet/protector.ts says why it is not used. */
+/** Two workloads that crash or stall @libp2p/pnet 3.0.27. See src/transport/pnet/protector.ts. */
 import { createHash } from 'node:crypto'
 import { expect, it, onTestFinished } from 'vitest'
 import { stopAll } from '../../../src/component.ts'
@@ -18,14 +18,14 @@ async function started (
   return members as [Libp2pTransport, ...Libp2pTransport[]]
 }
 
-/** Hands back what it gets. */
+/** Echoes the received bytes. */
 const echo = (stream: ByteStream): void => {
   void (async () => {
     for await (const bytes of stream.source) await stream.write(bytes)
   })().catch(() => {})
 }
 
-/** Writes and waits until as many bytes came back. */
+/** Writes bytes and waits until the same number has been echoed. */
 async function roundTrip (stream: ByteStream, back: AsyncIterator<Uint8Array>, bytes: Uint8Array): Promise<void> {
   const writing = stream.write(bytes)
   for (let missing = bytes.byteLength; missing > 0;) {
@@ -36,7 +36,7 @@ async function roundTrip (stream: ByteStream, back: AsyncIterator<Uint8Array>, b
   await writing
 }
 
-it('survives a large message and then a thousand alternations between connections', async () => {
+it('handles a large message followed by a thousand small ones that alternate between connections', async () => {
   const [hub, ...spokes] = await started(4)
   await hub.handle(protocol, echo)
   const [address] = hub.addresses()
@@ -57,7 +57,7 @@ it('survives a large message and then a thousand alternations between connection
 })
 
 it.each([['WebSocket', { listen: webSocketListen }], ['TCP', {}]])(
-  'carries 40 MB over %s in order',
+  'transfers 40 MB over %s in order',
   async (_, options) => {
     const [one, other] = await started(2, options)
     if (other === undefined) throw new Error('two members were asked for')

@@ -1,4 +1,7 @@
-/** A member with the secret that means harm, over real connections; the two honest ones beside it go on pinning (docs/hostile-members.md). */
+/**
+ * Runs a malicious peer that has the secret over real connections, and checks that two honest peers keep pinning (see
+ * docs/hostile-members.md).
+ */
 import { RPC } from '@libp2p/gossipsub/message'
 import type { Connection, PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
@@ -104,8 +107,8 @@ async function open (options: Partial<Libp2pTransportOptions> = {}) {
     if (found === undefined) throw new Error('not connected')
     return found
   }
-  /** What one pins, the other one has; and both still know each other. */
-  const pinsGoOn = async (): Promise<void> => {
+  /** Checks that pins replicate between the honest peers, and that they are still connected. */
+  const expectPinning = async (): Promise<void> => {
     for (const [from, to] of [[one, other], [other, one]] as const) {
       const cid = await newCid()
       await from.peer.pin(cid)
@@ -121,18 +124,18 @@ async function open (options: Partial<Libp2pTransportOptions> = {}) {
     await vi.waitFor(() => {
       expect(isConnected()).toBe(false)
     }, settings)
-    const told = one.lines.filter((line) => line.includes('misbehaves'))
-    expect(told).toHaveLength(1)
-    expect(told[0]).toContain(evil.peerId.toString())
-    // It does not come back in.
+    const warnings = one.lines.filter((line) => line.includes('misbehaves'))
+    expect(warnings).toHaveLength(1)
+    expect(warnings[0]).toContain(evil.peerId.toString())
+    // The banned peer cannot reconnect.
     await evil.connect(one.transport.peerId).catch(() => {})
     await vi.waitFor(() => {
       expect(isConnected()).toBe(false)
     }, settings)
-    await pinsGoOn()
+    await expectPinning()
   }
-  await pinsGoOn()
-  return { one, other, evil, connection, isConnected, pinsGoOn, refused }
+  await expectPinning()
+  return { one, other, evil, connection, isConnected, expectPinning, refused }
 }
 
 const held = ({ node }: Libp2pTransport, peer: PeerId): number =>
@@ -141,15 +144,15 @@ const held = ({ node }: Libp2pTransport, peer: PeerId): number =>
     0
   )
 
-it('thousands of streams: so many are open, and pins go on', async () => {
-  const { one, evil, connection, isConnected, pinsGoOn } = await open()
+it('limits the open streams of a peer that opens thousands, and keeps pinning', async () => {
+  const { one, evil, connection, isConnected, expectPinning } = await open()
   let opened = 0
   for (let round = 0; round < 30 && isConnected(); round++) {
     await Promise.all(Array.from({ length: 100 }, async () => {
       try {
         await connection().newStream(rpcProtocol, { maxOutboundStreams: 100_000, signal: AbortSignal.timeout(5000) })
         opened++
-      } catch { /* that one was refused */ }
+      } catch { /* the stream was refused */ }
     }))
     const inbound = one.transport.node.getConnections(evil.peerId).flatMap(({ streams }) => streams).filter((
       { direction }
@@ -157,10 +160,10 @@ it('thousands of streams: so many are open, and pins go on', async () => {
     expect(inbound.length).toBeLessThanOrEqual(2048)
   }
   expect(opened).toBeGreaterThan(500)
-  await pinsGoOn()
+  await expectPinning()
 }, 60_000)
 
-it('bytes on streams that are not read: who sends too many is disconnected and refused', async () => {
+it('bans a peer that sends too many bytes on unread streams', async () => {
   const { one, evil, connection, isConnected, refused } = await open({ streamLimits: { bytesPerPeer: 8_388_608 } })
   let most = 0
   for (let round = 0; round < 20 && isConnected(); round++) {
@@ -170,11 +173,11 @@ it('bytes on streams that are not read: who sends too many is disconnected and r
           maxOutboundStreams: 100_000,
           signal: AbortSignal.timeout(5000)
         })
-        // The first ones are read as headers that never end, the others wait.
+        // The first streams send incomplete headers, so the later ones stay queued and unread.
         stream.send(
           round < 6 ? concat([Uint8Array.of(0x81, 0xd9, 0xff), new Uint8Array(200)]) : new Uint8Array(200_000)
         )
-      } catch { /* that one was refused */ }
+      } catch { /* the stream was refused */ }
     }))
     most = Math.max(most, held(one.transport, evil.peerId))
   }
@@ -182,7 +185,7 @@ it('bytes on streams that are not read: who sends too many is disconnected and r
   expect(most).toBeLessThan(268_435_456)
 }, 60_000)
 
-it('broadcasts that are none, and metrics of others: their author is disconnected and refused', async () => {
+it('bans a peer that publishes malformed broadcasts and forged metrics', async () => {
   const { one, other, evil, isConnected, refused } = await open()
   await vi.waitFor(() => {
     expect(one.peer.metrics('ping').map(({ peer }) => peer.toString())).toContain(other.peer.peerId.toString())
@@ -201,7 +204,7 @@ it('broadcasts that are none, and metrics of others: their author is disconnecte
   expect(one.peer.metrics('ping').map(({ peer }) => peer.toString())).toContain(other.peer.peerId.toString())
 }, 60_000)
 
-/** Frames as gossipsub's, on a stream of its own. */
+/** Sends raw gossipsub frames on a new stream. */
 async function gossip (
   connection: () => Connection,
   isConnected: () => boolean,
@@ -218,7 +221,7 @@ async function gossip (
   }
 }
 
-it('messages that are not signed well: who brings them is disconnected and refused', async () => {
+it('bans a peer that forwards messages with invalid signatures', async () => {
   const { evil, connection, isConnected, refused } = await open()
   await gossip(connection, isConnected, 2000, (number) => ({
     from: evil.peerId.toMultihash().bytes,
@@ -231,7 +234,7 @@ it('messages that are not signed well: who brings them is disconnected and refus
 }, 60_000)
 
 it(
-  'a megabyte for a topic nobody is on, again and again: nothing is kept of it, and who brings it is disconnected and refused',
+  'bans a peer that keeps sending 1 MB messages for an unsubscribed topic, and caches none of them',
   async () => {
     const { one, evil, connection, isConnected, refused } = await open()
     const data = new Uint8Array(1_000_000)
@@ -251,8 +254,8 @@ it(
   60_000
 )
 
-it('heads that nobody can fetch, by the thousand: pins go on', async () => {
-  const { evil, isConnected, pinsGoOn, one } = await open()
+it('keeps pinning while a peer broadcasts thousands of unfetchable heads', async () => {
+  const { evil, isConnected, expectPinning, one } = await open()
   for (let round = 0; round < 50 && isConnected(); round++) {
     const heads = await Promise.all(
       Array.from(
@@ -262,17 +265,17 @@ it('heads that nobody can fetch, by the thousand: pins go on', async () => {
     )
     await evil.pubsub.publish(crdtTopic, encodeBroadcast(heads))
   }
-  await pinsGoOn()
+  await expectPinning()
   expect(one.peer.sync().known - one.peer.sync().synced).toBeLessThanOrEqual(2048 + 64)
 }, 60_000)
 
-it('more connections than anybody needs: the newest are closed, and pins go on', async () => {
-  const { one, evil, pinsGoOn } = await open()
+it('closes the excess connections of a peer, and keeps pinning', async () => {
+  const { one, evil, expectPinning } = await open()
   const [address] = one.transport.addresses()
   if (address === undefined) throw new Error('no address')
   for (let number = 0; number < 20; number++) await evil.node.dial(address, { force: true }).catch(() => {})
   await vi.waitFor(() => {
     expect(one.transport.node.getConnections(evil.peerId).length).toBeLessThanOrEqual(8)
   }, settings)
-  await pinsGoOn()
+  await expectPinning()
 }, 60_000)

@@ -1,4 +1,4 @@
-/** What has to go on for as long as members run: also where an answer failed late, or half of a connection is gone. */
+/** Tests that long-running peers recover from late failures and partly broken connections. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { once } from 'node:events'
 import { createServer } from 'node:net'
@@ -16,41 +16,43 @@ async function start (...members: Libp2pTransport[]): Promise<void> {
 
 const address = (member: Libp2pTransport) => member.addresses()[0] ?? multiaddr('/ip4/127.0.0.1/tcp/1')
 
-/** Two members on one topic; `hear` resolves once each has heard the other say something new. */
+/**
+ * Subscribes two peers to a topic. The returned function resolves once each has received a new message from the other.
+ */
 async function gossiping (...[one, other]: readonly [Libp2pTransport, Libp2pTransport]): Promise<() => Promise<void>> {
-  const heard = new Map<Libp2pTransport, number>()
-  let said = 0
+  const received = new Map<Libp2pTransport, number>()
+  let counter = 0
   for (const member of [one, other]) {
     member.pubsub.subscribe('topic', ({ data }) => {
-      heard.set(member, data[0] ?? 0)
+      received.set(member, data[0] ?? 0)
     })
   }
   return async () => {
-    const before = ++said
+    const before = ++counter
     await vi.waitFor(async () => {
-      said++
-      for (const member of [one, other]) await member.pubsub.publish('topic', Uint8Array.of(said))
-      for (const member of [one, other]) expect(heard.get(member)).toBeGreaterThan(before)
+      counter++
+      for (const member of [one, other]) await member.pubsub.publish('topic', Uint8Array.of(counter))
+      for (const member of [one, other]) expect(received.get(member)).toBeGreaterThan(before)
     }, { timeout: 10_000, interval: 100 })
   }
 }
 
-it('neighbours hear each other although both were too slow to say who they are, and after a stream between them broke', async () => {
+it('pubsub recovers after identify fails on both sides, and after its streams are reset', async () => {
   const [one, other] = [await newMember(), await newMember()]
   for (const { node } of [one, other]) {
     vi.spyOn((node as MemberNode).services.identify, 'identify').mockRejectedValueOnce(new Error('no answer in time'))
   }
   await start(one, other)
-  const hear = await gossiping(one, other)
+  const exchange = await gossiping(one, other)
   await one.connect(address(other))
-  await hear()
+  await exchange()
   for (const { streams } of one.node.getConnections()) {
     for (const stream of streams) if (stream.protocol.includes('meshsub')) stream.abort(new Error('broken'))
   }
-  await hear()
+  await exchange()
 })
 
-it('a member is reached by the address that works, also where one before that never answers', async () => {
+it('reaches a peer at a working address even if an earlier address never responds', async () => {
   const silent = createServer(() => {}).listen(0, '127.0.0.1')
   await once(silent, 'listening')
   onTestFinished(() => {
@@ -68,7 +70,7 @@ it('a member is reached by the address that works, also where one before that ne
   }, { timeout: 10_000 })
 })
 
-it('an address where another cluster was is dialled at once in another network', async () => {
+it('after a network change, immediately redials an address that had a different secret', async () => {
   const [one, stranger] = [await newMember(), await newMember({ secret: 'fedcba9876543210'.repeat(4) })]
   await start(one, stranger)
   const where = address(stranger).decapsulate('/p2p')
@@ -80,7 +82,7 @@ it('an address where another cluster was is dialled at once in another network',
   expect((await one.connect(where)).equals(member.peerId)).toBe(true)
 })
 
-it('a member that was full when it was asked to relay is asked again', async () => {
+it('retries a reservation at a relay that was full', async () => {
   const [relay, hidden] = [
     await newMember(),
     await newHiddenMember({}, [multiaddr('/p2p-circuit')], {
@@ -88,10 +90,10 @@ it('a member that was full when it was asked to relay is asked again', async () 
     })
   ]
   await start(relay, hidden)
-  const { reservationStore: places } = (relay.node.services as unknown as {
+  const { reservationStore: store } = (relay.node.services as unknown as {
     readonly relay: { readonly reservationStore: { reserve: (...parts: unknown[]) => unknown } }
   }).relay
-  const reserve = vi.spyOn(places, 'reserve').mockReturnValue({ status: 'RESERVATION_REFUSED' })
+  const reserve = vi.spyOn(store, 'reserve').mockReturnValue({ status: 'RESERVATION_REFUSED' })
   await hidden.connect(address(relay))
   await vi.waitFor(() => {
     expect(reserve).toHaveBeenCalledTimes(1)
@@ -102,7 +104,7 @@ it('a member that was full when it was asked to relay is asked again', async () 
   }, { timeout: 10_000 })
 })
 
-it('knows where members are, however long ago it first heard of them', async () => {
+it('keeps the addresses of a connected peer regardless of their age', async () => {
   const [one, other] = [await newMember(), await newMember()]
   await start(one, other)
   await one.connect(address(other))

@@ -1,4 +1,4 @@
-/** A member that others are connected to long before its state is open, over real connections. */
+/** Tests, over real connections, a peer that connects long before its consensus component starts. */
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { silentLogger } from '../../../src/component.ts'
 import type { CrdtConsensus } from '../../../src/consensus/crdt/crdt-consensus.ts'
@@ -16,7 +16,10 @@ interface Member {
   readonly consensus: CrdtConsensus
 }
 
-/** Two members that are connected, each with so many pins that it made alone; the state of the second is not open. */
+/**
+ * Returns two connected peers, each with the given number of unshared pins. The second one starts its consensus only
+ * after connecting.
+ */
 async function connected (clock: ManualClock, pins: readonly [number, number]): Promise<readonly [Member, Member]> {
   const open = async (first: number, count: number): Promise<Member> => {
     const transport = await newMember()
@@ -55,13 +58,13 @@ async function connected (clock: ManualClock, pins: readonly [number, number]): 
   await vi.waitFor(() => {
     expect(one.transport.connectedPeers()).toHaveLength(1)
   })
-  // Whoever greets connections has done so by now.
+  // Let any handlers that run on connect finish before the consensus starts.
   await clock.advance(3_000)
   await late.consensus.start()
   return [one, late]
 }
 
-it('tells what it knows, and is told, as soon as it is open', async () => {
+it('exchanges pins in both directions as soon as its consensus starts', async () => {
   const clock = new ManualClock()
   const members = await connected(clock, [1, 1])
   await vi.waitFor(async () => {
@@ -70,7 +73,7 @@ it('tells what it knows, and is told, as soon as it is open', async () => {
   }, 10_000)
 })
 
-it('sends a newcomer everything in bulk, although it could not when that one asked first', async () => {
+it("bulk-syncs a new peer even though it was not ready for that peer's first request", async () => {
   const clock = new ManualClock()
   const [fresh] = await connected(clock, [0, 200])
   await vi.waitFor(async () => {

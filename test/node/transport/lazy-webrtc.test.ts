@@ -16,7 +16,7 @@ interface Tried {
   readonly warnings: readonly string[]
 }
 
-/** A member on a platform that has no addon; started. */
+/** Starts a peer on a simulated platform without the WebRTC addon. */
 async function withoutAddon (...addresses: readonly string[]): Promise<Tried> {
   let loads = 0
   const warnings: string[] = []
@@ -46,12 +46,12 @@ async function withoutAddon (...addresses: readonly string[]): Promise<Tried> {
   return { transport, loads: () => loads, warnings }
 }
 
-test('a peer that listens by TCP does not load the addon of WebRTC', async () => {
+test('a peer that only listens on TCP does not load the WebRTC addon', async () => {
   const { loads, warnings } = await withoutAddon('/ip4/127.0.0.1/tcp/0')
   expect([loads(), warnings]).toEqual([0, []])
 })
 
-test('without the addon a peer starts, reaches others and says in one line what it lacks', async () => {
+test('without the addon, a peer starts, accepts connections and logs a one-line warning', async () => {
   const direct = `/ip4/127.0.0.1/udp/${await freeUdpPort()}/webrtc-direct`
   const { transport, warnings } = await withoutAddon('/ip4/127.0.0.1/tcp/0', direct)
   expect(transport.addresses().map(String)).toEqual([expect.stringContaining('/tcp/')])
@@ -64,7 +64,7 @@ test('without the addon a peer starts, reaches others and says in one line what 
   expect((await other.transport.connect(address)).equals(transport.peerId)).toBe(true)
 })
 
-test('the public IPFS network, whose library asks for the addon, can do without it', () => {
+test('the public IPFS network module loads without the addon that its library imports', () => {
   const { stdout, stderr, status } = spawnSync(process.execPath, [join(import.meta.dirname, 'without-addon.ts')], {
     encoding: 'utf8'
   })

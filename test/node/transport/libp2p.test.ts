@@ -36,7 +36,7 @@ function collectingLogger (): { logger: ComponentLogger, lines: string[] } {
   return { lines, logger: { forComponent: () => ({ debug: () => {}, info: note, warn: note, error: note }) } }
 }
 
-it('speaks with a node that guards its swarm by @libp2p/pnet', async () => {
+it('interoperates with a node that uses @libp2p/pnet', async () => {
   const library = await createLibp2p({
     addresses: { listen: ['/ip4/127.0.0.1/tcp/0'] },
     transports: [tcp()],
@@ -45,8 +45,8 @@ it('speaks with a node that guards its swarm by @libp2p/pnet', async () => {
     connectionProtector: preSharedKey({ psk: new TextEncoder().encode(`/key/swarm/psk/1.0.0/\n/base16/\n${secret}\n`) })
   })
   onTestFinished(() => library.stop())
-  const ours = await newMember()
-  await start(ours)
+  const peer = await newMember()
+  await start(peer)
   const got = Promise.withResolvers<string>()
   await library.handle('/test/1.0.0', (stream) => {
     stream.addEventListener('message', ({ data }) => {
@@ -55,7 +55,7 @@ it('speaks with a node that guards its swarm by @libp2p/pnet', async () => {
   })
   const [there] = library.getMultiaddrs()
   if (there === undefined) throw new Error('no address')
-  const stream = await ours.openStream(await ours.connect(there), '/test/1.0.0')
+  const stream = await peer.openStream(await peer.connect(there), '/test/1.0.0')
   await stream.write(new TextEncoder().encode('through the same keystream'))
   expect(await got.promise).toBe('through the same keystream')
   const inbound = await newMember()
@@ -67,7 +67,7 @@ it('speaks with a node that guards its swarm by @libp2p/pnet', async () => {
 })
 
 it.each([['TCP', {}], ['WebSocket', { listen: webSocketListen }]])(
-  'refuses another secret over %s at once, logs it once on each side, and dials no more for a while',
+  'refuses a different secret over %s immediately, logs it once on each side, and backs off from redialing',
   async (_, options) => {
     const [here, there] = [collectingLogger(), collectingLogger()]
     const one = await newMember({ ...options, secret: otherSecret }, here.logger)
@@ -97,7 +97,7 @@ it.each([['TCP', {}], ['WebSocket', { listen: webSocketListen }]])(
   }
 )
 
-it('refuses a peer without a secret, and one with a secret in an open swarm', async () => {
+it('refuses connections between a private and an open swarm in both directions', async () => {
   const [closed, open] = [await newMember({ dialTimeout: 1500 }), await newMember({ secret: '', dialTimeout: 1500 })]
   await start(closed, open)
   await expect(closed.connect(address(open))).rejects.toThrow()
@@ -105,13 +105,13 @@ it('refuses a peer without a secret, and one with a secret in an open swarm', as
   expect([closed.connectedPeers(), open.connectedPeers()]).toEqual([[], []])
 })
 
-it('names the key of a malformed secret, and never the secret', async () => {
+it('reports the configuration key of a malformed secret without revealing the secret', async () => {
   const failure = await newMember({ secret: `${secret}00` }).catch((error: unknown) => error)
   expect(failure).toMatchObject({ name: 'InvalidConfigError', key: 'cluster.secret' })
   expect(String(failure)).not.toContain(secret)
 })
 
-it('names address and key when the port is taken', async () => {
+it('reports the address and configuration key if the port is in use', async () => {
   const server = createServer()
   await new Promise<void>((resolve) => {
     server.listen(0, '127.0.0.1', resolve)
@@ -133,7 +133,7 @@ it('names address and key when the port is taken', async () => {
   expect(String(failure)).toContain('another program uses the port')
 })
 
-it('skips QUIC addresses, announces what it is told to, and hides what it is told to', async () => {
+it('skips QUIC listen addresses, and honors the announce and noAnnounce options', async () => {
   const member = await newMember({
     listen: [
       '/ip4/127.0.0.1/udp/0/quic',
@@ -155,10 +155,10 @@ it('skips QUIC addresses, announces what it is told to, and hides what it is tol
   ])
 })
 
-it('finds a member through another one, by the DHT of the members', async () => {
+it("finds a peer's address through the cluster's DHT", async () => {
   const [hub, one, other] = [await newMember(), await newMember(), await newMember()]
   await start(hub, one, other)
-  // Of whom it trusts it has an entry in its address book, without an address.
+  // Protecting a peer creates an address book entry that has no addresses.
   one.protect(other.peerId)
   await one.connect(address(hub))
   await other.connect(address(hub))
@@ -167,7 +167,7 @@ it('finds a member through another one, by the DHT of the members', async () => 
   }, { timeout: 20_000, interval: 200 })
 })
 
-it('says who it is, and protects connections by tags', async () => {
+it('reports its agent version, and tags protected peers', async () => {
   const [one, other] = [await newMember({ agentVersion: 'pinswarm/9.9.9' }), await newMember()]
   await start(one, other)
   other.protect(one.peerId)
@@ -180,7 +180,7 @@ it('says who it is, and protects connections by tags', async () => {
   }, { timeout: 10_000 })
 })
 
-it('comes back to a protected member by itself', async () => {
+it('automatically reconnects to a protected peer', async () => {
   const [one, other] = [await newMember(), await newMember()]
   await start(one, other)
   one.protect(other.peerId)
@@ -196,17 +196,17 @@ it('comes back to a protected member by itself', async () => {
   }, { timeout: 20_000 })
 })
 
-it('tells of who begins to hear a topic, and only so often of who begins again and again', async () => {
+it('reports new topic subscribers, and rate-limits a peer that keeps resubscribing', async () => {
   const [one, other] = [await newMember(), await newMember()]
   await start(one, other)
   await one.connect(address(other))
-  const heard: string[] = []
+  const received: string[] = []
   const stop = one.onHearer('topic', (peer) => {
-    heard.push(peer.toString())
+    received.push(peer.toString())
   })
-  let quiet = other.pubsub.subscribe('topic', () => {})
+  let unsubscribe = other.pubsub.subscribe('topic', () => {})
   await vi.waitFor(() => {
-    expect(heard).toContain(other.peerId.toString())
+    expect(received).toContain(other.peerId.toString())
   }, { timeout: 5_000 })
   const atOnce: string[] = []
   one.onHearer('topic', (peer) => {
@@ -214,77 +214,79 @@ it('tells of who begins to hear a topic, and only so often of who begins again a
   })()
   expect(atOnce).toEqual([other.peerId.toString()])
   for (let time = 0; time < 20; time++) {
-    quiet()
-    quiet = other.pubsub.subscribe('topic', () => {})
+    unsubscribe()
+    unsubscribe = other.pubsub.subscribe('topic', () => {})
   }
-  // What is said on the topic comes after all of that.
-  const said = Promise.withResolvers<void>()
+  // A published message arrives after all the subscription changes.
+  const delivered = Promise.withResolvers<void>()
   one.pubsub.subscribe('topic', () => {
-    said.resolve()
+    delivered.resolve()
   })
   await vi.waitFor(async () => {
     await other.pubsub.publish('topic', new Uint8Array(1))
-    await Promise.race([said.promise, Promise.reject(new Error('not heard yet'))])
+    await Promise.race([delivered.promise, Promise.reject(new Error('not heard yet'))])
   }, { timeout: 5_000 })
   stop()
-  expect(heard).toHaveLength(8)
+  expect(received).toHaveLength(8)
 })
 
-/** Both subscribe; the function waits until each has heard the other say this number. */
+/**
+ * Subscribes both peers to a topic. The returned function waits until each has received a given number from the other.
+ */
 function subscribed (...members: readonly [Libp2pTransport, Libp2pTransport]): (number: number) => Promise<void> {
-  const heard: string[] = []
+  const received: string[] = []
   for (const [index, { pubsub }] of members.entries()) {
     pubsub.subscribe('topic', ({ data }) => {
-      heard.push(`${index} ${data[0]}`)
+      received.push(`${index} ${data[0]}`)
     })
   }
   return async (number) => {
     await vi.waitFor(async () => {
       for (const { pubsub } of members) await pubsub.publish('topic', Uint8Array.of(number))
-      expect(heard).toEqual(expect.arrayContaining([`0 ${number}`, `1 ${number}`]))
+      expect(received).toEqual(expect.arrayContaining([`0 ${number}`, `1 ${number}`]))
     }, { timeout: 5_000 })
   }
 }
 
-it('goes on with broadcasts over the newer of two connections when the older one ends', async () => {
+it('pubsub continues over the newer of two connections when the older one closes', async () => {
   const [one, other] = [await newMember(), await newMember()]
   await start(one, other)
-  // With each identification the library looks for missing streams, and some come late.
+  // Track identify events, because gossipsub reopens missing streams on each one and some arrive late.
   let identifiedAt = 0
   for (const { node } of [one, other]) {
     node.addEventListener('peer:identify', () => {
       identifiedAt = performance.now()
     })
   }
-  const expectHeard = subscribed(one, other)
+  const expectDelivery = subscribed(one, other)
   await one.connect(address(other))
-  await expectHeard(1)
+  await expectDelivery(1)
   const [older] = one.node.getConnections(other.peerId)
   await one.node.dial(address(other), { force: true })
   await vi.waitFor(() => {
     expect(performance.now() - identifiedAt).toBeGreaterThan(1_500)
   }, { timeout: 20_000 })
-  await expectHeard(2)
+  await expectDelivery(2)
   await older?.close()
   await vi.waitFor(() => {
     expect(other.node.getConnections(one.peerId)).toHaveLength(1)
   })
-  await expectHeard(3)
+  await expectDelivery(3)
 })
 
-it('goes on with broadcasts of a member that sent too long a frame', async () => {
+it('pubsub keeps working for a peer after it sends an oversized frame', async () => {
   const [one, other] = [await newMember(), await newMember()]
   await start(one, other)
-  const expectHeard = subscribed(one, other)
+  const expectDelivery = subscribed(one, other)
   await one.connect(address(other))
-  await expectHeard(1)
+  await expectDelivery(1)
   const [connection] = one.node.getConnections(other.peerId)
   await one.pubsub.publish('topic', new Uint8Array(1_100_000).fill(2))
-  await expectHeard(3)
+  await expectDelivery(3)
   expect(one.node.getConnections(other.peerId)).toEqual([connection])
 })
 
-it('speaks over the newer of two connections when nothing comes through the older one', async () => {
+it('opens streams on the newer of two connections when the older one has stalled', async () => {
   const [one, other] = [await newMember(), await newMember()]
   await start(one, other)
   await other.handle('/echo', (stream) => {
@@ -315,7 +317,7 @@ it('speaks over the newer of two connections when nothing comes through the olde
   }
 })
 
-it('trims old connections above the high water, but no protected ones', async () => {
+it('trims old connections above the high watermark, except protected ones', async () => {
   const hub = await newMember({ highWater: 4, lowWater: 2, gracePeriod: 0 })
   const others = await Promise.all(Array.from({ length: 5 }, async () => await newMember()))
   await start(hub, ...others)
@@ -329,7 +331,7 @@ it('trims old connections above the high water, but no protected ones', async ()
   expect(hub.connectedPeers().map(String)).toContain(first.peerId.toString())
 })
 
-it('dials whom a discovery finds', async () => {
+it('dials peers found by peer discovery', async () => {
   const found = new TypedEventEmitter<PeerDiscoveryEvents>()
   const listen = [multiaddr('/ip4/127.0.0.1/tcp/0')]
   const one = await createLibp2pTransport(
@@ -353,7 +355,7 @@ it('dials whom a discovery finds', async () => {
   })
 })
 
-it('reaches a member through a relay, and counts it once there is a direct connection beside that', async () => {
+it('reaches a peer through a relay, counts it as connected, and upgrades to a direct connection', async () => {
   const [relay, caller] = [await newMember(), await newMember()]
   await start(relay, caller)
   const hidden = await newMember({ listen: [address(relay).encapsulate('/p2p-circuit')] })
@@ -369,7 +371,7 @@ it('reaches a member through a relay, and counts it once there is a direct conne
   const stream = await caller.openStream(hidden.peerId, '/test/1.0.0', { signal: AbortSignal.timeout(10_000) })
   stream.abort(new Error('seen'))
   expect(caller.connectedPeers().map(String)).toContain(hidden.peerId.toString())
-  // The relay limits what goes over it; what the two have found instead is not limited: WebRTC, or the hidden one has dialled the other by TCP.
+  // Relayed connections are limited. The upgraded one is not: it uses WebRTC, or TCP dialed by the hidden peer.
   await vi.waitFor(() => {
     expect(caller.node.getConnections(hidden.peerId).some(({ limits }) => limits === undefined)).toBe(true)
   }, { timeout: 30_000 })

@@ -1,4 +1,7 @@
-/** webrtc-direct of a Node peer: open where the swarm is, its certificate kept. Who is refused, and how, test/e2e/membership.spec.ts shows with peers in processes of their own. */
+/**
+ * Tests a Node peer's webrtc-direct listener in an open swarm, and its persisted certificate. Refused connections are
+ * tested with separate processes in test/e2e/membership.spec.ts.
+ */
 import { multiaddr } from '@multiformats/multiaddr'
 import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -21,13 +24,13 @@ async function start (...members: Libp2pTransport[]): Promise<void> {
   for (const member of members) await member.start()
 }
 
-it('needs no proof in an open swarm', async () => {
+it('accepts a webrtc-direct connection without a secret in an open swarm', async () => {
   const [one, other] = [await newMember({ secret: '' }), await newMember({ secret: '', listen: webRtcDirectListen })]
   await start(one, other)
   expect((await one.connect(address(other))).equals(other.peerId)).toBe(true)
 })
 
-it('keeps its certificate in a file, so that the address stays the same; says when the file is damaged', async () => {
+it('persists the certificate so that the address is stable, and reports a corrupt certificate file', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-certificate-'))
   onTestFinished(async () => {
     await rm(folder, { recursive: true })

@@ -1,4 +1,4 @@
-/** Members of a private network on loopback, for tests. */
+/** Test helpers that create peers of a private network on loopback. */
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
@@ -19,7 +19,7 @@ import { webRtcTransports } from '../../../src/transport/webrtc/webrtc.ts'
 
 export const secret = '0123456789abcdef'.repeat(4)
 
-/** A UDP port nobody has at this moment. */
+/** Returns a UDP port that is currently free. */
 export async function freeUdpPort (): Promise<number> {
   const socket = createSocket('udp4').bind(0, '127.0.0.1')
   await once(socket, 'listening')
@@ -29,13 +29,13 @@ export async function freeUdpPort (): Promise<number> {
   return port
 }
 
-/** The library takes a free TCP port for a free UDP port. */
+/** Replaces UDP port 0 with a free port, because the library would wrongly pick one that is only free for TCP. */
 const withUdpPort = async (address: Multiaddr): Promise<Multiaddr> =>
   address.toString().includes('/udp/0/')
     ? multiaddr(address.toString().replace('/udp/0/', `/udp/${await freeUdpPort()}/`))
     : address
 
-/** A member that listens on loopback over TCP, or as told; not started. */
+/** Creates a peer without starting it. By default it listens on loopback over TCP. */
 export async function newMember (
   options: Partial<Libp2pTransportOptions> = {},
   logger: ComponentLogger = silentLogger,
@@ -43,7 +43,7 @@ export async function newMember (
 ): Promise<Libp2pTransport> {
   const listen = await Promise.all((options.listen ?? [multiaddr('/ip4/127.0.0.1/tcp/0')]).map(withUdpPort))
   const { transports, ...others } = nodeTransports({ listen, secret: options.secret ?? secret, ...parts })
-  // Node peers only listen by webrtc-direct; here they stand for tabs as well.
+  // Node peers never dial webrtc-direct, but these peers also simulate tabs, so use a transport that can dial.
   const [, direct] = webRtcTransports({ certificate: parts.certificate })
   return await createLibp2pTransport(
     {
@@ -59,7 +59,7 @@ export async function newMember (
 export const webSocketListen = [multiaddr('/ip4/127.0.0.1/tcp/0/ws')]
 export const webRtcDirectListen = [multiaddr('/ip4/127.0.0.1/udp/0/webrtc-direct')]
 
-/** A member as a tab is one: nobody can dial it, and it has no services that find others. */
+/** Creates a peer that behaves like a tab: it cannot be dialed directly and has no discovery services. */
 export async function newHiddenMember (
   options: Partial<Libp2pTransportOptions> = {},
   listen = [multiaddr('/p2p-circuit'), multiaddr('/webrtc')],

@@ -5,11 +5,11 @@ import { expect, it } from 'vitest'
 import { noiseCrypto } from '../../../node/transport/noise-crypto.ts'
 
 const bytes = (length: number): fc.Arbitrary<Uint8Array> => fc.uint8Array({ minLength: length, maxLength: length })
-/** One array, or the same bytes in parts. */
+/** A message as a list of chunks, which the tests also concatenate. */
 const message = fc.array(fc.uint8Array({ maxLength: 300 }), { minLength: 1, maxLength: 4 })
 const additional = fc.uint8Array({ maxLength: 40 })
 
-it('seals and opens as the library does, whole or in parts', () => {
+it('encrypts and decrypts like the library, for contiguous and chunked input', () => {
   fc.assert(fc.property(message, bytes(12), additional, bytes(32), (parts, nonce, ad, key) => {
     const list = new Uint8ArrayList(...parts)
     const whole = list.slice()
@@ -26,7 +26,7 @@ it('seals and opens as the library does, whole or in parts', () => {
   }))
 })
 
-it('opens nothing that was changed or is too short', () => {
+it('rejects a modified or truncated ciphertext', () => {
   fc.assert(fc.property(message, bytes(12), additional, bytes(32), fc.nat(), (parts, nonce, ad, key, where) => {
     const sealed = pureJsCrypto.chaCha20Poly1305Encrypt(new Uint8ArrayList(...parts).slice(), nonce, ad, key).slice()
     sealed[where % sealed.length] = (sealed[where % sealed.length] ?? 0) ^ 1
@@ -35,7 +35,7 @@ it('opens nothing that was changed or is too short', () => {
   }))
 })
 
-it('agrees on keys and hashes with the library', () => {
+it('derives the same keys and hashes as the library', () => {
   fc.assert(
     fc.property(bytes(32), bytes(32), message, (one, other, parts) => {
       const [ours, theirs] = [

@@ -26,7 +26,7 @@ async function setUp () {
   return { path: join(folder, 'peerstore'), errors, log }
 }
 
-it('reads addresses, passes over comments, and logs lines that are broken', async () => {
+it('reads addresses, skips comments and logs invalid lines', async () => {
   const { path, errors, log } = await setUp()
   expect(await readPeerstore(path, log)).toEqual([])
   await writeFile(
@@ -42,7 +42,7 @@ it('reads addresses, passes over comments, and logs lines that are broken', asyn
   expect(errors.map((values) => values[2])).toEqual([4, 5])
 })
 
-it('says where it does not read all', async () => {
+it('logs an error if the file exceeds the size limit', async () => {
   const { path, errors, log } = await setUp()
   const address = `/ip4/1.2.3.4/tcp/1/p2p/${ids[0]}`
   await writeFile(path, `${address}\n#${'x'.repeat(2 ** 24)}\n${address}\n`)
@@ -50,7 +50,7 @@ it('says where it does not read all', async () => {
   expect(errors).toEqual([['%s has more than %d bytes: what is behind them is not read', path, 2 ** 24]])
 })
 
-it('writes sorted lines, names alone where there are names, no relays, and reads them back', async () => {
+it('writes sorted addresses, prefers DNS names, omits relayed ones, and reads them back', async () => {
   const { path, log } = await setUp()
   const peers = ids.map((id, index) => {
     const texts = index === 0

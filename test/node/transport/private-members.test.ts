@@ -1,10 +1,10 @@
-/** As test/transport/private-members.test.ts, for what only a Node peer uses. */
+/** Like test/transport/private-members.test.ts, for the libraries that only a Node peer uses. */
 import type { CreateListenerOptions, Listener, Transport, Upgrader } from '@libp2p/interface'
 import { expect, it } from 'vitest'
 import { lastingListener, listenerMembers } from '../../../node/transport/lasting-listener.ts'
 import { testedVersions } from '../../../src/transport/private-members.ts'
 
-it.each(listenerMembers)('the listener of webrtc-direct without %s', (member) => {
+it.each(listenerMembers)('throws if the webrtc-direct listener lacks %s', (member) => {
   const listener = new EventTarget() as Listener
   const transport = lastingListener(() => ({ createListener: () => listener }) as unknown as Transport)({})
   const options: CreateListenerOptions = { upgrader: {} as Upgrader }

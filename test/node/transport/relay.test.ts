@@ -1,4 +1,4 @@
-/** Members that nobody can dial, as tabs are: they meet at a relay, and go on without it. */
+/** Tests undialable peers, such as tabs, that meet through a relay and then connect directly. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { stopAll } from '../../../src/component.ts'
@@ -12,7 +12,7 @@ async function start (...members: Libp2pTransport[]): Promise<void> {
 
 const address = (member: Libp2pTransport) => member.addresses()[0] ?? multiaddr('/ip4/127.0.0.1/tcp/1')
 
-/** Both hidden members have a place at the relay. */
+/** Connects the hidden peers to the relay and waits until each has a reservation. */
 async function meet (relay: Libp2pTransport, ...hidden: Libp2pTransport[]): Promise<void> {
   for (const member of hidden) await member.connect(address(relay))
   for (const member of hidden) {
@@ -40,14 +40,14 @@ const serveEcho = async (member: Libp2pTransport): Promise<void> => {
   })
 }
 
-it('hidden members find each other through the relay, connect directly, and lose no message when it dies', async () => {
+it('undialable peers meet through a relay, connect directly, and lose no messages when it stops', async () => {
   const relay = await newMember({ listen: [multiaddr('/ip4/127.0.0.1/tcp/0/ws')] })
   const [one, other] = [await newHiddenMember({ seek: 4 }), await newHiddenMember({ seek: 4 })]
   await start(relay, one, other)
   for (const member of [relay, one, other]) member.pubsub.subscribe('topic', () => {})
   await meet(relay, one, other)
   await serveEcho(other)
-  // Nobody tells them of each other: what they publish does.
+  // The peers discover each other only through the messages they publish.
   await vi.waitFor(async () => {
     await one.pubsub.publish('topic', Uint8Array.of(0))
     await other.pubsub.publish('topic', Uint8Array.of(0))
@@ -57,12 +57,12 @@ it('hidden members find each other through the relay, connect directly, and lose
   expect(direct.map(({ remoteAddr }) => remoteAddr.toString()).every((text) => text.includes('/webrtc'))).toBe(true)
   expect(await echo(other, one)).toEqual([1, 2, 3])
 
-  const heard: number[] = []
-  other.pubsub.subscribe('after', ({ data }) => heard.push(data[0] ?? -1))
+  const received: number[] = []
+  other.pubsub.subscribe('after', ({ data }) => received.push(data[0] ?? -1))
   one.pubsub.subscribe('after', () => {})
   await vi.waitFor(async () => {
     await one.pubsub.publish('after', Uint8Array.of(0))
-    expect(heard.length).toBeGreaterThan(0)
+    expect(received.length).toBeGreaterThan(0)
   }, { timeout: 20_000, interval: 200 })
   const sent = Array.from({ length: 100 }, (_, index) => index + 1)
   for (const number of sent) {
@@ -70,13 +70,13 @@ it('hidden members find each other through the relay, connect directly, and lose
     await one.pubsub.publish('after', Uint8Array.of(number))
   }
   await vi.waitFor(() => {
-    expect(heard.filter((number) => number > 0).toSorted((a, b) => a - b)).toEqual(sent)
+    expect(received.filter((number) => number > 0).toSorted((a, b) => a - b)).toEqual(sent)
   }, { timeout: 20_000 })
   expect(await echo(other, one)).toEqual([1, 2, 3])
   expect(one.connectedPeers().map(String)).toEqual([other.peerId.toString()])
 })
 
-it('where no direct way is found, streams go through the relay and the peer counts as connected', async () => {
+it('uses the relay for streams and counts the peer as connected if no direct connection is possible', async () => {
   const relay = await newMember()
   const [one, other] = [await newHiddenMember(), await newHiddenMember({}, [multiaddr('/p2p-circuit')])]
   await start(relay, one, other)
@@ -85,7 +85,7 @@ it('where no direct way is found, streams go through the relay and the peer coun
   await vi.waitFor(() => {
     expect(other.addresses().map(String).some((text) => text.includes('/p2p-circuit/'))).toBe(true)
   }, { timeout: 15_000 })
-  // Without WebRTC on one side there is no other way.
+  // Disabling WebRTC on one side leaves the relay as the only route.
   await other.node.unhandle('/webrtc-signaling/0.0.1')
   await serveEcho(other)
   expect(await echo(other, one)).toEqual([1, 2, 3])
@@ -93,7 +93,7 @@ it('where no direct way is found, streams go through the relay and the peer coun
   expect(one.node.getConnections(other.peerId).every(({ limits }) => limits !== undefined)).toBe(true)
 })
 
-it('ignores the addresses without a host in a reservation', async () => {
+it('ignores reservation addresses that have no host', async () => {
   const [relay, hidden] = [await newMember(), await newHiddenMember({}, [multiaddr('/p2p-circuit')])]
   await start(relay, hidden)
   const server = relay.node.services['relay'] as { makeReservation: (...args: unknown[]) => Promise<object> }

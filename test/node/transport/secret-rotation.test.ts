@@ -1,4 +1,4 @@
-/** Members of one cluster while its secret changes, over real sockets. */
+/** Tests cluster secret rotation over real sockets. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { format } from 'node:util'
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest'
@@ -36,7 +36,7 @@ async function running (options: Partial<Libp2pTransportOptions>, logger = silen
 }
 
 it.each([['TCP', {}], ['WebSocket', { listen: webSocketListen }]])(
-  'over %s, members with both secrets and with either reach each other, both ways',
+  'over %s, a peer with both secrets connects to peers with either one, in both directions',
   async (_, listen) => {
     const [one, changed, other] = await Promise.all(
       [{ secret: old }, both, { secret: next }].map(async (secrets) => await running({ ...listen, ...secrets }))
@@ -62,7 +62,7 @@ it.each([['TCP', {}], ['WebSocket', { listen: webSocketListen }]])(
   }
 )
 
-it('speaks over such a connection, by the address book, too', async () => {
+it('opens a stream to a peer with the old secret, using the address book', async () => {
   const [changed, one] = [await running(both), await running({ secret: old })]
   const got = Promise.withResolvers<string>()
   await one.handle('/test/1.0.0', (stream) => {
@@ -76,7 +76,7 @@ it('speaks over such a connection, by the address book, too', async () => {
   expect(await got.promise).toBe('hello')
 })
 
-it('names who has not got the new secret yet, once, and nobody else', async () => {
+it('warns once about peers that still use the old secret, and not about others', async () => {
   const here = collectingLogger()
   const changed = await running(both, here.logger)
   const members = await Promise.all(
@@ -94,7 +94,7 @@ it('names who has not got the new secret yet, once, and nobody else', async () =
 })
 
 it.each([['TCP', {}], ['WebSocket', { listen: webSocketListen }]])(
-  'over %s, a foreign secret is refused at once and logged once on each side, whoever dials',
+  'over %s, refuses an unknown secret immediately and logs it once on each side, whichever side dials',
   async (_, listen) => {
     for (const [mine, theirs] of [[both, { secret: foreign }], [{ secret: foreign }, both]] as const) {
       const [here, there] = [collectingLogger(), collectingLogger()]
@@ -118,7 +118,7 @@ it.each([['TCP', {}], ['WebSocket', { listen: webSocketListen }]])(
   }
 )
 
-it('reaches a member without a listener through a relay', async () => {
+it('reaches an undialable peer with the old secret through a relay', async () => {
   const relay = await running({ secret: old })
   const changed = await running(both)
   const hidden = await newHiddenMember({ secret: old }, [multiaddr('/p2p-circuit')])
@@ -130,7 +130,7 @@ it('reaches a member without a listener through a relay', async () => {
   await vi.waitFor(() => {
     expect(hidden.addresses().map(String).join()).toContain('/p2p-circuit/')
   }, { timeout: 15_000 })
-  // Without WebRTC on one side there is no other way.
+  // Disabling WebRTC on one side leaves the relay as the only route.
   await hidden.node.unhandle('/webrtc-signaling/0.0.1')
   await changed.connect(address(relay))
   await vi.waitFor(async () => {
@@ -139,7 +139,7 @@ it('reaches a member without a listener through a relay', async () => {
   expect(changed.node.getConnections(hidden.peerId).some(({ limits }) => limits !== undefined)).toBe(true)
 })
 
-it('reaches a webrtc-direct listener by either, and is reached there', async () => {
+it('connects over webrtc-direct when either the dialer or the listener has only the old secret', async () => {
   for (const [mine, theirs] of [[both, { secret: old }], [{ secret: old }, both]] as const) {
     const [one, other] = [await running(mine), await newMember({ ...theirs, listen: webRtcDirectListen })]
     stopping.push(other)

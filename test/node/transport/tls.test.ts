@@ -1,4 +1,4 @@
-/** WebSocket with TLS: by certificate files, and behind a proxy that has them. */
+/** Tests WebSocket over TLS, both with the peer's own certificate and behind a TLS proxy. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { connect } from 'node:tls'
 import { expect, it, onTestFinished, vi } from 'vitest'
@@ -7,16 +7,16 @@ import { certificate } from '../http/certificate.ts'
 import { newMember } from './network.ts'
 
 it.each(['/tls/ws', '/wss'])(
-  'listens on %s with the given certificate, and upgrades to WebSocket there',
-  async (way) => {
+  'listens on %s with the given certificate and accepts a WebSocket upgrade',
+  async (suffix) => {
     const tls = certificate()
-    const member = await newMember({ listen: [multiaddr(`/ip4/127.0.0.1/tcp/0${way}`)] }, undefined, { tls })
+    const member = await newMember({ listen: [multiaddr(`/ip4/127.0.0.1/tcp/0${suffix}`)] }, undefined, { tls })
     onTestFinished(() => stopAll([member]))
     await member.start()
     const [there] = member.addresses()
     expect(there?.toString()).toContain('/tls/ws/')
     const port = Number(there?.getComponents().find(({ name }) => name === 'tcp')?.value)
-    const answer = await new Promise<string>((resolve, reject) => {
+    const response = await new Promise<string>((resolve, reject) => {
       const socket = connect({ host: '127.0.0.1', port, servername: 'localhost', ca: tls.cert }, () => {
         socket.write(
           'GET / HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n'
@@ -28,11 +28,11 @@ it.each(['/tls/ws', '/wss'])(
       })
       socket.once('error', reject)
     })
-    expect(answer).toMatch(/^HTTP\/1\.1 101 /)
+    expect(response).toMatch(/^HTTP\/1\.1 101 /)
   }
 )
 
-it('behind a proxy: what is announced is what it says of itself, and what members learn of it', async () => {
+it('behind a proxy, reports the announced address locally and to other peers', async () => {
   const proxied = multiaddr('/dns4/cluster.example/tcp/443/tls/ws')
   const announcing = await newMember({ listen: [multiaddr('/ip4/127.0.0.1/tcp/0/ws')], announce: [proxied] })
   const member = await newMember()

@@ -1,4 +1,4 @@
-/** A program on a platform that has no node-datachannel: it loads what is to work there all the same. */
+/** Simulates a platform without node-datachannel, and loads the modules that must still work there. */
 import { registerHooks } from 'node:module'
 import { addonFailure, standInForAddon } from '../../../node/transport/webrtc-addon.ts'
 

@@ -12,7 +12,7 @@ import { ManualClock } from '../../contract/values.ts'
 import { createMemoryNetwork } from '../../doubles/memory-network.ts'
 import { seededRandom } from '../../doubles/random.ts'
 
-/** An address book in front of a transport, as libp2p has one; notes who is dialled. */
+/** Adds a libp2p-style address book to a transport, and records the dialed peers. */
 function withBook (transport: Transport) {
   const book = new Map<string, { peer: PeerId, addresses: Multiaddr[] }>()
   const dialled: string[] = []
@@ -64,7 +64,7 @@ async function setUp (
 
 const ids = (peers: readonly PeerId[]): string[] => peers.map(String).toSorted()
 
-it('reaches three at the start, the permanent ones first', async () => {
+it('connects to three peers at startup, permanent ones first', async () => {
   const { bootstrap, others, dialled } = await setUp(8, (addresses) => ({
     peerAddresses: addresses.slice(6, 8),
     knownAddresses: addresses.slice(0, 6)
@@ -74,7 +74,7 @@ it('reaches three at the start, the permanent ones first', async () => {
   expect(dialled.slice(0, 2)).toEqual(others.slice(6, 8).map(({ peerId }) => peerId.toString()))
 })
 
-it('goes on to others when some do not answer, and ends when nobody does', async () => {
+it('tries other peers if some are unreachable, and finishes if none are reachable', async () => {
   const { bootstrap, others } = await setUp(6, (addresses) => ({ peerAddresses: addresses }))
   for (const other of others.slice(0, 4)) await other.stop()
   expect(ids(await bootstrap.bootstrap())).toEqual(ids(others.slice(4).map(({ peerId }) => peerId)))
@@ -82,7 +82,7 @@ it('goes on to others when some do not answer, and ends when nobody does', async
   expect(await alone.bootstrap.bootstrap()).toEqual([])
 })
 
-it('looks for members every half minute while there are few', async () => {
+it('dials more peers every 30 seconds while below the low watermark', async () => {
   const { bootstrap, self, others, clock, dialled, network } = await setUp(6, (addresses) => ({
     knownAddresses: addresses,
     lowWater: 5
@@ -106,7 +106,7 @@ it('looks for members every half minute while there are few', async () => {
   })
 })
 
-it('looks names up again that were not found at the start: DNS may not have been ready', async () => {
+it('retries names that failed to resolve at startup', async () => {
   let isReady = false
   const { bootstrap, self, others, clock } = await setUp(
     2,
@@ -126,7 +126,7 @@ it('looks names up again that were not found at the start: DNS may not have been
   })
 })
 
-it('looks names up again when everybody is gone: they may have moved', async () => {
+it('resolves names again once no peer is connected', async () => {
   let moved = false
   const { bootstrap, self, others, clock } = await setUp(
     2,
@@ -143,12 +143,12 @@ it('looks names up again when everybody is gone: they may have moved', async () 
   })
 })
 
-it('looks again for who told it to in the middle of a look: that one may have begun without a network', async () => {
+it('runs one more round if lookNow is called during a round', async () => {
   const other = multiaddr('/ip4/127.0.0.1/tcp/1/p2p/12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5')
   const peer = peerOf(other)
   if (peer === undefined) throw new Error('the address names no peer')
-  const answer = Promise.withResolvers<PeerId>()
-  const connect = vi.fn(async () => await answer.promise)
+  const dial = Promise.withResolvers<PeerId>()
+  const connect = vi.fn(async () => await dial.promise)
   const bootstrap = new Bootstrap({
     logger: silentLogger,
     clock: new ManualClock(0),
@@ -167,7 +167,7 @@ it('looks again for who told it to in the middle of a look: that one may have be
   })
   bootstrap.lookNow()
   bootstrap.lookNow()
-  answer.reject(new Error('there is no network'))
+  dial.reject(new Error('there is no network'))
   await vi.waitFor(() => {
     expect(connect).toHaveBeenCalledTimes(2)
   })
@@ -177,7 +177,7 @@ it('looks again for who told it to in the middle of a look: that one may have be
   expect(connect).toHaveBeenCalledTimes(2)
 })
 
-it('visits a permanent peer every five minutes, however many are connected', async () => {
+it('dials a permanent peer every five minutes, regardless of the number of connections', async () => {
   const { bootstrap, clock, dialled } = await setUp(2, (addresses) => ({ peerAddresses: addresses, lowWater: 1 }))
   await bootstrap.bootstrap()
   await bootstrap.start()
@@ -189,7 +189,7 @@ it('visits a permanent peer every five minutes, however many are connected', asy
   expect(dialled.length).toBe(4)
 })
 
-it('resolves names, names behind names too, and survives those that do not resolve', async () => {
+it('resolves nested dnsaddr names, and tolerates missing and circular ones', async () => {
   const table = new Map<string, readonly Multiaddr[]>()
   const { bootstrap, others } = await setUp(
     2,

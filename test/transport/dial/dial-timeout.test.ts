@@ -1,4 +1,4 @@
-/** How long an address may take depends on where it leads. */
+/** Checks that the dial timeout depends on the kind of address. */
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import type { Transport } from '@libp2p/interface'
 import { transportSymbol } from '@libp2p/interface'
@@ -11,7 +11,7 @@ import { ManualClock, testPeer } from '../../contract/values.ts'
 
 let dialled = Promise.withResolvers<AbortSignal>()
 
-/** Nobody answers its dials. Each ends with its signal. */
+/** A transport whose dials hang until their signal aborts. */
 const silent = (): Transport => ({
   [transportSymbol]: true,
   [Symbol.toStringTag]: 'silent',
@@ -30,9 +30,9 @@ const silent = (): Transport => ({
 })
 
 it.each([
-  ['gives a dead address up soon', `/ip4/127.0.0.1/tcp/1/p2p/${testPeer(2)}`, 100],
+  ['times out quickly on a dead direct address', `/ip4/127.0.0.1/tcp/1/p2p/${testPeer(2)}`, 100],
   [
-    'has patience with a peer that is met at a relay',
+    'allows more time for a relayed address',
     `/ip4/127.0.0.1/tcp/1/p2p/${testPeer(1)}/p2p-circuit/webrtc/p2p/${testPeer(2)}`,
     8_000
   ]
@@ -44,7 +44,7 @@ it.each([
   await transport.start()
   onTestFinished(() => transport.stop())
   const clock = new ManualClock()
-  // libp2p has limits of its own, which must not end the dial sooner.
+  // Also simulate libp2p's own timeouts, which must not end the dial earlier.
   vi.spyOn(AbortSignal, 'timeout').mockImplementation((ms) => {
     const late = new AbortController()
     alarm(clock, ms, () => {

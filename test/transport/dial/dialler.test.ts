@@ -8,7 +8,7 @@ import { Dialler } from '../../../src/transport/dial/dialler.ts'
 import { SecretWatch } from '../../../src/transport/pnet/wrong-secret.ts'
 import { ManualClock, testPeer } from '../../contract/values.ts'
 
-/** A node that has a relayed connection to one peer, and a direct one where there is a way. */
+/** Creates a dialer with a mock node that connects to one peer by relay, WebRTC or, if reachable, directly. */
 function open () {
   const clock = new ManualClock()
   const log = silentLogger.forComponent('test')
@@ -16,7 +16,7 @@ function open () {
   const address = multiaddr('/ip4/127.0.0.1/tcp/1')
   const events = new EventTarget()
   const open = new Set<Connection>()
-  let hasWay = true
+  let isReachable = true
   const connect = (limits?: object, remoteAddr = address): Connection => {
     const connection = { remotePeer: peer, remoteAddr, status: 'open', limits } as unknown as Connection
     open.add(connection)
@@ -29,7 +29,7 @@ function open () {
     addEventListener: events.addEventListener.bind(events),
     getConnections: () => [...open],
     dial: async () => {
-      if (!hasWay) throw new Error('there is no way')
+      if (!isReachable) throw new Error('there is no way')
       return connect()
     }
   } as unknown as Libp2p
@@ -46,23 +46,23 @@ function open () {
       const connection = connections.to(peer)
       return connection?.remoteAddr === address && connection.limits === undefined
     },
-    /** Direct connections end, and there are no others for now. */
+    /** Closes the direct connections and makes new direct dials fail. */
     cut: () => {
-      hasWay = false
+      isReachable = false
       for (const connection of open) {
         if (connection.limits !== undefined) continue
         open.delete(connection)
         events.dispatchEvent(new CustomEvent('connection:close', { detail: connection }))
       }
     },
-    mend: () => {
-      hasWay = true
+    restore: () => {
+      isReachable = true
     }
   }
 }
 
-it('looks for a direct way while there is only the relay, also after there was one', async () => {
-  const { clock, dialler, peer, relayed, isDirect, cut, mend } = open()
+it('upgrades a relayed connection to a direct one, and does so again after the direct one is lost', async () => {
+  const { clock, dialler, peer, relayed, isDirect, cut, restore } = open()
   relayed()
   await clock.advance(5_000)
   expect(isDirect()).toBe(true)
@@ -70,26 +70,26 @@ it('looks for a direct way while there is only the relay, also after there was o
   expect(clock.waiting).toBe(0)
   cut()
   expect((await dialler.dial(peer)).limits).toBeDefined()
-  mend()
+  restore()
   await clock.advance(5_000)
   expect(isDirect()).toBe(true)
 })
 
-it.each([['counted before', true], ['did not count', false]])(
-  'looks for a direct way again after it was lost, though nobody asks and the relayed one %s',
+it.each([['was used before', true], ['was never used', false]])(
+  'restores a lost direct connection without a new dial request if the relayed one %s',
   async (_, isSettled) => {
-    const { clock, dialler, peer, relayed, isDirect, cut, mend } = open()
+    const { clock, dialler, peer, relayed, isDirect, cut, restore } = open()
     if (isSettled) cut()
     relayed()
     if (isSettled) {
       expect((await dialler.dial(peer)).limits).toBeDefined()
-      mend()
+      restore()
     }
     await clock.advance(5_000)
     expect(isDirect()).toBe(true)
     await clock.advance(120_000)
     cut()
-    mend()
+    restore()
     expect(isDirect()).toBe(false)
     await clock.advance(5_000)
     expect(isDirect()).toBe(true)
@@ -97,11 +97,11 @@ it.each([['counted before', true], ['did not count', false]])(
 )
 
 it('replaces a WebRTC connection with a direct one, and backs off while that fails', async () => {
-  const { clock, webRtc, isDirect, cut, mend } = open()
+  const { clock, webRtc, isDirect, cut, restore } = open()
   cut()
   webRtc()
   await clock.advance(5_000 + 120_000)
-  mend()
+  restore()
   await clock.advance(120_000)
   expect(isDirect()).toBe(false)
   await clock.advance(120_000)

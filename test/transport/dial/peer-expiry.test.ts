@@ -4,22 +4,24 @@ import { testPeers } from '../../contract/values.ts'
 
 const day = 86_400_000
 
-it('forgets who has been away for a week, but nobody while it is alone', () => {
+it('expires peers that were disconnected for a week, but none while no peer is connected', () => {
   let now = 0
-  const absences = new Absences(() => now)
+  const expiry = new Absences(() => now)
   const [one, two, three] = testPeers(3) as [
     ReturnType<typeof testPeers>[0],
     ReturnType<typeof testPeers>[0],
     ReturnType<typeof testPeers>[0]
   ]
-  const away = (near: ReturnType<typeof testPeers>): readonly string[] => [...absences.long([one, two, three], near)]
-  expect(away([one, two])).toEqual([])
+  const expired = (connected: ReturnType<typeof testPeers>): readonly string[] => [
+    ...expiry.long([one, two, three], connected)
+  ]
+  expect(expired([one, two])).toEqual([])
   now += 7 * day
-  expect(away([one])).toEqual([])
+  expect(expired([one])).toEqual([])
   now += 1
-  expect(away([one])).toEqual([two, three].map(String))
+  expect(expired([one])).toEqual([two, three].map(String))
   now += 30 * day
-  expect(away([])).toEqual([])
+  expect(expired([])).toEqual([])
   now += 7 * day
-  expect(away([two])).toEqual([])
+  expect(expired([two])).toEqual([])
 })

@@ -6,7 +6,7 @@ import { gossipOptions } from '../../../src/transport/libp2p/pubsub.ts'
 import vectors from '../../vectors/wire/pubsub.json' with { type: 'json' }
 
 it.each([['broadcast', vectors.crdt_broadcast], ['metric', vectors.metric]])(
-  'gives the id of the golden %s',
+  'computes the message ID of the golden %s',
   (_, vector) => {
     const sequenceNumber = BigInt(`0x${vector.seqno_hex}`)
     expect(base16.baseEncode(messageId(peerIdFromString(vectors.from_peer_id), sequenceNumber))).toBe(
@@ -15,7 +15,7 @@ it.each([['broadcast', vectors.crdt_broadcast], ['metric', vectors.metric]])(
   }
 )
 
-it('knows a copy before its signature is checked, and takes nothing else for one', () => {
+it('the fast message ID matches duplicates and no other messages', () => {
   const { fastMsgIdFn } = gossipOptions()
   const bytes = (length: number, first: number): Uint8Array => new Uint8Array(length).fill(7, 1).fill(first, 0, 1)
   const message = (author: number, seqno: Uint8Array) => ({ from: bytes(38, author), seqno, topic: 'a' })

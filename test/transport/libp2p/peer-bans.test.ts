@@ -11,7 +11,7 @@ import { createMemoryNetwork } from '../../doubles/memory-network.ts'
 const minute = 60_000
 const nothing = (): void => {}
 
-function keep () {
+function setUp () {
   let now = 0
   const lines: unknown[][] = []
   const refused: string[] = []
@@ -37,8 +37,8 @@ function keep () {
   }
 }
 
-it('refuses a peer with too many points once, for longer each time, and tells the log', () => {
-  const { misconduct, lines, refused, pass } = keep()
+it('bans and logs a peer with too many points once, and bans it for longer each time', () => {
+  const { misconduct, lines, refused, pass } = setUp()
   for (let times = 0; times < 30; times++) misconduct.report(testPeer(1), 'noise', 5)
   expect(refused).toEqual([testPeer(1).toString()])
   expect(lines).toEqual([[testPeer(1).toString(), 'noise', 60, '']])
@@ -52,8 +52,8 @@ it('refuses a peer with too many points once, for longer each time, and tells th
   expect(misconduct.isRefused(testPeer(1))).toBe(false)
 })
 
-it('forgets points with time', () => {
-  const { misconduct, refused, pass } = keep()
+it('lets points decay over time', () => {
+  const { misconduct, refused, pass } = setUp()
   for (let times = 0; times < 100; times++) {
     misconduct.report(testPeer(1), 'a slip', 20)
     pass(minute)
@@ -61,8 +61,8 @@ it('forgets points with time', () => {
   expect(refused).toEqual([])
 })
 
-it('remembers so many peers only, and writes so many lines only', () => {
-  const { misconduct, lines, refused, pass } = keep()
+it('limits the number of tracked peers and of log lines', () => {
+  const { misconduct, lines, refused, pass } = setUp()
   for (let number = 0; number < 10_000; number++) misconduct.report(testPeer(number), 'noise', 100)
   expect(refused).toHaveLength(10_000)
   expect(misconduct.size).toBe(4096)
@@ -72,7 +72,7 @@ it('remembers so many peers only, and writes so many lines only', () => {
   expect(lines.at(-1)?.at(-1)).toContain('9990 others')
 })
 
-it('a token bucket gives what it has, and no more than its rate', () => {
+it('a token bucket never grants more than its burst size plus its rate', () => {
   const steps = fc.array(fc.tuple(fc.nat(500), fc.integer({ min: 1, max: 20 })), { minLength: 1, maxLength: 100 })
   fc.assert(fc.property(steps, (list) => {
     let now = 0
@@ -86,7 +86,7 @@ it('a token bucket gives what it has, and no more than its rate', () => {
   }))
 })
 
-it('counts bytes that are held by peer and by all, and forgets both', () => {
+it('counts held bytes per peer and in total, and releases them', () => {
   const held = new HeldBytes({ perPeer: 10, all: 15 })
   held.hold(testPeer(1), 10)
   held.hold(testPeer(2), 5)
@@ -101,7 +101,7 @@ it('counts bytes that are held by peer and by all, and forgets both', () => {
   expect(held.all).toBe(0)
 })
 
-it('cuts the connection, takes no new one and no broadcast of who is refused, and goes on with the others', async () => {
+it('disconnects a banned peer and refuses its connections and messages, but not those of other peers', async () => {
   const network = createMemoryNetwork()
   const members = [1, 2, 3].map((number) => network.join(testPeer(number)))
   onTestFinished(() => stopAll(members))
@@ -110,18 +110,18 @@ it('cuts the connection, takes no new one and no broadcast of who is refused, an
   const [evil, one, other] = members
   if (evil === undefined || one === undefined || other === undefined) throw new Error('three members')
   const names = (peers: readonly PeerId[]): string[] => peers.map(String)
-  const heard: string[] = []
+  const received: string[] = []
   one.pubsub.subscribe('topic', ({ from }) => {
-    heard.push(from.toString())
+    received.push(from.toString())
   })
   other.pubsub.subscribe('topic', () => {})
   one.penalize(evil.peerId, 'noise', 100)
   expect(names(one.connectedPeers())).toEqual([other.peerId.toString()])
   await expect(evil.connect(one.peerId)).rejects.toMatchObject({ name: 'DialError' })
   await expect(one.connect(evil.peerId)).rejects.toMatchObject({ name: 'DialError' })
-  // The other one still takes what it says, and passes it on.
+  // The third peer still accepts and forwards the banned peer's messages.
   await evil.pubsub.publish('topic', Uint8Array.of(1))
   await other.pubsub.publish('topic', Uint8Array.of(2))
   await network.settled()
-  expect(heard).toEqual([other.peerId.toString()])
+  expect(received).toEqual([other.peerId.toString()])
 })

@@ -39,39 +39,39 @@ function watch (fakes: readonly Fake[]) {
   return { aborted, guilty: penalties.filter(([, , points]) => points >= 100).map(([peer]) => peer), penalties }
 }
 
-it('lets be who stays within its limits', () => {
+it('does not penalize peers within the limits', () => {
   expect(
     watch([{ peer: 1, unread: 60, unsent: 40 }, { peer: 2, unread: 100 }, { peer: 3, unread: 50, streams: 10 }])
       .penalties
   ).toEqual([])
 })
 
-it('disconnects who makes us hold too much, on whatever connections and in whichever direction', () => {
+it('bans a peer with too many buffered bytes, summed over its connections and both directions', () => {
   expect(watch([{ peer: 1, unread: 60 }, { peer: 2, unread: 99 }, { peer: 1, unsent: 41 }]).guilty).toEqual([1])
 })
 
-it('of many that hold much together those with most of it go, until it is enough', () => {
+it('bans the peers with the most buffered bytes until the total is within the limit', () => {
   expect(
     watch([{ peer: 1, unread: 40 }, { peer: 2, unread: 90 }, { peer: 3, unread: 95 }, { peer: 4, unread: 80 }]).guilty
   ).toEqual([3])
 })
 
-it('disconnects who opens too many streams, and closes the newest of too many connections', () => {
+it('bans a peer with too many streams, and closes the newest of too many connections', () => {
   const { guilty, aborted } = watch([{ peer: 1, streams: 11 }, { peer: 2 }, { peer: 2 }, { peer: 2 }, { peer: 3 }])
   expect(guilty).toEqual([1])
   expect(aborted).toEqual([3])
 })
 
-it('looks when something comes, four times a second at most', () => {
-  let [now, looks] = [0, 0]
+it('checks the limits on incoming data, at most four times per second', () => {
+  let [now, checks] = [0, 0]
   const watching = new StreamWatch({
     connections: () => {
-      looks++
+      checks++
       return []
     },
     penalize: () => {},
     now: () => now
   })
   for (; now < 1000; now += 10) watching.touch()
-  expect(looks).toBe(4)
+  expect(checks).toBe(4)
 })

@@ -7,7 +7,7 @@ import { BandwidthCounter } from '../../../src/transport/bandwidth.ts'
 import { muxer } from '../../../src/transport/libp2p/patches/yamux-window.ts'
 import { Libp2pByteStream } from '../../../src/transport/libp2p/stream.ts'
 
-it('keeps a request that came together with its negotiation and its end', async () => {
+it('keeps request bytes that arrive together with the protocol negotiation and the end of the stream', async () => {
   const [near, far] = await streamPair()
   const negotiation = byteStream(far)
   near.send(Uint8Array.of(1, 2, 3, 4, 5))
@@ -28,7 +28,7 @@ it('keeps a request that came together with its negotiation and its end', async 
   expect(received).toEqual([3, 4, 5])
 })
 
-it('a fast sender waits for a slow reader, however long the stream is', async () => {
+it('applies backpressure to a fast sender for the whole length of a stream', async () => {
   const create = muxer({ streamOptions: { maxStreamWindowSize: 2_097_152, maxReadBufferLength: 8_388_608 } })()
   const [near, far] = multiaddrConnectionPair().map((connection) => create.createStreamMuxer(connection))
   if (near === undefined || far === undefined) throw new Error('no muxers')

@@ -9,19 +9,19 @@ import vectors from '../../vectors/wire/keys.json' with { type: 'json' }
 const key = base16.baseDecode(vectors.pnet.secret_hex)
 const nonce = base16.baseDecode(vectors.pnet.nonce_hex)
 
-/** As the library has it, by hand beyond its end, or by our WebAssembly. */
+/** Creates a keystream backed by the cipher library (with the fallback past its counter limit) or by WebAssembly. */
 const streamBy = (kind: 'library' | 'wasm', position = 0): KeyStream => {
   const salsa = kind === 'wasm' ? wasmSalsa() : undefined
   if (kind === 'wasm' && salsa === undefined) throw new Error('no WebAssembly with SIMD')
   return new KeyStream(key, nonce, position, salsa ?? null)
 }
 
-describe.each(['library', 'wasm'] as const)('by %s', (kind) => {
-  it('gives the keystream of the golden vector', () => {
+describe.each(['library', 'wasm'] as const)('keystream using %s', (kind) => {
+  it('matches the golden vector', () => {
     expect(base16.baseEncode(streamBy(kind).xor(new Uint8Array(64)))).toBe(vectors.pnet.xsalsa20_keystream_first_64_hex)
   })
 
-  it('gives one stream however it is cut', () => {
+  it('produces the same keystream regardless of chunk sizes', () => {
     const whole = new KeyStream(key, nonce, 0, null).xor(new Uint8Array(2000))
     fc.assert(fc.property(fc.array(fc.integer({ min: 0, max: 200 }), { maxLength: 10 }), (sizes) => {
       const stream = streamBy(kind)
@@ -33,7 +33,7 @@ describe.each(['library', 'wasm'] as const)('by %s', (kind) => {
     }))
   })
 
-  it('joins parts, also onto themselves', () => {
+  it('concatenates and XORs parts, including in place', () => {
     fc.assert(
       fc.property(fc.nat(1000), fc.array(fc.uint8Array({ maxLength: 700 }), { maxLength: 6 }), (position, parts) => {
         const joined = Uint8Array.from(parts.flatMap((part) => [...part]))
@@ -45,7 +45,7 @@ describe.each(['library', 'wasm'] as const)('by %s', (kind) => {
     )
   })
 
-  it('takes more at once than its memory holds', () => {
+  it('handles input larger than the WebAssembly memory', () => {
     const bytes = Uint8Array.from({ length: 300_001 }, (_, index) => index * 7)
     const expected = new KeyStream(key, nonce, 33, null).xor(bytes)
     expect(
@@ -56,7 +56,7 @@ describe.each(['library', 'wasm'] as const)('by %s', (kind) => {
     ).toBe(true)
   })
 
-  it('counts blocks beyond 32 bits, where the library ends', () => {
+  it("continues past the library's 32-bit block counter", () => {
     const zeros = new Uint8Array(200)
     const words = firstWords(key, nonce)
     expect(xorFar(words, zeros, 5)).toEqual(streamBy(kind, 5 * 64).xor(zeros))
@@ -70,7 +70,7 @@ describe.each(['library', 'wasm'] as const)('by %s', (kind) => {
   })
 })
 
-it('reads a secret, and names the key of a malformed one without telling it', () => {
+it('parses a secret, and reports the configuration key of a malformed one without revealing it', () => {
   expect(parseSecret(vectors.pnet.secret_hex.toUpperCase())).toEqual(key)
   expect(parseSecret('')).toBeUndefined()
   for (const text of ['abc', `${vectors.pnet.secret_hex}00`, 'g'.repeat(64), ` ${vectors.pnet.secret_hex}`]) {

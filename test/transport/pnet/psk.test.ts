@@ -8,7 +8,7 @@ import { type ProtectorFactory, pskProtector } from '../../../src/transport/pnet
 const secret = (fill: number): Uint8Array => new Uint8Array(32).fill(fill)
 const opening = new TextEncoder().encode('\u0013/multistream/1.0.0\n')
 
-/** Both ends of one protected connection. */
+/** Returns both ends of a protected connection. */
 async function protectedPair (
   one: ProtectorFactory,
   other: ProtectorFactory,
@@ -32,7 +32,7 @@ const received = (end: MessageStream): number[] => {
   return bytes
 }
 
-/** All that is written to a connection. */
+/** Records all bytes written to a connection. */
 function sentBy (end: MessageStream): number[] {
   const bytes: number[] = []
   const send = end.send.bind(end)
@@ -44,11 +44,11 @@ function sentBy (end: MessageStream): number[] {
 }
 
 describe.each([
-  ['ours and ours', pskProtector, pskProtector],
-  ['ours and @libp2p/pnet', pskProtector, pnetProtector],
-  ['@libp2p/pnet and ours', pnetProtector, pskProtector]
+  ['pinswarm and pinswarm', pskProtector, pskProtector],
+  ['pinswarm and @libp2p/pnet', pskProtector, pnetProtector],
+  ['@libp2p/pnet and pinswarm', pnetProtector, pskProtector]
 ])('%s', (_, one, other) => {
-  it('carries the same bytes both ways, and none of them in clear', async () => {
+  it('transfers bytes unchanged in both directions, and encrypts them on the wire', async () => {
     const { ends: [near, far], raw } = await protectedPair(one, other)
     const [atNear, atFar, wire] = [received(near), received(far), sentBy(raw[0])]
     const sent: number[] = []
@@ -66,7 +66,7 @@ describe.each([
     expect(new TextDecoder('latin1').decode(Uint8Array.from(wire))).not.toContain('multistream')
   })
 
-  it('closes and resets with the connection below', async () => {
+  it('propagates close and reset to the underlying connection', async () => {
     const { ends: [near, far], raw } = await protectedPair(one, other)
     await near.close()
     await vi.waitFor(() => {
@@ -80,13 +80,13 @@ describe.each([
   })
 })
 
-it('tells another secret at the first bytes, on both ends', async () => {
-  const told: string[] = []
+it('detects a different secret from the first bytes, and closes both ends', async () => {
+  const reports: string[] = []
   const { ends } = await protectedPair(
     pskProtector,
     pskProtector,
     [secret(1), secret(2)],
-    (direction) => told.push(direction)
+    (direction) => reports.push(direction)
   )
   const reasons: unknown[] = []
   for (const end of ends) {
@@ -100,23 +100,23 @@ it('tells another secret at the first bytes, on both ends', async () => {
     expect(reasons.length).toBe(2)
   })
   expect(reasons).toContain('DifferentSecretError')
-  expect(told.length).toBeGreaterThan(0)
+  expect(reports.length).toBeGreaterThan(0)
 })
 
-it('tells a peer without any secret', async () => {
+it('detects a peer that has no secret', async () => {
   const [near, far] = multiaddrConnectionPair()
-  const told: string[] = []
-  const protecting = pskProtector({ secret: secret(1), onDifferentSecret: (_, direction) => told.push(direction) })()
+  const reports: string[] = []
+  const protecting = pskProtector({ secret: secret(1), onDifferentSecret: (_, direction) => reports.push(direction) })()
     .protect(near)
   far.send(opening)
   far.send(new TextEncoder().encode('\u0007/noise\n'))
   await protecting
   await vi.waitFor(() => {
-    expect([told, near.status]).toEqual([['outbound'], 'aborted'])
+    expect([reports, near.status]).toEqual([['outbound'], 'aborted'])
   })
 })
 
-it('does not wait for a nonce forever, nor after its signal', async () => {
+it('stops waiting for the nonce on timeout or abort', async () => {
   const [near] = multiaddrConnectionPair()
   await expect(pskProtector({ secret: secret(1), timeout: 20 })().protect(near)).rejects.toMatchObject({
     name: 'TimeoutError'
@@ -127,6 +127,6 @@ it('does not wait for a nonce forever, nor after its signal', async () => {
   ).rejects.toThrow()
 })
 
-it('is the one that guards the swarm', () => {
+it('the pinswarm protector is the default connection protector', () => {
   expect(connectionProtector).toBe(pskProtector)
 })

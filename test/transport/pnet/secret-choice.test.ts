@@ -1,4 +1,4 @@
-/** A cluster that changes its secret: who has both is reached by those that have either. */
+/** Checks that during secret rotation, a peer with both secrets accepts peers that have either one. */
 import type { MultiaddrConnection } from '@libp2p/interface'
 import { multiaddrConnectionPair } from '@libp2p/utils'
 import fc from 'fast-check'
@@ -13,8 +13,8 @@ const [older, old, next, foreign] = [secret(1), secret(2), secret(3), secret(4)]
 const nonce = new Uint8Array(24).fill(9)
 const enciphered = (by: Uint8Array, bytes = opening): Uint8Array => new KeyStream(by, nonce).xor(bytes)
 
-describe('the choice', () => {
-  it('is made at the last byte of the opening, in whatever pieces it comes', () => {
+describe('SecretChoice', () => {
+  it('identifies the secret at the last byte of the multistream header, regardless of chunking', () => {
     fc.assert(
       fc.property(
         fc.constantFrom(older, old, next),
@@ -39,7 +39,7 @@ describe('the choice', () => {
     )
   })
 
-  it('is none for what no secret makes an opening, at the first byte that tells', () => {
+  it('reports no match at the first byte that rules out every secret', () => {
     fc.assert(fc.property(fc.uint8Array({ minLength: 1, maxLength: 64 }), (bytes) => {
       const fits = [next, old].some((each) =>
         enciphered(each).subarray(0, bytes.length).every((byte, index) => byte === bytes[index])
@@ -56,8 +56,8 @@ describe('the choice', () => {
   })
 })
 
-describe('dialling in turn', () => {
-  it('goes on after a refusal, and only then', async () => {
+describe('dialing with several secrets', () => {
+  it('tries the next secret only after a refusal', async () => {
     const tried: Uint8Array[] = []
     expect(
       await dialInTurn([next, old, older], async (attempt) => {
@@ -77,7 +77,7 @@ describe('dialling in turn', () => {
     expect(dials).toBe(1)
   })
 
-  it('does not go on after its signal, nor past the last', async () => {
+  it('stops after an abort or after the last secret', async () => {
     const refusing = vi.fn(async (attempt: { refused: boolean } | undefined): Promise<never> => {
       if (attempt !== undefined) attempt.refused = true
       return await Promise.reject(new Error('refused'))
@@ -95,7 +95,7 @@ interface Side {
   readonly library?: boolean
 }
 
-/** What a dialler and a listener with these secrets exchange. */
+/** Connects a dialer and a listener with the given secrets, and records what they receive and report. */
 async function meet (dialler: Side, listener: Side) {
   const [near, far] = multiaddrConnectionPair()
   const told: string[] = []
@@ -124,21 +124,21 @@ const header = new TextDecoder().decode(opening)
 
 describe.each(
   [
-    ['the next secret', { secret: next, previous: [old] }, { secret: next, previous: [old] }, []],
+    ['the new and the old secret', { secret: next, previous: [old] }, { secret: next, previous: [old] }, []],
     ['the old secret', { secret: old }, { secret: next, previous: [old] }, ['previous, inbound']],
-    ['the old secret, of the library', { secret: old, library: true }, { secret: next, previous: [old] }, [
+    ['the old secret and @libp2p/pnet', { secret: old, library: true }, { secret: next, previous: [old] }, [
       'previous, inbound'
     ]],
     ['an older secret', { secret: older }, { secret: next, previous: [old, older] }, ['previous, inbound']],
-    ['the next secret by which the old one is left', { secret: next }, { secret: next, previous: [old] }, []]
+    ['only the new secret', { secret: next }, { secret: next, previous: [old] }, []]
   ] as const
-)('a listener that has both is reached by %s', (_, dialler, listener, told) => {
-  it('and answers by the same', async () => {
+)('a listener with several secrets, dialed by a peer with %s', (_, dialler, listener, told) => {
+  it('accepts the connection and responds with the same secret', async () => {
     const pair = await meet(dialler, listener)
     pair.one.send(opening.subarray(0, 5))
     pair.one.send(opening.subarray(5))
     pair.one.send(new TextEncoder().encode('hello'))
-    // A listener of Go speaks without having heard anything.
+    // A Go listener sends its header without waiting for the dialer's.
     pair.other.send(opening)
     pair.other.send(new TextEncoder().encode('welcome'))
     await vi.waitFor(() => {
@@ -148,7 +148,7 @@ describe.each(
   })
 })
 
-it('refuses a foreign secret, none and noise, and says so once', async () => {
+it('refuses an unknown or missing secret, and reports it once', async () => {
   const pair = await meet({ secret: foreign }, { secret: next, previous: [old] })
   pair.one.send(opening)
   await vi.waitFor(() => {

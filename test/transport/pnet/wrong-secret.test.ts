@@ -26,7 +26,7 @@ function setUp () {
   }
 }
 
-it('pauses an address longer each time, up to half an hour, and forgets it after a success', () => {
+it('doubles the backoff for an address up to 30 minutes, and resets it after a success', () => {
   const { watch, advance } = setUp()
   const address = multiaddr('/ip4/1.2.3.4/tcp/9096')
   for (const minutes of [1, 2, 4, 8, 16, 30, 30]) {
@@ -46,7 +46,7 @@ it('pauses an address longer each time, up to half an hour, and forgets it after
   expect(watch.isPaused(address)).toBe(false)
 })
 
-it('names a caller once in ten minutes, whatever port it calls from, and does not pause it', () => {
+it('logs an inbound host once per ten minutes regardless of its port, and applies no backoff to it', () => {
   const { watch, lines, advance } = setUp()
   for (let port = 1; port <= 50; port++) watch.report(multiaddr(`/ip4/1.2.3.4/tcp/${port}`), 'inbound')
   watch.report(multiaddr('/ip4/1.2.3.5/tcp/1'), 'inbound')
@@ -61,7 +61,7 @@ it('names a caller once in ten minutes, whatever port it calls from, and does no
   expect(lines.length).toBe(3)
 })
 
-it('a clock that is put back makes no pause longer', () => {
+it('does not extend a backoff if the system clock is set back', () => {
   const { watch, advance } = setUp()
   const address = multiaddr('/ip4/1.2.3.4/tcp/9096')
   watch.report(address, 'outbound')

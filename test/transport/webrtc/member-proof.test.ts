@@ -23,8 +23,8 @@ const dialler = (other: Partial<ProofComponents> = {}): MemberProof =>
 const listener = (other: Partial<ProofComponents> = {}): MemberProof =>
   new MemberProof({ secret, role: 'listener', self: bob, remote: alice, nonce: random(), channel, ...other })
 
-/** Passes frames between the two as bytes until nobody has anything to say. */
-function talk (one: MemberProof, other: MemberProof): readonly number[] {
+/** Relays encoded frames between both sides until neither has more to send. Returns how many each sent. */
+function exchange (one: MemberProof, other: MemberProof): readonly number[] {
   const sent = [0, 0]
   let frames: readonly ProofFrame[] = [one.opening]
   for (let turn = 1; frames.length > 0; turn++) {
@@ -36,32 +36,32 @@ function talk (one: MemberProof, other: MemberProof): readonly number[] {
   return sent
 }
 
-it('both sides are proven, with two frames each', () => {
+it('authenticates both sides with two frames each', () => {
   const [one, other] = [dialler(), listener()]
-  expect(talk(one, other)).toEqual([2, 2])
+  expect(exchange(one, other)).toEqual([2, 2])
   expect([one.done, other.done]).toEqual([true, true])
 })
 
-it('a listener that is leaving a secret takes both, and answers by the same; a dialler takes its own only', () => {
+it('during secret rotation, a listener accepts either secret and responds with the same one', () => {
   const next = new Uint8Array(32).fill(9)
   for (const used of [secret, next]) {
     const [one, other] = [dialler({ secret: used }), listener({ secret: next, others: [secret] })]
-    expect(talk(one, other)).toEqual([2, 2])
+    expect(exchange(one, other)).toEqual([2, 2])
     expect([one.done, other.done]).toEqual([true, true])
   }
   const [one, other] = [dialler({ secret: new Uint8Array(32).fill(8) }), listener({ secret: next, others: [secret] })]
-  expect(() => talk(one, other)).toThrow(expect.objectContaining({ name: 'DifferentSecretError' }))
+  expect(() => exchange(one, other)).toThrow(expect.objectContaining({ name: 'DifferentSecretError' }))
   expect(other.done).toBe(false)
 })
 
-it('a nonce that had to be repeated changes nothing, and nothing follows the last proof', () => {
+it('tolerates a repeated nonce, and sends nothing after the last proof', () => {
   const [one, other] = [dialler(), listener()]
-  const [answer] = other.receive(one.opening)
+  const [response] = other.receive(one.opening)
   const [again] = other.receive(one.opening)
-  expect(again).toEqual(answer)
-  if (answer === undefined) throw new Error('no answer')
-  const [proof] = one.receive(answer)
-  expect(one.receive(answer)).toEqual([])
+  expect(again).toEqual(response)
+  if (response === undefined) throw new Error('no answer')
+  const [proof] = one.receive(response)
+  expect(one.receive(response)).toEqual([])
   if (proof === undefined) throw new Error('no proof')
   const [last] = other.receive(proof)
   if (last === undefined) throw new Error('no proof of the listener')
@@ -70,18 +70,18 @@ it('a nonce that had to be repeated changes nothing, and nothing follows the las
 })
 
 it.each([
-  ['another secret', () => ({ secret: new Uint8Array(32).fill(8) })],
-  ['another identity of ours', () => ({ self: mallory })],
-  ['another identity of the remote', () => ({ remote: mallory })],
-  ['another certificate on our end', () => ({ channel: { ...channel, listener: 'CC:03' } })],
-  ['another certificate on the other end', () => ({ channel: { ...channel, dialler: 'CC:03' } })]
+  ['a different secret', () => ({ secret: new Uint8Array(32).fill(8) })],
+  ['a different local peer ID', () => ({ self: mallory })],
+  ['a different remote peer ID', () => ({ remote: mallory })],
+  ['a different local certificate', () => ({ channel: { ...channel, listener: 'CC:03' } })],
+  ['a different remote certificate', () => ({ channel: { ...channel, dialler: 'CC:03' } })]
 ])('refuses %s', (_, difference) => {
   const other = listener(difference())
-  expect(() => talk(dialler(), other)).toThrow(expect.objectContaining({ name: 'DifferentSecretError' }))
+  expect(() => exchange(dialler(), other)).toThrow(expect.objectContaining({ name: 'DifferentSecretError' }))
   expect(other.done).toBe(false)
 })
 
-it('a dialler without the secret never gets a proof to learn from, nor passes with one of its own frames', () => {
+it('a dialer without the secret is refused and never receives a proof', () => {
   const other = listener()
   const stranger = dialler({ secret: random() })
   const frames = other.receive(stranger.opening).flatMap((frame) => stranger.receive(frame))
@@ -91,15 +91,15 @@ it('a dialler without the secret never gets a proof to learn from, nor passes wi
   )
 })
 
-it('what a member says to one peer is worth nothing to another, and nothing comes back to who said it', () => {
-  // Mallory stands between Alice and Bob and passes on what each says; both know her by her own identity.
+it('rejects frames that are relayed to another peer or reflected to the sender', () => {
+  // Mallory relays frames between Alice and Bob, who both see Mallory's peer ID.
   const [one, other] = [dialler({ remote: mallory }), listener({ remote: mallory })]
-  expect(() => talk(one, other)).toThrow(expect.objectContaining({ name: 'DifferentSecretError' }))
+  expect(() => exchange(one, other)).toThrow(expect.objectContaining({ name: 'DifferentSecretError' }))
   const mirror = dialler()
   expect(() => mirror.receive(mirror.opening)).toThrow(expect.objectContaining({ name: 'MemberProofError' }))
 })
 
-it('takes no proof before a nonce, none twice, no second nonce, and does not go on without end', () => {
+it('rejects an early or repeated proof, a changed nonce and too many frames', () => {
   const proof: ProofFrame = { kind: 'proof', body: random() }
   const nonce = (): ProofFrame => ({ kind: 'nonce', body: random() })
   const refused = expect.objectContaining({ name: 'MemberProofError' }) as Error
@@ -108,7 +108,7 @@ it('takes no proof before a nonce, none twice, no second nonce, and does not go 
   other.receive(nonce())
   expect(() => other.receive(nonce())).toThrow(refused)
   const [one, patient, same] = [dialler(), listener(), nonce()]
-  talk(one, patient)
+  exchange(one, patient)
   expect(() => patient.receive(proof)).toThrow(refused)
   const endless = listener()
   expect(() => {
@@ -119,7 +119,7 @@ it('takes no proof before a nonce, none twice, no second nonce, and does not go 
   )
 })
 
-it('decodes what it encodes', () => {
+it('round-trips proof frames', () => {
   const frame = fc.oneof(
     fc.record({ kind: fc.constantFrom('nonce', 'proof'), body: fc.uint8Array({ minLength: 32, maxLength: 32 }) }),
     fc.constant({ kind: 'refusal' as const })
@@ -129,7 +129,7 @@ it('decodes what it encodes', () => {
   }))
 })
 
-it('survives any sequence of frames: it answers, or ends with one of its two errors', () => {
+it('handles any sequence of frames by responding or throwing one of its two error types', () => {
   const body = fc.constantFrom(new Uint8Array(32), new Uint8Array(32).fill(1), new Uint8Array(32).fill(2))
   const frames = fc.array(
     fc.oneof(fc.record({ kind: fc.constantFrom('nonce', 'proof'), body }), fc.constant({ kind: 'refusal' })),

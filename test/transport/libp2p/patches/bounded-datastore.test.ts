@@ -18,21 +18,21 @@ function open (limits: DatastoreLimits, needed: readonly string[] = []) {
   return { values, datastore }
 }
 
-it('keeps so much of each kind: what was written longest ago goes, and never what is needed', async () => {
+it('evicts the oldest entries of each key prefix, except for needed keys', async () => {
   const { values, datastore } = open({ entries: 3, bytes: 1000, entryBytes: 100 }, ['/peers/a'])
   for (const name of ['a', 'b', 'c', 'b', 'd', 'e']) await datastore.put(new Key(`/peers/${name}`), Uint8Array.of(1))
   await datastore.put(new Key('/dht/record'), Uint8Array.of(1))
   expect([...values.keys()].toSorted()).toEqual(['/dht/record', '/peers/a', '/peers/d', '/peers/e'])
 })
 
-it('refuses an entry that is too large and keeps what it had', async () => {
+it('refuses an oversized entry and keeps the previous value', async () => {
   const { values, datastore } = open({ entries: 3, bytes: 1000, entryBytes: 100 })
   await datastore.put(new Key('/peers/a'), Uint8Array.of(1))
   await expect(datastore.put(new Key('/peers/a'), new Uint8Array(101))).rejects.toThrow('too many')
   expect(values.get('/peers/a')).toEqual(Uint8Array.of(1))
 })
 
-it('never holds more than its bounds, and always what was put last', async () => {
+it('never exceeds its limits, and always keeps the latest entry', async () => {
   const step = fc.record({
     kind: fc.constantFrom('peers', 'dht'),
     name: fc.nat(30),

@@ -12,16 +12,16 @@ interface Handled {
   readonly control?: { readonly prune: ReadonlyArray<{ readonly peers: unknown[] }> }
 }
 
-interface Answer {
+interface SentRpc {
   readonly messages: ReadonlyArray<{ readonly topic: string, readonly data?: Uint8Array }>
   readonly control?: object
 }
 
-/** The parts of gossipsub that the guard is put around. */
+/** Creates a guard around mocks of the gossipsub internals. */
 function open () {
   const clock = new ManualClock()
   const handled: Handled[] = []
-  const sent: Answer[] = []
+  const sent: SentRpc[] = []
   const penalties: Array<readonly [string, number]> = []
   const inner = {
     createInboundStream: () => {},
@@ -29,7 +29,7 @@ function open () {
     handleReceivedRpc: async (from: PeerId, rpc: Omit<Handled, 'from'>) => {
       handled.push({ from, ...rpc })
     },
-    sendRpc: (_to: string, rpc: Answer) => {
+    sendRpc: (_to: string, rpc: SentRpc) => {
       sent.push(rpc)
       return true
     },
@@ -52,7 +52,7 @@ function open () {
   return { clock, inner, guard, handled, sent, penalties, receive, messages, checked }
 }
 
-it('lets a neighbour bring so much at once, and the rest as time passes; another one is not held up', async () => {
+it('throttles a neighbor after its burst allowance without delaying other neighbors', async () => {
   const { clock, guard, receive, messages, checked } = open()
   const flood = receive(testPeer(1), { messages: messages(12_000) })
   await vi.waitFor(async () => {
@@ -74,20 +74,20 @@ it('lets a neighbour bring so much at once, and the rest as time passes; another
   guard.stop()
 })
 
-it('drops what is not for us before it is checked, and remembers who brought it', async () => {
+it('drops messages for unsubscribed topics before validation, and penalizes the sender', async () => {
   const { receive, messages, checked, penalties } = open()
   await receive(testPeer(1), { messages: [...messages(5, 'theirs'), ...messages(2)] })
   expect(checked()).toBe(2)
   expect(penalties).toEqual([[testPeer(1).toString(), 3]])
 })
 
-it('blames the neighbour for a false signature', () => {
+it('penalizes the neighbor that sends a message with an invalid signature', () => {
   const { inner, penalties } = open()
   inner.score.rejectInvalidMessage(testPeer(1).toString(), 'ours')
   expect(penalties).toEqual([[testPeer(1).toString(), 2]])
 })
 
-it('takes so many of an author, whoever brings them, and forgets authors beyond a number', async () => {
+it('rate-limits each author, and tracks a bounded number of authors', async () => {
   const { clock, guard } = open()
   const author = testPeer(1)
   let taken = 0
@@ -100,7 +100,7 @@ it('takes so many of an author, whoever brings them, and forgets authors beyond 
   expect(guard.size).toBe(4096)
 })
 
-it('limits the peers that a neighbor can name in PRUNE messages', async () => {
+it('limits the peers that a neighbor can suggest in PRUNE messages', async () => {
   const { receive, handled } = open()
   const prune = Array.from({ length: 1000 }, () => ({
     topicID: 'ours',
@@ -114,7 +114,7 @@ it('limits the peers that a neighbor can name in PRUNE messages', async () => {
   expect(pruned.reduce((sum, { peers }) => sum + peers.length, 0)).toBe(16)
 })
 
-it('answers a neighbour that missed much in frames that it may read', () => {
+it('splits many missed messages into frames below the size limit', () => {
   const { inner, sent } = open()
   const messages = [...Array.from({ length: 5000 }, () => 1_000), 1_000_000, 10].map((length, index) => ({
     topic: String(index),

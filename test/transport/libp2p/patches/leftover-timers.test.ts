@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest'
 import { leftoverTimers } from '../../../../src/transport/libp2p/patches/leftover-timers.ts'
 
-it('ends the timers of a stopped node, and those that it would set afterwards', async () => {
+it('clears the timers of a stopped node and prevents new ones', async () => {
   const stopped = vi.fn()
   const set = vi.fn()
   const debounced = (): (() => void) & { readonly stop: () => void } => Object.assign(() => set(), { stop: stopped })

@@ -1,4 +1,4 @@
-/** Small messages are not answered with frames of their own, and large ones come whole. */
+/** Checks that small messages do not each trigger a window update, and that large ones arrive intact. */
 import type { Stream } from '@libp2p/interface'
 import { byteStream, multiaddrConnectionPair } from '@libp2p/utils'
 import { expect, it, vi } from 'vitest'
@@ -8,7 +8,7 @@ import { defaultStreamLimits } from '../../../../src/transport/libp2p/stream-lim
 import { Libp2pByteStream, unreadBytes } from '../../../../src/transport/libp2p/stream.ts'
 import { testPeer } from '../../../contract/values.ts'
 
-/** A stream between two muxers, and the frames that the far end has sent. */
+/** Opens a stream between two muxers, and counts the frames that the far end sends. */
 async function stream (): Promise<{ readonly near: Stream, readonly far: Stream, readonly answers: () => number }> {
   const connections = multiaddrConnectionPair()
   const [near, far] = connections.map((connection) => muxer({})().createStreamMuxer(connection))
@@ -25,30 +25,33 @@ async function stream (): Promise<{ readonly near: Stream, readonly far: Stream,
   return { near: opened, far: await arrival.promise, answers: () => answers }
 }
 
-it.each([[100, 300], [1, 3_000_000]])('%s messages of %s bytes', async (count, size) => {
-  const { near, far, answers } = await stream()
-  const [sender, reader] = [byteStream(near), byteStream(far)]
-  const message = new Uint8Array(size).map((_, index) => index % 251)
-  for (let number = 0; number < count; number++) {
-    const [read] = await Promise.all([reader.read({ bytes: size }), sender.write(message)])
-    expect(read.subarray()).toEqual(message)
+it.each([[100, 300], [1, 3_000_000]])(
+  'delivers %s messages of %s bytes with few window updates',
+  async (count, size) => {
+    const { near, far, answers } = await stream()
+    const [sender, reader] = [byteStream(near), byteStream(far)]
+    const message = new Uint8Array(size).map((_, index) => index % 251)
+    for (let number = 0; number < count; number++) {
+      const [read] = await Promise.all([reader.read({ bytes: size }), sender.write(message)])
+      expect(read.subarray()).toEqual(message)
+    }
+    // One frame accepts the stream and two are the first ping and its response. Each half window, 131,072 bytes at first,
+    // then takes one window update. The send window adds at most one ping response for every 8,192 bytes.
+    expect(answers()).toBeLessThanOrEqual(3 + count * size * (1 / 131_072 + 1 / 8_192))
   }
-  // One frame accepts the stream and two are the first ping and its response. Each half window, 131,072 bytes at first,
-  // then takes one window update. The send window adds at most one ping response for every 8,192 bytes.
-  expect(answers()).toBeLessThanOrEqual(3 + count * size * (1 / 131_072 + 1 / 8_192))
-})
+)
 
-/** Bytes that the remote may still send. */
+/** Returns the number of bytes that the remote end may still send. */
 const granted = (stream: Stream): number => Reflect.get(stream, 'recvWindowCapacity') as number
 
 it.each([1, 16, 64])(
-  '%s uploads at once to a slow reader stay far below what one peer may send ahead',
+  '%s concurrent uploads to a slow reader stay well below the per-peer buffer limit',
   async (count) => {
     const counter = new BandwidthCounter(() => 0).counter('test')
     const options = { streamOptions: { maxStreamWindowSize: 2_097_152, maxReadBufferLength: 8_388_608 } }
     const [near, far] = multiaddrConnectionPair().map((connection) => muxer(options)().createStreamMuxer(connection))
     if (near === undefined || far === undefined) throw new Error('a connection has two ends')
-    // A long line makes windows grow.
+    // A high round-trip time makes the windows grow.
     Object.assign(far, { getRTT: () => 60_000 })
     const uploads: Array<{ readonly stream: Stream, readonly source: AsyncIterator<Uint8Array> }> = []
     far.addEventListener('stream', ({ detail: stream }) => {
@@ -82,7 +85,7 @@ it.each([1, 16, 64])(
     const held = uploads.reduce((sum, { stream }) => sum + stream.readBufferLength + unreadBytes(stream), 0)
     // Each of 64 streams may hold two windows of 256 KiB and the 64 KiB at which it resumes.
     expect(held).toBeLessThan(defaultStreamLimits.bytesPerPeer * 0.6)
-    // One that is alone gets all that it can use.
+    // A single stream gets the maximum window.
     if (count === 1) {
       expect(uploads.map(({ stream }) => Reflect.get(stream, 'recvWindow') as number)).toEqual([2_097_152])
     }
