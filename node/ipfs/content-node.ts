@@ -1,7 +1,7 @@
 /**
- * The second libp2p node, outside the private network, which carries only content (docs/design.md). With `private` it
- * listens nowhere, dials the kubo of members, and serves those that are to hold a pin. With `public` it is an ordinary
- * Helia node in the public IPFS network, and serves everybody.
+ * A second libp2p node, outside the private network, that carries only content (docs/design.md). In `private` mode it
+ * does not listen, dials the kubo nodes of cluster peers, and serves only nodes allocated to a pin. In `public` mode it
+ * is a regular Helia node on the public IPFS network and serves any peer.
  */
 import type { PeerId, PrivateKey } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
@@ -30,11 +30,11 @@ export interface ContentNodeComponents {
 
 export interface ContentNodeOptions {
   readonly network: 'private' | 'public'
-  /** Where members say that their IPFS listens; each ends in /p2p/<id>. @default nowhere */
+  /** Returns the IPFS addresses that cluster peers announce, each ending in /p2p/<id>. @default no addresses */
   readonly sources?: (() => readonly Multiaddr[]) | undefined
 }
 
-/** Of the private node: one for each kubo of a large cluster. */
+/** Connection limit of the private node: enough for one per kubo node in a large cluster. */
 const maxConnections = 1000
 
 /** Returns true for TCP and WebSocket addresses, with or without TLS, and for `/dnsaddr` names. */
@@ -63,7 +63,7 @@ const withNames = (link: ContentLink, resolve: NameResolver | undefined): Conten
   }
 })
 
-/** Starts with the first need. */
+/** Creates the content network. Its libp2p node starts on first use. */
 export function contentNode (
   components: ContentNodeComponents,
   { network, sources }: ContentNodeOptions

@@ -1,7 +1,7 @@
 /**
- * Stores each block as a file. It is written under another name and then renamed, so that a kill leaves only whole
- * files. Blocks are checked against their CID when read. They are safe on the disk after `sync`, and callers that wait
- * at the same time share one. Small blocks are in a store, where there is one.
+ * Stores each block as a file. Files are written under a temporary name and then renamed, so a killed process leaves no
+ * partial blocks. Blocks are verified against their CID on read. They are durable after `sync`; concurrent callers
+ * share one sync. Small blocks go into a key-value store, if one is provided.
  */
 import { base32 } from 'multiformats/bases/base32'
 import { CID } from 'multiformats/cid'
@@ -24,15 +24,15 @@ import { codeOf } from '../system/files.ts'
 import { FileSync } from './file-sync.ts'
 import { smallBlock, SmallBlocks } from './small-blocks.ts'
 
-/** The bytes in use, written at a clean close. Where this file is missing, they are counted. */
+/** File that records the bytes in use, written on a clean close. If it is missing, the size is recounted. */
 const sizeFile = 'size'
 const temporary = '.tmp'
-const countedTogether = 64
-/** Most files that are open at a time. A batch may have thousands of blocks, and a process has few file descriptors. */
-const openTogether = 64
-/** Unsynced blocks that are read and not pinned are synced only when there are this many. */
+const countBatchSize = 64
+/** Maximum number of open files. A batch may contain thousands of blocks, and file descriptors are limited. */
+const maxOpenFiles = 64
+/** Blocks that are read but not pinned are synced only once this many are pending. */
 const maxUnsynced = 4096
-/** What the system says of a disk, or of a user's share of it, that is full. */
+/** Error codes for a full disk and for an exceeded user quota. */
 const fullCodes: ReadonlySet<string | undefined> = new Set(['ENOSPC', 'EDQUOT'])
 const isMissing = (error: unknown): boolean => codeOf(error) === 'ENOENT'
 
@@ -41,7 +41,7 @@ const cidOf = (key: string): CID => CID.createV1(raw.code, decode(base32.decode(
 const hasBytes = async (file: string, bytes: Uint8Array): Promise<boolean> =>
   await readFile(file).then((found) => found.equals(bytes), () => false)
 
-/** There is no room though less than StorageMax is used. */
+/** The disk is full although usage is below StorageMax. */
 class DiskFullError extends StorageFullError {
   constructor (used: bigint, storageMax: bigint, cause: unknown) {
     super(used, storageMax)
@@ -53,7 +53,7 @@ class DiskFullError extends StorageFullError {
 export interface FileBlocksOptions {
   /** Whether stored blocks must survive a power loss after `sync`, and not only a killed process. @default true */
   readonly sync?: boolean | undefined
-  /** Keeps small blocks; it stays open. @default they are files, too */
+  /** Key-value store for small blocks. The caller closes it. @default small blocks are stored as files */
   readonly store?: Store | undefined
 }
 
@@ -70,14 +70,16 @@ export class FileBlocks implements BlockStorage {
   #onDamage: DamageHandler = (remove) => remove()
   #closed = false
   #size = 0n
-  /** Begins the names of files that are being written. In a container the process ID is the same at every start. */
+  /**
+   * Random prefix for temporary file names. The process ID would not do: in a container it is the same on every start.
+   */
   readonly #run = randomBytes(4).toString('hex')
   #serial = 0
-  /** Keys of the files that were made while the older ones are counted. */
+  /** Keys of the files written while the existing files are being counted. */
   #fresh: Set<string> | undefined
   readonly #unsynced: FileSync | undefined
   readonly #small: SmallBlocks | undefined
-  readonly #files = new Semaphore(openTogether)
+  readonly #files = new Semaphore(maxOpenFiles)
 
   private constructor (folder: string, storageMax: bigint, log: Logger, { sync = true, store }: FileBlocksOptions) {
     this.#folder = folder
@@ -92,7 +94,7 @@ export class FileBlocks implements BlockStorage {
     })
   }
 
-  /** Makes the folder where it is missing. After a crash it counts what is there, in the background. */
+  /** Opens the block folder, creating it if necessary. After a crash, recounts the stored bytes in the background. */
   static async open (
     folder: string,
     storageMax: bigint,
@@ -188,7 +190,7 @@ export class FileBlocks implements BlockStorage {
       })
     } else {
       await this.#small.put(key, bytes).catch((error: unknown) => {
-        throw this.#withCause(error)
+        throw this.#mapError(error)
       })
     }
   }
@@ -198,8 +200,8 @@ export class FileBlocks implements BlockStorage {
     this.#size += bytes
   }
 
-  /** A disk that is full is a store that is full. */
-  #withCause (error: unknown): unknown {
+  /** Converts a disk-full error to a DiskFullError, and returns other errors unchanged. */
+  #mapError (error: unknown): unknown {
     const isFull = fullCodes.has(codeOf(error)) || error instanceof StoreError && error.reason === 'full'
     return isFull ? new DiskFullError(this.#size, this.storageMax, error) : error
   }
@@ -209,7 +211,7 @@ export class FileBlocks implements BlockStorage {
     const present = await stat(file).catch(() => undefined)
     // A damaged file is replaced.
     if (present?.size === bytes.length && await hasBytes(file, bytes)) return
-    // What is replaced must have been counted as it was.
+    // The old file must be counted before it is replaced.
     if (present !== undefined) await this.#counting
     const added = BigInt(bytes.length - (present?.size ?? 0))
     this.#reserve(added)
@@ -224,7 +226,7 @@ export class FileBlocks implements BlockStorage {
     } catch (error) {
       this.#size -= added
       await rm(aside, { force: true }).catch(() => {})
-      throw this.#withCause(error)
+      throw this.#mapError(error)
     }
   }
 
@@ -267,7 +269,7 @@ export class FileBlocks implements BlockStorage {
     }
   }
 
-  /** Files with names of blocks, folder by folder. Other files are ignored. */
+  /** Yields the block files of each subfolder. Files whose names are not block keys are ignored. */
   async *#folderFiles (): AsyncGenerator<ReadonlyArray<{ readonly key: string, readonly file: string }>> {
     for (const shard of await readdir(this.#folder, { withFileTypes: true })) {
       if (!shard.isDirectory()) continue
@@ -281,10 +283,10 @@ export class FileBlocks implements BlockStorage {
 
   async #count (): Promise<void> {
     const fresh = this.#fresh = new Set<string>()
-    // First of all, before anything is written.
+    // Start counting the small blocks before anything is written.
     let counted = BigInt(await this.#small?.count() ?? 0)
     if (this.#closed) return
-    // What a killed process left half written.
+    // Remove temporary files left by a killed process.
     for (const name of await readdir(this.#folder)) {
       if (name.endsWith(temporary) && !name.startsWith(`${this.#run}-`)) {
         await rm(join(this.#folder, name), { force: true })
@@ -292,9 +294,9 @@ export class FileBlocks implements BlockStorage {
     }
     for await (const files of this.#folderFiles()) {
       if (this.#closed) return
-      for (let from = 0; from < files.length; from += countedTogether) {
-        // A fresh one has been counted when it was written.
-        const old = files.slice(from, from + countedTogether).filter(({ key }) => !fresh.has(key))
+      for (let from = 0; from < files.length; from += countBatchSize) {
+        // New files were counted when they were written.
+        const old = files.slice(from, from + countBatchSize).filter(({ key }) => !fresh.has(key))
         const found = await Promise.all(old.map(({ file }) => stat(file).catch(() => undefined)))
         for (const status of found) counted += BigInt(status?.size ?? 0)
       }
@@ -318,7 +320,7 @@ export class FileBlocks implements BlockStorage {
     await Promise.all(this.#writing.values())
     await this.#small?.close()
     await this.#counting
-    // An unfinished count is begun anew by the next start.
+    // If the count is incomplete, the next start repeats it.
     if (!this.#counted) return
     const path = join(this.#folder, sizeFile)
     const handle = await open(`${path}${temporary}`, 'w')

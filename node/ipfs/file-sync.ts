@@ -1,11 +1,11 @@
-/** Syncs written files to the disk, many at once. Calls that come while one round runs share the next one. */
+/** Syncs written files to disk in batches. Calls made during one batch share the next batch. */
 import { open } from 'node:fs/promises'
 import { forEachConcurrently } from '../../src/async/concurrently.ts'
 import { codeOf } from '../system/files.ts'
 import { syncFolder } from '../system/fsync-directory.ts'
 
-/** Files synced at once. Node has few threads for this, and more would only block other work. */
-const together = 4
+/** Number of files synced concurrently. Node's thread pool is small, so more would only block other work. */
+const concurrency = 4
 
 export class FileSync {
   readonly #root: string
@@ -13,22 +13,22 @@ export class FileSync {
   #running: Promise<void> = Promise.resolve()
   #next: Promise<void> | undefined
 
-  /** @param root the folder that folders are made in */
+  /** @param root the parent of the folders that hold the files */
   constructor (root: string) {
     this.#root = root
   }
 
-  /** Files that were added and are not synced. */
+  /** Number of files waiting to be synced. */
   get size (): number {
     return this.#files.size
   }
 
-  /** A file that was written and given its name in `folder`. */
+  /** Registers a file that was written and renamed into `folder`. */
   add (folder: string, file: string): void {
     this.#files.set(file, folder)
   }
 
-  /** What was added before is on the disk when it resolves. */
+  /** Resolves when all previously added files are on disk. */
   async run (): Promise<void> {
     this.#next ??= this.#running.catch(() => {}).then(async () => {
       this.#next = undefined
@@ -43,17 +43,17 @@ export class FileSync {
     if (files.size === 0) return
     this.#files = new Map()
     try {
-      await forEachConcurrently(files.keys(), together, syncFile)
-      await forEachConcurrently([this.#root, ...new Set(files.values())], together, syncFolder)
+      await forEachConcurrently(files.keys(), concurrency, syncFile)
+      await forEachConcurrently([this.#root, ...new Set(files.values())], concurrency, syncFolder)
     } catch (error) {
-      // They are still to be synced.
+      // Keep the files for the next attempt.
       this.#files = new Map([...files, ...this.#files])
       throw error
     }
   }
 }
 
-/** What was removed meanwhile needs nothing. */
+/** Syncs a file's data to disk. Ignores a file that has since been removed. */
 async function syncFile (file: string): Promise<void> {
   try {
     const handle = await open(file, 'r+')

@@ -1,5 +1,6 @@
 /**
- * Our block storage as Helia's blockstore. Helia's bitswap stores here what it fetches, and serves others from here.
+ * Adapts BlockStorage to Helia's blockstore interface. Helia's bitswap stores fetched blocks in it and serves peers
+ * from it.
  */
 import { NotFoundError } from '@libp2p/interface'
 import type { Blockstore, InputPair, Pair } from 'interface-blockstore'

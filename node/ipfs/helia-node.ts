@@ -1,4 +1,4 @@
-/** The embedded IPFS of a Node peer: blocks, pins and identity in one folder. */
+/** The embedded IPFS node of a Node.js peer. Its blocks, pins and identity are stored in one folder. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -20,21 +20,21 @@ export interface HeliaNodeComponents {
 }
 
 export interface HeliaNodeOptions extends HeliaOptions {
-  /** Bytes. @default 10 GB */
+  /** Storage limit in bytes. @default 10 GB */
   readonly storageMax?: bigint | undefined
   /** Whether acknowledged data must survive a power loss, and not only a killed process. @default true */
   readonly sync?: boolean | undefined
   /**
-   * With `private`, content moves between members, and from the kubo of members that announce one. With `public`, it
-   * also moves on the public IPFS network.
+   * With `private`, content is exchanged between cluster peers and fetched from the kubo nodes that they announce. With
+   * `public`, it is also exchanged on the public IPFS network.
    * @default 'private'
    */
   readonly network?: 'private' | 'public' | undefined
-  /** Where members say that their IPFS listens. @default nowhere */
+  /** Returns the IPFS addresses that cluster peers announce. @default no addresses */
   readonly sources?: (() => readonly Multiaddr[]) | undefined
 }
 
-/** Opens the folder (and makes it where it is missing); `stop` of the connector closes it. */
+/** Opens the embedded IPFS node in `folder`, creating the folder if necessary. The connector's `stop` closes it. */
 export async function openHelia (
   folder: string,
   { logger, members, measures }: HeliaNodeComponents,

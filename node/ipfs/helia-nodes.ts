@@ -1,7 +1,4 @@
-/**
- * The Helia node of a peer in the public IPFS network. It is loaded only when needed, because helia takes a second to
- * import.
- */
+/** The Helia node of a peer on the public IPFS network. Loaded lazily, because importing helia takes a second. */
 import { libp2pDefaults } from '@helia/libp2p'
 import type { PrivateKey } from '@libp2p/interface'
 import { createHelia } from 'helia'
@@ -9,14 +6,14 @@ import type { Blockstore } from 'interface-blockstore'
 import { from } from 'multiformats/hashes/hasher'
 import { hashFunctions } from '../../src/ipfs/hashes.ts'
 
-/** All functions that blocks are checked with elsewhere; Helia brings only those of SHA-2. */
+/** All hash functions that pinswarm verifies blocks with. Helia itself includes only SHA-2. */
 const hashers = hashFunctions.map(({ name, code, length, digest }) =>
   from({ name, code, encode: async (bytes) => await digest(bytes, length) as Uint8Array<ArrayBuffer> })
 )
 
 /**
- * Helia with its authors' defaults: DHT, delegated routing, bootstrappers and trustless gateways. It listens by WebRTC
- * where that is available.
+ * Creates a Helia node with the upstream defaults: DHT, delegated routing, bootstrap peers and trustless gateways. It
+ * listens on WebRTC if available.
  */
 export function publicHelia (
   privateKey: PrivateKey,

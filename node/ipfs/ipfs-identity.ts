@@ -6,7 +6,10 @@ import { base64pad } from 'multiformats/bases/base64'
 import { InvalidValueError } from '../../src/errors.ts'
 import { readIfThere, writeWhole } from '../system/files.ts'
 
-/** Reads the key from a file as kubo and cluster write it (`id`, `private_key` in base64), or makes both. */
+/**
+ * Reads the private key from an identity file in the kubo and IPFS Cluster format (`id`, base64 `private_key`).
+ * Generates the key and the file if the file is missing.
+ */
 export async function ipfsIdentity (path: string): Promise<PrivateKey> {
   const text = await readIfThere(path)
   if (text !== undefined) return decode(path, text)

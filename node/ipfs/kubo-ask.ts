@@ -1,6 +1,6 @@
 /**
- * Sends short questions to kubo, several on one connection without waiting for answers. That takes a third of the work
- * of separate requests. Go's HTTP server answers them in order, and none is aborted because others follow it.
+ * Sends small requests to kubo with HTTP pipelining, which takes a third of the work of separate requests. Go's HTTP
+ * server responds in order, and does not abort a request because others follow it.
  */
 import type { Dispatcher } from 'undici'
 import { Pool } from 'undici'
@@ -12,15 +12,15 @@ import { headersOf, unixProtocol } from '../../src/ipfs/kubo/http.ts'
 
 export interface KuboAsker {
   readonly ask: KuboAsk
-  /** Ends its connections, and what waits there. */
+  /** Closes the connections and fails pending requests. */
   readonly close: () => void
 }
 
-/** A slow answer delays those behind it on its connection. So there are several connections, each with few requests. */
+/** A slow response blocks later ones on its connection, so several connections with short pipelines are used. */
 const settings = { connections: 4, pipelining: 16, headersTimeout: 0, bodyTimeout: 0 }
 const closing = new Set(['ECONNRESET', 'EPIPE', 'UND_ERR_SOCKET'])
-/** Bytes. */
-const longest = 64 * 1024
+/** Maximum response size in bytes. */
+const maxBodySize = 64 * 1024
 
 export function nodeKuboAsk (): KuboAsker {
   const pools = new Map<string, Pool>()
@@ -44,7 +44,7 @@ export function nodeKuboAsk (): KuboAsker {
       if (first === undefined) return []
       const pool = poolOf(first)
       const headers = headersOf({ authorization, signal })
-      return await together(
+      return await dispatchAll(
         pool,
         targets.map(({ pathname, search }) => ({
           path: pathname + search,
@@ -64,15 +64,15 @@ export function nodeKuboAsk (): KuboAsker {
   }
 }
 
-/** Resolves with all answers, or rejects with the first failure and gives up the others. */
-async function together (
+/** Resolves with all responses, or rejects with the first failure and aborts the other requests. */
+async function dispatchAll (
   pool: Pool,
   requests: readonly Dispatcher.DispatchOptions[],
   signal: AbortSignal
 ): Promise<readonly KuboShortAnswer[]> {
   signal.throwIfAborted()
   const { promise, resolve, reject } = Promise.withResolvers<readonly KuboShortAnswer[]>()
-  const answers: KuboShortAnswer[] = []
+  const responses: KuboShortAnswer[] = []
   const running = new Set<Dispatcher.DispatchController>()
   let missing = requests.length
   let failure: Error | undefined
@@ -81,10 +81,10 @@ async function together (
     reject(failure)
     for (const controller of running) controller.abort(failure)
   }
-  const leave = onAbort(signal, (reason) => {
+  const unsubscribe = onAbort(signal, (reason) => {
     fail(asError(reason))
   })
-  const send = (request: Dispatcher.DispatchOptions, index: number, again: boolean): void => {
+  const send = (request: Dispatcher.DispatchOptions, index: number, retry: boolean): void => {
     const parts: Buffer[] = []
     let status = 0
     let length = 0
@@ -95,23 +95,23 @@ async function together (
       },
       onResponseStart: (_, code) => {
         status = code
-        // Where another request was cancelled, undici asks anew for what had come in part.
+        // When another request is cancelled, undici resends partly received requests, so discard any earlier data.
         parts.length = length = 0
       },
       onResponseData: (_, part) => {
         parts.push(part)
         length += part.length
-        if (length > longest) fail(new Error(`IPFS answered more than ${longest} bytes`))
+        if (length > maxBodySize) fail(new Error(`IPFS answered more than ${maxBodySize} bytes`))
       },
       onResponseEnd: (controller) => {
         running.delete(controller)
-        answers[index] = { status, body: concat(parts) }
-        if (--missing === 0) resolve(answers)
+        responses[index] = { status, body: concat(parts) }
+        if (--missing === 0) resolve(responses)
       },
       onResponseError: (controller, error: NodeJS.ErrnoException) => {
         running.delete(controller)
-        // The connection was closed earlier, for instance when kubo restarted. That says nothing about kubo now.
-        if (again && failure === undefined && closing.has(error.code ?? '')) send(request, index, false)
+        // The connection was stale, for example because kubo restarted. Retry once: kubo may be up again.
+        if (retry && failure === undefined && closing.has(error.code ?? '')) send(request, index, false)
         else fail(error)
       }
     })
@@ -122,6 +122,6 @@ async function together (
   try {
     return await promise
   } finally {
-    leave()
+    unsubscribe()
   }
 }

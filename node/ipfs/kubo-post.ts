@@ -1,6 +1,6 @@
 /**
- * Posts to kubo by Node's own HTTP, with kept-alive connections. It has no time limits: `fetch` gives up after 5
- * minutes without an answer, and unpinning may take hours.
+ * Sends POST requests to kubo with Node's HTTP client and keep-alive connections. There are no timeouts: `fetch` fails
+ * after 5 minutes without a response, but unpinning can take hours.
  */
 import type { IncomingMessage } from 'node:http'
 import { Agent, request as httpRequest } from 'node:http'
@@ -12,7 +12,7 @@ import type { KuboAsker } from './kubo-ask.ts'
 export interface KuboPoster {
   readonly post: KuboPost
   readonly ask: KuboAsk
-  /** Ends idle connections. */
+  /** Closes idle connections. */
   readonly close: () => void
 }
 
@@ -20,15 +20,15 @@ export function nodeKuboPost (): KuboPoster {
   const settings = { keepAlive: true, timeout: 0 }
   const agent = new Agent(settings)
   const secureAgent = new SecureAgent(settings)
-  let asker: Promise<KuboAsker> | undefined
-  const attempt = async (url: string, asked: KuboRequest, again: boolean): Promise<IncomingMessage> => {
-    const { body = [], signal } = asked
+  let pipeline: Promise<KuboAsker> | undefined
+  const attempt = async (url: string, init: KuboRequest, retry: boolean): Promise<IncomingMessage> => {
+    const { body = [], signal } = init
     const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>()
     const target = new URL(url)
     const { protocol, host, pathname, search } = target
     const secure = protocol === 'https:'
     const send = secure ? httpsRequest : httpRequest
-    // Kubo accepts only host names of this machine.
+    // kubo accepts only local host names.
     const where = protocol === unixProtocol
       ? { socketPath: decodeURIComponent(host), path: pathname + search, host: 'localhost' }
       : {}
@@ -37,15 +37,15 @@ export function nodeKuboPost (): KuboPoster {
       method: 'POST',
       signal,
       agent: secure ? secureAgent : agent,
-      headers: { 'Content-Length': body.reduce((length, part) => length + part.length, 0), ...headersOf(asked) }
+      headers: { 'Content-Length': body.reduce((length, part) => length + part.length, 0), ...headersOf(init) }
     }, resolve)
     request.on('error', (error: NodeJS.ErrnoException) => {
-      // The kept connection was closed earlier, for instance when kubo restarted. That says nothing about kubo now.
-      if (again && request.reusedSocket && (error.code === 'ECONNRESET' || error.code === 'EPIPE')) {
-        resolve(attempt(url, asked, false))
+      // The keep-alive connection was stale, for example because kubo restarted. Retry once: kubo may be up again.
+      if (retry && request.reusedSocket && (error.code === 'ECONNRESET' || error.code === 'EPIPE')) {
+        resolve(attempt(url, init, false))
       } else reject(error)
     })
-    // Corked, so that small parts go with the large ones.
+    // Cork the request so that small parts are sent together with large ones.
     request.cork()
     for (const part of body) request.write(part)
     request.uncork()
@@ -63,14 +63,14 @@ export function nodeKuboPost (): KuboPoster {
       }
     },
     ask: async (urls, request) => {
-      // Its library takes a while to load.
-      asker ??= import('./kubo-ask.ts').then(({ nodeKuboAsk }) => nodeKuboAsk())
-      return await (await asker).ask(urls, request)
+      // Imported lazily, because undici is slow to load.
+      pipeline ??= import('./kubo-ask.ts').then(({ nodeKuboAsk }) => nodeKuboAsk())
+      return await (await pipeline).ask(urls, request)
     },
     close: () => {
       agent.destroy()
       secureAgent.destroy()
-      void asker?.then(({ close }) => {
+      void pipeline?.then(({ close }) => {
         close()
       })
     }

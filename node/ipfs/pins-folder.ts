@@ -1,5 +1,5 @@
-/** Where the embedded IPFS keeps its pins: a file of its own, so that commands need not load Helia. */
+/** Location of the embedded IPFS node's pin store. A separate module, so that CLI commands need not load Helia. */
 import { join } from 'node:path'
 
-/** `folder`: `ipfs_connector.helia.folder`. */
+/** Returns the path of the pin store inside `ipfs_connector.helia.folder`. */
 export const pinsFolder = (folder: string): string => join(folder, 'pins')

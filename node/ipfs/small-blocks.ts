@@ -1,42 +1,43 @@
 /**
- * Stores blocks of at most a page in the store of the pins. As a file, each would take a page of the disk, a dozen
- * system calls and its own fsync. Here, all blocks that come while one batch is written go into the next one, with one
- * fsync.
+ * Stores blocks no larger than a disk page in the pin store. As a file, each would cost a full page, a dozen system
+ * calls and an fsync. Here, all blocks that arrive while one batch is being written share the next batch and its fsync.
  */
 import { equals } from 'multiformats/bytes'
 import type { Store } from '../../src/store/store.ts'
 import { prefixRange } from '../../src/store/store.ts'
 
-/** Bytes of a page of most disks: the least that a file takes. */
+/** Typical disk page size in bytes, which is the minimum space that a file occupies. */
 export const smallBlock = 4096
 const prefix = 'block/'
 
-interface Waiting {
+interface PendingPut {
   readonly key: string
   readonly bytes: Uint8Array
   readonly resolve: () => void
   readonly reject: (error: unknown) => void
 }
 
-interface Added extends Waiting {
-  /** Bytes reserved for the block: its length, less that of the damaged copy that it replaces. */
+interface Added extends PendingPut {
+  /** Bytes reserved for the block: its length minus that of the damaged copy it replaces. */
   readonly growth: number
 }
 
 export interface SmallBlocksOptions {
   /** Whether stored blocks must survive a power loss, and not only a killed process. */
   readonly sync: boolean
-  /** Takes room for so many bytes more, or gives it back where there are fewer; throws where there is none. */
+  /**
+   * Reserves `bytes` of storage, or releases it if the number is negative. Throws if there is not enough free space.
+   */
   readonly reserve: (bytes: number) => void
 }
 
 export class SmallBlocks {
   readonly #store: Store
   readonly #options: SmallBlocksOptions
-  #waiting: Waiting[] = []
+  #waiting: PendingPut[] = []
   #writing: Promise<void> | undefined
   #isClosed = false
-  /** Keys of what was written since the last start, while the older ones are counted. */
+  /** Keys written while the existing blocks are being counted. */
   #fresh: Set<string> | undefined
 
   constructor (store: Store, options: SmallBlocksOptions) {
@@ -46,7 +47,7 @@ export class SmallBlocks {
 
   async get (key: string): Promise<Uint8Array | undefined> {
     const bytes = await this.#store.get(prefix + key)
-    // LevelDB gives a Buffer, and the core expects a plain Uint8Array.
+    // LevelDB returns a Buffer, but the core expects a plain Uint8Array.
     return bytes === undefined ? undefined : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   }
 
@@ -61,16 +62,16 @@ export class SmallBlocks {
     await promise
   }
 
-  /** Never rejects: those who wait hear of it. */
+  /** Writes all queued blocks. Never rejects: errors go to the pending `put` calls. */
   async #writeAll (): Promise<void> {
-    // Whoever comes in the same turn goes with the first.
+    // Let other puts from the same tick join the first batch.
     await Promise.resolve()
     while (this.#waiting.length > 0) {
       const group = this.#waiting
       this.#waiting = []
       let added: readonly Added[] = []
       try {
-        added = await this.#withRoom(group)
+        added = await this.#reserveAll(group)
         await this.#store.batch(added.map(({ key, bytes }) => ({ type: 'put', key: prefix + key, value: bytes })), {
           sync: this.#options.sync
         })
@@ -84,7 +85,7 @@ export class SmallBlocks {
   }
 
   /** Returns the blocks that are new or replace a damaged copy, each once, if there is space for them. */
-  async #withRoom (group: readonly Waiting[]): Promise<readonly Added[]> {
+  async #reserveAll (group: readonly PendingPut[]): Promise<readonly Added[]> {
     const stored = await this.#store.getMany(group.map(({ key }) => prefix + key))
     const added = new Map<string, Added>()
     for (const [index, one] of group.entries()) {
@@ -103,7 +104,7 @@ export class SmallBlocks {
     return [...added.values()]
   }
 
-  /** True where it was there. */
+  /** Deletes a block. Returns true if it existed. */
   async delete (key: string): Promise<boolean> {
     const bytes = await this.get(key)
     if (bytes === undefined) return false
@@ -116,7 +117,10 @@ export class SmallBlocks {
     for await (const keys of this.#store.keys(prefixRange(prefix))) yield keys.map((key) => key.slice(prefix.length))
   }
 
-  /** Bytes of all blocks that were there when it is called; fewer once it is closed. */
+  /**
+   * Returns the total bytes of the blocks stored at the time of the call. The count is partial if `close` interrupts
+   * it.
+   */
   async count (): Promise<number> {
     const fresh = this.#fresh = new Set<string>()
     let counted = 0

@@ -1,4 +1,4 @@
-/** Rewards in a peer in Node. Loaded only where the configuration has the section. */
+/** Sets up rewards for a Node.js peer. Loaded only if the configuration has a rewards section. */
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { tcp } from '@libp2p/tcp'
 import { webSockets } from '@libp2p/websockets'

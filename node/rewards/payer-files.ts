@@ -1,4 +1,4 @@
-/** The payer's folder: `rewards.json` with the terms, and `rewards/<epoch>/` with what to pay from. */
+/** The payer's files: `rewards.json` holds the terms, and `rewards/<epoch>/` holds the payout files of an epoch. */
 import { mkdir, rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import { decodeText, parseJsonText } from '../../src/input/text.ts'
@@ -21,7 +21,7 @@ export const payerFiles = (folder: Folder, payer: string): PayerFiles => ({
   save: async (epoch, make) => {
     const place = folder.at(join('rewards', String(epoch)))
     if (await exists(place)) return
-    // A script that pays finds all files of an epoch, or none.
+    // Write to a temporary folder and rename it, so that a payment script sees all files of an epoch or none.
     const draft = folder.at(join('rewards', `.${epoch}`))
     await mkdir(draft, { recursive: true })
     for (const { name, text } of await make()) await writeWhole(join(draft, name), text, 0o644)

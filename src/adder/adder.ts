@@ -4,23 +4,23 @@ import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../component.ts'
 import type { Pin, PinOptions } from '../pin/pin.ts'
 
-/** Who has the blocks of what is about to be pinned. */
+/** Reports which peers received the blocks of the content that is about to be pinned. */
 export interface Delivery {
   readonly delivered: readonly PeerId[]
-  /** `isAway`: nobody could be reached there. */
+  /** Peers that did not receive all blocks. `isAway` is true if the peer could not be dialed. */
   readonly failed: ReadonlyArray<{ readonly peer: PeerId, readonly reason: string, readonly isAway: boolean }>
 }
 
 export interface AddedPinOptions extends AbortOptions {
-  /** @default nobody was sent any */
+  /** Result of sending the blocks to the allocations. Omitted if no blocks were sent. */
   readonly delivery?: Delivery | undefined
-  /** Called with the pin once it is committed, even if too few have the blocks. */
+  /** Called with the pin once it is committed, even if too few peers have the blocks. */
   readonly onCommitted?: ((pin: Pin) => void) | undefined
 }
 
-/** One entry of what is added, depth first; directories may be implied by paths. */
+/** One entry of an add. Entries arrive depth first, and directories may be implied by paths. */
 export type AddEntry =
-  /** `whole`: the same content in one piece, where all of it is here already. */
+  /** `whole` is the same content as a single buffer, set if all of it is already in memory. */
   | {
     readonly kind: 'file',
     readonly path: string,
@@ -30,7 +30,9 @@ export type AddEntry =
   | { readonly kind: 'directory', readonly path: string }
   | { readonly kind: 'symlink', readonly path: string, readonly target: string }
 
-/** Entries one by one, or in groups as they arrived, which makes thousands of small files cheap. */
+/**
+ * Entries of an add, iterated one by one or in batches as they arrived. Batches make thousands of small files cheap.
+ */
 export interface AddEntries extends AsyncIterable<AddEntry> {
   readonly groups?: (() => AsyncIterable<readonly AddEntry[]>) | undefined
 }
@@ -38,11 +40,11 @@ export interface AddEntries extends AsyncIterable<AddEntry> {
 export interface AddOptions extends AbortOptions {
   readonly pin: PinOptions
   /**
-   * Called for what is added, instead of yielding it. The add waits for the promise that it returns.
-   * @default what is added is yielded
+   * Receives each result instead of the iterator. The add waits for the returned promise.
+   * @default results are yielded
    */
   readonly onAdded?: ((added: Added) => Promise<void> | undefined) | undefined
-  /** Called with what is about to be pinned, before any of it is. The add fails with what it throws. */
+  /** Called with the CIDs that are about to be pinned, before any of them is. Throwing fails the add. */
   readonly beforePins?: ((cids: readonly CID[]) => void) | undefined
   /** @default 'unixfs' */
   readonly format?: 'unixfs' | 'car' | undefined
@@ -56,15 +58,15 @@ export interface AddOptions extends AbortOptions {
   readonly cidVersion?: 0 | 1 | undefined
   /** @default cidVersion > 0 */
   readonly rawLeaves?: boolean | undefined
-  /** Most links of a node of a file. @default 174 */
+  /** Maximum number of links per file node. @default 174 */
   readonly maxFileLinks?: number | undefined
   /** @default false */
   readonly wrapWithDirectory?: boolean | undefined
   /** Emit progress objects. @default false */
   readonly progress?: boolean | undefined
-  /** Blocks go only to this peer's IPFS. @default false */
+  /** Send blocks only to this peer's IPFS node. @default false */
   readonly local?: boolean | undefined
-  /** Store the blocks, pin nothing. @default false */
+  /** Store the blocks without pinning them. @default false */
   readonly noPin?: boolean | undefined
   /** Only compute the CIDs: nothing is stored or pinned. @default false */
   readonly onlyHash?: boolean | undefined
@@ -76,8 +78,8 @@ export interface AddOptions extends AbortOptions {
 }
 
 /**
- * Progress (no cid, bytes read of that file so far) or a finished node. The last one is the root. Where there are
- * several roots, it is the last of them, and with `shard` the cluster DAG.
+ * A progress update (no `cid`; bytes of the file read so far) or a finished node. The last result is the root. With
+ * several roots it is the last root, and with `shard` it is the cluster DAG.
  */
 export interface Added {
   readonly name: string

@@ -15,7 +15,7 @@ import type { ImportedNode } from './unixfs-import.ts'
 
 const codecs: ReadonlySet<number> = new Set([dagPb.code, raw.code, dagCbor.code])
 
-/** Size of the file a block is the root of; undefined for everything else. */
+/** Returns the file size if the block is the root of a UnixFS file, otherwise undefined. */
 function fileSize ({ cid, bytes }: Block): number | undefined {
   if (cid.code !== dagPb.code) return undefined
   try {

@@ -1,4 +1,4 @@
-/** Reads a CAR (version 1) from a stream, with bounds, one block at a time. */
+/** Reads a CARv1 stream one block at a time, with size limits. */
 import * as dagCbor from '@ipld/dag-cbor'
 import { CID } from 'multiformats/cid'
 import { concat } from '../encoding/bytes.ts'
@@ -8,10 +8,10 @@ import type { Block } from '../ipfs/ipfs.ts'
 
 const maxHeader = 64 * 1024
 const maxCid = 512
-/** Bytes of a length: more than any that is allowed. */
+/** Maximum size of a varint in bytes, enough for any allowed length. */
 const maxVarint = 5
 
-/** Takes exact numbers of bytes out of chunks. */
+/** Reads exact byte counts from a stream of chunks. */
 class ByteReader {
   readonly #chunks: AsyncIterator<Uint8Array>
   #rest: Uint8Array = new Uint8Array()
@@ -20,7 +20,7 @@ class ByteReader {
     this.#chunks = source[Symbol.asyncIterator]()
   }
 
-  /** False at the end of the stream. */
+  /** Reads the next chunk. Returns false at the end of the stream. */
   async #more (): Promise<boolean> {
     const next = await this.#chunks.next()
     if (next.done === true) return false
@@ -40,7 +40,7 @@ class ByteReader {
     return concat(parts)
   }
 
-  /** Undefined where the stream ends before its first byte. */
+  /** Reads a varint. Returns undefined if the stream ends before its first byte. */
   async varint (): Promise<number | undefined> {
     while (this.#rest.length === 0) if (!await this.#more()) return undefined
     let value = 0
@@ -53,7 +53,7 @@ class ByteReader {
   }
 
   /**
-   * Skips zeros at the end, with which some programs pad a CAR. Throws for anything else there, which would be lost.
+   * Skips the trailing zeros that some programs pad a CAR with. Throws on any other trailing data, which would be lost.
    */
   async skipPadding (): Promise<void> {
     do {
@@ -66,7 +66,7 @@ class ByteReader {
   }
 }
 
-function rootsIn (header: Uint8Array): readonly CID[] {
+function decodeRoots (header: Uint8Array): readonly CID[] {
   let value: unknown
   try {
     value = dagCbor.decode(header)
@@ -88,7 +88,7 @@ function rootsIn (header: Uint8Array): readonly CID[] {
 const tooLarge = (length: number): DecodeError =>
   new DecodeError(`CAR: a section of ${length} bytes: the limit for a block is ${maxBlockSize} bytes`)
 
-function blockIn (section: Uint8Array): Block {
+function decodeBlock (section: Uint8Array): Block {
   try {
     const [cid, bytes] = CID.decodeFirst(section)
     if (cid.bytes.length > maxCid) throw new Error(`a CID of more than ${maxCid} bytes`)
@@ -100,16 +100,16 @@ function blockIn (section: Uint8Array): Block {
 
 export interface CarContent {
   readonly roots: readonly CID[]
-  /** In the order of the file; their bytes are not checked here. */
+  /** The blocks in file order, not verified against their CIDs. */
   readonly blocks: AsyncIterable<Block>
 }
 
-/** DecodeError at what is not a CAR, here or while reading the blocks. */
+/** Reads the header of a CAR. Invalid input throws DecodeError, either here or while the blocks are iterated. */
 export async function readCar (source: AsyncIterable<Uint8Array>): Promise<CarContent> {
   const reader = new ByteReader(source)
   const length = await reader.varint()
   if (length === undefined || length === 0 || length > maxHeader) throw new DecodeError('CAR: no header')
-  const roots = rootsIn(await reader.take(length))
+  const roots = decodeRoots(await reader.take(length))
   return { roots, blocks: sections(reader) }
 }
 
@@ -118,7 +118,7 @@ async function* sections (reader: ByteReader): AsyncGenerator<Block> {
     for (let length = await reader.varint(); length !== undefined; length = await reader.varint()) {
       if (length === 0) return await reader.skipPadding()
       if (length > maxBlockSize + maxCid) throw tooLarge(length)
-      const block = blockIn(await reader.take(length))
+      const block = decodeBlock(await reader.take(length))
       if (block.bytes.length > maxBlockSize) throw tooLarge(length)
       yield block
     }

@@ -1,4 +1,4 @@
-/** CIDs of the blocks that an add makes. */
+/** Computes the CIDs of the blocks that an add creates. */
 import * as dagPb from '@ipld/dag-pb'
 import { CID } from 'multiformats/cid'
 import type * as raw from 'multiformats/codecs/raw'
@@ -7,30 +7,30 @@ import { InvalidValueError } from '../errors.ts'
 import { hashNamed } from '../ipfs/hashes.ts'
 import type { AddOptions } from './adder.ts'
 
-/** The CID of a dag-pb or raw block. It is no promise where the platform can hash synchronously. */
+/** Returns the CID of a dag-pb or raw block, synchronously if the platform can hash synchronously. */
 export type CidMaker = (code: typeof dagPb.code | typeof raw.code, bytes: Uint8Array) => CID | Promise<CID>
 
-/** Hash functions that Go knows, too, but whose blocks kubo refuses. */
+/** Hash functions that the Go implementation recognizes, but whose blocks kubo rejects. */
 const refusedHash =
   /^(?:identity|shake-128|keccak-(?:224|384)|blake2[bs]-\d{1,3}|murmur3-x64-64|md5|x11|poseidon-bls12_381-a2-fc1|sha2-256-trunc254-padded)$/
 
 const sha256Code = 0x12
 const digestSize = 32
 /**
- * Many CIDs share one buffer. The library reads the `buffer` of each array, and for small arrays V8 creates that only
- * then, which is slow.
+ * Size of the buffer shared by many CIDs. multiformats reads each array's `buffer`, which V8 allocates lazily and
+ * slowly for small arrays.
  */
-const roomSize = 8192
+const poolSize = 8192
 
-/** CIDs of sha2-256, which nearly all are. */
+/** Fast path for sha2-256 CIDs, by far the most common kind. */
 function sha256Cids (version: 0 | 1): (code: number, digest: Uint8Array) => CID {
-  let room = new Uint8Array()
+  let pool = new Uint8Array()
   return (code, digest) => {
     const prefix = version === 0 && code === dagPb.code ? [] : [1, code]
     const size = prefix.length + 2 + digestSize
-    if (room.length < size) room = new Uint8Array(roomSize)
-    const bytes = room.subarray(0, size)
-    room = room.subarray(size)
+    if (pool.length < size) pool = new Uint8Array(poolSize)
+    const bytes = pool.subarray(0, size)
+    pool = pool.subarray(size)
     bytes.set(prefix)
     bytes.set([sha256Code, digestSize], prefix.length)
     bytes.set(digest, prefix.length + 2)
@@ -44,7 +44,7 @@ function sha256Cids (version: 0 | 1): (code: number, digest: Uint8Array) => CID 
   }
 }
 
-/** Throws what a request with these options is refused with. */
+/** Returns the CID function for the add options. Throws if the hash function or CID version is invalid. */
 export function cidMaker ({ hash: chosen = 'sha2-256', cidVersion = 0 }: AddOptions): CidMaker {
   const name = chosen.toLowerCase()
   const hash = hashNamed(name)

@@ -1,4 +1,4 @@
-/** What an adder needs of its peer. */
+/** The dependencies of the adder. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions, Clock, ComponentLogger } from '../component.ts'
@@ -9,11 +9,11 @@ import type { AddedPinOptions } from './adder.ts'
 export interface AdderComponents {
   readonly self: PeerId
   readonly rpc: Pick<RpcClient, 'stream'>
-  /** Where the blocks go: the allocations, or every peer that is alive. */
+  /** Returns the peers to send the blocks to: the allocations, or every live peer. */
   readonly allocate: (options: PinOptions) => readonly PeerId[] | Promise<readonly PeerId[]>
   /**
-   * Commits a pin whose allocations are set. Rejects with FewerCopiesError where too few of them have the blocks; the
-   * pin is then committed all the same.
+   * Commits a pin whose allocations are set. Rejects with FewerCopiesError if too few of them have the blocks; the pin
+   * is still committed in that case.
    */
   readonly pin: (pin: Pin, options?: AddedPinOptions) => Promise<unknown>
   readonly isPinned: (cid: CID, options?: AbortOptions) => Promise<boolean>

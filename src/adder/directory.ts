@@ -1,4 +1,4 @@
-/** UnixFS directories as Go builds them: flat, or a HAMT once names and CIDs take more than 256 KiB. */
+/** Builds UnixFS directories as the Go implementation does: flat, or as a HAMT once names and CIDs exceed 256 KiB. */
 import * as dagPb from '@ipld/dag-pb'
 import { murmur3128 } from '@multiformats/murmur3'
 import type { CID } from 'multiformats/cid'
@@ -10,16 +10,19 @@ import type { CidMaker } from './cid-maker.ts'
 import type { NodeLink } from './pb-node.ts'
 import { encodeDirectory } from './pb-node.ts'
 
-/** What a directory links to; `size` is cumulative, in bytes. */
+/** The target of a directory link. `size` is the cumulative size in bytes. */
 export interface Linked {
   readonly cid: CID
   readonly size: number
 }
-/** Undefined where there is room for the next block at once. `size` is cumulative, where it is known. */
+/**
+ * Stores a block. Returns a promise only if the caller must wait before the next block. `size` is the cumulative size,
+ * if known.
+ */
 export type PutBlock = (block: Block, size?: number) => Promise<void> | undefined
 
 const shardingSize = 256 * 1024
-/** Go uses the first 64 of 128 bits, eight for each level. */
+/** The Go implementation uses the first 64 of the 128 hash bits, eight per level. */
 const maxLevels = 8
 const levelSize = 256
 const prefixes = Array.from(
@@ -27,7 +30,7 @@ const prefixes = Array.from(
   (_, index) => bytesOfName(index.toString(16).toUpperCase().padStart(2, '0'))
 )
 
-/** UnixFS of a directory: its type. */
+/** UnixFS data of a flat directory, which holds only the type. */
 const plain = Uint8Array.of(0x08, 1)
 /** UnixFS data of a HAMT node: its type, a bit for each slot in use, murmur3 (0x22), and the number of slots. */
 const sharded = (bits: Uint8Array): Uint8Array =>
@@ -63,7 +66,7 @@ interface Hashed {
   readonly hash: Uint8Array
 }
 
-/** Entries whose hashes have the same byte at this level go into a node one level below. */
+/** Stores one HAMT node. Entries whose hashes share the byte at this level go into a child node. */
 async function putShard (entries: readonly Hashed[], level: number, put: PutBlock, cidOf: CidMaker): Promise<Linked> {
   if (level === maxLevels) throw new DecodeError('the hashes of two names in a directory are the same')
   const links: NodeLink[] = []

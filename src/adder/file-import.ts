@@ -1,4 +1,6 @@
-/** Chunks and links a file with any hash function. Helia's importer makes the same nodes, but only with sha2-256. */
+/**
+ * Chunks and links a file with any hash function. Helia's importer creates the same nodes, but supports only sha2-256.
+ */
 import * as dagPb from '@ipld/dag-pb'
 import { UnixFS } from 'ipfs-unixfs'
 import type { InProgressImportResult } from 'ipfs-unixfs-importer'
@@ -17,16 +19,16 @@ export interface FileImport {
   readonly layout: FileLayout
   readonly leafType: 'file' | 'raw'
   readonly rawLeaves: boolean
-  /** A file of one leaf is that leaf. */
+  /** Whether a file with a single leaf uses that leaf as its root. */
   readonly reduceSingleLeafToSelf: boolean
 }
 
 type Node = InProgressImportResult
 
-/** Characters of the target of a symbolic link. */
+/** Maximum length of a symbolic link's target, in characters. */
 const maxTarget = 4096
 
-/** Bytes of the file below a node. */
+/** Returns the number of file bytes under a node. */
 const bytesBelow = ({ cid, size, unixfs }: Node): bigint =>
   cid.code === raw.code ? size : unixfs?.data === undefined ? unixfs?.fileSize() ?? 0n : BigInt(unixfs.data.length)
 
@@ -72,7 +74,7 @@ export async function importFile (content: AsyncIterable<Uint8Array>, options: F
   return { cid: root.cid, size: Number(root.size) }
 }
 
-/** A symbolic link. */
+/** Stores a symbolic link. */
 export async function importLink (target: string, { put, cidOf }: Pick<FileImport, 'put' | 'cidOf'>): Promise<Linked> {
   if (target.length > maxTarget) {
     throw new InvalidValueError('path', `a symbolic link of more than ${maxTarget} characters`)

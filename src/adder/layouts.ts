@@ -1,21 +1,21 @@
 /**
- * Links the leaves of a file as Go does. Nodes are also made in Go's order, each right after the last node below it,
- * because the order decides which blocks a shard holds. The importer's own layouts make the same nodes, but level by
- * level.
+ * Links the leaves of a file as the Go implementation does. Nodes are also created in the same order, each right after
+ * its last child, because the order determines which blocks a shard holds. The importer's own layouts create the same
+ * nodes, but level by level.
  */
 import { UnixFS } from 'ipfs-unixfs'
 import type { InProgressImportResult } from 'ipfs-unixfs-importer'
 import type { FileLayout } from 'ipfs-unixfs-importer/layout'
 
 const defaultLinks = 174
-/** Subtrees of each depth in the trickle layout. */
+/** Number of subtrees of each depth in the trickle layout. */
 const depthRepeat = 4
 
 /**
- * A leaf with its length, but without its bytes. The bytes are stored already, and a node waits for as many leaves as
- * it has links.
+ * Returns a leaf with its length but without its data, to save memory. The data is already stored, and leaves are
+ * retained until their parent node is full.
  */
-function light (leaf: InProgressImportResult): InProgressImportResult {
+function withoutData (leaf: InProgressImportResult): InProgressImportResult {
   const data = leaf.unixfs?.data
   if (data === undefined) return leaf
   const unixfs = new UnixFS({ type: 'file' })
@@ -23,7 +23,7 @@ function light (leaf: InProgressImportResult): InProgressImportResult {
   return { ...leaf, unixfs }
 }
 
-/** All leaves as deep as each other. */
+/** Balanced layout: all leaves are at the same depth. */
 export const balanced = (maxLinks = defaultLinks): FileLayout => async (source, reduce) => {
   const levels: InProgressImportResult[][] = []
   const add = async (node: InProgressImportResult, level: number): Promise<void> => {
@@ -33,7 +33,7 @@ export const balanced = (maxLinks = defaultLinks): FileLayout => async (source, 
     levels[level] = []
     await add(await reduce(nodes), level + 1)
   }
-  for await (const leaf of source) await add(light(leaf), 0)
+  for await (const leaf of source) await add(withoutData(leaf), 0)
   for (let level = 0;; level++) {
     const nodes = levels[level] ?? []
     const [only] = nodes
@@ -44,7 +44,7 @@ export const balanced = (maxLinks = defaultLinks): FileLayout => async (source, 
   }
 }
 
-/** Takes a leaf only when it is needed, because taking it also stores it. */
+/** Pulls leaves lazily, because pulling a leaf also stores it. */
 class Leaves {
   readonly #source: AsyncIterator<InProgressImportResult>
   #next: InProgressImportResult | undefined
@@ -60,7 +60,7 @@ class Leaves {
     if (this.#next !== undefined || this.#ended) return this.#next
     const { done, value } = await this.#source.next()
     if (done === true) this.#ended = true
-    else this.#next = light(value)
+    else this.#next = withoutData(value)
     return this.#next
   }
 
@@ -71,10 +71,10 @@ class Leaves {
   }
 }
 
-/** Leaves first, then subtrees that get deeper. */
+/** Trickle layout: leaves first, then subtrees of increasing depth. */
 export const trickle = (maxLinks = defaultLinks): FileLayout => async (source, reduce) => {
   const leaves = new Leaves(source)
-  const isMore = async (): Promise<boolean> => await leaves.peek() !== undefined
+  const hasMore = async (): Promise<boolean> => await leaves.peek() !== undefined
   const fill = async (maxDepth: number): Promise<InProgressImportResult> => {
     const children: InProgressImportResult[] = []
     while (children.length < maxLinks) {
@@ -82,8 +82,8 @@ export const trickle = (maxLinks = defaultLinks): FileLayout => async (source, r
       if (leaf === undefined) break
       children.push(leaf)
     }
-    for (let depth = 1; depth < maxDepth && await isMore(); depth++) {
-      for (let index = 0; index < depthRepeat && await isMore(); index++) children.push(await fill(depth))
+    for (let depth = 1; depth < maxDepth && await hasMore(); depth++) {
+      for (let index = 0; index < depthRepeat && await hasMore(); index++) children.push(await fill(depth))
     }
     return await reduce(children)
   }

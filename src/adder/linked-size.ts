@@ -1,4 +1,4 @@
-/** Cumulative size of a block and what it links to, in bytes, as its links tell it. */
+/** Computes the cumulative size of a block and its descendants in bytes, from the sizes that its links declare. */
 import * as dagPb from '@ipld/dag-pb'
 import { hasPbLinks } from '../ipfs/block.ts'
 import type { Block } from '../ipfs/ipfs.ts'

@@ -1,7 +1,7 @@
 /**
- * Directory nodes that Go's adder makes on its way, and to which nothing links. One is the empty directory, made when
- * the first directory is needed. The others are around each lone file, and name it by its CID. Go's shards contain
- * them, so the same input makes the same shards only with them.
+ * Reproduces the unreferenced directory nodes that the Go adder creates as a side effect: the empty directory, created
+ * when the first directory is needed, and a wrapper for each top-level file, which names the file by its CID. The Go
+ * implementation includes them in shards, so they are required to produce identical shards.
  */
 import type { AddOptions } from './adder.ts'
 import type { CidMaker } from './cid-maker.ts'
@@ -21,13 +21,13 @@ export class MfsBlocks {
     this.#wrap = wrapWithDirectory
   }
 
-  /** Before the blocks of an entry. */
+  /** Call before storing the blocks of an entry. */
   async before (segments: readonly string[], kind: 'file' | 'directory' | 'symlink'): Promise<void> {
     const depth = segments.length - (this.#wrap ? 0 : 1) - (kind === 'directory' ? 0 : 1)
     if (depth > 0) await this.#begin()
   }
 
-  /** After those of a file or symbolic link. */
+  /** Call after storing the blocks of a file or symbolic link. */
   async after (segments: readonly string[], imported: Linked): Promise<void> {
     await this.#begin()
     if (this.#wrap || segments.length > 1) return

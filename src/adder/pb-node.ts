@@ -1,5 +1,5 @@
 /**
- * DAG-PB nodes of an import, written as Go writes them. `@ipld/dag-pb` takes names only as text, and is slow for
+ * Encodes DAG-PB nodes exactly as the Go implementation does. `@ipld/dag-pb` accepts only string names and is slow for
  * thousands of small nodes.
  */
 import type { CID } from 'multiformats/cid'
@@ -8,11 +8,11 @@ import { compareBytes } from '../encoding/bytes.ts'
 export interface NodeLink {
   readonly name: Uint8Array
   readonly cid: CID
-  /** Cumulative, in bytes. */
+  /** Cumulative size in bytes. */
   readonly size: number
 }
 
-/** Bytes that a number takes. */
+/** Returns the size of a value's varint encoding in bytes. */
 function sizeOf (value: number): number {
   let size = 1
   for (let left = value; left > 127; left = Math.floor(left / 128)) size++
@@ -29,7 +29,7 @@ class Writer {
     this.bytes = new Uint8Array(size)
   }
 
-  /** A key with its number; of bytes, how many follow. */
+  /** Writes a field key and a varint: the field's value, or the length of a bytes field. */
   number (key: number, value: number): void {
     this.bytes[this.#at++] = key
     let left = value
@@ -46,7 +46,7 @@ class Writer {
 
 const linkSize = ({ name, cid, size }: NodeLink): number => fieldSize(cid.bytes) + fieldSize(name) + 1 + sizeOf(size)
 
-/** A directory, or a part of one: its links in the order of their names, then what it is. */
+/** Encodes a directory or HAMT node: the links sorted by name, then the UnixFS data. */
 export function encodeDirectory (data: Uint8Array, links: readonly NodeLink[]): Uint8Array {
   const sizes = links.map(linkSize)
   const writer = new Writer(sizes.reduce((sum, size) => sum + 1 + sizeOf(size) + size, fieldSize(data)))
@@ -60,7 +60,7 @@ export function encodeDirectory (data: Uint8Array, links: readonly NodeLink[]): 
   return writer.bytes
 }
 
-/** A file that is one node. */
+/** Encodes a file that fits in a single node. */
 export function encodeFile (content: Uint8Array): Uint8Array {
   const unixfs = 2 + (content.length === 0 ? 0 : fieldSize(content)) + 1 + sizeOf(content.length)
   const writer = new Writer(1 + sizeOf(unixfs) + unixfs)

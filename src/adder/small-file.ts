@@ -1,4 +1,4 @@
-/** A file of one chunk is one node. Most files are so small, and need no chunker, no layout and no importer. */
+/** Fast path for single-chunk files. Most files are this small, and need no chunker, layout or importer. */
 import * as dagPb from '@ipld/dag-pb'
 import * as raw from 'multiformats/codecs/raw'
 import { concat } from '../encoding/bytes.ts'
@@ -6,7 +6,7 @@ import type { Linked } from './directory.ts'
 import type { FileImport } from './file-import.ts'
 import { encodeFile } from './pb-node.ts'
 
-/** All bytes of a source that has at most `limit`; for a longer one, a source with the same content. */
+/** Returns the bytes of `source` if there are at most `limit`, otherwise a new stream with the same content. */
 export async function wholeWithin (
   limit: number,
   source: AsyncIterable<Uint8Array>

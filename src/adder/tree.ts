@@ -1,4 +1,4 @@
-/** The directories of an add, kept until everything below them is known. */
+/** Holds the directories of an add in memory until all their entries are known. */
 import { DecodeError, InvalidValueError } from '../errors.ts'
 import type { CidMaker } from './cid-maker.ts'
 import type { Linked, PutBlock } from './directory.ts'
@@ -13,7 +13,7 @@ export interface PutFolder extends Linked {
 
 const maxDepth = 512
 
-/** The names in a path; empty ones and `.` mean nothing, `..` and NUL are refused. */
+/** Splits a path into segments. Drops empty and `.` segments, and rejects `..` and NUL. */
 export function segmentsOf (path: string): readonly string[] {
   const all = path.split('/')
   const segments = all.includes('') || all.includes('.')
@@ -51,7 +51,10 @@ export class DirectoryTree {
     this.#folder(segments)
   }
 
-  /** The same file may come twice. Two different ones of the same name are refused, because one would be lost. */
+  /**
+   * Adds a file. An identical duplicate is ignored. A different file with the same name is rejected, because one would
+   * be lost.
+   */
   addFile (segments: readonly string[], linked: Linked): void {
     const name = segments.at(-1)
     if (name === undefined) throw new InvalidValueError('path', 'a file needs a name')
@@ -69,8 +72,8 @@ export class DirectoryTree {
   }
 
   /**
-   * Stores what is new since the last call, in the order of names, and children before their folder. With `name` it
-   * stores that folder, without it the root itself, whose path is empty.
+   * Stores the tree if it changed since the last call, in name order with children before their parent. With `name`,
+   * stores that top-level folder; otherwise stores the root, whose path is empty.
    */
   async *put (put: PutBlock, cidOf: CidMaker, name?: string): AsyncGenerator<PutFolder> {
     if (!this.#isChanged) return
@@ -80,7 +83,7 @@ export class DirectoryTree {
   }
 }
 
-/** The last one is the folder itself. */
+/** Stores a folder recursively. Yields each subfolder, then the folder itself. */
 async function* putFolder (folder: Folder, path: string, put: PutBlock, cidOf: CidMaker): AsyncGenerator<PutFolder> {
   const entries = new Map<string, Linked>()
   for (const name of [...folder.keys()].sort()) {

@@ -1,4 +1,7 @@
-/** UnixFS import of files, directories and symbolic links, with the CIDs and the order of output of Go's add. */
+/**
+ * Imports files, directories and symbolic links as UnixFS, with the same CIDs and output order as the Go
+ * implementation.
+ */
 import { unixfs } from '@helia/unixfs'
 import type { ImporterOptions, ImportResult } from 'ipfs-unixfs-importer'
 import type { CID } from 'multiformats/cid'
@@ -16,7 +19,8 @@ import { importSmall, smallBlock, wholeWithin } from './small-file.ts'
 import { DirectoryTree, segmentsOf } from './tree.ts'
 
 /**
- * A finished node, or how much of a file has been read (no cid). It has no allocations, which the import does not know.
+ * A finished node, or a progress update for a file (no `cid`). Has no allocations, because the importer does not know
+ * them.
  */
 export interface ImportedNode {
   readonly name: string
@@ -25,20 +29,20 @@ export interface ImportedNode {
   readonly size?: number | undefined
 }
 
-/** How a file is cut and linked. */
+/** How a file is chunked and linked. */
 type Layout = Omit<FileImport, 'put' | 'cidOf'>
 type ImportOptions = Omit<ImporterOptions, 'onProgress'>
 
-/** What is told of a path: bytes that are no text cannot be. */
-const shownName = (segments: readonly string[]): string => segments.join('/').toWellFormed()
+/** Returns a path for display, with invalid UTF-8 replaced. */
+const displayName = (segments: readonly string[]): string => segments.join('/').toWellFormed()
 
 const progressStep = 256 * 1024
 
-/** Throws what a request with these options is refused with. */
+/** Returns the layout for the add options. Throws if the chunker is invalid. */
 function layoutOptions (
   { layout = 'balanced', chunker = '', cidVersion = 0, rawLeaves = cidVersion > 0, maxFileLinks }: AddOptions
 ): Layout {
-  // Go's trickle layout has raw leaves inside dag-pb, and a root above even a single one.
+  // Go's trickle layout wraps raw leaves in dag-pb, and adds a root even above a single leaf.
   return {
     chunker: chunkerNamed(chunker),
     rawLeaves,
@@ -53,7 +57,7 @@ const importerOptions = (options: AddOptions, layout: Layout): ImportOptions => 
   cidVersion: options.cidVersion ?? 0,
   fieldOrder: 'links-first',
   fileImportConcurrency: 1,
-  // One file is no tree.
+  // Only one file is imported at a time, so no tree is needed.
   treeBuilder: async function* (files) {
     yield* files as AsyncIterable<ImportResult>
   },
@@ -67,13 +71,13 @@ export class UnixFsImport {
   readonly #options: AddOptions
   readonly #cidOf: CidMaker
   readonly #layout: Layout
-  /** Bytes up to which a file is one node. */
+  /** Maximum size in bytes of a single-node file. */
   readonly #smallSize: number | undefined
   readonly #put: PutBlock
   readonly #emit: (node: ImportedNode) => Promise<void> | undefined
   readonly #mfs: MfsBlocks | undefined
   readonly #tree = new DirectoryTree()
-  /** The top entries by name, each of them a root. When wrapped, the directory around them is the only one. */
+  /** The top-level entries by name, each of which is a root. When wrapping, the wrapper directory is the only root. */
   readonly #roots = new Map<string, CID>()
   #top: string | undefined
 
@@ -88,13 +92,13 @@ export class UnixFsImport {
   }
 
   /**
-   * Entries come depth first. Several top entries without a wrapping directory are several roots. Undefined where the
-   * caller need not wait.
+   * Imports an entry. Entries must arrive depth first. Without a wrapper directory, each top-level entry is a root.
+   * Returns a promise only if the caller must wait.
    */
   add (entry: AddEntry): Promise<void> | undefined {
     if (entry.kind !== 'file' || entry.whole === undefined || !this.#isSmall(entry.whole)) return this.#add(entry)
     const segments = segmentsOf(entry.path)
-    // What begins something new at the top may end a folder.
+    // A new top-level entry may complete a folder, which needs the slow path.
     if (segments.length === 0 || segments[0] !== this.#top && this.#options.wrapWithDirectory !== true) {
       return this.#add(entry)
     }
@@ -103,15 +107,15 @@ export class UnixFsImport {
     const place = (cid: CID): Promise<void> | undefined => {
       const putting = this.#put({ cid, bytes })
       this.#place(segments, { cid, size: bytes.length })
-      const tell = (): Promise<void> | undefined => this.#emit({ name: shownName(segments), cid, size: bytes.length })
-      // The allocations that go with it are known once the first block is on its way.
-      return putting === undefined ? tell() : putting.then(tell)
+      const emit = (): Promise<void> | undefined => this.#emit({ name: displayName(segments), cid, size: bytes.length })
+      // Emit after the put, because the allocations are known only once the first block is sent.
+      return putting === undefined ? emit() : putting.then(emit)
     }
     const cid = this.#cidOf(code, bytes)
     return cid instanceof Promise ? cid.then(place) : place(cid)
   }
 
-  /** Whether a file is one node, of which nobody wants to hear more. */
+  /** Returns true if a file fits in one node and needs neither progress updates nor sharding. */
   #isSmall ({ length }: Uint8Array): boolean {
     return this.#mfs === undefined && this.#options.progress !== true && this.#smallSize !== undefined
       && length <= this.#smallSize
@@ -122,7 +126,7 @@ export class UnixFsImport {
     const segments = segmentsOf(entry.path)
     const top = segments[0] ?? ''
     if (top !== this.#top && this.#top !== undefined && !wrapWithDirectory) {
-      // Removing one of them would take the shards of all.
+      // Unpinning one of several roots would remove the shards of all of them.
       if (shard) {
         throw new DecodeError('several files or folders in shards need a directory around them: wrap-with-directory')
       }
@@ -136,9 +140,9 @@ export class UnixFsImport {
     }
     const imported = await this.#import(entry, segments)
     await this.#mfs?.after(segments, imported)
-    // A file without a name (stdin) is all that is added. In a directory its CID is its name.
+    // An unnamed file (stdin) is the only entry of its add. In a wrapper directory it is named by its CID.
     this.#place(segments.length > 0 ? segments : [imported.cid.toString()], imported)
-    await this.#emit({ name: shownName(segments), ...imported })
+    await this.#emit({ name: displayName(segments), ...imported })
   }
 
   #place (segments: readonly string[], linked: Linked): void {
@@ -165,7 +169,7 @@ export class UnixFsImport {
       await this.#put({ cid, bytes })
       return cid
     }
-    // Blocks are only written. Helia's UnixFS calls nothing of this store but `put`.
+    // Helia's UnixFS calls only `put` on this blockstore.
     for await (
       const { cid, size } of unixfs({ blockstore: { put } as never }).addAll(
         [{ content }],
@@ -176,19 +180,19 @@ export class UnixFsImport {
   }
 
   async *#counted (content: AsyncIterable<Uint8Array>, segments: readonly string[]): AsyncGenerator<Uint8Array> {
-    const name = shownName(this.#options.wrapWithDirectory === true ? segments : segments.slice(1))
+    const name = displayName(this.#options.wrapWithDirectory === true ? segments : segments.slice(1))
     let bytes = 0
-    let told = -1
+    let reported = -1
     for await (const chunk of content) {
       bytes += chunk.length
       yield chunk
-      if (bytes - Math.max(told, 0) >= progressStep) await this.#emit({ name, bytes: told = bytes })
+      if (bytes - Math.max(reported, 0) >= progressStep) await this.#emit({ name, bytes: reported = bytes })
     }
-    if (told !== bytes) await this.#emit({ name, bytes })
+    if (reported !== bytes) await this.#emit({ name, bytes })
   }
 
   /**
-   * Stores the folders of the current top entry. If that entry comes again later, it is stored again with all its
+   * Stores the folders of the current top-level entry. If that entry reappears later, it is stored again with all its
    * content.
    */
   async #flush (): Promise<void> {
@@ -199,7 +203,7 @@ export class UnixFsImport {
     }
   }
 
-  /** The roots of everything, each once; none where nothing was added. */
+  /** Returns the distinct roots, or an empty list if nothing was added. */
   async finish (): Promise<readonly CID[]> {
     if (this.#top !== undefined) await this.#flush()
     return [...new Map(Array.from(this.#roots.values(), (cid) => [cid.toString(), cid])).values()]

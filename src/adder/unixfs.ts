@@ -1,4 +1,4 @@
-/** The adder: imports the content, and passes its blocks on as they are made. */
+/** The adder: imports content and forwards its blocks as they are created. */
 import { interruptible } from '../async/abortable.ts'
 import { Channel } from '../async/bounded-queue.ts'
 import { abortWith } from '../async/signals.ts'
@@ -14,17 +14,17 @@ import { noSink } from './sinks/sink.ts'
 import type { ImportedNode } from './unixfs-import.ts'
 import { UnixFsImport } from './unixfs-import.ts'
 
-/** Objects that wait for whoever reads the output. */
+/** Maximum number of results buffered for the consumer. */
 const outputLimit = 64
 
 /** Adds UnixFS content and CARs. */
 export const createAdder = (components: AdderComponents): Adder => {
   const loose: LooseParts = new Map()
-  return { add: (entries, options) => new Adding(components, options, loose).run(entries) }
+  return { add: (entries, options) => new AddOperation(components, options, loose).run(entries) }
 }
 
-/** One request. */
-class Adding {
+/** The state of one add request. */
+class AddOperation {
   readonly #options: AddOptions
   readonly #output = new Channel<Added>(outputLimit)
   readonly #abort = new AbortController()
@@ -39,14 +39,14 @@ class Adding {
     if (options.onlyHash === true) return noSink
     if (options.shard !== true) return new SingleSink(components, options, this.#abort.signal)
     return new ShardSink(components, options, loose, this.#abort.signal, async (added) => {
-      await this.#tell(added)
+      await this.#report(added)
     })
   }
 
   async *run (entries: AddEntries): AsyncGenerator<Added> {
     const { signal } = this.#options
     signal?.throwIfAborted()
-    const part = abortWith(this.#abort, signal)
+    const detach = abortWith(this.#abort, signal)
     const working = this.#work(entries).then(() => {
       this.#output.end()
     }, (error: unknown) => {
@@ -55,9 +55,9 @@ class Adding {
     try {
       yield* this.#output
     } finally {
-      // Whoever stops reading stops the adding.
+      // Abort the add if the consumer stops reading.
       this.#abort.abort(new Error('adding was given up'))
-      part()
+      detach()
       await working
     }
   }
@@ -78,7 +78,7 @@ class Adding {
               ? { ...entry, content: interruptible(entry.content, signal) }
               : entry
           )
-          // No turn is lost where nothing has to be waited for.
+          // Avoid a microtask when there is nothing to wait for.
           if (adding !== undefined) await adding
         }
       }
@@ -90,10 +90,10 @@ class Adding {
   }
 
   #emit ({ name, cid, bytes, size }: ImportedNode): Promise<void> | undefined {
-    return this.#tell({ name, cid, bytes, size, allocations: cid === undefined ? [] : this.#sink.allocations })
+    return this.#report({ name, cid, bytes, size, allocations: cid === undefined ? [] : this.#sink.allocations })
   }
 
-  #tell (added: Added): Promise<void> | undefined {
+  #report (added: Added): Promise<void> | undefined {
     return this.#options.onAdded === undefined ? this.#output.add(added) : this.#options.onAdded(added)
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Fetches blocks from other members. There are two exchanges, which never share a store: bitswap for CRDT blocks, also
- * with Go, and our own protocol for content.
+ * Fetches blocks from other cluster peers. There are two exchanges, which never share a store: bitswap for CRDT blocks
+ * (compatible with Go peers), and pinswarm's own protocol for content.
  */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
@@ -12,20 +12,20 @@ export interface LocalBlocks {
 }
 
 export interface FetchOptions extends AbortOptions {
-  /** Members to ask first. */
+  /** Peers to query first. */
   from?: readonly PeerId[] | undefined
   /**
-   * Reject with a BlockNotFoundError as soon as every connected member has said that it lacks the block.
-   * @default wait until one has it
+   * Reject with BlockNotFoundError as soon as every connected peer has reported that it lacks the block.
+   * @default wait until a peer has the block
    */
   onlyNow?: boolean | undefined
-  /** Called while bytes of answers come in: on a slow line a block takes long. @default nobody wants to know */
+  /** Called whenever response bytes arrive, which shows progress on a slow connection. */
   onBytes?: (() => void) | undefined
 }
 
 export interface BlockExchange extends Startable {
-  /** Bytes that hash to `cid`, from any connected member; rejects when the signal fires. */
+  /** Returns the verified bytes of `cid` from any connected peer. Rejects when the signal aborts. */
   fetch: (cid: CID, options?: FetchOptions) => Promise<Uint8Array>
-  /** The block is in the store now: members that asked for it earlier get it at once instead of when they ask again. */
+  /** Announces a newly stored block, so that peers that requested it earlier receive it without asking again. */
   offer?: (cid: CID) => void
 }

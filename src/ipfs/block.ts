@@ -1,4 +1,4 @@
-/** What a block shows by itself: whether it hashes to its CID, and what it links to. */
+/** Verifies a block against its CID and decodes its links. */
 import * as dagCbor from '@ipld/dag-cbor'
 import * as dagPb from '@ipld/dag-pb'
 import { base32 } from 'multiformats/bases/base32'
@@ -10,10 +10,10 @@ import { gitLinks, gitRawCode } from './git-links.ts'
 import { digestOf, hashOf } from './hashes.ts'
 import type { Block } from './ipfs.ts'
 
-/** Biggest block that is taken from or given to the network, in bytes. */
+/** Maximum size in bytes of a block sent or received over the network. */
 export const maxBlockSize = 4 * 1024 * 1024
 
-/** True where the bytes hash to the CID; a hash function that is not known is a DecodeError. */
+/** Returns true if the bytes hash to the CID. Throws DecodeError for an unknown hash function. */
 export async function matchesCid (cid: CID, bytes: Uint8Array): Promise<boolean> {
   const { code, digest } = cid.multihash
   if (code === 0) return equals(bytes, digest)
@@ -23,7 +23,7 @@ export async function matchesCid (cid: CID, bytes: Uint8Array): Promise<boolean>
   return actual !== undefined && equals(actual, digest)
 }
 
-/** The block that an identity CID carries in itself. */
+/** Returns the data embedded in an identity CID, or undefined for other CIDs. */
 export const inlineBlock = (cid: CID): Uint8Array | undefined =>
   cid.multihash.code === 0 ? cid.multihash.digest : undefined
 
@@ -77,18 +77,21 @@ function distinct (cids: readonly CID[]): readonly CID[] {
   return [...seen.values()]
 }
 
-/** Its key in a node of DAG-PB. Links come before it. */
+/** Protobuf key of the Data field of a DAG-PB node. Links are encoded before it. */
 const dataKey = 0x0a
-/** Whether a node of DAG-PB begins with links: told without reading it. */
+/** Returns true if the block is a DAG-PB node with links. Checks only the first byte. */
 export const hasPbLinks = ({ cid, bytes }: Block): boolean => cid.code === dagPb.code && bytes[0] !== dataKey
 
-/** The first on top. One by one: a block may list more than a call takes arguments. */
+/**
+ * Pushes a value's children with the first on top. Avoids spreading, because a block may have more children than the
+ * argument limit.
+ */
 function pushChildren (stack: unknown[], value: object): void {
   const children = Array.isArray(value) ? value as unknown[] : Object.values(value)
   for (let index = children.length - 1; index >= 0; index--) stack.push(children[index])
 }
 
-/** Without recursion: the depth of the value is up to who made it. */
+/** Returns all CIDs in a decoded value. Iterative, because the nesting depth is untrusted. */
 function cidsIn (root: unknown): CID[] {
   const found: CID[] = []
   const stack: unknown[] = [root]
@@ -115,5 +118,5 @@ function dagJsonLinks (bytes: Uint8Array): CID[] {
   return found
 }
 
-/** The name of a block: its multihash in base32. */
+/** Returns the storage key of a block: its multihash in base32. */
 export const blockKey = (cid: CID): string => base32.encode(cid.multihash.bytes)

@@ -1,18 +1,18 @@
-/** Errors of the IPFS connectors; their texts end up in `pin_error`. */
+/** Errors of the IPFS connectors. Their messages are reported with the `pin_error` status. */
 import type { CID } from 'multiformats/cid'
 import { errorText } from '../component.ts'
 import { unsupportedCodecName } from './codec-names.ts'
 
-/** No new block arrived within `pin_timeout`; the text begins as Go's does. */
+/** No new block arrived within `pin_timeout`. The message starts like that of the Go implementation. */
 export class PinTimeoutError extends Error {
   override name = 'PinTimeoutError'
-  /** `timeout` in ms. */
+  /** @param timeout in milliseconds */
   constructor (cid: CID, timeout: number, options?: ErrorOptions) {
     super(`context canceled: pinning ${cid} made no progress for ${timeout / 1000} s`, options)
   }
 }
 
-/** Neither here nor with anybody who was asked. */
+/** The block was found neither locally nor on any queried peer. */
 export class BlockNotFoundError extends Error {
   override name = 'BlockNotFoundError'
   constructor (cid: CID, options?: ErrorOptions) {
@@ -46,16 +46,16 @@ export class UnreadablePinError extends Error {
 /** The embedded store would grow beyond `StorageMax`. */
 export class StorageFullError extends Error {
   override name = 'StorageFullError'
-  /** Both in bytes. */
+  /** `used` and `storageMax` are in bytes. */
   constructor (used: bigint, storageMax: bigint) {
     super(`the IPFS store is full: ${used} of StorageMax ${storageMax} bytes are used`)
   }
 }
 
-/** By its name: an app may bring its own copy of the class. */
+/** Checks for a StorageFullError by name, because an application may bundle its own copy of the class. */
 export const isStorageFull = (error: unknown): boolean => error instanceof Error && error.name === 'StorageFullError'
 
-/** `unpin_disable` is set. */
+/** Unpinning was rejected because `unpin_disable` is set. */
 export class UnpinDisabledError extends Error {
   override name = 'UnpinDisabledError'
   constructor () {
@@ -63,7 +63,7 @@ export class UnpinDisabledError extends Error {
   }
 }
 
-/** Bytes that do not hash to the CID they came under. */
+/** A block's bytes do not hash to its CID. */
 export class BlockMismatchError extends Error {
   override name = 'BlockMismatchError'
   constructor (cid: CID) {

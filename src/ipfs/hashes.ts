@@ -1,4 +1,4 @@
-/** Hash functions of blocks, under the names and codes of go-multihash: all that kubo computes and lets into its store. */
+/** All block hash functions that kubo computes and accepts, with the names and codes of go-multihash. */
 import { blake2b, blake2s } from '@noble/hashes/blake2.js'
 import { blake3 } from '@noble/hashes/blake3.js'
 import { keccak_256, keccak_512, sha3_224, sha3_256, sha3_384, sha3_512, shake256 } from '@noble/hashes/sha3.js'
@@ -10,21 +10,23 @@ type Digest = (bytes: Uint8Array, length: number) => Uint8Array | Promise<Uint8A
 export interface HashFunction {
   readonly name: string
   readonly code: number
-  /** Usual length of a digest, in bytes. */
+  /** Default digest length in bytes. */
   readonly length: number
-  /** Greatest length. @default the usual one */
+  /** Maximum digest length in bytes. @default `length` */
   readonly maxLength?: number
-  /** At least that many bytes. */
+  /** Returns a digest of at least the requested length. */
   readonly digest: Digest
 }
 
-/** Shorter digests are refused, as in kubo: too many blocks would have the same. In bytes. */
+/** Minimum digest length in bytes. As in kubo, shorter digests are rejected because they collide too easily. */
 const minLength = 20
 
-/** At once, where the platform can. */
+/** Computes SHA-256, synchronously if the platform supports it. */
 const sha256Of = (bytes: Uint8Array): Uint8Array | Promise<Uint8Array> => sha256.encode(bytes)
 
-/** The identity function is not among them, because nobody stores what is in the CID itself. */
+/**
+ * The supported hash functions. The identity function is excluded, because its data is in the CID and is never stored.
+ */
 export const hashFunctions: readonly HashFunction[] = [
   { name: 'sha2-256', code: 0x12, length: 32, digest: sha256Of },
   { name: 'sha2-512', code: 0x13, length: 64, digest: async (bytes) => (await sha512.digest(bytes)).digest },
@@ -59,7 +61,7 @@ const byName = new Map([
   ['sha3', byCode.get(0x14)] as const
 ])
 
-/** Undefined where the function is not known here. */
+/** Returns the hash function with this name, or undefined if it is not supported. */
 export const hashNamed = (name: string): HashFunction | undefined => byName.get(name)
 export const hashOf = (code: number): HashFunction | undefined => byCode.get(code)
 
@@ -67,8 +69,7 @@ export const hasLength = ({ length, maxLength = length }: HashFunction, wanted: 
   wanted >= minLength && wanted <= maxLength
 
 /**
- * The digest of these bytes in that length. A short one is a longer one that was cut. Undefined where the function has
- * none of that length.
+ * Returns the digest of `bytes`, truncated to `length`, or undefined if the hash function does not support that length.
  */
 export const digestOf = async (
   hash: HashFunction,

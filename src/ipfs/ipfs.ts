@@ -1,11 +1,14 @@
-/** How a peer drives its IPFS: kubo over HTTP, the embedded Helia store, or memory for tests. */
+/**
+ * The interface through which a peer controls its IPFS node: kubo over HTTP, the embedded Helia store, or an in-memory
+ * one for tests.
+ */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions, Startable } from '../component.ts'
 import type { Pin } from '../pin/pin.ts'
 
-/** Identity of the IPFS behind a peer. `error` is empty when it answered. */
+/** Identity of a peer's IPFS node. `error` is empty if the node responded. */
 export interface IpfsId {
   readonly id?: PeerId | undefined
   readonly addresses: readonly Multiaddr[]
@@ -13,9 +16,9 @@ export interface IpfsId {
 }
 
 export interface RepoStat {
-  /** Bytes. */
+  /** Bytes in use. */
   readonly repoSize: bigint
-  /** Bytes. */
+  /** Storage limit in bytes. */
   readonly storageMax: bigint
 }
 
@@ -24,7 +27,7 @@ export interface RepoGcKey {
   readonly error: string
 }
 
-/** What the IPFS says of one CID (Go's IPFSPinStatus). */
+/** The pin status that IPFS reports for a CID (IPFSPinStatus in the Go implementation). */
 export type IpfsPinStatus = 'recursive' | 'direct' | 'indirect' | 'unpinned'
 
 export interface Block {
@@ -35,20 +38,17 @@ export interface Block {
 export interface PinProgressOptions extends AbortOptions {
   /** Blocks (and bytes, where known) fetched so far; each call counts as progress for the pin timeout. */
   onProgress?: ((blocks: number, bytes?: number) => void) | undefined
-  /** Called while bytes of a block come in, where the IPFS knows. */
+  /** Called as the bytes of a block arrive, if the connector can observe that. */
   onBytes?: (() => void) | undefined
   /**
-   * Awaited before each fetch, so blocks come one by one. An error from it ends the pin.
-   * @default as fast as possible
+   * Awaited before each fetch, so that blocks are fetched one at a time. A rejection fails the pin.
+   * @default no throttling
    */
   pace?: ((options: AbortOptions) => Promise<void>) | undefined
 }
 
 export interface GcOptions extends AbortOptions {
-  /**
-   * Keep blocks that were put a moment ago, where the IPFS knows them: for collections that nobody asked for. @default
-   * false
-   */
+  /** Keep recently stored blocks, if the connector tracks them. Used for automatic collections. @default false */
   keepRecent?: boolean | undefined
   /** Collect at once, even if that deletes blocks of adds in progress. Only kubo needs to wait for them. @default false */
   force?: boolean | undefined
@@ -60,72 +60,75 @@ export interface BlockPutOptions extends AbortOptions {
 }
 
 export interface IpfsConnector extends Startable {
-  /** Live identity; rejects when the IPFS does not answer. */
+  /** Queries the node's identity. Rejects if the node does not respond. */
   id: (options?: AbortOptions) => Promise<IpfsId>
-  /** Pins to the pin's depth. Rejects after `pin_timeout` without progress. Already pinned in that mode: does nothing. */
+  /**
+   * Pins a CID to the pin's depth. Rejects after `pin_timeout` without progress. Does nothing if already pinned in that
+   * mode.
+   */
   pin: (pin: Pin, options?: PinProgressOptions) => Promise<void>
   /**
-   * Pins these recursively in one call. All of their content must be here. If some is not, it rejects soon, and some
-   * may be pinned by then.
-   * @default each has to be pinned by itself
+   * Pins several CIDs recursively in one call. All their content must be stored locally; otherwise the call fails
+   * quickly, possibly after pinning some of them. If omitted, each CID is pinned separately.
    */
   pinLocal?: ((cids: readonly CID[], options?: AbortOptions) => Promise<void>) | undefined
-  /** Not pinned counts as success. */
+  /** Unpins a CID. Succeeds if it is not pinned. */
   unpin: (cid: CID, options?: AbortOptions) => Promise<void>
   /**
-   * False only if this CID is certainly not pinned here. It answers at once, so that millions of pins of others cost
-   * nothing. @default it is not known
+   * Returns false only if the CID is certainly not pinned locally. Synchronous, so that millions of pins allocated to
+   * other peers cost nothing. If omitted, any CID may be pinned.
    */
   mayHold?: (cid: CID) => boolean
-  /** Status of one pin, asked in the pin's own mode. */
+  /** Returns the status of a pin, queried in the pin's own mode. */
   pinStatus: (pin: Pin, options?: AbortOptions) => Promise<IpfsPinStatus>
   /**
-   * True only if every block of the pin is present. Fetches nothing and does not check hashes. `onBytes` receives the
-   * number of bytes read since its last call. @default it is not known
+   * Returns true only if every block of the pin is present. Fetches nothing and does not verify hashes. `onBytes`
+   * receives the number of bytes read since its last call. Implementations may omit it.
    */
   isWhole?:
     | ((pin: Pin, options: AbortOptions & { readonly onBytes: (bytes: number) => void }) => Promise<boolean>)
     | undefined
   /** All recursive and direct pins. */
   pins: (options?: AbortOptions) => AsyncIterable<{ readonly cid: CID, readonly status: IpfsPinStatus }>
-  /** The same in chunks, by the key of the pin (`cidKey`): for millions of them. @default pins, one by one */
+  /**
+   * Like `pins`, but yields batches keyed by `cidKey`, which scales to millions of pins. If omitted, `pins` is used.
+   */
   pinnedKeys?:
     | ((options?: AbortOptions) => AsyncIterable<ReadonlyArray<readonly [key: string, status: IpfsPinStatus]>>)
     | undefined
   repoStat: (options?: AbortOptions) => Promise<RepoStat>
   repoGc: (options?: GcOptions) => AsyncIterable<RepoGcKey>
   /**
-   * Names what is to be pinned. `repoGc` leaves it alone where all of it is here, because it may have been added here.
-   * @default only pins protect content
+   * Sets the source of the roots that are waiting to be pinned. `repoGc` keeps those that are stored completely,
+   * because they may have been added on this peer. If omitted, only pins protect content.
    */
   awaits?: ((roots: () => Iterable<CID>) => void) | undefined
   swarmConnect: (addresses: readonly Multiaddr[], options?: AbortOptions) => Promise<void>
   swarmPeers: (options?: AbortOptions) => Promise<readonly PeerId[]>
   /**
-   * Lets exactly these nodes fetch what is here, and keeps connections to them. Called again with the same nodes, it
-   * opens lost connections anew.
-   * @default they find it by themselves
+   * Allows exactly these nodes to fetch local content, and keeps connections to them. Calling it again with the same
+   * nodes reopens lost connections. Omitted if other nodes can find the content on their own.
    */
   feed?: ((nodes: readonly IpfsId[]) => void) | undefined
-  /** CID at the end of /ipfs/<cid>/… , /ipns/… or /ipld/… */
+  /** Resolves an /ipfs/, /ipns/ or /ipld/ path to a CID. */
   resolve: (path: string, options?: AbortOptions) => Promise<CID>
   /** Stores blocks as they come, with backpressure; yields each CID once it is stored. */
   blockPutStream: (blocks: AsyncIterable<Block>, options?: BlockPutOptions) => AsyncIterable<CID>
   /**
-   * Overwrites corrupt blocks with these intact copies. May delete other corrupt blocks.
-   * @default the IPFS drops corrupt blocks when it reads them
+   * Overwrites corrupt blocks with these intact copies. May delete other corrupt blocks. Omitted if the node drops
+   * corrupt blocks on read.
    */
   replaceBlocks?: ((blocks: readonly Block[], options?: AbortOptions) => Promise<void>) | undefined
   /**
    * Records that `block` is corrupt or missing, so that `pin` rejects for `root` until its content is intact. Without a
-   * block, removes the record. @default the IPFS tracks damage by itself
+   * block, removes the record. Omitted if the node tracks damage itself.
    */
   markDamaged?: ((root: CID, block: CID | undefined) => void) | undefined
   /**
-   * The block from the local repository only; undefined when it is not there. Never returns bytes that do not match the
-   * CID: a corrupt block is undefined or an error named `CorruptBlockError`.
+   * Returns a block from the local repository, or undefined if it is not there. Never returns bytes that do not match
+   * the CID: for a corrupt block it returns undefined or throws an error named `CorruptBlockError`.
    */
   blockGetLocal: (cid: CID, options?: AbortOptions) => Promise<Uint8Array | undefined>
-  /** The block from wherever it can be had. */
+  /** Returns a block from the local repository or the network. */
   blockGet: (cid: CID, options?: AbortOptions) => Promise<Uint8Array>
 }

@@ -4,18 +4,18 @@ import { longestTimer } from '../component.ts'
 import { PinTimeoutError } from './errors.ts'
 
 /**
- * A block may take so many times longer while its bytes come. A slow line is not silent, but single drops must not hold
- * up a pin for ever.
+ * Maximum number of timeout extensions while a block's bytes keep arriving. This tolerates slow connections, but keeps
+ * a trickle from holding up a pin forever.
  */
-const patienceForBytes = 8
+const maxExtensions = 8
 
-/** Ends a pin when the number of blocks did not grow for `timeout` ms. */
+/** Aborts a pin if no new block arrives for `timeout` ms. */
 export class ProgressWatch {
   readonly signal: AbortSignal
   readonly #controller = new AbortController()
   readonly #cid: CID
   readonly #timeout: number
-  readonly #part: () => void
+  readonly #detach: () => void
   #timer: ReturnType<typeof setTimeout> | undefined
   #blocks = 0
   #hasMoved = false
@@ -24,8 +24,8 @@ export class ProgressWatch {
     this.signal = this.#controller.signal
     this.#cid = cid
     this.#timeout = timeout
-    this.#part = abortWith(this.#controller, outer)
-    this.#restart(patienceForBytes)
+    this.#detach = abortWith(this.#controller, outer)
+    this.#restart(maxExtensions)
   }
 
   #restart (times: number): void {
@@ -37,21 +37,21 @@ export class ProgressWatch {
     }, Math.min(this.#timeout, longestTimer))
   }
 
-  /** Bytes of a block came. */
+  /** Records that bytes of a block arrived. */
   moved (): void {
     this.#hasMoved = true
   }
 
-  /** True where there are more blocks than ever before. */
+  /** Records the block count. If it has increased, restarts the timeout and returns true. */
   grew (blocks: number): boolean {
     if (blocks <= this.#blocks) return false
     this.#blocks = blocks
-    this.#restart(patienceForBytes)
+    this.#restart(maxExtensions)
     return true
   }
 
   clear (): void {
     clearTimeout(this.#timer)
-    this.#part()
+    this.#detach()
   }
 }

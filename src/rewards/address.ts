@@ -1,12 +1,15 @@
-/** Where an owner is paid: `scheme:address`. Peers with the same address are one operator. */
+/** Payout addresses of peer owners, in the form `scheme:address`. Peers with the same address count as one operator. */
 import { keccak_256 as keccak } from '@noble/hashes/sha3.js'
 import { toHex } from 'multiformats/bytes'
 import { RewardsError } from './errors.ts'
 
-/** Nothing in it needs quotes in a CSV, and no spreadsheet takes it for a formula. */
+/** Allows only addresses that need no quoting in CSV and that spreadsheets do not interpret as formulas. */
 export const addressPattern = /^[a-z][a-z\d-]{0,19}:[\w@.+:/-]{1,120}$/
 
-/** One spelling for one address, or it would count as several operators. Throws RewardsError. */
+/**
+ * Validates and normalizes an address, so that different spellings do not count as different operators. Throws
+ * RewardsError.
+ */
 export function readAddress (text: string): string {
   const bare = text.replaceAll(/\s/g, '')
   const address = bare.replace(/^(?=0x[^:]*$)/i, 'eth:').replace(/^[^:]*/, (scheme) => scheme.toLowerCase())
@@ -21,7 +24,7 @@ export function readAddress (text: string): string {
   return address.startsWith('eth:') ? `eth:0x${checkedEthereum(address.slice(4))}` : address
 }
 
-/** Capitals among small letters are a checksum (EIP-55). */
+/** Validates an Ethereum address and returns its digits in lowercase. Mixed case encodes a checksum (EIP-55). */
 function checkedEthereum (text: string): string {
   if (!/^0x[\da-f]{40}$/i.test(text)) {
     throw new RewardsError(`${text} is no Ethereum address: that is 0x and 40 hexadecimal digits`)
@@ -36,7 +39,7 @@ function checkedEthereum (text: string): string {
   return lower
 }
 
-/** ISO 13616. */
+/** Validates the format and checksum of an IBAN (ISO 13616). */
 function checkedIban (text: string): string {
   const digits = (text.slice(4) + text.slice(0, 4)).replaceAll(/[A-Z]/g, (letter) => String(parseInt(letter, 36)))
   if (!/^[A-Z]{2}\d{2}[A-Z\d]{8,30}$/.test(text) || BigInt(digits) % 97n !== 1n) throw mistyped(text)

@@ -1,13 +1,13 @@
-/** Amounts are whole millionths of the unit that a community pays in. */
+/** Amounts are integer millionths of the unit that a community pays in. */
 import { RewardsError } from './errors.ts'
 
 export const micro = 1_000_000n
 
-/** `0.080000` */
+/** Formats an amount with six decimals, such as `0.080000`. */
 export const amountText = (amount: bigint | string | number): string =>
   `${BigInt(amount) / micro}.${String(BigInt(amount) % micro).padStart(6, '0')}`
 
-/** A comma is refused: `1,000` is a thousand for some people, and one for others. */
+/** Parses a decimal amount. Commas are rejected, because `1,000` means a thousand in some locales and one in others. */
 export function readAmount (text: string): number {
   const [, whole, part = ''] = /^(\d{1,9})(?:\.(\d{1,6}))?$/.exec(text.trim()) ?? []
   if (whole === undefined) {
@@ -21,7 +21,7 @@ export const sum = (values: Iterable<bigint>): bigint => [...values].reduce((tot
 export const ascending = <T extends string | bigint>(one: T, other: T): number =>
   Number(one > other) - Number(one < other)
 
-/** Divides by weight. The units that are left go to the largest remainders, and among equal ones by name. */
+/** Divides `total` by weight. Leftover units go to the largest remainders, with ties broken by name. */
 export function apportion (total: bigint, weights: ReadonlyMap<string, bigint>): ReadonlyMap<string, bigint> {
   const all = sum(weights.values())
   if (all === 0n) return weights

@@ -1,4 +1,7 @@
-/** Owners cannot write the ledger. They give their records to the payer or an auditor, who checks them here. */
+/**
+ * Peer owners cannot write to the ledger. They submit their records to the payer or an auditor, which validates them
+ * here.
+ */
 import { Mutex } from '../async/mutex.ts'
 import { within } from '../async/signals.ts'
 import { TokenBucket } from '../async/token-bucket.ts'
@@ -14,12 +17,15 @@ import { newestByPeer } from './ledger/roster.ts'
 import type { Policy } from './policy.ts'
 import { adapters } from './settle/payout.ts'
 
-/** Records of new claims and vouches that one writer takes in a day. Identities cost nothing, and records stay for ever. */
+/**
+ * Maximum number of new claims and vouches that one ledger writer accepts per day. Identities are free to create, and
+ * records are never deleted.
+ */
 export const claimsPerDay = 500
 
 export class Desk {
   readonly #context: RewardsContext
-  readonly #turns = new Mutex()
+  readonly #mutex = new Mutex()
   readonly #claimedAt = new LruMap<string, number>(2 * maxAdmitted)
   readonly #newcomers: TokenBucket
 
@@ -28,7 +34,7 @@ export class Desk {
     this.#newcomers = new TokenBucket({ atOnce: claimsPerDay, perSecond: claimsPerDay / 86_400 }, context.clock.now)
   }
 
-  /** Gives a record of this peer to the first writer that answers. */
+  /** Submits one of this peer's records to the first ledger writer that responds. */
   async submit ({ bytes }: LedgerRecord, options: AbortOptions): Promise<void> {
     const { self, ledger, client, clock } = this.#context
     if (ledger.writers.includes(self)) return await this.take(bytes, self)
@@ -50,7 +56,7 @@ export class Desk {
     throw new RewardsError(`neither the payer nor an auditor answers: ${errorText(failure)}`)
   }
 
-  /** Rejects with the reason why it is not taken. */
+  /** Validates a record and writes it to the ledger. Rejects with the reason if it is not accepted. */
   async take (bytes: Uint8Array, from: string): Promise<void> {
     const { self, ledger, community } = this.#context
     const { policy } = ledger
@@ -59,7 +65,7 @@ export class Desk {
     }
     const record = await verifyRecord(bytes, community)
     if (record.signer !== from) throw new RewardsError('a record is taken from its signer only')
-    await this.#turns.run(async () => {
+    await this.#mutex.run(async () => {
       const before = (await ledger.list(record.type, subjectOf(record))).filter(({ signer }) => signer === from)
       if (before.some(({ cid }) => cid.equals(record.cid))) return
       if (before.length > 1) throw new RewardsError('two other versions of this record are in the ledger')

@@ -1,4 +1,4 @@
-/** What the parts of rewards share. */
+/** The context shared by the rewards components. */
 import type { PeerContext } from '../cluster/components.ts'
 import type { Store } from '../store/store.ts'
 import type { Ledger } from './ledger.ts'
@@ -13,11 +13,14 @@ export interface RewardsContext
   readonly ledger: Ledger
   readonly client: RewardsClient
   readonly store: Store
-  /** In [0, 1). Whoever can foresee it need not store what will not be asked. */
+  /**
+   * Returns a random number in [0, 1). Must be unpredictable, or a peer could store only the data that will be
+   * challenged.
+   */
   readonly random: () => number
 }
 
-/** Ms for a call that is no audit. */
+/** Timeout for calls other than audits, in ms. */
 export const callTimeout = 10_000
 
 export function secureRandom (): number {
@@ -25,7 +28,7 @@ export function secureRandom (): number {
   return ((high >>> 11) * 2 ** 32 + low) / 2 ** 53
 }
 
-/** A number in a key, where keys are to sort as the numbers do. */
+/** Zero-pads a number, so that store keys sort in numeric order. */
 export const sortable = (number: number): string => String(number).padStart(16, '0')
 
 export async function removeRange (store: Store, range: { readonly gte: string, readonly lt: string }): Promise<void> {

@@ -1,4 +1,4 @@
-/** What is left to do for the epochs that have ended: Day, Close, signatures, and the payer's files. */
+/** Finalizes past epochs: writes the Day and Close records, the signatures, and the payer's files. */
 import { timeSince } from '../component.ts'
 import type { Auditor } from './audit/auditor.ts'
 import { checkCloses, writeDay } from './audit/sign-off.ts'
@@ -9,10 +9,10 @@ import type { RewardsReader } from './reader.ts'
 import type { FileJson } from './views.ts'
 
 export interface PayerFiles {
-  /** What messages call the file with the terms. */
+  /** Name of the terms file, for use in messages. */
   readonly termsName: string
   readonly readTerms: () => Promise<Terms>
-  /** Calls `make` unless the files of the epoch have been written before. */
+  /** Writes the files returned by `make`, unless the epoch's files already exist. */
   readonly save: (epoch: number, make: () => Promise<readonly FileJson[]>) => Promise<void>
 }
 
@@ -22,7 +22,7 @@ export interface EpochEndComponents extends RewardsContext {
   readonly files: PayerFiles
 }
 
-/** Ms after a start in which what others wrote meanwhile arrives. */
+/** Delay after startup, in ms, to receive the records that other peers wrote while this peer was offline. */
 const catchUpTime = 120_000
 
 export class EpochEnds {
@@ -35,7 +35,7 @@ export class EpochEnds {
     this.#startedAt = components.clock.now()
   }
 
-  /** One epoch that fails does not hold up the others. */
+  /** Finalizes recent epochs. A failure in one epoch does not block the others. */
   async look (newest: Policy): Promise<void> {
     const { self, ledger, auditor, clock } = this.#components
     if (
@@ -54,7 +54,7 @@ export class EpochEnds {
     if (failures.length > 0) throw failures[0]
   }
 
-  /** True once nothing is left to do. */
+  /** Performs the pending steps for an epoch. Returns true once the epoch is complete. */
   async #finish (epoch: number): Promise<boolean> {
     const { self, community: { payer }, ledger, auditor, reader, files } = this.#components
     const isAuditor = (await ledger.roster()).policyOf(epoch)?.body.auditors.includes(self) === true

@@ -1,4 +1,4 @@
-/** What was asked cannot be done, for a reason that who asked can act on. */
+/** A rewards request failed for a reason that the caller can act on. */
 export class RewardsError extends Error {
   override name = 'RewardsError'
 }

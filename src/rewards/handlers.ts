@@ -1,4 +1,4 @@
-/** What this peer answers on the protocol of rewards, and to whom. */
+/** Request handlers and access checks for the rewards protocol. */
 import { Backoff } from '../async/backoff.ts'
 import { trackerStatusBits } from '../pin/status.ts'
 import type { Auditor } from './audit/auditor.ts'
@@ -9,7 +9,7 @@ import { RewardsError } from './errors.ts'
 import { cidsInFrame, type Handlers } from './protocol.ts'
 import type { TreeStore } from './slices/tree-store.ts'
 
-/** Ms between two audits that one owner asks for. */
+/** Minimum interval between trial audits requested by one peer, in ms. */
 const auditPause = 10_000
 
 export interface HandlerComponents extends RewardsContext {
@@ -23,7 +23,10 @@ export function rewardsHandlers (
   { self, ledger, tracker, clock, auditor, desk, trees, isReady }: HandlerComponents
 ): Handlers {
   const asked = new Backoff(clock, auditPause, auditPause)
-  /** Any policy will do, so that the clock of an owner has no part in it. */
+  /**
+   * Requires the caller to be the payer or an auditor in any policy, so that the check does not depend on this peer's
+   * clock.
+   */
   const requireAuditor = async (caller: string): Promise<void> => {
     const { policies } = await ledger.roster()
     if (!policies.some(({ signer, body }) => signer === caller || body.auditors.includes(caller))) {
@@ -35,7 +38,7 @@ export function rewardsHandlers (
       await requireAuditor(caller)
       if (!isReady()) throw new RewardsError('it is starting')
       const cids: string[] = []
-      // A peer with a storage budget says `remote` of what is pinned everywhere and does not fit.
+      // A peer with a storage budget reports `remote` for a pin-everywhere pin that does not fit.
       for await (const { cid, allocations } of tracker.statusAll(troubledBits | trackerStatusBits.remote, options)) {
         const isExpected = allocations.length === 0 || allocations.some((peer) => peer.toString() === self)
         if (isExpected && cid.bytes.length <= 100 && cids.push(cid.toString()) === cidsInFrame) yield cids.splice(0)

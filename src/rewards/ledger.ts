@@ -1,4 +1,7 @@
-/** The ledger: a second replica beside the pinset, which the payer and the auditors write. Go's peers never see it. */
+/**
+ * The rewards ledger: a second CRDT replica alongside the pinset, written by the payer and the auditors. Go peers never
+ * see it.
+ */
 import type { PrivateKey } from '@libp2p/interface'
 import { LruMap } from '../collections/bounded-map.ts'
 import type { Startable } from '../component.ts'
@@ -16,14 +19,14 @@ import { Roster } from './ledger/roster.ts'
 import { epochAt, type Policy } from './policy.ts'
 import { judgeEpoch, type Outcome } from './settle/outcome.ts'
 
-/** Records are read by their keys, and need no part and no index. */
+/** An empty view: records are read by key, so they need no derived data or index. */
 const view: View<object> = {
   version: 1,
   read: () => ({}),
   part: () => ({ tag: 0, bytes: new Uint8Array(0) }),
   entries: () => []
 }
-/** Versions of one signer about one subject that count. More prove nothing more. */
+/** Maximum number of versions read per signer and subject. Two are enough to prove a conflict. */
 const maxVersions = 2
 
 export async function refusalOf (community: Community, key: string, value?: Uint8Array): Promise<string | undefined> {
@@ -50,13 +53,13 @@ export class Ledger implements Startable {
 
   constructor (components: LedgerComponents) {
     const { community } = components
-    const told = limitedLog(components.logger, components.clock.now)
+    const rateLimited = limitedLog(components.logger, components.clock.now)
     this.#components = components
     this.#replica = new Replica(
       { ...components, isTrusted: (peer) => this.writers.includes(peer.toString()) },
       {
         topic: topicOf(`${community.clusterName}-ledger`),
-        // Another payer has another ledger, since the rules name it.
+        // Each payer has a separate ledger, because the validation rules depend on the payer.
         namespace: `/c-ledger-${community.payer.slice(-12)}`,
         syncProtocol: '/pinswarm/sync/1.0.0/ledger',
         sync: true,
@@ -64,7 +67,9 @@ export class Ledger implements Startable {
         rules: {
           refusal: async (key, value) => {
             const refusal = await refusalOf(community, key, value)
-            if (refusal !== undefined) told.warn(`the ledger refuses ${JSON.stringify(key.slice(0, 200))}:`, refusal)
+            if (refusal !== undefined) {
+              rateLimited.warn(`the ledger refuses ${JSON.stringify(key.slice(0, 200))}:`, refusal)
+            }
             return refusal
           }
         },
@@ -80,12 +85,15 @@ export class Ledger implements Startable {
     this.blocks = this.#replica.blocks
   }
 
-  /** The newest policy that `roster` has read. It may count from the next epoch only. */
+  /** The newest policy that `roster` has read. It may not take effect until the next epoch. */
   get policy (): Policy | undefined {
     return this.#roster.policies[0]?.body
   }
 
-  /** The payer, and the auditors since the last epoch, which they still have to close. */
+  /**
+   * The peers that may write: the payer, and the current, future and previous epoch's auditors. The last still have to
+   * close their epoch.
+   */
   get writers (): readonly string[] {
     const { community: { payer }, clock } = this.#components
     const epoch = this.policy === undefined ? 0 : epochAt(this.policy, clock.now())
@@ -110,7 +118,7 @@ export class Ledger implements Startable {
     await this.#replica.write({ key: keyOf(record), value: record.bytes })
   }
 
-  /** In the order of their keys, so the versions of one signer come by their CIDs. */
+  /** Returns records in key order, so one signer's versions are sorted by CID. */
   async list<T extends RecordType> (type: T, subject?: string | number): Promise<ReadonlyArray<LedgerRecord<T>>> {
     const { store, layout, onDamage } = this.#replica.records
     const records: LedgerRecord[] = []
@@ -147,7 +155,7 @@ export class Ledger implements Startable {
     }
   }
 
-  /** All that anybody needs to recompute the epoch. */
+  /** Returns all records needed to recompute an epoch. */
   async recordsOf (epoch: number): Promise<readonly LedgerRecord[]> {
     const closes = await this.list('close', epoch)
     if (closes.length === 0) return []
@@ -157,7 +165,7 @@ export class Ledger implements Startable {
     return [...closes, ...inputs, ...await this.list('day', epoch), ...await this.list('check', epoch)]
   }
 
-  /** Undefined until the payer has closed it. */
+  /** Returns the outcome of an epoch, or undefined until the payer has closed it. */
   async outcomeOf (epoch: number): Promise<Outcome | undefined> {
     const outcome = this.#outcomes.get(String(epoch))
       ?? this.recordsOf(epoch).then((records) => judgeEpoch(this.#components.community, epoch, records))

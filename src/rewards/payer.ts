@@ -1,4 +1,4 @@
-/** What only the payer does: set the terms, admit owners, and close epochs. */
+/** The payer's operations: setting the terms, admitting peers and closing epochs. */
 import { readAddress } from './address.ts'
 import type { RewardsContext } from './context.ts'
 import { RewardsError } from './errors.ts'
@@ -9,13 +9,16 @@ import { adapters } from './settle/payout.ts'
 import { makeReport, reportHash } from './settle/report.ts'
 import { auditorsOf, isUsable } from './settle/settlement.ts'
 
-/** The time counts, too, so that a peer that has lost its ledger does not sign a number twice. */
+/**
+ * Returns the next sequence number. It is at least the Unix time, so that a peer that lost its ledger does not reuse a
+ * number.
+ */
 export const nextNumber = (last: number | undefined, now: number): number =>
   Math.max((last ?? 0) + 1, Math.floor(now / 1000))
 
 const nextEpoch = (terms: Terms, now: number): number => Math.max(0, epochAt(terms, now) + 1)
 
-/** Signs the terms if they are new. They count from the next epoch. */
+/** Signs the terms if they have changed. They take effect in the next epoch. */
 export async function publishTerms ({ ledger, clock, log }: RewardsContext, terms: Terms): Promise<void> {
   const { policies: [newest], admitted } = await ledger.roster()
   const fromEpoch = nextEpoch(terms, clock.now())
@@ -39,7 +42,10 @@ export async function publishTerms ({ ledger, clock, log }: RewardsContext, term
   log.info(`signed a new policy, which counts from epoch ${fromEpoch}`)
 }
 
-/** With `payTo` the payer answers for the address itself, as it must for a Go peer, which cannot claim. */
+/**
+ * Admits a peer. With `payTo`, the payer supplies the payout address itself, as required for a Go peer, which cannot
+ * send a claim.
+ */
 export async function admit (
   context: RewardsContext,
   policy: Policy,
@@ -65,7 +71,7 @@ export async function admit (
   const siblings = [...admitted.values()].flatMap(({ body }) =>
     body.operator === operator && body.peer !== peer ? body.peer : []
   )
-  // A stranger under somebody's address could take the place of that owner's peer, and fail its audits.
+  // Without a vouch, a stranger could use another owner's address, displace that owner's peer and fail its audits.
   const isVouched = (await ledger.list('vouch', peer)).some(({ signer, body }) =>
     siblings.includes(signer) && body.operator === operator
   )
@@ -82,7 +88,10 @@ export async function admit (
   return body
 }
 
-/** Once its time has come. Once more if too few have signed, and a Day has come late. */
+/**
+ * Closes an epoch when it is due. Closes it a second time if the first Close has too few signatures and a Day arrived
+ * late.
+ */
 export async function closeEpoch ({ ledger, community, clock, log }: RewardsContext, epoch: number): Promise<void> {
   const roster = await ledger.roster()
   const policy = roster.policyOf(epoch)

@@ -1,4 +1,4 @@
-/** The terms that the payer sets, and the calendar that follows from them. */
+/** The terms that the payer sets, and the epoch calendar derived from them. */
 import { base64 } from 'multiformats/bases/base64'
 import type { CID } from 'multiformats/cid'
 import * as v from 'valibot'
@@ -11,7 +11,7 @@ import { adapterNames } from './views.ts'
 export const maxAuditors = 64
 const day = 86_400_000
 
-/** docs/rewards.md says what each means. */
+/** The payer's terms. Each field is described in docs/rewards.md. */
 const termsSchema = v.strictObject({
   unit: v.pipe(v.string(), v.regex(/^[A-Za-z][A-Za-z\d]{0,15}$/, 'must be a short word, such as EUR')),
   rateMicroPerTiB: whole(),
@@ -54,7 +54,7 @@ export const usualTerms = {
   slotSeconds: 2700
 } satisfies Partial<Terms>
 
-/** The terms in the payer's file, with the usual ones for what it leaves out. Throws DecodeError. */
+/** Parses the payer's terms file and fills in defaults for missing fields. Throws DecodeError. */
 export function readTerms (file: unknown, payer: string): Terms {
   if (!isObject(file)) throw new DecodeError('expected an object')
   const given = shaped(termsSchema, { ...usualTerms, auditors: [payer], closes: 1, ...file })
@@ -70,10 +70,10 @@ export function readTerms (file: unknown, payer: string): Terms {
   return terms
 }
 
-/** Names the bytes of a CID, whatever its version. */
+/** Returns a key for a CID's content that is independent of the CID version. */
 export const contentKey = (cid: CID): string => base64.baseEncode(cid.multihash.bytes)
 
-/** Undefined where the text is no CID. */
+/** Returns the content key of a CID string, or undefined if the string is not a CID. */
 export function contentOf (text: string): string | undefined {
   try {
     return contentKey(decodeCid(text))
@@ -82,7 +82,7 @@ export function contentOf (text: string): string | undefined {
   }
 }
 
-/** These never change in a ledger. */
+/** The terms that define epochs and slots. They never change within a ledger. */
 export type Calendar = Pick<Terms, 'start' | 'slots' | 'slotSeconds'>
 
 export const sameCalendar = (one: Calendar, other: Calendar): boolean =>
@@ -91,10 +91,10 @@ export const sameCalendar = (one: Calendar, other: Calendar): boolean =>
 export const epochAt = ({ start, slots, slotSeconds }: Calendar, time: number): number =>
   Math.floor((time - start) / (slots * slotSeconds * 1000))
 
-/** In unix ms. */
+/** Returns the start of an epoch or slot, in Unix milliseconds. */
 export const beginOf = ({ start, slots, slotSeconds }: Calendar, epoch: number, slot = 0): number =>
   start + (epoch * slots + slot) * slotSeconds * 1000
 
-/** The epochs that have ended and are still worked on and listed, the oldest first. */
+/** Returns the last 30 finished epochs, oldest first. Only these are still processed and listed. */
 export const recentEpochs = (calendar: Calendar, time: number): readonly number[] =>
   Array.from({ length: 30 }, (_, place) => epochAt(calendar, time) - 30 + place).filter((epoch) => epoch >= 0)

@@ -1,4 +1,6 @@
-/** `/pinswarm/rewards/1.0.0`: a stream has one request and its answers, each a frame of dag-cbor. */
+/**
+ * The `/pinswarm/rewards/1.0.0` protocol. Each stream carries one request and its responses, each as a dag-cbor frame.
+ */
 import * as dagCbor from '@ipld/dag-cbor'
 import * as v from 'valibot'
 import { onAbort, withTimeout } from '../async/signals.ts'
@@ -24,9 +26,9 @@ import { verdicts } from './views.ts'
 export const rewardsProtocol = '/pinswarm/rewards/1.0.0'
 export const cidsInFrame = 1000
 const maxRequest = 4096
-const maxAnswer = 4 << 20
-/** Ms that a stream may live. */
-const longestCall = 600_000
+const maxResponse = 4 << 20
+/** Maximum lifetime of a stream, in ms. */
+const maxCallTime = 600_000
 
 export const auditSchema = v.object({
   auditor: peerText,
@@ -39,7 +41,7 @@ export const auditSchema = v.object({
 
 const methods = {
   NotHeld: [v.null(), listOf(cidText, cidsInFrame)],
-  /** A claim, a vouch or the root of a tree. */
+  /** Submits a claim, a vouch or a Merkle tree root. */
   PutClaim: [bytesOf(2048), v.null()],
   Audits: [v.object({ peer: peerText, epoch: whole() }), listOf(auditSchema, 1440)],
   AuditMe: [v.null(), auditSchema],
@@ -48,7 +50,7 @@ const methods = {
     v.object({ cid: cidText, index: whole() }),
     v.object({ piece: bytesOf(1024), path: listOf(bytesOf(32), 53) })
   ],
-  /** The index of a block's first piece. */
+  /** Returns the index of a block's first piece. */
   Locate: [v.object({ cid: cidText, block: cidText }), v.nullable(whole())]
 } as const
 
@@ -64,22 +66,22 @@ export type Handlers = {
 }
 
 const requestSchema = v.object({ method: v.picklist(Object.keys(methods) as Method[]), argument: v.unknown() })
-const answerSchema = v.union([v.object({ error: sentence }), v.object({ value: v.unknown() })])
+const responseSchema = v.union([v.object({ error: sentence }), v.object({ value: v.unknown() })])
 
 export function decodeRequest (bytes: Uint8Array): { readonly method: Method, readonly argument: unknown } {
   const { method, argument } = decodeShaped(requestSchema, bytes)
   return { method, argument: shaped(methods[method][0], argument) }
 }
 
-/** Throws RewardsError where the answer is an error. */
+/** Decodes a response. Throws RewardsError if it is an error response. */
 export function decodeAnswer<M extends Method> (method: M, bytes: Uint8Array): Answer<M> {
-  const answer = decodeShaped(answerSchema, bytes)
+  const answer = decodeShaped(responseSchema, bytes)
   if ('error' in answer) throw new RewardsError(answer.error)
   return shaped(methods[method][1], answer.value)
 }
 
 const frameOf = (value: object): Uint8Array => frame([dagCbor.encode(value)])
-const over = new Error('the call is over')
+const callEnded = new Error('the call is over')
 
 export class RewardsClient {
   readonly #transport: Transport
@@ -95,16 +97,16 @@ export class RewardsClient {
     options: AbortOptions
   ): AsyncGenerator<Answer<M>> {
     const stream = await this.#transport.openStream(peerIdOfText(peer), rewardsProtocol, options)
-    const leave = onAbort(options.signal, () => stream.abort(over))
+    const unsubscribe = onAbort(options.signal, () => stream.abort(callEnded))
     try {
       await stream.write(frameOf({ method, argument }), options)
-      for await (const body of framesOf(stream.source, maxAnswer)) yield decodeAnswer(method, body)
+      for await (const body of framesOf(stream.source, maxResponse)) yield decodeAnswer(method, body)
     } catch (error) {
       options.signal?.throwIfAborted()
       throw error
     } finally {
-      leave()
-      stream.abort(over)
+      unsubscribe()
+      stream.abort(callEnded)
     }
   }
 
@@ -134,13 +136,13 @@ export function rewardsServer (transport: Transport, clock: Clock, handlers: Han
     await stream.closeWrite(options)
   }
   const serve = async (stream: ByteStream): Promise<void> => {
-    await withTimeout(clock, longestCall, { signal: stream.closed }, async (options) => {
-      onAbort(options.signal, () => stream.abort(over))
+    await withTimeout(clock, maxCallTime, { signal: stream.closed }, async (options) => {
+      onAbort(options.signal, () => stream.abort(callEnded))
       const requests = framesOf(stream.source, maxRequest)
       const first = await requests.next()
       if (first.done === true) return
       await answer(stream, first.value, options)
-      // The caller ends the stream once it has read all.
+      // The caller closes the stream after reading all responses.
       await requests.next()
     })
   }
@@ -149,14 +151,14 @@ export function rewardsServer (transport: Transport, clock: Clock, handlers: Han
       await transport.handle(rewardsProtocol, (stream) => {
         streams.add(stream)
         void serve(stream).catch(() => {}).finally(() => {
-          stream.abort(over)
+          stream.abort(callEnded)
           streams.delete(stream)
         })
       }, { maxInboundStreams: 32 })
     },
     stop: async () => {
       await transport.unhandle(rewardsProtocol)
-      for (const stream of streams) stream.abort(over)
+      for (const stream of streams) stream.abort(callEnded)
     }
   }
 }

@@ -1,4 +1,4 @@
-/** Reads the ledger for people. */
+/** Builds human-readable views of the ledger. */
 import { within } from '../async/signals.ts'
 import type { AbortOptions } from '../component.ts'
 import { sum } from './amounts.ts'
@@ -24,7 +24,7 @@ import type {
   RecordsJson
 } from './views.ts'
 
-/** Ms: a page does not wait long for an auditor that is away. */
+/** Timeout for listing an auditor's audits, in ms. Short, so that an offline auditor does not hold up a page. */
 const auditsTimeout = 3000
 
 type Closed = EpochHeadJson & { readonly lines: readonly LineJson[] }
@@ -57,7 +57,7 @@ export class RewardsReader {
     this.#journal = journal
   }
 
-  /** The newest one. */
+  /** Returns the newest policy. */
   async policy (): Promise<Policy> {
     const [newest] = (await this.#context.ledger.roster()).policies
     if (newest === undefined) {
@@ -94,7 +94,10 @@ export class RewardsReader {
     }
   }
 
-  /** The audits are those of the given epoch, or else of this one and the last. */
+  /**
+   * Returns a peer's earnings and audits. The audits are from `epoch`, or by default from the current and previous
+   * epochs.
+   */
   async peer (peer: string, epoch: number | undefined, options: AbortOptions): Promise<PeerRewardsJson> {
     const now = epochAt(await this.policy(), this.#context.clock.now())
     const audits = await Promise.all(
@@ -108,7 +111,7 @@ export class RewardsReader {
     }
   }
 
-  /** The newest that is closed. */
+  /** Returns the most recent closed epoch. */
   async lastEpoch (): Promise<number> {
     const [last] = await this.#recent()
     if (last === undefined) throw new RewardsError('none of the last epochs is closed yet')
@@ -131,7 +134,7 @@ export class RewardsReader {
     return bundleOf(this.#context.community, epoch, await this.#context.ledger.recordsOf(epoch))
   }
 
-  /** `payout`: by the adapter that the policy names. */
+  /** Returns one of an epoch's files. The `payout` format uses the adapter named in the policy. */
   async file (epoch: number, format: typeof fileFormats[number]): Promise<FileJson> {
     const { state, report, signers, remarks } = await this.#outcome(epoch)
     if (report === undefined) throw new RewardsError([`epoch ${epoch} is ${state}.`, ...remarks].join(' '))
@@ -165,7 +168,7 @@ export class RewardsReader {
     return closed
   }
 
-  /** Auditors show them to the peer itself, to the payer, and to each other. */
+  /** Collects a peer's audits. Auditors disclose them only to that peer, the payer and other auditors. */
   async #audits (peer: string, epoch: number, options: AbortOptions): Promise<readonly AuditJson[]> {
     const { self, ledger, client, clock } = this.#context
     const auditors = (await ledger.roster()).policyOf(epoch)?.body.auditors ?? []

@@ -1,4 +1,4 @@
-/** Rewards in one peer. Whether it is the payer, an auditor, an owner or only a reader follows from the ledger. */
+/** The rewards service of one peer. The ledger determines its role: payer, auditor, owner or read-only. */
 import type { PrivateKey } from '@libp2p/interface'
 import { Mutex } from '../async/mutex.ts'
 import { pauseFor, within } from '../async/signals.ts'
@@ -32,23 +32,23 @@ export interface RewardsComponents {
   readonly isReady: () => boolean
   readonly key: PrivateKey
   readonly store: Store
-  /** The exchange that replicas share, and what it serves. */
+  /** The block exchange shared by the CRDT replicas, and the blocks that it serves. */
   readonly exchange: BlockExchange
   readonly served: ServedBlocks
   readonly onConnect?: LedgerComponents['onConnect']
   readonly openLink: OpenLink
   readonly files: PayerFiles
   readonly log: Logger
-  /** @default a secure source */
+  /** Random number source. @default a cryptographically secure source */
   readonly random?: (() => number) | undefined
 }
 
 export interface RewardsOptions extends Community {
-  /** Empty where this peer asks for nothing. */
+  /** Payout address. Empty if this peer does not claim rewards. */
   readonly payTo: string
-  /** Bytes that it gives; 0 for as many as its IPFS takes. */
+  /** Storage offered in bytes. 0 means the IPFS node's full capacity. */
   readonly offered: number
-  /** Whom the configuration trusts now. */
+  /** Returns the currently configured trusted peers. */
   readonly trustedPeers: () => readonly string[]
 }
 
@@ -58,14 +58,14 @@ export class Rewards implements Startable {
   readonly #components: RewardsComponents
   readonly #options: RewardsOptions
   readonly #auditor: Auditor
-  readonly #desk: Desk
+  readonly #intake: Desk
   readonly #slicer: Slicer
   readonly #ends: EpochEnds
   readonly #parts: readonly Startable[]
   readonly #admissions = new Mutex()
   readonly #stopped = new AbortController()
   readonly #loops: Array<Promise<void>> = []
-  /** What fails now, by what was tried. */
+  /** The current error of each failing background task, by task name. */
   readonly #problems = new Map<string, string>()
   #claim: LedgerRecord<'claim'> | undefined
 
@@ -98,7 +98,7 @@ export class Rewards implements Startable {
     }
     const trees = new TreeStore(store, { get: async (cid, abort) => await connector.blockGetLocal(cid, abort) })
     const auditor = this.#auditor = new Auditor(context, new Provers(context, components.openLink))
-    const desk = this.#desk = new Desk(context)
+    const desk = this.#intake = new Desk(context)
     const isSigner = (): boolean => ledger.writers.includes(self) || options.trustedPeers().includes(self)
     this.#components = components
     this.#options = options
@@ -116,18 +116,18 @@ export class Rewards implements Startable {
     const { files } = this.#components
     await startAll(this.#parts)
     const slot = (): number => (ledger.policy?.slotSeconds ?? 4) * 1000
-    const often = (): number => Math.min(slot() / 4, 10_000)
+    const interval = (): number => Math.min(slot() / 4, 10_000)
     const withPolicy = (work: (policy: Policy) => void | Promise<void>) => async () => {
       const [newest] = (await ledger.roster()).policies
       if (newest !== undefined && this.#components.isReady()) await work(newest.body)
     }
     if (self === community.payer) {
-      this.#repeat(files.termsName, often, async () => await publishTerms(this.context, await files.readTerms()))
+      this.#repeat(files.termsName, interval, async () => await publishTerms(this.context, await files.readTerms()))
     }
     this.#repeat('reaching the payer', () => Math.min(slot(), 60_000), async () => await this.#reachWriters())
-    this.#repeat('the claim of this peer', often, withPolicy(async () => await this.#sendClaim()))
-    this.#repeat('auditing', often, withPolicy((policy) => this.#auditor.look(policy, this.#stopped)))
-    this.#repeat('closing epochs', often, withPolicy(async (policy) => await this.#ends.look(policy)))
+    this.#repeat('the claim of this peer', interval, withPolicy(async () => await this.#sendClaim()))
+    this.#repeat('auditing', interval, withPolicy((policy) => this.#auditor.look(policy, this.#stopped)))
+    this.#repeat('closing epochs', interval, withPolicy(async (policy) => await this.#ends.look(policy)))
     this.#repeat('slicing pins', slot, withPolicy(async (policy) => await this.#slicer.round(policy, this.#stopped)))
   }
 
@@ -142,7 +142,7 @@ export class Rewards implements Startable {
     const { self, community: { payer }, connector, consensus: { trust }, clock } = this.context
     const { payTo, offered } = this.#options
     const overview = await this.reader.overview(names)
-    const room = async (): Promise<number> =>
+    const capacity = async (): Promise<number> =>
       await within(clock, 1000, options, async (limited) => Number((await connector.repoStat(limited)).storageMax))
         .catch(() => 0)
     const distrusted = self === payer
@@ -152,23 +152,26 @@ export class Rewards implements Startable {
       ...Array.from(this.#problems, ([what, reason]) => `${what}: ${reason}`),
       ...distrusted.map((auditor) => `the auditor ${auditor} is not in trusted_peers, so Go's peers do not answer it`)
     ]
-    return { self, payer, offered: payTo === '' ? 0 : offered || await room(), problems, ...overview }
+    return { self, payer, offered: payTo === '' ? 0 : offered || await capacity(), problems, ...overview }
   }
 
   async admit (peer: string, payTo: string | undefined): Promise<Body<'admission'>> {
     return await this.#admissions.run(async () => await admit(this.context, await this.reader.policy(), peer, payTo))
   }
 
-  /** Says that the other peer belongs to the same owner as this one. */
+  /** Confirms that another peer has the same owner as this peer. */
   async vouch (peer: string, options: AbortOptions): Promise<Body<'vouch'>> {
     const { self, ledger } = this.context
     const operator = (await ledger.roster()).admitted.get(self)?.body.operator
     if (operator === undefined) throw new RewardsError('this peer is not admitted itself: vouch at one that is')
-    await this.#desk.submit(await ledger.sign('vouch', { peer, operator }), options)
+    await this.#intake.submit(await ledger.sign('vouch', { peer, operator }), options)
     return { peer, operator }
   }
 
-  /** It counts for nothing. The payer and the auditors audit anybody, and an owner has his own peer audited. */
+  /**
+   * Runs a trial audit that does not affect pay. The payer and auditors can audit any peer; an owner can request an
+   * audit of their own peer.
+   */
   async auditNow (peer: string, options: AbortOptions): Promise<AuditJson> {
     const { self, ledger, client, transport, clock } = this.context
     const policy = await this.reader.policy()
@@ -187,7 +190,9 @@ export class Rewards implements Startable {
     )
   }
 
-  /** An auditor cannot dial a peer behind a home router, and Go's peers do not pass the ledger on. */
+  /**
+   * Dials the ledger writers, because an auditor cannot dial a peer behind NAT, and Go peers do not relay the ledger.
+   */
   async #reachWriters (): Promise<void> {
     const { self, community: { payer }, ledger, transport, clock } = this.context
     await ledger.roster()
@@ -210,7 +215,7 @@ export class Rewards implements Startable {
     const { payTo } = this.#options
     const newest = newestByPeer(await ledger.list('claim', self)).get(self)?.body
     if (payTo === '' || newest?.operator === payTo) return
-    // The same record is sent until it shows in the ledger here.
+    // Resend the same record until it appears in the local ledger.
     if (this.#claim === undefined || this.#claim.body.seq <= (newest?.seq ?? 0)) {
       this.#claim = await ledger.sign('claim', {
         peer: self,
@@ -218,10 +223,10 @@ export class Rewards implements Startable {
         seq: nextNumber(newest?.seq, clock.now())
       })
     }
-    await this.#desk.submit(this.#claim, this.#stopped)
+    await this.#intake.submit(this.#claim, this.#stopped)
   }
 
-  /** A failure is logged once, and shown for as long as it lasts. */
+  /** Runs a task periodically. A failure is logged once, and listed as a problem for as long as it persists. */
   #repeat (what: string, pause: () => number, work: () => Promise<void>): void {
     const { clock, log } = this.context
     const { signal } = this.#stopped

@@ -1,20 +1,20 @@
-/** What the records, the policy and the messages of rewards are made of. */
+/** Schema building blocks for rewards records, policies and messages. */
 import * as dagCbor from '@ipld/dag-cbor'
 import { CID } from 'multiformats/cid'
 import * as v from 'valibot'
 import { errorText } from '../component.ts'
 import { DecodeError } from '../errors.ts'
 
-export const whole = (least = 0, most = Number.MAX_SAFE_INTEGER) => {
-  const message = `must be a whole number from ${least} to ${most}`
-  return v.pipe(v.number(message), v.safeInteger(message), v.minValue(least, message), v.maxValue(most, message))
+export const whole = (min = 0, max = Number.MAX_SAFE_INTEGER) => {
+  const message = `must be a whole number from ${min} to ${max}`
+  return v.pipe(v.number(message), v.safeInteger(message), v.minValue(min, message), v.maxValue(max, message))
 }
-export const listOf = <T extends v.GenericSchema>(item: T, most: number) =>
-  v.pipe(v.array(item), v.maxLength(most, `may have ${most} entries`))
-export const bytesOf = (most: number) =>
-  v.custom<Uint8Array>((value) => value instanceof Uint8Array && value.length <= most, `must be up to ${most} bytes`)
+export const listOf = <T extends v.GenericSchema>(item: T, max: number) =>
+  v.pipe(v.array(item), v.maxLength(max, `may have ${max} entries`))
+export const bytesOf = (max: number) =>
+  v.custom<Uint8Array>((value) => value instanceof Uint8Array && value.length <= max, `must be up to ${max} bytes`)
 
-/** By its look only: a Day has thousands, and one that is no peer's is never looked up. */
+/** A peer ID, checked only by pattern: a Day record has thousands, and an invalid one is never looked up. */
 export const peerText = v.pipe(
   v.string(),
   v.regex(/^(?:12D3KooW[^\W_]{44}|16Uiu2HA[^\W_]{45}|Qm[^\W_]{44})$/, 'must be a whole peer ID')
@@ -22,12 +22,12 @@ export const peerText = v.pipe(
 export const cidText = v.pipe(v.string(), v.regex(/^[^\W_]{8,200}$/, 'must be a CID'))
 export const link = v.custom<CID>((value) => value instanceof CID, 'must be a link')
 export const hashText = v.pipe(v.string(), v.regex(/^[\da-f]{64}$/))
-/** Words of another peer, which end up in terminals. */
+/** Text from another peer. Control characters are rejected, because it is printed to terminals. */
 export const sentence = v.pipe(v.string(), v.maxLength(500), v.regex(/^\P{Cc}*$/u))
 export const asSentence = (error: unknown): string =>
   errorText(error).replaceAll(/\p{Cc}/gu, ' ').slice(0, 500).toWellFormed()
 
-/** Throws a DecodeError that names the key. */
+/** Validates a value against a schema. Throws a DecodeError that names the invalid key. */
 export function shaped<T extends v.GenericSchema> (schema: T, value: unknown): v.InferOutput<T> {
   const { success, output, issues } = v.safeParse(schema, value, { abortEarly: true })
   if (success) return output

@@ -1,22 +1,22 @@
-/** What the API tells of rewards, and the sentences that `ctl` and the dashboard share. Times are unix ms. */
+/** JSON types of the rewards API, and display text shared by `ctl` and the dashboard. Times are Unix milliseconds. */
 import { amountText } from './amounts.ts'
 
 /**
- * - `agreed`: recomputed here, and enough have signed. It may be paid.
- * - `unsigned`: recomputed here, but too few have signed.
- * - `incomplete`: records are missing here.
- * - `wrong`: the Close does not follow from its records.
+ * - `agreed`: recomputed locally, with enough signatures. The epoch may be paid.
+ * - `unsigned`: recomputed locally, but with too few signatures.
+ * - `incomplete`: some records are missing locally.
+ * - `wrong`: the Close does not match its records.
  */
 export type EpochState = 'agreed' | 'unsigned' | 'incomplete' | 'wrong'
 
-/** `open`: it has failed, and is asked again. `empty`: the peer holds no paid pin. */
+/** Audit verdicts. `open`: the challenge failed and will be retried. `empty`: the peer holds no paid pin. */
 export const verdicts = ['pass', 'late', 'missed', 'absent', 'open', 'empty'] as const
 
 export type AuditJson = {
   readonly auditor: string,
   readonly at: number,
   readonly verdict: typeof verdicts[number],
-  /** Paid bytes of the peer at that time. */
+  /** The peer's paid bytes at the time of the audit. */
   readonly bytes: number,
   readonly question: string,
   readonly reason: string
@@ -51,7 +51,7 @@ export type TermsJson = {
 export type OwnerJson = {
   readonly peer: string,
   readonly name: string,
-  /** Where it is paid, and where it waits to be admitted for. Empty where there is none. */
+  /** The admitted payout address. `claimed` is an address awaiting admission. Each is empty if there is none. */
   readonly operator: string,
   readonly claimed: string,
   readonly standing: string
@@ -67,10 +67,10 @@ export type EpochHeadJson = {
 export type OverviewJson = {
   readonly self: string,
   readonly payer: string,
-  /** Bytes that this peer offers, where it asks to be paid. */
+  /** Bytes of storage that this peer offers, if it claims rewards. */
   readonly offered: number,
   readonly problems: readonly string[],
-  /** Null until the policy has arrived. */
+  /** The current epoch and terms. Null until the policy has arrived. */
   readonly now: {
     readonly epoch: number,
     readonly ends: number,
@@ -78,7 +78,7 @@ export type OverviewJson = {
     readonly next: TermsJson | null
   } | null,
   readonly owners: readonly OwnerJson[],
-  /** The newest first. */
+  /** Closed epochs, newest first. */
   readonly epochs: ReadonlyArray<EpochHeadJson & { readonly bytes: number, readonly amountMicro: string }>
 }
 
@@ -94,7 +94,7 @@ export type EpochJson = EpochHeadJson & {
   readonly lines: readonly LineJson[]
 }
 
-/** Records are base64. */
+/** The signed records of an epoch, each in base64. */
 export type RecordsJson = {
   readonly clusterName: string,
   readonly payer: string,
@@ -113,16 +113,16 @@ export const whatAnAuditShows =
 export const auditText = ({ verdict, question, reason }: AuditJson): string =>
   [verdict, question, reason].filter((part) => part !== '').join(': ')
 
-/** `0.08 EUR` */
+/** Formats an amount with its unit, such as `0.08 EUR`. */
 export const money = (amount: bigint | string | number, unit: string): string =>
   `${amountText(amount).replace(/0{1,4}$/, '')} ${unit}`
 
-/** What storage earns, and what lowers it. */
+/** Returns sentences that explain what storage earns and what reduces the pay. */
 export function termsText (terms: TermsJson, offered: number, bytesText: (bytes: number) => string): readonly string[] {
-  const { unit, rateMicroPerTiB: rate, slots, operatorMaxBytes: most } = terms
+  const { unit, rateMicroPerTiB: rate, slots, operatorMaxBytes: maxBytes } = terms
   const seconds = slots * terms.slotSeconds
   const epoch = seconds === 86_400 ? 'a day' : `in an epoch of ${seconds} s`
-  const full = money(BigInt(Math.min(offered, most)) * BigInt(rate) >> 40n, unit)
+  const full = money(BigInt(Math.min(offered, maxBytes)) * BigInt(rate) >> 40n, unit)
   return [
     `One TiB earns ${money(rate, unit)} ${epoch}.${
       offered > 0 ? ` Once the ${bytesText(offered)} that you give are full, they earn up to ${full}.` : ''
@@ -132,7 +132,7 @@ export function termsText (terms: TermsJson, offered: number, bytesText: (bytes:
     } s.`,
     `Each percent of the questions that it never answers takes ${terms.missFactor} % off.`,
     `A pin that everybody holds is paid ${terms.copies} times in all. One payout address is paid for ${
-      bytesText(most)
+      bytesText(maxBytes)
     } at most.`,
     `The pool is ${money(terms.poolMicro, unit)} ${epoch}. If more is due, everybody gets the same share less.`
   ]

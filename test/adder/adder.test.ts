@@ -1,4 +1,4 @@
-/** Adding against what Go answered (test/vectors) and what kubo makes of the same bytes. */
+/** Compares the adder with recorded Go responses (test/vectors), and with kubo's output for the same bytes. */
 import { describe, expect, it } from 'vitest'
 import type { AddEntry, AddOptions } from '../../src/adder/adder.ts'
 import { createAdder } from '../../src/adder/unixfs.ts'
@@ -12,7 +12,7 @@ import { alpha, beta, bigFile, FakeCluster, file, folder, gamma, recorded, shown
 
 const hello = (): AddEntry => file('hello.txt', 'hello world\n')
 
-describe('what Go answered', () => {
+describe('matches recorded responses of the Go implementation', () => {
   const cases: ReadonlyArray<
     readonly [name: string, entries: () => readonly AddEntry[], options: Partial<AddOptions>]
   > = [
@@ -28,7 +28,7 @@ describe('what Go answered', () => {
     expect(shown(await collect(new FakeCluster().add(entries(), options)))).toEqual(recorded(name))
   })
 
-  it('a file of 2 MiB', async () => {
+  it('adds a 2 MiB file', async () => {
     const [expected] = recorded('add sharded').filter((object) => (object as { name: string }).name === 'big.bin')
     expect(shown(await collect(new FakeCluster().add([file('big.bin', await bigFile())], { chunker: 'size-262144' }))))
       .toEqual([expected])
@@ -42,7 +42,7 @@ describe('what Go answered', () => {
     }
   )
 
-  it('progress of a folder, without its name', async () => {
+  it('reports progress for files in a folder without the folder name', async () => {
     const objects = await collect(
       new FakeCluster().add([folder('d'), file('d/one.txt', 'one'), folder('d/e'), file('d/e/two.txt', 'two')], {
         progress: true
@@ -60,7 +60,7 @@ describe('what Go answered', () => {
 })
 
 describe('pins and destinations', () => {
-  it('pins the root, recursively, with the allocations of the first block', async () => {
+  it('pins the root recursively with the allocations of the first block', async () => {
     const cluster = new FakeCluster()
     const objects = await collect(
       cluster.add([hello()], { pin: { ...defaultPinOptions, name: 'hello', mode: 'direct' } })
@@ -78,20 +78,20 @@ describe('pins and destinations', () => {
     expect([...cluster.stores.values()].map(({ blockCount }) => blockCount)).toEqual([1, 1])
   })
 
-  it('tells the allocations also with a first file that is small and comes whole', async () => {
+  it('reports allocations when the first file is small and fully buffered', async () => {
     const entry = { ...file('a', 'a'), whole: Uint8Array.of(97) }
     const objects = await collect(new FakeCluster().add([entry], { wrapWithDirectory: true }))
     expect(objects.map(({ allocations }) => allocations)).toEqual([[alpha, beta], [alpha, beta]])
   })
 
-  it('pins nothing when told so', async () => {
+  it('pins nothing with `noPin`', async () => {
     const cluster = new FakeCluster()
     await collect(cluster.add([hello()], { noPin: true }))
     expect(cluster.pins).toEqual([])
     expect(cluster.stores.size).toBe(2)
   })
 
-  it('puts the blocks only here with `local`, and takes the place of the last allocation', async () => {
+  it('stores blocks only locally with `local`, and replaces the last allocation with this peer', async () => {
     const cluster = new FakeCluster()
     cluster.allocations = [beta, gamma]
     await collect(cluster.add([hello()], { local: true }))
@@ -99,7 +99,7 @@ describe('pins and destinations', () => {
     expect(cluster.pins[0]?.allocations).toEqual([beta, alpha])
   })
 
-  it('leaves the allocations alone where the user named some', async () => {
+  it('keeps the allocations with `local` if the user specified some', async () => {
     const cluster = new FakeCluster()
     cluster.allocations = [beta, gamma]
     await collect(cluster.add([hello()], { local: true, pin: { ...defaultPinOptions, userAllocations: [gamma] } }))
@@ -107,7 +107,7 @@ describe('pins and destinations', () => {
     expect(cluster.pins[0]?.allocations).toEqual([beta, gamma])
   })
 
-  it('succeeds while one destination works', async () => {
+  it('succeeds if at least one destination works', async () => {
     const cluster = new FakeCluster()
     cluster.failing.set(alpha.toString(), new Error('no space left'))
     await collect(cluster.add([file('big.bin', await bigFile())]))
@@ -115,14 +115,14 @@ describe('pins and destinations', () => {
     expect(cluster.stores.get(beta.toString())?.blockCount).toBe(9)
   })
 
-  it('fails, and pins nothing, when all of them fail', async () => {
+  it('fails and pins nothing if all destinations fail', async () => {
     const cluster = new FakeCluster()
     for (const peer of [alpha, beta]) cluster.failing.set(peer.toString(), new Error('no space left'))
     await expect(collect(cluster.add([hello()]))).rejects.toThrow('failed to put block on all destinations')
     expect(cluster.pins).toEqual([])
   })
 
-  it('passes on why nobody can be allocated', async () => {
+  it('propagates an allocation error', async () => {
     const adder = createAdder({
       self: alpha,
       rpc: new FakeCluster().rpc,
@@ -137,7 +137,7 @@ describe('pins and destinations', () => {
     await expect(collect(adder.add(each([hello()]), { pin: defaultPinOptions }))).rejects.toThrow('not enough peers')
   })
 
-  it('passes on an upload that breaks off, and pins nothing', async () => {
+  it('propagates the error of an interrupted upload and pins nothing', async () => {
     const cluster = new FakeCluster()
     const broken = async function* (): AsyncGenerator<Uint8Array> {
       yield utf8.encode('half')
@@ -149,7 +149,7 @@ describe('pins and destinations', () => {
     expect(cluster.pins).toEqual([])
   })
 
-  it('stops when nobody reads the output any more', async () => {
+  it('stops when the consumer stops reading the output', async () => {
     const cluster = new FakeCluster()
     let read = 0
     const endless = async function* (): AsyncGenerator<AddEntry> {
@@ -160,7 +160,7 @@ describe('pins and destinations', () => {
     expect(cluster.pins).toEqual([])
   })
 
-  it('stops when the signal fires', async () => {
+  it('stops when the signal aborts', async () => {
     const controller = new AbortController()
     const entries = async function* (): AsyncGenerator<AddEntry> {
       yield hello()
@@ -173,7 +173,7 @@ describe('pins and destinations', () => {
   })
 
   it.each(['the signal fires', 'nobody reads the output any more'])(
-    'stops when %s, although the upload stalls',
+    'stops a stalled upload when %s',
     async (why) => {
       const controller = new AbortController()
       const stalled = async function* (): AsyncGenerator<Uint8Array> {
@@ -199,7 +199,7 @@ describe('pins and destinations', () => {
     }
   )
 
-  it('reads no further ahead than its bound while a destination does not take blocks', async () => {
+  it('limits read-ahead while a destination is not accepting blocks', async () => {
     const cluster = new FakeCluster()
     const gate = Promise.withResolvers<void>()
     const slow = new MemoryConnector()
@@ -226,8 +226,8 @@ describe('pins and destinations', () => {
   })
 })
 
-describe('trees', () => {
-  it('emits every folder once, those below first, by name', async () => {
+describe('directory trees', () => {
+  it('emits every folder once, children first and in name order', async () => {
     const objects = await collect(
       new FakeCluster().add([
         folder('r'),
@@ -250,7 +250,7 @@ describe('trees', () => {
     ])
   })
 
-  it('pins each of several at the top, each once', async () => {
+  it('pins each distinct top-level entry once', async () => {
     const cluster = new FakeCluster()
     const objects = await collect(
       cluster.add([
@@ -267,7 +267,7 @@ describe('trees', () => {
     expect(cluster.asked).toHaveLength(1)
   })
 
-  it('pins all of several at the top before it tells that one of them has too few copies', async () => {
+  it('pins all top-level entries before reporting that one has too few replicas', async () => {
     const cluster = new FakeCluster()
     cluster.refuse = (pin) =>
       pin.cid.toString().startsWith('Qm') && cluster.pins.push(pin) === 1
@@ -279,7 +279,7 @@ describe('trees', () => {
     expect(new Set(cluster.pins.map(({ cid }) => String(cid))).size).toBe(2)
   })
 
-  it('refuses several at the top in shards: they would share them', async () => {
+  it('rejects a sharded add with several top-level entries', async () => {
     const cluster = new FakeCluster()
     await expect(collect(cluster.add([file('one.txt', 'one'), file('two.txt', 'two')], { shard: true }))).rejects
       .toThrow('wrap-with-directory')
@@ -296,13 +296,13 @@ describe('trees', () => {
       ['in a folder that comes again', [file('a/x', 'one'), file('b', 'b'), file('a/x', 'two')], {}, 'a/x'],
       ['a file and a link', [file('x', 'one'), { kind: 'symlink', path: 'x', target: 'one' }], {}, 'x']
     ] as const
-  )('refuses two different files of one name, %s, and pins nothing', async (_where, entries, options, name) => {
+  )('rejects two different files with the same name (%s) and pins nothing', async (_where, entries, options, name) => {
     const cluster = new FakeCluster()
     await expect(collect(cluster.add(entries, options))).rejects.toThrow(`two different files are named "${name}"`)
     expect(cluster.pins).toEqual([])
   })
 
-  it('takes folders and files that come again, as clients send them', async () => {
+  it('accepts folders and files that a client sends more than once', async () => {
     const once = await collect(new FakeCluster().add([folder('d'), file('d/a', 'a'), file('d/b', 'b')]))
     const again = await collect(
       new FakeCluster().add([
@@ -317,7 +317,7 @@ describe('trees', () => {
     expect(String(again.at(-1)?.cid)).toBe(String(once.at(-1)?.cid))
   })
 
-  it('puts what comes later into the folder that was there before', async () => {
+  it('merges a later entry into a folder that was added earlier', async () => {
     const cluster = new FakeCluster()
     const [whole] = (await collect(new FakeCluster().add([file('d/a', 'a'), file('d/b', 'b')]))).slice(-1)
     await collect(cluster.add([file('d/a', 'a'), file('other', 'x'), file('d/b', 'b')]))
@@ -327,7 +327,7 @@ describe('trees', () => {
     ])
   })
 
-  it('adds a file without a name (stdin) and an empty one', async () => {
+  it('adds an unnamed file (stdin) and an empty file', async () => {
     const objects = await collect(new FakeCluster().add([file('', 'hello world\n')]))
     expect(shown(objects)).toEqual([{ name: '', cid: 'QmT78zSuBmuS4z925WZfrqQ1qHaJ56DQaTfyMUF7F8ff5o', size: 20 }])
     expect(shown(await collect(new FakeCluster().add([file('empty')])))).toEqual([{
@@ -337,7 +337,7 @@ describe('trees', () => {
     }])
   })
 
-  it('keeps names that are no UTF-8 as kubo does, and shows them as text', async () => {
+  it('preserves non-UTF-8 names as kubo does, and reports them with replacement characters', async () => {
     const objects = await collect(new FakeCluster().add([folder('d'), file('d/Z\udcfcrich.txt', 'x\n')]))
     expect(objects.map(({ name, cid }) => [name, String(cid)])).toEqual([
       ['d/Z\ufffdrich.txt', 'QmUNXr47Bja3aHUMfhXX5mMWTFJKuoUGETcA48vHG7dhag'],
@@ -345,7 +345,7 @@ describe('trees', () => {
     ])
   })
 
-  it('keeps files without names in the directory around them, under their CIDs as Go does', async () => {
+  it('names unnamed files by their CID in the wrapper directory, as the Go implementation does', async () => {
     const objects = await collect(new FakeCluster().add([file('', 'x'), file('a', 'y')], { wrapWithDirectory: true }))
     expect(shown(objects).at(-1)).toEqual({
       name: '',
@@ -354,18 +354,18 @@ describe('trees', () => {
     })
   })
 
-  it.each(['a/../../b', '..', 'nul\0'])('refuses the path %j', async (path) => {
+  it.each(['a/../../b', '..', 'nul\0'])('rejects the path %j', async (path) => {
     await expect(collect(new FakeCluster().add([file(path, 'x')]))).rejects.toThrow('not a path below the root')
   })
 
-  it('refuses a file that is a folder too', async () => {
+  it('rejects a path that is used as both a file and a folder', async () => {
     await expect(collect(new FakeCluster().add([file('d/a', 'x'), file('d/a/b', 'x')]))).rejects.toThrow(
       'a file and a folder'
     )
   })
 })
 
-it('takes chunks as big as Go does', async () => {
+it('accepts chunk sizes as large as the Go implementation does', async () => {
   const objects = await collect(new FakeCluster().add([file('a', '\0'.repeat(3_000_000))], { chunker: 'size-2000000' }))
   expect(shown(objects)).toEqual([{
     name: 'a',
@@ -380,6 +380,6 @@ it.each([
   ['size-2096897', 'maximum chunk size'],
   ['rabin-1-2-3', 'greater than 16'],
   ['rabin-16-32', 'incorrect format']
-])('refuses the chunker %s', async (chunker, text) => {
+])('rejects the chunker %s', async (chunker, text) => {
   await expect(collect(new FakeCluster().add([hello()], { chunker }))).rejects.toThrow(text)
 })

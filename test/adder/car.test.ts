@@ -17,7 +17,7 @@ import { collect, each, rawBlock, sampleDag } from '../contract/ipfs-connector.t
 
 const self = peerIdFromString('12D3KooWFykm5gndKjXgNgAF2shsNfKvoDhEunPQF2XeWSkQrX4H')
 
-/** A CAR as @ipld/car writes it. */
+/** Encodes a CAR with @ipld/car. */
 async function carOf (roots: CID[], blocks: readonly Block[]): Promise<Uint8Array> {
   const { writer, out } = CarWriter.create(roots)
   const written = collect(out)
@@ -74,7 +74,7 @@ it('adds the blocks of a CAR and pins its root', async () => {
   expect(String(pins[0]?.cid)).toBe(String(root.cid))
 })
 
-it('tells the size of a file', async () => {
+it('reports the file size if the root is a UnixFS file', async () => {
   const bytes = dagPb.encode({
     Data: new UnixFS({ type: 'file', data: new TextEncoder().encode('hello') }).marshal(),
     Links: []
@@ -83,7 +83,7 @@ it('tells the size of a file', async () => {
   expect((await add([await carOf([root.cid], [root])])).objects[0]).toMatchObject({ size: 5, bytes: bytes.length })
 })
 
-it('refuses wrapping, several roots, none, other codecs and blocks that do not match', async () => {
+it('rejects a CAR with wrapping, several roots, no root, an unsupported codec or a corrupt block', async () => {
   const one = await rawBlock('one')
   const two = await rawBlock('two')
   const bytes = json.encode({ a: 1 })
@@ -99,7 +99,7 @@ it('refuses wrapping, several roots, none, other codecs and blocks that do not m
   await expect(add([await carOf([one.cid], [{ cid: one.cid, bytes: two.bytes }])])).rejects.toThrow('do not match')
 })
 
-it('takes zeros behind the last block for padding, and loses nothing behind them', async () => {
+it('treats trailing zeros as padding, and rejects data after them', async () => {
   const { root, blocks } = await sampleDag('padded')
   const whole = await carOf([root.cid], blocks)
   for (const size of [7, 4096]) {
@@ -112,7 +112,7 @@ it('takes zeros behind the last block for padding, and loses nothing behind them
   )
 })
 
-it('refuses a CAR that is cut anywhere inside, and pins nothing', async () => {
+it('rejects a CAR that is truncated inside a section', async () => {
   const { root, blocks } = await sampleDag('cut')
   const whole = await carOf([root.cid], blocks)
   let accepted = 0
@@ -124,11 +124,11 @@ it('refuses a CAR that is cut anywhere inside, and pins nothing', async () => {
       expect((error as Error).name).toBe('DecodeError')
     }
   }
-  // Only a cut between two sections cannot be seen.
+  // Only a truncation exactly between two sections is undetectable.
   expect(accepted).toBeLessThanOrEqual(blocks.length)
 })
 
-it('reads no section longer than a block may be', async () => {
+it('rejects a section larger than the maximum block size', async () => {
   const { cid } = await rawBlock('x')
   const header = await carOf([cid], [])
   const huge = Uint8Array.of(...header, 0xff, 0xff, 0xff, 0xff, 0x7f)

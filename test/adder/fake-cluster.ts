@@ -1,4 +1,4 @@
-/** A cluster in memory for the adder: peers that take blocks, and the pins that were committed. */
+/** An in-memory mock cluster for adder tests. */
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { sha256 } from 'multiformats/hashes/sha2'
@@ -17,7 +17,7 @@ export const alpha = peerIdFromString('12D3KooWFykm5gndKjXgNgAF2shsNfKvoDhEunPQF
 export const beta = peerIdFromString('12D3KooWRWTQEAfTUiRJnXDJ3gH6NP7jqgwFYSzrVmwKLMzV4Cay')
 export const gamma = peerIdFromString('12D3KooWHdPpr1qqT3ZceJkywMdcra2SnvmZSLtRXcvhPB7RUQUe')
 
-/** Peers that take blocks into memory, and the pins that were committed. */
+/** Stores each peer's blocks in memory and records the committed pins. */
 export class FakeCluster {
   readonly stores = new Map<string, MemoryConnector>()
   readonly pins: Pin[] = []
@@ -99,7 +99,7 @@ export const shown = (objects: readonly Added[]): unknown[] =>
     ...(size === undefined ? {} : { size })
   }))
 
-/** The objects of a recorded answer, without allocations. */
+/** Returns the objects of a recorded Go response, without allocations. */
 export function recorded (name: string): unknown[] {
   const found = rest.find((exchange) => exchange.name === name)
   if (found === undefined) throw new Error(`no recording ${name}`)
@@ -109,7 +109,7 @@ export function recorded (name: string): unknown[] {
   })
 }
 
-/** Bytes that are the same everywhere: the hashes of `pinswarm-0` to `pinswarm-65535`, 2 MiB. */
+/** Returns 2 MiB of deterministic data: the hashes of `pinswarm-0` to `pinswarm-65535`. */
 export async function bigFile (): Promise<Uint8Array> {
   const whole = new Uint8Array(65_536 * 32)
   for (let index = 0; index < 65_536; index++) {

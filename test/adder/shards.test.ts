@@ -1,4 +1,4 @@
-/** Sharded adds: the shards of Go, byte for byte, their pins, and what a failure leaves behind. */
+/** Tests sharded adds: byte-for-byte parity with Go's shards, their pins, and cleanup after a failure. */
 import { CarWriter } from '@ipld/car'
 import * as dagCbor from '@ipld/dag-cbor'
 import { CID } from 'multiformats/cid'
@@ -19,15 +19,15 @@ const big = async (): Promise<readonly AddEntry[]> => [file('big.bin', await big
 const cidOf = async (index: number): Promise<CID> =>
   CID.createV1(0x55, await sha256.digest(new TextEncoder().encode(String(index))))
 
-describe('what Go made of the same file', () => {
-  it('shards, cluster DAG and root, in its order', async () => {
+describe('matches the sharded add of the Go implementation', () => {
+  it('emits the same shards, cluster DAG and root in the same order', async () => {
     expect(shown(await collect(new FakeCluster().add(await big(), sharded())))).toEqual(recorded('add sharded'))
   })
 
-  it('pins', async () => {
+  it('creates the same pins', async () => {
     const cluster = new FakeCluster()
     await collect(cluster.add(await big(), sharded()))
-    const told = cluster.pins.map(({ name, cid, type, maxDepth, mode, shardSize, reference, allocations }) => ({
+    const actual = cluster.pins.map(({ name, cid, type, maxDepth, mode, shardSize, reference, allocations }) => ({
       name,
       cid: String(cid),
       type,
@@ -41,8 +41,8 @@ describe('what Go made of the same file', () => {
       const { name, cid, type, max_depth, mode, shard_size, reference } = pin as Record<string, unknown>
       return { name, cid, type, max_depth, mode, shard_size, reference }
     })
-    // Go's cluster kept them everywhere; here they have allocations.
-    expect(told).toEqual(
+    // The recorded Go cluster pinned the shards everywhere; here they have allocations.
+    expect(actual).toEqual(
       ['sh-shard-0', 'sh-shard-1', 'sh-shard-2', 'sh-clusterDAG', 'sh'].map((wanted) => ({
         ...stored.find(({ name }) => name === wanted),
         allocations: wanted.includes('-shard-') ? [alpha, beta] : []
@@ -52,7 +52,7 @@ describe('what Go made of the same file', () => {
 })
 
 describe('shards', () => {
-  it('have allocations of their own', async () => {
+  it('allocates each shard separately', async () => {
     const cluster = new FakeCluster()
     const peers = [[alpha], [beta], [gamma]]
     let next = 0
@@ -66,12 +66,12 @@ describe('shards', () => {
       ['sh-clusterDAG', []]
     ])
     expect(cluster.pins.map(({ allocations }) => allocations)).toEqual([[alpha], [beta], [gamma], [], []])
-    // Each has its blocks and its node; this peer the cluster DAG, too.
+    // Each peer stores its shard's blocks and shard node. This peer also stores the cluster DAG.
     expect(cluster.stores.get(beta.toString())?.blockCount).toBe(4)
     expect(cluster.stores.get(alpha.toString())?.blockCount).toBe(5)
   })
 
-  it('link each block once, and all of them', async () => {
+  it('links every block from exactly one shard', async () => {
     const cluster = new FakeCluster()
     await collect(
       cluster.add([file('a.bin', await bigFile()), file('b.bin', await bigFile())], {
@@ -90,7 +90,7 @@ describe('shards', () => {
     expect(new Set(keys)).toEqual(data)
   })
 
-  it('go to this peer alone with `local`', async () => {
+  it('sends shards only to this peer with `local`', async () => {
     const cluster = new FakeCluster()
     cluster.allocations = [beta, gamma]
     await collect(cluster.add(await big(), { ...sharded(), local: true }))
@@ -98,7 +98,7 @@ describe('shards', () => {
     expect(cluster.pins[0]?.allocations).toEqual([beta, alpha])
   })
 
-  it('are 100 MiB where no size is named', async () => {
+  it('defaults to a shard size of 100 MiB', async () => {
     const cluster = new FakeCluster()
     await collect(cluster.add(await big(), sharded({ shardSize: 0 })))
     expect(cluster.pins.map(({ name, shardSize }) => [name, shardSize])).toEqual([
@@ -108,7 +108,7 @@ describe('shards', () => {
     ])
   })
 
-  it('cannot be smaller than a block', async () => {
+  it('rejects a shard size smaller than a block', async () => {
     const cluster = new FakeCluster()
     await expect(collect(cluster.add(await big(), sharded({ shardSize: 1000 })))).rejects.toThrow(
       "block doesn't fit in empty shard: shard size too small?"
@@ -116,13 +116,13 @@ describe('shards', () => {
     expect(cluster.pins).toEqual([])
   })
 
-  it('of nothing are nothing', async () => {
+  it('creates no shards for an empty add', async () => {
     const cluster = new FakeCluster()
     expect(await collect(cluster.add([], sharded()))).toEqual([])
     expect(cluster.pins).toEqual([])
   })
 
-  it('of a folder end with its root', async () => {
+  it('pins the root of a sharded folder last', async () => {
     const cluster = new FakeCluster()
     const entries = [folder('d'), file('d/a.txt', 'aaa'), file('d/sub/b.txt', 'bbb')]
     const plain = await collect(new FakeCluster().add(entries))
@@ -134,8 +134,8 @@ describe('shards', () => {
   })
 })
 
-describe('an add that fails', () => {
-  it('takes its shards back when its root is pinned otherwise', async () => {
+describe('a failed sharded add', () => {
+  it('unpins its shards if the root is already pinned with another pin type', async () => {
     const cluster = new FakeCluster()
     cluster.refuse = ({ type }) =>
       type === 'meta-pin' ? new Error('cannot repin CID with different tracking method') : undefined
@@ -143,7 +143,7 @@ describe('an add that fails', () => {
     expect(cluster.pins).toEqual([])
   })
 
-  it('leaves the shards that were there before', async () => {
+  it('keeps shards that were pinned before the add', async () => {
     const cluster = new FakeCluster()
     await collect(cluster.add(await big(), sharded()))
     cluster.refuse = ({ type }) => type === 'meta-pin' ? new Error('no') : undefined
@@ -153,7 +153,7 @@ describe('an add that fails', () => {
     )
   })
 
-  it('are not made of a CAR without blocks, and nothing is pinned', async () => {
+  it('rejects a CAR without blocks and pins nothing', async () => {
     const cluster = new FakeCluster()
     const { writer, out } = CarWriter.create([await cidOf(1)])
     const content = collect(out)
@@ -166,8 +166,8 @@ describe('an add that fails', () => {
     expect(cluster.pins).toEqual([])
   })
 
-  /** Pins two shards, and then waits for the client. */
-  async function beginning (cluster: FakeCluster): Promise<{ readonly fail: () => Promise<void> }> {
+  /** Starts an add that pins two shards and then waits for more input. */
+  async function startAdd (cluster: FakeCluster): Promise<{ readonly fail: () => Promise<void> }> {
     const bytes = await bigFile()
     const gone = Promise.withResolvers<void>()
     const content = async function* (): AsyncGenerator<Uint8Array> {
@@ -188,33 +188,33 @@ describe('an add that fails', () => {
   }
   const names = ({ pins }: FakeCluster): readonly string[] => pins.map(({ name }) => name)
 
-  it('takes them back when the client has gone', async () => {
+  it('unpins its shards when the client disconnects', async () => {
     const cluster = new FakeCluster()
-    const { fail } = await beginning(cluster)
+    const { fail } = await startAdd(cluster)
     await fail()
     expect(cluster.pins).toEqual([])
   })
 
-  it('leaves them to another one of the same content, and the last that fails takes them back', async () => {
+  it('keeps shards shared with a concurrent add until the last add fails', async () => {
     const cluster = new FakeCluster()
-    const [first, second] = [await beginning(cluster), await beginning(cluster)]
+    const [first, second] = [await startAdd(cluster), await startAdd(cluster)]
     await second.fail()
     expect(names(cluster)).toEqual(['sh-shard-0', 'sh-shard-1'])
     await first.fail()
     expect(names(cluster)).toEqual([])
   })
 
-  it('leaves them to one that was finished meanwhile', async () => {
+  it('keeps shards shared with an add that has since finished', async () => {
     const cluster = new FakeCluster()
-    const { fail } = await beginning(cluster)
+    const { fail } = await startAdd(cluster)
     await collect(cluster.add(await big(), sharded()))
     await fail()
     expect(names(cluster)).toEqual(['sh-shard-0', 'sh-shard-1', 'sh-shard-2', 'sh-clusterDAG', 'sh'])
   })
 })
 
-describe('nodes of links', () => {
-  it('take one level up to the most that fit, two beyond, with an empty last leaf where Go has one', async () => {
+describe('shard link nodes', () => {
+  it("uses one level up to the link limit and two beyond it, including Go's empty last leaf", async () => {
     const link = await cidOf(1)
     const many = (count: number): CID[] => Array.from({ length: count }, () => link)
     const keys = async (count: number): Promise<number[]> =>

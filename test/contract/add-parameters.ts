@@ -1,4 +1,7 @@
-/** `POST /add`, parameter by parameter, as Go 1.1.6 answers for one file `a.txt` that says `hello`; and what it leaves in the pinset. */
+/**
+ * Contract tests for each `POST /add` parameter: the response of Go 1.1.6 for a file `a.txt` containing `hello`, and
+ * the resulting pinset.
+ */
 import { expect, it } from 'vitest'
 import type { Peer } from '../../src/cluster/peer.ts'
 import type { Pin } from '../../src/pin/pin.ts'
@@ -22,7 +25,7 @@ const v0 = '{"name":"a.txt","cid":"QmWfVY9y3xjsixTgbd9AorQxH7VtMpzfx2HaWtsoUYeca
 const raw = '{"name":"a.txt","cid":"bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq","size":5}'
 const x = 'QmULKig5Fxrs2sC4qt9nNduucXfb92AFYQ6Hi3YRqDmrYC'
 
-/** 200, these lines, and one pin unless `noPin`. */
+/** Queries that respond with 200 and these lines, and create one pin unless marked 'none'. */
 const accepted: ReadonlyArray<readonly [query: string, lines: readonly string[], pin?: Partial<Pin> | 'none']> = [
   ['', [v0]],
   ['format=unixfs', [v0]],
@@ -63,13 +66,16 @@ const accepted: ReadonlyArray<readonly [query: string, lines: readonly string[],
   ['replication=-1', [v0], { replicationFactorMin: -1, replicationFactorMax: -1 }]
 ]
 
-/** 200 without a line: the trailer says what was wrong; with `stream-channels=false` it is an error answer. */
+/**
+ * Queries that respond with 200 and report the error in a trailer. With `stream-channels=false` they get an error
+ * status.
+ */
 const failing: ReadonlyArray<readonly [query: string, error: string]> = [
   ['chunker=nope', 'unrecognized chunker option: nope'],
   ['chunker=size-0', 'chunker size must be greater than 0'],
   ['hash=nope', 'hash function name not known'],
   ['hash=sha2-512', 'invalid cid: invalid v0 prefix'],
-  // Go makes it.
+  // The Go implementation accepts this hash.
   [
     'hash=md5&cid-version=1',
     'hash: IPFS takes no blocks of md5; take sha2-256, sha2-512, sha3-256, blake2b-256 or blake3'
@@ -83,12 +89,12 @@ const failing: ReadonlyArray<readonly [query: string, error: string]> = [
   ['format=car&wrap-with-directory=true', 'cannot wrap a CAR file upload']
 ]
 
-/** 400, and nothing is added. */
+/** Queries that respond with 400 and add nothing. */
 const refused: ReadonlyArray<readonly [query: string, message: string]> = [
   ['format=zip', 'format parameter is invalid'],
   ['layout=flat', 'layout parameter is invalid'],
   ['cid-version=x', 'parameter cid-version invalid'],
-  // Go has these two in the trailer.
+  // The Go implementation reports these two errors in the trailer.
   ['cid-version=7', 'bad CID Version: unknown CID version: 7'],
   ['nocopy=true', 'nocopy is not supported: blocks that refer to files of one machine cannot be sent to others'],
   ...[
@@ -111,7 +117,7 @@ const refused: ReadonlyArray<readonly [query: string, message: string]> = [
   ['pin-update=x', 'error decoding update option parameter: invalid cid: cid too short']
 ]
 
-/** Bodies, by what they hold. */
+/** Multipart bodies, each with a description and the expected output. */
 const bodies: ReadonlyArray<readonly [what: string, body: string, lines: readonly string[]]> = [
   ['a symbolic link', part('l', 'target', 'application/symlink') + end, [
     '{"name":"l","cid":"QmbqcXVc1m3ptTWpceoVYfkn1gD6MRvjEFbVeMsBjSKQgT","size":12}'
@@ -138,7 +144,7 @@ const linesOf = (text: string): readonly string[] =>
   text.trim().split('\n').filter((line) => line !== '').map((line) => line.replace(/,"allocations":\[[^\]]*\]/, ''))
 const message = (text: string): unknown => (JSON.parse(text) as { readonly message: string }).message
 
-/** Through one way to the API. */
+/** Runs the add contract tests through one transport to the API. */
 export function addContract (upload: Upload): void {
   const peerAlone = async (): Promise<Peer> => (await runningCluster(1)).at(0).peer
   const pinsOf = async (peer: Peer): Promise<readonly Pin[]> => await collect(peer.pins())
@@ -147,8 +153,8 @@ export function addContract (upload: Upload): void {
     'accepts $query',
     async ({ query, lines, pin }) => {
       const peer = await peerAlone()
-      const answer = await upload(peer, query, multipart, hello)
-      expect([answer.status, linesOf(answer.text), answer.streamError]).toEqual([200, lines, undefined])
+      const response = await upload(peer, query, multipart, hello)
+      expect([response.status, linesOf(response.text), response.streamError]).toEqual([200, lines, undefined])
       const pins = await pinsOf(peer)
       expect(pins).toHaveLength(pin === 'none' ? 0 : 1)
       if (typeof pin === 'object') expect(pins[0]).toMatchObject(pin)
@@ -160,7 +166,7 @@ export function addContract (upload: Upload): void {
     }
   )
 
-  it.each(failing)('%s fails on the way', async (query, error) => {
+  it.each(failing)('reports a stream error for %s', async (query, error) => {
     const peer = await peerAlone()
     expect(await upload(peer, query, multipart, hello)).toEqual({
       status: 200,
@@ -172,14 +178,14 @@ export function addContract (upload: Upload): void {
     expect(await pinsOf(peer)).toEqual([])
   })
 
-  it.each(refused)('%s is refused', async (query, text) => {
+  it.each(refused)('rejects %s', async (query, text) => {
     const peer = await peerAlone()
-    const answer = await upload(peer, query, multipart, hello)
-    expect([answer.status, message(answer.text)]).toEqual([400, text])
+    const response = await upload(peer, query, multipart, hello)
+    expect([response.status, message(response.text)]).toEqual([400, text])
     expect(await pinsOf(peer)).toEqual([])
   })
 
-  it.each(bodies)('takes %s', async (_what, body, lines) => {
+  it.each(bodies)('adds %s', async (_what, body, lines) => {
     expect(linesOf((await upload(await peerAlone(), '', multipart, body)).text)).toEqual(lines)
   })
 
@@ -187,8 +193,8 @@ export function addContract (upload: Upload): void {
     ['text/plain', "request Content-Type isn't multipart/form-data"],
     ['multipart/form-data', 'no multipart boundary param in Content-Type'],
     [multipart, 'multipart: the body has no parts']
-  ])('%s without an upload in it is refused', async (type, text) => {
-    const answer = await upload(await peerAlone(), '', type, end)
-    expect([answer.status, message(answer.text)]).toEqual([400, text])
+  ])('rejects a %s request that contains no upload', async (type, text) => {
+    const response = await upload(await peerAlone(), '', type, end)
+    expect([response.status, message(response.text)]).toEqual([400, text])
   })
 }

@@ -2,7 +2,10 @@ import { describe, expect, it } from 'vitest'
 import type { AllocationRequest, Allocator } from '../../src/allocator/allocator.ts'
 import { testMetric, testPeer, testPeers } from './values.ts'
 
-/** What every allocator promises, whatever its order of preference. `open` gives one that needs only `freespace`. */
+/**
+ * Contract tests for every allocator, regardless of its ranking. `open` returns an allocator that needs only
+ * `freespace`.
+ */
 export function allocatorContract (name: string, open: () => Allocator): void {
   const peers = testPeers(6)
   const freespace = (numbers: readonly number[]) =>
@@ -25,41 +28,41 @@ export function allocatorContract (name: string, open: () => Allocator): void {
   const ids = (allocations: ReturnType<Allocator['allocate']>): string[] => allocations.map(String)
 
   describe(`allocator: ${name}`, () => {
-    it('gives nothing to a pin that is everywhere', () => {
+    it('returns no allocations for a pin that is replicated everywhere', () => {
       expect(open().allocate(request({ replicationFactorMin: -1, replicationFactorMax: -1, metrics: new Map() })))
         .toEqual([])
     })
 
-    it('allocates up to the maximum, each peer once', () => {
+    it('allocates distinct peers up to the maximum', () => {
       const chosen = ids(open().allocate(request()))
       expect(chosen).toHaveLength(3)
       expect(new Set(chosen).size).toBe(3)
     })
 
-    it('settles for fewer than the maximum when the minimum is met', () => {
+    it('allocates fewer than the maximum if the minimum is met', () => {
       expect(ids(open().allocate(request({ replicationFactorMax: 5, metrics: freespace([1, 2]) }))).toSorted()).toEqual(
         ids(testPeers(2)).toSorted()
       )
     })
 
-    it('keeps what it has, unchanged, when the minimum is met', () => {
+    it('keeps the current allocations if they meet the minimum', () => {
       const current = [testPeer(9), testPeer(4), testPeer(2)]
       expect(open().allocate(request({ current }))).toEqual(current)
     })
 
-    it('replaces those that are gone and keeps the rest first', () => {
+    it('replaces unavailable peers and lists the remaining ones first', () => {
       const chosen = ids(open().allocate(request({ current: [testPeer(9), testPeer(4)] })))
       expect(chosen).toHaveLength(3)
       expect(chosen[0]).toBe(String(testPeer(4)))
       expect(chosen).not.toContain(String(testPeer(9)))
     })
 
-    it('drops what is above the maximum', () => {
+    it('drops allocations beyond the maximum', () => {
       const current = testPeers(5)
       expect(open().allocate(request({ current }))).toEqual(current.slice(0, 3))
     })
 
-    it('takes preferred peers first and skips those that cannot', () => {
+    it('picks priority peers first and skips unavailable ones', () => {
       const chosen = ids(
         open().allocate(
           request({ replicationFactorMin: 1, replicationFactorMax: 2, priority: [testPeer(9), testPeer(1)] })
@@ -96,7 +99,7 @@ export function allocatorContract (name: string, open: () => Allocator): void {
       expect(chosen).toEqual(ids([testPeer(2), testPeer(3)]))
     })
 
-    it('says what is missing when the minimum cannot be met', () => {
+    it('reports the shortfall if the minimum cannot be met', () => {
       expect(() =>
         open().allocate(
           request({
@@ -111,7 +114,7 @@ export function allocatorContract (name: string, open: () => Allocator): void {
       )
     })
 
-    it('ignores peers that lack a metric it needs', () => {
+    it('ignores peers that lack a required metric', () => {
       const allocator = open()
       expect(() => allocator.allocate(request({ metrics: new Map() }))).toThrow(/Available candidates: 0/)
       expect(peers).toHaveLength(6)

@@ -1,4 +1,4 @@
-/** Asks an API without any network. */
+/** Sends requests to an API in process, without a network. */
 import type { Api } from '../../src/api/api.ts'
 import type { Answered } from './described-answers.ts'
 import type { Question } from './rest-api-cases.ts'

@@ -1,4 +1,4 @@
-/** What every BlockStorage does, wherever it keeps the blocks. */
+/** Contract tests for every BlockStorage implementation. */
 import fc from 'fast-check'
 import { CID } from 'multiformats/cid'
 import { describe, expect, it, onTestFinished } from 'vitest'
@@ -7,14 +7,14 @@ import type { Block } from '../../src/ipfs/ipfs.ts'
 import { numberedBlock } from './numbered-block.ts'
 import { collect } from './values.ts'
 
-/** For those who need no more of this. */
+/** Re-exported for convenience. */
 export { numberedBlock }
 
 const numberedBlocks = async (count: number, size?: number): Promise<Block[]> =>
   await Promise.all(Array.from({ length: count }, (_, number) => numberedBlock(number, size)))
 const names = async (storage: BlockStorage): Promise<string[]> => (await collect(storage.all())).map(String).sort()
 
-/** `create` makes an empty one, with room for at least 1 GB where no limit is asked for. */
+/** Runs the contract tests. `create` returns an empty storage, with a capacity of at least 1 GB by default. */
 export function blockStorageContract (name: string, create: (storageMax?: bigint) => Promise<BlockStorage>): void {
   const open = async (storageMax?: bigint): Promise<BlockStorage> => {
     const storage = await create(storageMax)
@@ -23,7 +23,7 @@ export function blockStorageContract (name: string, create: (storageMax?: bigint
   }
 
   describe(`block storage: ${name}`, () => {
-    it('returns what was put, and undefined for what was not', async () => {
+    it('returns stored blocks, and undefined for missing ones', async () => {
       const storage = await open()
       const [one, two, empty] = [await numberedBlock(1), await numberedBlock(2, 1_048_576), await numberedBlock(3, 0)]
       for (const block of [one, two, empty]) await storage.put(block)
@@ -39,7 +39,7 @@ export function blockStorageContract (name: string, create: (storageMax?: bigint
       expect(storage.storageMax).toBeGreaterThanOrEqual(1_000_000_000n)
     })
 
-    it('finds a block by its multihash, whatever the CID', async () => {
+    it('finds a block by its multihash, regardless of CID version and codec', async () => {
       const storage = await open()
       const { cid, bytes } = await numberedBlock(1)
       await storage.put({ cid: CID.createV0(cid.multihash as Parameters<typeof CID.createV0>[0]), bytes })
@@ -47,7 +47,7 @@ export function blockStorageContract (name: string, create: (storageMax?: bigint
       expect(await names(storage)).toEqual([cid.toString()])
     })
 
-    it('keeps only the bytes of a view', async () => {
+    it('stores only the viewed bytes of a subarray', async () => {
       const storage = await open()
       const { cid, bytes } = await numberedBlock(1)
       const wide = new Uint8Array(10_000)
@@ -57,7 +57,7 @@ export function blockStorageContract (name: string, create: (storageMax?: bigint
       expect(await storage.size()).toBe(100n)
     })
 
-    it('counts a block once, however often it comes', async () => {
+    it('counts a block once even if it is put repeatedly', async () => {
       const storage = await open()
       const block = await numberedBlock(1)
       await Promise.all(Array.from({ length: 10 }, () => storage.put(block)))
@@ -66,7 +66,7 @@ export function blockStorageContract (name: string, create: (storageMax?: bigint
       expect(await names(storage)).toEqual([block.cid.toString()])
     })
 
-    it('deletes, once', async () => {
+    it('deletes a block and reports whether it existed', async () => {
       const storage = await open()
       const [one, two] = [await numberedBlock(1), await numberedBlock(2)]
       await storage.put(one)
@@ -82,7 +82,7 @@ export function blockStorageContract (name: string, create: (storageMax?: bigint
       expect(await storage.get(one.cid)).toEqual(one.bytes)
     })
 
-    it('takes no byte more than it may, also from many at once', async () => {
+    it('enforces the storage limit under concurrent puts', async () => {
       const storage = await open(1000n)
       expect(storage.storageMax).toBe(1000n)
       const outcomes = await Promise.allSettled((await numberedBlocks(25)).map((block) => storage.put(block)))
@@ -99,7 +99,7 @@ export function blockStorageContract (name: string, create: (storageMax?: bigint
       const [first] = await collect(storage.all())
       if (first === undefined) throw new Error('nothing is stored')
       const bytes = await storage.get(first) ?? new Uint8Array()
-      await storage.put({ cid: first, bytes }) // costs nothing
+      await storage.put({ cid: first, bytes }) // already stored, so it needs no space
       await storage.delete(first)
       await expect(numberedBlock(100, 101).then((block) => storage.put(block))).rejects.toMatchObject({
         name: 'StorageFullError'
@@ -108,7 +108,7 @@ export function blockStorageContract (name: string, create: (storageMax?: bigint
       expect(await storage.size()).toBe(1000n)
     })
 
-    it('lists many, each once, also while they go', async () => {
+    it('lists each of many blocks once, even while they are being deleted', async () => {
       const storage = await open()
       const blocks = await numberedBlocks(2300, 20)
       await Promise.all(blocks.map((block) => storage.put(block)))
@@ -122,7 +122,7 @@ export function blockStorageContract (name: string, create: (storageMax?: bigint
       expect([await storage.size(), await names(storage)]).toEqual([0n, []])
     })
 
-    it('equals a map, whatever the operations', async () => {
+    it('behaves like a Map under random operations', async () => {
       const storage = await open(2000n)
       const blocks = await Promise.all(Array.from({ length: 12 }, (_, number) => numberedBlock(number, 50 * number)))
       const step = fc.record({ put: fc.boolean(), number: fc.nat(11) })
@@ -149,7 +149,7 @@ export function blockStorageContract (name: string, create: (storageMax?: bigint
       )
     })
 
-    it('is closed twice', async () => {
+    it('can be closed twice', async () => {
       const storage = await open()
       await storage.put(await numberedBlock(1))
       await storage.close()

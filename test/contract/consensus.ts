@@ -1,4 +1,4 @@
-/** What every Consensus does, whatever agrees. */
+/** Contract tests for every Consensus implementation. */
 import type { PeerId } from '@libp2p/interface'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { stopAll } from '../../src/component.ts'
@@ -10,19 +10,19 @@ import { pinTypeFlag, pinWith } from '../../src/pin/pin.ts'
 import type { PinsFilter } from '../../src/pinset/pinset.ts'
 import { collect, testCid, testMetric, testPeer } from './values.ts'
 
-/** One member of a cluster under test; started and connected with the others. */
+/** A started peer of the cluster under test, connected to the others. */
 export interface ConsensusMember {
   readonly peerId: PeerId
   readonly consensus: Consensus
-  /** What the hooks were told: `pinned <cid> <name>` and `unpinned <cid>`. */
+  /** The recorded hook calls: `pinned <cid> <name>` and `unpinned <cid>`. */
   readonly told: string[]
-  /** What its monitor knows. */
+  /** The metrics that the peer's monitor reports. */
   readonly metrics: Metric[]
   /** Stops the consensus and starts a new one on the same store. */
   readonly restart: () => Promise<Consensus>
 }
 
-/** Members of one new cluster; `testPeer(1)` and so on. */
+/** Creates a new cluster whose peers have the IDs `testPeer(1)`, `testPeer(2)` and so on. */
 export type OpenConsensus = (
   count: number,
   options?: { readonly trustedPeers?: readonly PeerId[] }
@@ -53,7 +53,7 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
   const line = (pin: Pin): string => new TextDecoder().decode(encodePinLine(pin, { fromState: true }))
 
   describe(`consensus: ${name}`, () => {
-    it('keeps what is put, and tells the peer', async () => {
+    it('stores a pin and calls the pin hook', async () => {
       const { consensus, told } = await openOne()
       const pin = testPin(1, {
         name: 'first',
@@ -85,7 +85,7 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
       expect(told).toEqual([`pinned ${pin.cid} first`])
     })
 
-    it('replaces a pin, removes it, and does not mind an unknown CID', async () => {
+    it('replaces and removes a pin, and ignores removal of an unknown CID', async () => {
       const { consensus, told } = await openOne()
       const { log } = consensus
       await log.delete(testCid(1))
@@ -111,7 +111,7 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
       ])
     })
 
-    it('makes no change that follows from a pin which is another one by now, or gone', async () => {
+    it('skips an `unlessChanged` write if the pin has since been changed or removed', async () => {
       const { consensus: { log } } = await openOne()
       const read = async (): Promise<Pin | undefined> => await log.pinset.get(testCid(1))
       await log.put(testPin(1, { name: 'one' }))
@@ -122,7 +122,7 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
       await log.put(testPin(1, { name: 'late' }), { unlessChanged: one })
       await log.delete(testCid(1), { unlessChanged: one })
       expect((await read())?.name).toBe('two')
-      // Also where all of it is written together.
+      // The same applies within a single batch.
       await Promise.all([
         log.put(testPin(2)),
         log.delete(testCid(1)),
@@ -134,7 +134,7 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
       expect(await read()).toBeUndefined()
     })
 
-    it('answers every one of many concurrent changes', async () => {
+    it('completes many concurrent writes', async () => {
       const { consensus, told } = await openOne()
       const numbers = Array.from({ length: 200 }, (_, index) => index)
       await Promise.all(numbers.map((number) => consensus.log.put(testPin(number, { name: `n${number}` }))))
@@ -151,7 +151,7 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
       expect(told.length).toBe(400)
     })
 
-    it('lists by type', async () => {
+    it('filters pins by type', async () => {
       const { consensus } = await openOne()
       const meta: Pin = { ...testPin(2, { name: 'meta' }), type: 'meta-pin', reference: testCid(3) }
       const dag: Pin = { ...testPin(3, { name: 'dag' }), type: 'clusterdag-pin', maxDepth: 0, reference: testCid(2) }
@@ -173,7 +173,7 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
       expect(await namesOf(consensus, { types: pinTypeFlag('meta-pin') })).toEqual([])
     })
 
-    it('finds what has expired, as of the latest pin', async () => {
+    it('lists expired pins, using the latest version of each pin', async () => {
       const { consensus } = await openOne()
       const at = 1_800_000_000_000
       await consensus.log.put(testPin(1, { name: 'early', expireAt: at - 10_000 }))
@@ -191,7 +191,7 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
       expect(await expired(at + 20_001)).toEqual(['early', 'exact', 'prolonged'])
     })
 
-    it('hands out a large pinset in chunks while it changes', async () => {
+    it('lists a large pinset in chunks while it is being modified', async () => {
       const { consensus } = await openOne()
       await Promise.all(Array.from({ length: 2500 }, (_, index) => consensus.log.put(testPin(index))))
       let chunks = 0
@@ -206,7 +206,7 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
       expect(consensus.log.pinset.count()).toBe(2501)
     })
 
-    it('keeps everything over a restart, and tells nothing twice', async () => {
+    it('keeps the pinset across a restart without calling hooks again', async () => {
       const member = await openOne()
       await member.consensus.log.put(testPin(1, { name: 'kept', expireAt: 1_800_000_000_000 }))
       await member.consensus.log.put(testPin(2, { name: 'gone' }))
@@ -222,7 +222,7 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
       expect(member.told).toEqual([...told, `pinned ${testCid(3)} new`])
     })
 
-    it('brings every change to every member', async () => {
+    it('replicates every change to every peer', async () => {
       const members = await openMany(3)
       await Promise.all(members.map(({ consensus }) => consensus.ready()))
       for (const [index, { consensus }] of members.entries()) {
@@ -240,7 +240,7 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
       for (const { told } of members) expect(told).toContain(`unpinned ${testCid(2)}`)
     })
 
-    it('ends waiting and writing with the signal', async () => {
+    it('rejects `ready`, `put` and `delete` if the signal is aborted', async () => {
       const { consensus } = await openOne()
       const reason = new Error('enough')
       await expect(consensus.ready({ signal: AbortSignal.abort(reason) })).rejects.toBe(reason)
@@ -249,7 +249,7 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
       expect(consensus.log.pinset.count()).toBe(0)
     })
 
-    it('cleans its state while stopped, and only then', async () => {
+    it('cleans its state only while stopped', async () => {
       const member = await openOne()
       await member.consensus.log.put(testPin(1, { name: 'one', expireAt: 1_700_000_001_000 }))
       await expect(member.consensus.clean()).rejects.toThrow('stopped')
@@ -264,17 +264,17 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
       ]).toEqual([0, [], []])
     })
 
-    it('stops twice without harm, and refuses writes then', async () => {
+    it('can be stopped twice, and rejects writes afterwards', async () => {
       const { consensus } = await openOne()
       await consensus.stop()
       await consensus.stop()
       await expect(consensus.log.put(testPin(1))).rejects.toThrow()
     })
 
-    // Voters are named in the log, and all of them are trusted.
+    // With voters (Raft), the log defines the peerset and every voter is trusted.
     if (hasVoters) return
 
-    it('counts itself and the senders of metrics as the peerset, in order', async () => {
+    it('reports itself and the senders of ping metrics as the sorted peerset', async () => {
       const [member] = await openMany(2)
       if (member === undefined) throw new Error('no member')
       expect((await member.consensus.peerset.peers()).map(String)).toContain(member.peerId.toString())
@@ -287,7 +287,7 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
       await member.consensus.peerset.add(testPeer(2))
     })
 
-    it('trusts itself and whom it is told to trust', async () => {
+    it('trusts itself and the configured peers', async () => {
       const [member] = await openMany(1, { trustedPeers: [testPeer(7)] })
       const trust = member?.consensus.trust
       expect([testPeer(1), testPeer(7), testPeer(8)].map((peer) => trust?.isTrusted(peer))).toEqual([true, true, false])

@@ -1,4 +1,4 @@
-/** Holds answers of the REST API against its own description: nothing that is not in it. */
+/** Validates REST API responses against the API's OpenAPI description, allowing nothing undocumented. */
 import addFormats from 'ajv-formats'
 import type { ValidateFunction } from 'ajv/dist/2020.js'
 import { Ajv2020 } from 'ajv/dist/2020.js'
@@ -8,7 +8,7 @@ interface Media {
   readonly schema?: object
   readonly 'x-item-schema'?: object
 }
-interface Answer {
+interface ResponseSpec {
   readonly $ref?: string
   readonly headers?: Readonly<Record<string, unknown>>
   readonly content?: Readonly<Record<string, Media>>
@@ -22,29 +22,29 @@ export interface DescribedOperation {
   readonly operationId: string
   readonly parameters: readonly DescribedParameter[]
   readonly requestBody?: { readonly content: Readonly<Record<string, Media>> }
-  readonly responses: Readonly<Record<string, Answer>>
+  readonly responses: Readonly<Record<string, ResponseSpec>>
   readonly security?: readonly unknown[]
 }
-/** `/openapi.json` as a client reads it. */
+/** The parsed `/openapi.json` document. */
 export interface OpenApi {
   readonly openapi: string
   readonly paths: Readonly<Record<string, Readonly<Record<string, DescribedOperation>>>>
   readonly components: {
     readonly schemas: Readonly<Record<string, Record<string, unknown>>>,
-    readonly responses: Readonly<Record<string, Answer>>
+    readonly responses: Readonly<Record<string, ResponseSpec>>
   }
 }
 
-/** An answer as it came. */
+/** A raw HTTP response. */
 export interface Answered {
   readonly status: number
-  /** Names in lower case. */
+  /** Header names are in lowercase. */
   readonly headers: ReadonlyArray<readonly [string, string]>
   readonly text: string
   readonly trailers: ReadonlyArray<readonly [string, string]>
 }
 
-/** What the description leaves open for later, fields that it does not know, is closed here. */
+/** Makes a schema reject unknown properties, which the published description allows for forward compatibility. */
 function closed (schema: unknown): unknown {
   if (Array.isArray(schema)) return schema.map(closed)
   if (typeof schema !== 'object' || schema === null) return schema
@@ -79,7 +79,7 @@ export class DescribedAnswers {
     ) => [patternOf(template), template])
   }
 
-  /** The operation that answers; undefined where the description knows none. */
+  /** Returns the operation that matches a request, or undefined if none is documented. */
   operation (method: string, url: string): DescribedOperation | undefined {
     const path = url.split('?')[0] ?? ''
     const found = this.#templates.find(([pattern, template]) =>
@@ -88,7 +88,7 @@ export class DescribedAnswers {
     return found === undefined ? undefined : this.#description.paths[found[1]]?.[method.toLowerCase()]
   }
 
-  /** Why the value is none of that schema; undefined where it is. */
+  /** Returns why the value does not match the schema, or undefined if it does. */
   #mismatch (schema: object, value: unknown): string | undefined {
     const key = JSON.stringify(schema)
     let validate = this.#validators.get(key)
@@ -110,7 +110,10 @@ export class DescribedAnswers {
     return lines.map((line) => this.#mismatch(item, line)).find((reason) => reason !== undefined)
   }
 
-  /** What is wrong with the answer; undefined where it is as described, or where nothing is there to describe it. */
+  /**
+   * Returns how a response deviates from the description. Returns undefined if it conforms or the operation is
+   * undocumented.
+   */
   wrong (method: string, url: string, { status, headers, text }: Answered): string | undefined {
     const operation = this.operation(method, url)
     if (operation === undefined) return undefined

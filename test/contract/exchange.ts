@@ -1,4 +1,4 @@
-/** What every exchange of blocks does between members. */
+/** Contract tests for every block exchange between cluster peers. */
 import { CID } from 'multiformats/cid'
 import { sha256 } from 'multiformats/hashes/sha2'
 import { describe, expect, it, onTestFinished } from 'vitest'
@@ -12,7 +12,7 @@ export interface Member {
   readonly store: Map<string, Uint8Array>
 }
 
-/** Started transports that are all connected, and an exchange for each, not started. */
+/** Returns started, fully connected transports, each with an exchange that is not started yet. */
 export type OpenExchange = (
   count: number,
   blocks: (index: number) => LocalBlocks
@@ -49,7 +49,7 @@ export function exchangeContract (name: string, open: OpenExchange): void {
       }
     })
 
-    it('fetches many at once, each from whoever has it', async () => {
+    it('fetches many blocks concurrently from the peers that have them', async () => {
       const [one, ...others] = await openMembers(4)
       const blocks = await Promise.all(
         Array.from({ length: 600 }, async (_, index) => await newBlock(`block ${index}`))
@@ -68,7 +68,7 @@ export function exchangeContract (name: string, open: OpenExchange): void {
       expect(fetched).toEqual(blocks.map(({ bytes }) => bytes))
     })
 
-    it('answers two callers of one block, and goes on when one of them gives up', async () => {
+    it('keeps fetching a block for one caller when another caller aborts', async () => {
       const [one, other] = await openMembers(2)
       const { cid, bytes } = await newBlock('wanted twice')
       const abort = new AbortController()
@@ -80,7 +80,7 @@ export function exchangeContract (name: string, open: OpenExchange): void {
       expect(await second).toEqual(bytes)
     })
 
-    it('finds a block that appears after it was asked for', async () => {
+    it('fetches a block that becomes available after it was requested', async () => {
       const [one, other] = await openMembers(2)
       const { cid, bytes } = await newBlock('late')
       const waiting = one.exchange.fetch(cid, deadline())
@@ -91,7 +91,7 @@ export function exchangeContract (name: string, open: OpenExchange): void {
       expect(await waiting).toEqual(bytes)
     })
 
-    it('both sides fetch from each other at the same time', async () => {
+    it('lets two peers fetch from each other concurrently', async () => {
       const [one, other] = await openMembers(2)
       const blocks = await Promise.all(
         Array.from({ length: 100 }, async (_, index) => await newBlock(`both ${index}`, 20_000))
@@ -105,7 +105,7 @@ export function exchangeContract (name: string, open: OpenExchange): void {
       expect(fetched).toEqual(blocks.map(({ bytes }) => bytes))
     })
 
-    it('ends what is asked for when it stops', async () => {
+    it('rejects pending fetches on stop', async () => {
       const [one] = await openMembers(2)
       const { cid } = await newBlock('nobody has it')
       const waiting = one.exchange.fetch(cid)

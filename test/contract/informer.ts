@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import type { Informer } from '../../src/informer/informer.ts'
 
-/** What every informer promises. `open` gives one whose sources answer. */
+/** Contract tests for every informer. `open` returns an informer whose data sources are available. */
 export function informerContract (name: string, open: () => Informer): void {
   describe(`informer: ${name}`, () => {
     it('has a name and a positive time to live', () => {
@@ -10,7 +10,7 @@ export function informerContract (name: string, open: () => Informer): void {
       expect(informer.metricTtl).toBeGreaterThan(0)
     })
 
-    it('gives valid, named metrics, each name once, and the same again', async () => {
+    it('returns valid, uniquely named metrics that are stable between calls', async () => {
       const informer = open()
       const metrics = await informer.metrics()
       expect(metrics.length).toBeGreaterThan(0)

@@ -1,4 +1,4 @@
-/** What every IPFS connector must do; run by each implementation with a fresh, empty IPFS. */
+/** Contract tests for every IPFS connector. Each implementation runs them against a fresh, empty IPFS node. */
 import * as dagCbor from '@ipld/dag-cbor'
 import * as dagPb from '@ipld/dag-pb'
 import { CID } from 'multiformats/cid'
@@ -26,7 +26,7 @@ export const nodeBlock = async (children: readonly Block[], version: 0 | 1 = 1):
   return { cid: version === 0 ? CID.createV0(digest) : CID.createV1(dagPb.code, digest), bytes }
 }
 
-/** A root over two nodes over three leaves each, one leaf shared. */
+/** Builds a DAG with a root, two inner nodes and three leaves under each, one of them shared. */
 export async function sampleDag (seed: string): Promise<{ readonly root: Block, readonly blocks: readonly Block[] }> {
   const leaves = await Promise.all([0, 1, 2, 3, 4].map((index) => rawBlock(`${seed} leaf ${index}`)))
   const left = await nodeBlock(leaves.slice(0, 3))
@@ -68,7 +68,7 @@ export function ipfsConnectorContract (name: string, open: () => Promise<Connect
       expect(error).toBe('')
     })
 
-    it('stores blocks under their own CIDs and gives them back', async () => {
+    it('stores blocks under their CIDs and returns them', async () => {
       const { blocks } = await sampleDag('store')
       const cids = await putAll(ipfs, blocks)
       expect(new Set(cids.map(String))).toEqual(new Set(blocks.map(({ cid }) => cid.toString())))
@@ -94,16 +94,16 @@ export function ipfsConnectorContract (name: string, open: () => Promise<Connect
       expect(await ipfs.blockGetLocal(root.cid.toV1())).toEqual(root.bytes)
     })
 
-    it('knows no block that it does not have, without waiting', async () => {
+    it('returns undefined for a missing local block without waiting', async () => {
       const { cid } = await rawBlock('nobody has this')
       expect(await ipfs.blockGetLocal(cid)).toBeUndefined()
     })
 
-    it('ends a stream of no blocks with no CIDs', async () => {
+    it('yields no CIDs for an empty block stream', async () => {
       expect(await putAll(ipfs, [])).toEqual([])
     })
 
-    it('passes on the error of the stream of blocks', async () => {
+    it('propagates an error from the block stream', async () => {
       const block = await rawBlock('before the error')
       const failing = async function* (): AsyncGenerator<Block> {
         yield block
@@ -112,7 +112,7 @@ export function ipfsConnectorContract (name: string, open: () => Promise<Connect
       await expect(collect(ipfs.blockPutStream(failing()))).rejects.toThrow('the source broke')
     })
 
-    it('pins recursively, says so, lists it, and unpins', async () => {
+    it('pins recursively, reports and lists the pin, and unpins', async () => {
       const { root, blocks } = await sampleDag('recursive')
       await putAll(ipfs, blocks)
       const pin = pinWith(root.cid)
@@ -127,7 +127,7 @@ export function ipfsConnectorContract (name: string, open: () => Promise<Connect
       await ipfs.unpin(root.cid)
     })
 
-    it('pins directly: only the one block is needed', async () => {
+    it('pins directly with only the root block stored', async () => {
       const { root } = await sampleDag('direct')
       await putAll(ipfs, [root])
       const pin = pinWith(root.cid, { mode: 'direct' })
@@ -138,7 +138,7 @@ export function ipfsConnectorContract (name: string, open: () => Promise<Connect
       await ipfs.unpin(root.cid)
     })
 
-    it('makes a direct pin recursive', async () => {
+    it('upgrades a direct pin to a recursive one', async () => {
       const { root, blocks } = await sampleDag('upgrade')
       await putAll(ipfs, blocks)
       await ipfs.pin(pinWith(root.cid, { mode: 'direct' }))
@@ -148,7 +148,7 @@ export function ipfsConnectorContract (name: string, open: () => Promise<Connect
       await ipfs.unpin(root.cid)
     })
 
-    it('updates a pin from the one it replaces', async () => {
+    it('pins with `pinUpdate` and keeps the old pin', async () => {
       const before = await sampleDag('update before')
       const after = await sampleDag('update after')
       await putAll(ipfs, [...before.blocks, ...after.blocks])
@@ -160,7 +160,7 @@ export function ipfsConnectorContract (name: string, open: () => Promise<Connect
       await ipfs.unpin(after.root.cid)
     })
 
-    it('gives up a pin whose signal fires', async () => {
+    it('cancels a pin when its signal aborts', async () => {
       const { root } = await sampleDag('abort')
       await putAll(ipfs, [root])
       const controller = new AbortController()
@@ -171,14 +171,14 @@ export function ipfsConnectorContract (name: string, open: () => Promise<Connect
       expect(await ipfs.pinStatus(pinWith(root.cid))).toBe('unpinned')
     })
 
-    it('rejects a pin of content that nobody has after no progress, and keeps nothing pinned', async () => {
+    it('times out on a pin of unavailable content and leaves it unpinned', async () => {
       const { root, blocks } = await sampleDag('missing')
       await putAll(ipfs, blocks.slice(1))
       await expect(ipfs.pin(pinWith(root.cid))).rejects.toThrow(/context canceled|not found/)
       expect(await ipfs.pinStatus(pinWith(root.cid))).toBe('unpinned')
     })
 
-    it('reports progress', async () => {
+    it('reports pin progress', async () => {
       const { root, blocks } = await sampleDag('progress')
       await putAll(ipfs, blocks)
       const seen: number[] = []
@@ -191,7 +191,7 @@ export function ipfsConnectorContract (name: string, open: () => Promise<Connect
       await ipfs.unpin(root.cid)
     })
 
-    it('collects what is not pinned, and keeps what is', async () => {
+    it('garbage collects unpinned blocks and keeps pinned ones', async () => {
       const kept = await sampleDag('kept')
       const direct = await sampleDag('kept directly')
       const dropped = await sampleDag('dropped')
@@ -207,7 +207,7 @@ export function ipfsConnectorContract (name: string, open: () => Promise<Connect
       await ipfs.unpin(direct.root.cid)
     })
 
-    it('knows its size', async () => {
+    it('reports the repository size and limit', async () => {
       await putAll(ipfs, [await rawBlock('size '.repeat(10_000))])
       const { repoSize, storageMax } = await ipfs.repoStat()
       expect(repoSize).toBeGreaterThan(50_000n)
@@ -230,7 +230,7 @@ export function ipfsConnectorContract (name: string, open: () => Promise<Connect
       expect(await ipfs.swarmPeers()).toEqual([])
     })
 
-    it('takes a signal that has already fired', async () => {
+    it('rejects `blockGet` if the signal is already aborted', async () => {
       const { cid } = await rawBlock('aborted before')
       await expect(ipfs.blockGet(cid, { signal: AbortSignal.abort(new Error('already')) })).rejects.toThrow()
     })

@@ -1,4 +1,4 @@
-/** What a connector counts of its work; run by each that counts, with a fresh IPFS. */
+/** Contract tests for connector counters. Each connector that keeps counters runs them against a fresh IPFS node. */
 import { expect, it, onTestFinished } from 'vitest'
 import type { Measures } from '../../src/observations/measures.ts'
 import { pinWith } from '../../src/pin/pin.ts'
@@ -9,7 +9,7 @@ export function measuredConnectorContract (
   name: string,
   open: () => Promise<ConnectorUnderTest & { readonly measures: Measures }>
 ): void {
-  it(`figures of ${name}: blocks and pins, and what fails of them`, async () => {
+  it(`${name} counts blocks, pins and their errors`, async () => {
     const { connector, measures, close } = await open()
     onTestFinished(close)
     const { root, blocks } = await sampleDag('measured')
@@ -46,7 +46,7 @@ export function measuredConnectorContract (
 
     measures.ipfsPins = -1
     for await (const pin of connector.pins()) if (pin.status === 'recursive') break
-    expect(measures.ipfsPins).toBe(-1) // not listed to the end
+    expect(measures.ipfsPins).toBe(-1) // a partial listing does not update the count
     await collect(connector.pins())
     expect(measures.ipfsPins).toBe(before.ipfsPins + 1)
     measures.ipfsPins = -1

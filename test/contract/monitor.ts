@@ -14,7 +14,7 @@ export interface MonitorSettings {
 
 const [one, two, three] = [testPeer(1), testPeer(2), testPeer(3)]
 
-/** What every monitor promises. `open` gives one that checks every 15 s, not started. */
+/** Contract tests for every monitor. `open` returns an unstarted monitor with a check interval of 15 s. */
 export function monitorContract (name: string, open: (settings: MonitorSettings) => Monitor): void {
   async function setup (...peers: readonly PeerId[]) {
     const clock = new ManualClock()
@@ -49,7 +49,7 @@ export function monitorContract (name: string, open: (settings: MonitorSettings)
     alerts.map((alert) => `${alert.name} ${alert.peer.toString()}`)
 
   describe(`monitor: ${name}`, () => {
-    it('shares a metric with everybody, itself included', async () => {
+    it('publishes a metric to every peer, including itself', async () => {
       const { node, metric, clock } = await setup(one, two)
       await node(0).monitor.publish(metric('freespace', one, { value: '12', weight: 12n, partitionable: true }))
       for (const index of [0, 1]) {
@@ -67,7 +67,7 @@ export function monitorContract (name: string, open: (settings: MonitorSettings)
       }
     })
 
-    it('keeps what is logged to itself', async () => {
+    it('does not publish metrics that are only logged', async () => {
       const { node, metric, network } = await setup(one, two)
       node(0).monitor.log(metric('ping', three))
       await network.settled()
@@ -75,7 +75,7 @@ export function monitorContract (name: string, open: (settings: MonitorSettings)
       expect(node(1).monitor.latestValid('ping')).toEqual([])
     })
 
-    it('gives the latest of each peer, by ID, while it is valid', async () => {
+    it("returns each peer's latest valid metric, sorted by peer ID", async () => {
       const { node, metric, clock } = await setup(one)
       const { monitor } = node(0)
       for (const [peer, value] of [[three, 'c'], [one, 'x'], [two, 'b'], [one, 'a']] as const) {
@@ -91,21 +91,21 @@ export function monitorContract (name: string, open: (settings: MonitorSettings)
       expect(monitor.latestValid('unknown')).toEqual([])
     })
 
-    it('publishes nothing that is not valid', async () => {
+    it('does not publish invalid metrics', async () => {
       const { node, metric, network } = await setup(one, two)
       await node(0).monitor.publish(metric('freespace', one, { valid: false }))
       await network.settled()
       for (const index of [0, 1]) expect(node(index).monitor.metricNames()).toEqual([])
     })
 
-    it("drops what others say in a peer's name", async () => {
+    it('drops a metric that one peer publishes on behalf of another', async () => {
       const { node, metric, network } = await setup(one, two)
       await node(0).monitor.publish(metric('ping', three))
       await network.settled()
       expect(node(1).monitor.latestValid('ping')).toEqual([])
     })
 
-    it('reads the ping of a peer, expired or not', async () => {
+    it("returns a peer's latest ping even if it has expired", async () => {
       const { node, metric, clock } = await setup(one)
       const { monitor } = node(0)
       expect(monitor.latestPing(two)).toBeUndefined()
@@ -119,12 +119,12 @@ export function monitorContract (name: string, open: (settings: MonitorSettings)
       expect(monitor.latestPing(two)).toBeUndefined()
     })
 
-    it('alerts once when a metric expires, and again after a new one expired', async () => {
+    it('alerts once when a metric expires, and again when its replacement expires', async () => {
       const { node, metric, clock } = await setup(one)
       const { monitor } = node(0)
-      const heard: Alert[] = []
+      const received: Alert[] = []
       monitor.onAlert((alert) => {
-        heard.push(alert)
+        received.push(alert)
       })
       monitor.log(metric('ping', two))
       monitor.log(metric('freespace', two, { ttl: 60_000 }))
@@ -133,14 +133,14 @@ export function monitorContract (name: string, open: (settings: MonitorSettings)
       await clock.advance(45_000)
       expect(names(monitor.alerts())).toEqual([`freespace ${two}`, `ping ${two}`])
       await clock.advance(120_000)
-      expect(heard).toHaveLength(2)
+      expect(received).toHaveLength(2)
       monitor.log(metric('ping', two))
       await clock.advance(46_000)
       expect(names(monitor.alerts())).toEqual([`ping ${two}`, `freespace ${two}`, `ping ${two}`])
-      expect(heard.at(-1)?.triggeredAt).toBeGreaterThan(heard[0]?.triggeredAt ?? 0)
+      expect(received.at(-1)?.triggeredAt).toBeGreaterThan(received[0]?.triggeredAt ?? 0)
     })
 
-    it('alerts again about a peer that stays away for 300 checks', async () => {
+    it('repeats the alert for a peer that stays offline for 300 checks', async () => {
       const { node, metric, clock } = await setup(one)
       const { monitor } = node(0)
       monitor.log(metric('ping', two, { ttl: 1 }))
@@ -150,7 +150,7 @@ export function monitorContract (name: string, open: (settings: MonitorSettings)
       expect(monitor.alerts()).toHaveLength(2)
     })
 
-    it('keeps a thousand alerts', async () => {
+    it('keeps at most 1000 alerts', async () => {
       const { node, metric, clock } = await setup(one)
       const { monitor } = node(0)
       for (let number = 0; number < 1100; number++) monitor.log(metric('ping', testPeer(number), { ttl: 1 }))
@@ -158,25 +158,25 @@ export function monitorContract (name: string, open: (settings: MonitorSettings)
       expect(monitor.alerts()).toHaveLength(1000)
     })
 
-    it('survives a listener that throws, and stops listening on request', async () => {
+    it('tolerates an alert listener that throws, and supports unsubscribing', async () => {
       const { node, metric, clock } = await setup(one)
       const { monitor } = node(0)
-      let heard = 0
+      let received = 0
       monitor.onAlert(() => {
         throw new Error('listener')
       })
-      const forget = monitor.onAlert(() => {
-        heard++
+      const unsubscribe = monitor.onAlert(() => {
+        received++
       })
       monitor.log(metric('ping', two, { ttl: 1 }))
       await clock.advance(15_000)
-      forget()
+      unsubscribe()
       monitor.log(metric('ping', three, { ttl: 1 }))
       await clock.advance(15_000)
-      expect([heard, monitor.alerts().length]).toEqual([1, 2])
+      expect([received, monitor.alerts().length]).toEqual([1, 2])
     })
 
-    it('hears nothing after it stopped, and stops twice', async () => {
+    it('receives no metrics after stopping, and can be stopped twice', async () => {
       const { node, metric, network } = await setup(one, two)
       await node(1).monitor.stop()
       await node(1).monitor.stop()

@@ -1,4 +1,4 @@
-/** Requests made of `/openapi.json`: such as it describes, and such as nobody should send. */
+/** Generates valid and malformed requests from `/openapi.json` for property tests. */
 import type { Arbitrary } from 'fast-check'
 import fc from 'fast-check'
 import { statusLineType } from '../../src/api/http/stream.ts'
@@ -19,7 +19,7 @@ const cids: Arbitrary<string> = fc.constantFrom(
 const peers = fc.constantFrom(alpha.toString(), beta.toString(), 'QmcgpsyWgH8Y8ajJz1Cu72KnS5uo2Aa2LpzU7kinSupNKC')
 const listed = (items: Arbitrary<string>): Arbitrary<string> =>
   fc.array(items, { maxLength: 4 }).map((list) => list.join(','))
-/** What a text may hold by its name: most have a form that a schema of one string does not tell. */
+/** Value generators by parameter name, for formats that a plain string schema does not express. */
 const forms: Readonly<Record<string, Arbitrary<string>>> = {
   cids: listed(cids),
   peers: listed(peers),
@@ -35,7 +35,7 @@ const forms: Readonly<Record<string, Arbitrary<string>>> = {
   'If-None-Match': cids.map((each) => `"${each}"`)
 }
 
-/** A value of a schema as it stands in a request. */
+/** Generates a valid value for a schema, as a request string. */
 function valid (schema: Schema): Arbitrary<string> {
   const { $ref, anyOf, enum: choices, pattern, format, type } = schema
   if (typeof $ref === 'string') return $ref.endsWith('Cid') ? cids : peers
@@ -60,7 +60,7 @@ function valid (schema: Schema): Arbitrary<string> {
   })
 }
 
-/** What programs that are wrong, or mean harm, send. */
+/** Values that a buggy or malicious client might send. */
 const malformed: Arbitrary<string> = fc.oneof(
   fc.constantFrom(
     '',
@@ -107,7 +107,7 @@ const valueOf = (parameter: DescribedParameter, isValid: boolean, roots = cids):
     ? fc.tuple(roots, below).map((parts) => parts.join(''))
     : forms[parameter.name] ?? valid(parameter.schema)
 
-/** Entries of an object stand as parameters of their own. */
+/** Generates name-value pairs for a parameter. Each entry of an object becomes a separate parameter. */
 function pairs (parameter: DescribedParameter, isValid: boolean): Arbitrary<readonly Pair[]> {
   if (parameter.schema['type'] !== 'object') {
     return valueOf(parameter, isValid).map((value) => [[parameter.name, value]])
@@ -119,7 +119,7 @@ function pairs (parameter: DescribedParameter, isValid: boolean): Arbitrary<read
 const escaped = (text: string): string => encodeURIComponent(text.toWellFormed())
 const encoded = (name: string, text: string): string =>
   name === 'path' ? text.split('/').map(escaped).join('/') : escaped(text)
-/** A variable that is empty, `.` or `..` makes another path. */
+/** Excludes path variables with an empty, `.` or `..` segment, which would change the route. */
 const isPathLike = (text: string): boolean => text.split('/').every((part) => !['', '.', '..'].includes(part))
 
 const files = fc.array(fc.tuple(fc.stringMatching(/^[a-z]{1,4}(\/[a-z.]{1,4}){0,2}$/), fc.string({ maxLength: 200 })), {
@@ -149,10 +149,13 @@ function bodies ({ requestBody }: DescribedOperation, isValid: boolean): Arbitra
   return json.map((body) => ({ body, headers: { 'content-type': 'application/json' } }))
 }
 
-/** Latin-1 without control characters: all that HTTP lets through as a header. */
+/** Strips all but printable Latin-1, the only characters allowed in an HTTP header. */
 const headerText = (text: string): string => text.replaceAll(/[^\u0020-\u007e\u00a0-\u00ff]/g, '').trim()
 
-/** Requests to one operation; some of their values are as described, others are not. `roots`: what paths begin with, where it matters whether somebody has it. */
+/**
+ * Generates requests for one operation, mixing valid and invalid values. `roots` supplies the root CIDs of paths, for
+ * tests in which their availability matters.
+ */
 export function requestsTo (
   template: string,
   method: string,
@@ -190,7 +193,7 @@ export function requestsTo (
     const search = parts.query.map(([name, value]) => `${escaped(name)}=${escaped(value)}`).join('&')
     const whole = `${at}${search === '' ? '' : `?${search.slice(0, 5000)}`}`
     return {
-      // Some escapes are broken ones.
+      // Some requests get invalid percent-escapes.
       method: method.toUpperCase(),
       path: parts.isRaw ? whole.replaceAll('%25', '%').replaceAll('%E', '%F') : whole,
       headers: { ...Object.fromEntries(parts.headers), ...parts.body.headers },
@@ -200,7 +203,7 @@ export function requestsTo (
   })
 }
 
-/** Every operation of a description. */
+/** Lists every operation in an OpenAPI description. */
 export const operationsOf = (
   { paths }: OpenApi
 ): ReadonlyArray<readonly [template: string, method: string, operation: DescribedOperation]> =>

@@ -1,4 +1,6 @@
-/** Every endpoint of the REST API as requests and what is answered: good ones, and every kind of bad input. */
+/**
+ * Requests and expected responses for every REST API endpoint, covering valid input and every kind of invalid input.
+ */
 import { multiaddr } from '@multiformats/multiaddr'
 import { CID } from 'multiformats/cid'
 import type { ApiOptions } from '../../src/api/api.ts'
@@ -7,33 +9,33 @@ import type { Candidates } from '../../src/errors.ts'
 import type { MemoryCluster } from '../api/memory-cluster.ts'
 import { alpha, beta } from '../api/memory-cluster.ts'
 
-/** The pin that is there before each case. */
+/** The CID that is pinned before each case. */
 export const cid = 'bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky'
 export const unknown = 'QmX9skq5gAxy9CNxAtR66rw4paPNtTjkb5EmjkSqYPSZke'
 
 export interface Question {
   readonly method: string
-  /** With the query. */
+  /** The path, including the query string. */
   readonly path: string
   readonly headers?: Readonly<Record<string, string>> | undefined
   readonly body?: string | Uint8Array | undefined
-  /** The answer has no end of its own: only its beginning is read. */
+  /** Whether the response streams forever, in which case only its start is read. */
   readonly isEndless?: boolean | undefined
 }
 
 export interface Case extends Question {
   readonly status: number
-  /** Of the error. */
+  /** The expected error message. */
   readonly message?: string | RegExp | undefined
-  /** The whole body. */
+  /** The expected body. */
   readonly text?: string | undefined
-  /** Is in the JSON value. */
+  /** A subset of the expected JSON value. */
   readonly value?: unknown
-  /** Each is in its line. */
+  /** A subset of each expected JSON line. */
   readonly lines?: readonly unknown[] | undefined
-  /** Value of X-Stream-Error after the body. */
+  /** The expected X-Stream-Error trailer. */
   readonly trailer?: string | undefined
-  /** Is in the headers, names in lower case; null: is not there. */
+  /** Expected headers, by lowercase name. Null means that the header must be absent. */
   readonly has?: Readonly<Record<string, string | null>> | undefined
   readonly options?: ApiOptions | undefined
   readonly before?: ((cluster: MemoryCluster) => Promise<void> | void) | undefined
@@ -100,11 +102,11 @@ const broken = (after: number) => async (cluster: MemoryCluster): Promise<void> 
   cluster.breakAfter = after
 }
 
-/** A second pin, behind the first in the order of listings. */
+/** Adds a second pin, which is listed after the first. */
 const second = async (cluster: MemoryCluster): Promise<void> => {
   await cluster.pin(CID.parse(unknown), { name: 'here too', metadata: { owner: 'ana', k: '' } })
 }
-/** What selects of pins, and which of the two it finds. */
+/** Pin filters, and which of the two pins each one matches. */
 const selections: ReadonlyArray<readonly [query: string, found: readonly string[]]> = [
   ['name=here', [cid]],
   ['name=her', []],
@@ -224,7 +226,7 @@ const ofPinset: readonly Case[] = [
   })
 ]
 
-/** Options of a pin that are refused, with what is said of them. */
+/** Invalid pin options and their error messages. */
 const badOptions: ReadonlyArray<readonly [string, string | RegExp]> = [
   ['replication=x', 'parameter replication invalid'],
   ['replication-min=1.5', 'parameter replication-min invalid'],
@@ -237,12 +239,12 @@ const badOptions: ReadonlyArray<readonly [string, string | RegExp]> = [
   ['origins=x', /^error decoding multiaddress: /],
   ['origins=/ip4/127.0.0.1/tcp/4001', /^multiaddress does not contain peer ID: /]
 ]
-/** Why a pin found too few peers. */
+/** Sample explanation of why a pin could not be allocated to enough peers. */
 export const candidates: readonly Candidates[] = [
   { reason: 'holds it already', count: 1, peers: [{ id: alpha.toString(), peername: 'alpha' }] },
   { reason: 'no free space, or its IPFS does not answer', count: 300, peers: [{ id: beta.toString(), peername: '' }] }
 ]
-/** What the cluster refuses. */
+/** Well-formed pin options that the cluster rejects. */
 const refused: ReadonlyArray<readonly [string, number, string | RegExp]> = [
   ['replication-min=2&replication-max=1', 500, 'cluster.replication_factor_min is larger than max'],
   ['expire-at=2001-01-01T00:00:00Z', 500, 'pin.ExpireAt set before current time'],
@@ -471,7 +473,7 @@ const ofContent: readonly Case[] = [
   read(`${cid}/`, 307, { has: { location: `/ipfs/${cid}` } })
 ]
 
-/** Every one of them, by what it is about. */
+/** All cases, grouped by topic. */
 export const cases: Readonly<Record<string, readonly Case[]>> = {
   peers: ofPeers,
   'the pinset and its status': ofPinset,

@@ -1,4 +1,7 @@
-/** The contract of the REST API, for each way on which requests come to it. Every answer is held against the API's own description. */
+/**
+ * Contract tests for the REST API, run for each transport. Every response is validated against the API's OpenAPI
+ * description.
+ */
 import { CID } from 'multiformats/cid'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import type { Api, ApiOptions } from '../../src/api/api.ts'
@@ -13,7 +16,7 @@ import { DescribedAnswers } from './described-answers.ts'
 import type { Case, Question } from './rest-api-cases.ts'
 import { cases, cid, unknown } from './rest-api-cases.ts'
 
-/** A way to an API. */
+/** A transport for sending requests to an API. */
 export interface Way {
   readonly ask: (question: Question) => Promise<Answered>
   readonly stop: () => Promise<void>
@@ -42,12 +45,12 @@ async function setup (openWay: OpenWay, options: ApiOptions = {}) {
   onTestFinished(way.stop)
   const described = options.login === undefined ? open : secured
   const ask = async (question: Question): Promise<Answered> => {
-    const answer = await way.ask(question)
+    const response = await way.ask(question)
     expect(
-      described.wrong(question.method, question.path, answer),
-      `${question.method} ${question.path} ${answer.text.slice(0, 500)}`
+      described.wrong(question.method, question.path, response),
+      `${question.method} ${question.path} ${response.text.slice(0, 500)}`
     ).toBeUndefined()
-    return answer
+    return response
   }
   return { cluster, ask, stop: way.stop, pinset: () => [...cluster.pinset.keys()].join() }
 }
@@ -55,25 +58,27 @@ async function setup (openWay: OpenWay, options: ApiOptions = {}) {
 const header = ({ headers }: Answered, name: string): string | null =>
   headers.find(([known]) => known === name)?.[1] ?? null
 
-function compare (each: Case, answer: Answered): void {
+function compare (each: Case, response: Answered): void {
   const at = `${each.method} ${each.path}`
-  expect([at, answer.status, answer.status === each.status ? '' : answer.text]).toEqual([at, each.status, ''])
-  if (each.text !== undefined) expect(answer.text, at).toBe(each.text)
-  if (each.value !== undefined) expect(JSON.parse(answer.text), at).toMatchObject(each.value as object)
+  expect([at, response.status, response.status === each.status ? '' : response.text]).toEqual([at, each.status, ''])
+  if (each.text !== undefined) expect(response.text, at).toBe(each.text)
+  if (each.value !== undefined) expect(JSON.parse(response.text), at).toMatchObject(each.value as object)
   if (each.lines !== undefined) {
-    expect(answer.text.trim().split('\n').map((line) => JSON.parse(line) as unknown), at).toMatchObject(each.lines)
+    expect(response.text.trim().split('\n').map((line) => JSON.parse(line) as unknown), at).toMatchObject(each.lines)
   }
   if (each.message !== undefined) {
-    expect(JSON.parse(answer.text), at).toEqual({
+    expect(JSON.parse(response.text), at).toEqual({
       code: each.status,
       message: typeof each.message === 'string' ? each.message : expect.stringMatching(each.message) as string
     })
   }
-  if (each.trailer !== undefined) expect(answer.trailers, at).toEqual([['x-stream-error', each.trailer]])
-  for (const [name, value] of Object.entries(each.has ?? {})) expect(header(answer, name), `${at}: ${name}`).toBe(value)
+  if (each.trailer !== undefined) expect(response.trailers, at).toEqual([['x-stream-error', each.trailer]])
+  for (const [name, value] of Object.entries(each.has ?? {})) {
+    expect(header(response, name), `${at}: ${name}`).toBe(value)
+  }
 }
 
-/** Runs the tables over one way. */
+/** Runs all REST API cases over one transport. */
 export function restApiContract (name: string, openWay: OpenWay): void {
   describe(`REST API: ${name}`, () => {
     for (const [about, list] of Object.entries(cases)) {
@@ -83,7 +88,7 @@ export function restApiContract (name: string, openWay: OpenWay): void {
           await each.before?.(cluster)
           const before = pinset()
           compare(each, await ask(each))
-          // What is refused leaves everything as it was.
+          // Rejected and read-only requests must leave the pinset unchanged.
           if (each.status >= 400 || each.method === 'GET' || each.trailer !== undefined) {
             expect(pinset(), `${each.method} ${each.path}`).toBe(before)
           }
@@ -92,7 +97,7 @@ export function restApiContract (name: string, openWay: OpenWay): void {
       })
     }
 
-    test('every endpoint asks for a login where there is one, and takes nobody else', async () => {
+    test('requires valid credentials on every protected endpoint if authentication is configured', async () => {
       const { ask, pinset } = await setup(openWay, { login: loginWith({ ana: 'secret' }) })
       const before = pinset()
       for (const { question } of samples.filter(({ isOpen }) => !isOpen)) {
@@ -138,13 +143,13 @@ export function restApiContract (name: string, openWay: OpenWay): void {
       )
     })
 
-    test('every path refuses methods it does not have, and ends without a slash', async () => {
+    test('rejects unsupported methods and redirects trailing slashes on every path', async () => {
       const { ask, pinset } = await setup(openWay)
       const before = pinset()
       for (const path of new Set(samples.map(({ question }) => question.path))) {
         for (const method of ['PUT', 'PATCH', 'OPTIONS']) {
-          const answer = await ask({ method, path })
-          expect([method, path, answer.status, answer.text, header(answer, 'content-type')]).toEqual([
+          const response = await ask({ method, path })
+          expect([method, path, response.status, response.text, header(response, 'content-type')]).toEqual([
             method,
             path,
             405,
@@ -164,7 +169,7 @@ export function restApiContract (name: string, openWay: OpenWay): void {
       expect(pinset()).toBe(before)
     })
 
-    test('pages of other sites change nothing where CORS does not allow it, and programs and its own pages notice nothing', async () => {
+    test('rejects cross-site writes unless CORS allows them, and accepts same-origin and non-browser clients', async () => {
       const { ask, pinset, stop } = await setup(openWay)
       const before = pinset()
       const changing = samples.filter(({ question }) => !['GET', 'HEAD'].includes(question.method))
@@ -175,8 +180,8 @@ export function restApiContract (name: string, openWay: OpenWay): void {
           { origin: 'http://localhost:3000', 'sec-fetch-site': 'same-site' },
           { 'sec-fetch-site': 'cross-site' }
         ]) {
-          const answer = await ask({ ...question, headers: page as Record<string, string> })
-          expect([question.method, question.path, answer.status, JSON.parse(answer.text)]).toEqual([
+          const response = await ask({ ...question, headers: page as Record<string, string> })
+          expect([question.method, question.path, response.status, JSON.parse(response.text)]).toEqual([
             question.method,
             question.path,
             403,
@@ -212,7 +217,7 @@ export function restApiContract (name: string, openWay: OpenWay): void {
       ]).toEqual([200, 403, 403])
     })
 
-    test('extra headers are on answers and failures', async () => {
+    test('adds the configured headers to both success and error responses', async () => {
       const { ask } = await setup(openWay, { headers: { 'X-Extra': ['one'] } })
       for (const { question } of samples) expect(header(await ask(question), 'x-extra'), question.path).toBe('one')
     })

@@ -1,4 +1,4 @@
-/** What every Store does, whatever keeps it. */
+/** Contract tests for every Store implementation. */
 import fc from 'fast-check'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import type { Store, StoreOperation, StoreRange } from '../../src/store/store.ts'
@@ -31,7 +31,7 @@ export function storeContract (name: string, create: () => Promise<Store>): void
   }
 
   describe(`store: ${name}`, () => {
-    it('returns what was put, and undefined for what was not', async () => {
+    it('returns stored values, and undefined for missing keys', async () => {
       const store = await open(put('/a', 'one'), put('/b', ''))
       expect(text(await store.get('/a'))).toBe('one')
       expect(text(await store.get('/b'))).toBe('')
@@ -43,7 +43,7 @@ export function storeContract (name: string, create: () => Promise<Store>): void
       expect(await store.hasMany([])).toEqual([])
     })
 
-    it('applies a batch in order, and keeps its own copy of the bytes', async () => {
+    it('applies a batch in order and copies the values', async () => {
       const store = await open(put('/a', 'old'), put('/gone', 'x'))
       const value = new TextEncoder().encode('mine')
       await store.batch([
@@ -63,7 +63,7 @@ export function storeContract (name: string, create: () => Promise<Store>): void
       expect(text(await store.get('/d'))).toBe('durable')
     })
 
-    it('reads ranges by their bounds, backwards and limited', async () => {
+    it('reads ranges with bounds, reverse order and limits', async () => {
       const store = await open(...['/a', '/a/1', '/a/2', '/b', '/b/1', '/c'].map((key) => put(key, key.slice(1))))
       const keys = async (range: StoreRange): Promise<string[]> => await collect(store.keys(range))
       expect(await keys({})).toEqual(['/a', '/a/1', '/a/2', '/b', '/b/1', '/c'])
@@ -78,7 +78,7 @@ export function storeContract (name: string, create: () => Promise<Store>): void
       expect((await collect(store.values(prefixRange('/b')))).map(text)).toEqual(['b', 'b/1'])
     })
 
-    it('hands out large ranges in chunks, and what is there all the time once', async () => {
+    it('yields a large range in chunks, with each unchanged key exactly once despite concurrent writes', async () => {
       const key = (index: number): string => `/k/${String(index).padStart(5, '0')}`
       const store = await open(...Array.from({ length: 2500 }, (_, index) => put(key(index), String(index))))
       const chunks = store.entries(prefixRange('/k/'))[Symbol.asyncIterator]()
@@ -101,7 +101,7 @@ export function storeContract (name: string, create: () => Promise<Store>): void
       ])
     })
 
-    it('lets what it reads be changed and removed', async () => {
+    it('allows entries to be updated and deleted during iteration', async () => {
       const keys = Array.from({ length: 3500 }, (_, index) => `/k/${String(index).padStart(5, '0')}`)
       const store = await open(put('/j', 'before'), ...keys.map((key) => put(key, 'old')), put('/l', 'behind'))
       const changed: string[] = []
@@ -119,7 +119,7 @@ export function storeContract (name: string, create: () => Promise<Store>): void
       expect(await read(store, {})).toEqual(['/j=before', '/l=behind'])
     })
 
-    it('lets a reader leave early', async () => {
+    it('stays usable after an iteration ends early', async () => {
       const store = await open(...Array.from({ length: 3000 }, (_, index) => put(`/k/${index}`, '')))
       for await (const chunk of store.keys({})) {
         expect(chunk.length).toBeGreaterThan(0)
@@ -129,7 +129,7 @@ export function storeContract (name: string, create: () => Promise<Store>): void
       expect(await store.has('/still')).toBe(true)
     })
 
-    it('ends work when the signal fires', async () => {
+    it('rejects operations when the signal aborts', async () => {
       const store = await open(...Array.from({ length: 3000 }, (_, index) => put(`/k/${index}`, '')))
       const reason = new Error('enough')
       await expect(store.get('/k/1', { signal: AbortSignal.abort(reason) })).rejects.toBe(reason)
@@ -143,7 +143,7 @@ export function storeContract (name: string, create: () => Promise<Store>): void
       await expect(reading()).rejects.toBe(reason)
     })
 
-    it('is closed once and then refuses', async () => {
+    it('can be closed twice, and rejects operations afterwards', async () => {
       const store = await open(put('/a', '1'))
       await store.close()
       await store.close()
@@ -152,7 +152,7 @@ export function storeContract (name: string, create: () => Promise<Store>): void
       await expect(collect(store.keys({}))).rejects.toMatchObject({ name: 'StoreError', reason: 'closed' })
     })
 
-    it('equals a sorted map, whatever the operations', async () => {
+    it('behaves like a sorted map under random operations', async () => {
       const store = await open()
       const keys = fc.string({ unit: fc.constantFrom('/', 'A', 'b', '2', '-'), minLength: 1, maxLength: 4 })
       const operations = fc.array(

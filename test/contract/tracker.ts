@@ -17,7 +17,7 @@ import type { PinTracker } from '../../src/tracker/tracker.ts'
 import { MemoryConnector } from '../doubles/memory-connector.ts'
 import { collect, ManualClock, settle, testCid, testPeer } from './values.ts'
 
-/** A pinset that tests write. */
+/** An in-memory pinset that tests can modify. */
 export class TestPinset {
   readonly #pins = new Map<string, Pin>()
   put (pin: Pin): Pin {
@@ -30,7 +30,7 @@ export class TestPinset {
   async get (cid: CID): Promise<Pin | undefined> {
     return this.#pins.get(cid.toString())
   }
-  /** Read at once, as the chunks of a store are. */
+  /** Yields a snapshot of the pins, like a chunk read from a store. */
   async *pins (): AsyncGenerator<Pin> {
     const chunk = [...this.#pins.values()]
     yield* chunk
@@ -56,7 +56,10 @@ export interface TrackerSettings {
 const self = testPeer(1)
 const other = testPeer(2)
 
-/** Everything a tracker promises. `open` gives one of peer 1, not started; day-old pins and those tried more than five times have no priority. `here`: what makes a pin one of this peer's. */
+/**
+ * Contract tests for every tracker. `open` returns an unstarted tracker for peer 1, in which pins older than a day or
+ * attempted more than five times lose priority. `here` holds the pin fields that allocate a pin to this peer.
+ */
 export function trackerContract (
   name: string,
   open: (settings: TrackerSettings) => PinTracker,
@@ -93,7 +96,7 @@ export function trackerContract (
       }
     }
   }
-  /** A listing as texts says what the one as values says, and so do parts of it. */
+  /** Asserts that `statusTexts` matches `statusAll`, both in full and for ranges. */
   const sameTexts = async (tracker: PinTracker, filter = 0): Promise<void> => {
     const texts = (await collect(tracker.statusTexts(filter))).flat()
     for (
@@ -118,7 +121,7 @@ export function trackerContract (
   const gate = () => Promise.withResolvers<void>()
 
   describe(`tracker: ${name}`, () => {
-    it('pins what is allocated here and then forgets the operation', async () => {
+    it('pins a locally allocated CID and then discards the operation', async () => {
       const { tracker, connector, pinHere, has } = await setup()
       const pin = pinHere(1, { name: 'one', metadata: { a: 'b' } })
       tracker.track(pin)
@@ -137,7 +140,7 @@ export function trackerContract (
       expect(tracker.counts()).toEqual({ pinQueued: 0, pinning: 0, pinError: 0 })
     })
 
-    it('walks through pin_queued and pinning, with counts', async () => {
+    it('moves pins through pin_queued and pinning, and counts them', async () => {
       const { tracker, connector, pinHere, has } = await setup({ concurrentPins: 1 })
       const held = gate()
       connector.before('pin', () => held.promise)
@@ -151,7 +154,7 @@ export function trackerContract (
       await has(2, 'pinned')
     })
 
-    it('works on as many pins at once as it is allowed', async () => {
+    it('runs up to `concurrentPins` pins concurrently', async () => {
       const { tracker, connector, pinHere } = await setup({ concurrentPins: 3 })
       const held = gate()
       connector.before('pin', () => held.promise)
@@ -165,7 +168,7 @@ export function trackerContract (
       })
     })
 
-    it('unpins what leaves the pinset', async () => {
+    it('unpins a CID that is removed from the pinset', async () => {
       const { tracker, pinset, pinHere, has } = await setup()
       const pin = pinHere(1)
       tracker.track(pin)
@@ -175,7 +178,7 @@ export function trackerContract (
       await has(1, 'unpinned')
     })
 
-    it('does not unpin what is in the pinset after all', async () => {
+    it('does not unpin a CID that is still in the pinset', async () => {
       const { tracker, connector, pinHere, has } = await setup()
       const pin = pinHere(1)
       tracker.track(pin)
@@ -185,7 +188,7 @@ export function trackerContract (
       expect(connector.calls.some((call) => call.startsWith('unpin '))).toBe(false)
     })
 
-    it('unpins one at a time', async () => {
+    it('unpins one CID at a time', async () => {
       const { tracker, connector } = await setup()
       const held = gate()
       connector.before('unpin', () => held.promise)
@@ -203,7 +206,7 @@ export function trackerContract (
       })
     })
 
-    it('gives up what is allocated elsewhere', async () => {
+    it('unpins a CID that is reallocated to another peer', async () => {
       const { tracker, connector, pinHere, pinElsewhere, has } = await setup()
       tracker.track(pinHere(1))
       await has(1, 'pinned')
@@ -224,7 +227,7 @@ export function trackerContract (
       expect(connector.calls.filter((call) => call !== 'pins')).toEqual([])
     })
 
-    it('replaces only the options of an operation under way', async () => {
+    it('updates the options of a running pin without restarting it', async () => {
       const { tracker, connector, pinHere, has } = await setup()
       const held = gate()
       connector.before('pin', () => held.promise)
@@ -237,7 +240,7 @@ export function trackerContract (
       expect(connector.calls.filter((call) => call.startsWith('pin '))).toHaveLength(1)
     })
 
-    it('pins again when the depth changed meanwhile', async () => {
+    it('pins again if the depth changes while pinning', async () => {
       const { tracker, connector, pinHere, has } = await setup()
       const held = gate()
       connector.before('pin', () => held.promise)
@@ -248,7 +251,7 @@ export function trackerContract (
       await has(1, 'pinned')
     })
 
-    it('cancels a pin that is no longer wanted, and unpins after it ended', async () => {
+    it('cancels a running pin that is removed, and then unpins it', async () => {
       const { tracker, pinset, connector, pinHere, has } = await setup()
       connector.before('pin', () => new Promise<void>(() => {}))
       tracker.track(pinHere(1))
@@ -260,7 +263,7 @@ export function trackerContract (
       expect(tracker.counts()).toEqual({ pinQueued: 0, pinning: 0, pinError: 0 })
     })
 
-    it('waits for an unpin under way before it pins the same again', async () => {
+    it('waits for a running unpin before pinning the same CID again', async () => {
       const { tracker, pinset, connector, pinHere, has } = await setup()
       tracker.track(pinHere(1))
       await has(1, 'pinned')
@@ -279,7 +282,7 @@ export function trackerContract (
       expect(await collect(connector.pins())).toHaveLength(1)
     })
 
-    it('keeps a failure with its text and counts attempts over recoveries', async () => {
+    it('keeps the error message of a failed pin and counts attempts across recoveries', async () => {
       const { tracker, connector, clock, pinHere, has } = await setup()
       connector.fail('pin', new Error('no such content'))
       tracker.track(pinHere(1))
@@ -298,7 +301,7 @@ export function trackerContract (
       await has(1, 'pinned')
     })
 
-    it('takes priority from pins that failed often or are old', async () => {
+    it('removes priority from pins that are old or have failed repeatedly', async () => {
       const { tracker, connector, clock, pinHere, has } = await setup()
       connector.fail('pin', new Error('no'))
       tracker.track(pinHere(1))
@@ -324,7 +327,7 @@ export function trackerContract (
       })
     })
 
-    it('works on priority pins first', async () => {
+    it('processes priority pins first', async () => {
       const { tracker, connector, clock, pinHere, has } = await setup({ start: false, concurrentPins: 1 })
       tracker.track(pinHere(1, { timestamp: clock.now() - 90_000_000 }))
       tracker.track(pinHere(2))
@@ -336,7 +339,7 @@ export function trackerContract (
       ])
     })
 
-    it('says so when the queue is full', async () => {
+    it('reports pin_error when the queue is full', async () => {
       const { tracker, pinHere, has } = await setup({ start: false, maxPinQueueSize: 2 })
       for (const number of [1, 2, 3]) tracker.track(pinHere(number))
       await has(3, 'pin_error')
@@ -358,7 +361,7 @@ export function trackerContract (
       await has(1, 'unpinned')
     })
 
-    it('notices what the IPFS lost, and recovers it', async () => {
+    it('detects and recovers a pin that IPFS has lost', async () => {
       const { tracker, connector, pinHere, has } = await setup()
       const pin = pinHere(1)
       tracker.track(pin)
@@ -374,14 +377,14 @@ export function trackerContract (
       expect(await list(tracker.recoverAll())).toEqual([])
     })
 
-    it('leaves alone what needs no recovery', async () => {
+    it('does not recover remote or unpinned CIDs', async () => {
       const { tracker, pinElsewhere } = await setup()
       pinElsewhere(1)
       expect((await tracker.recover(testCid(1))).status).toBe('remote')
       expect((await tracker.recover(testCid(2))).status).toBe('unpinned')
     })
 
-    it('reports an IPFS that does not answer as cluster_error, and fails a listing', async () => {
+    it('reports cluster_error and fails listings if IPFS is unreachable', async () => {
       const { tracker, connector, pinHere } = await setup()
       pinHere(1)
       connector.fail('pinStatus', new Error('connection refused'))
@@ -423,7 +426,7 @@ export function trackerContract (
       expect(await filtered('pinning')).toEqual([])
     })
 
-    it('does not miss a pin that ends while a listing runs', async () => {
+    it('reports a pin that completes during a listing as pinned', async () => {
       const { tracker, connector, pinHere } = await setup()
       const held = gate()
       connector.before('pin', () => held.promise)
@@ -448,7 +451,7 @@ export function trackerContract (
       expect((await listing.next()).done).toBe(true)
     })
 
-    it('lists what the IPFS has lost although another listing is read slowly', async () => {
+    it('lists pins that IPFS has lost while another listing is being read slowly', async () => {
       const { tracker, connector, pinHere, has } = await setup()
       pinHere(1)
       const slow = tracker.statusAll(0)[Symbol.asyncIterator]()
@@ -466,10 +469,10 @@ export function trackerContract (
       await slow.return?.()
     })
 
-    it('tells of changes and of progress', async () => {
+    it('emits status changes and throttled progress', async () => {
       const { tracker, connector, clock, pinHere, has } = await setup()
       const seen: string[] = []
-      const forget = tracker.onChange((info, progress) => {
+      const unsubscribe = tracker.onChange((info, progress) => {
         seen.push(progress === undefined ? info.status : `${info.status} ${progress.blocks} ${progress.bytes}`)
       })
       connector.before('pin', async (_cid, { onProgress }) => {
@@ -484,13 +487,13 @@ export function trackerContract (
       tracker.track(pinHere(1))
       await has(1, 'pinned')
       expect(seen).toEqual(['pin_queued', 'pinning', 'pinning 1 10', 'pinning 3 30', 'pinning 4 40', 'pinned'])
-      forget()
+      unsubscribe()
       tracker.track(pinHere(2))
       await has(2, 'pinned')
       expect(seen).toHaveLength(6)
     })
 
-    it('stops twice, mid-pin', async () => {
+    it('can be stopped twice while a pin is running', async () => {
       const { tracker, connector, pinHere, has } = await setup()
       connector.before('pin', () => new Promise<void>(() => {}))
       tracker.track(pinHere(1))

@@ -1,9 +1,9 @@
-/** What every Transport does, whatever carries it. */
+/** Contract tests for every Transport implementation. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { stopAll } from '../../src/component.ts'
 import type { ByteStream, PubSubMessage, Transport } from '../../src/transport/transport.ts'
 
-/** Started transports that know how to reach each other, and nobody connected yet. */
+/** Returns started transports that can reach each other but are not connected yet. */
 export type OpenTransports = (count: number) => Promise<readonly Transport[]>
 
 const protocol = '/pinswarm-test/1.0.0'
@@ -51,7 +51,7 @@ export function transportContract (name: string, open: OpenTransports): void {
   }
 
   describe(`transport: ${name}`, () => {
-    it('connects by address, tells both sides, and ends addresses in its peer id', async () => {
+    it('connects by address, notifies both sides, and includes the peer ID in addresses', async () => {
       const [one, other] = await openTwo()
       const seen: string[] = []
       one.onConnect((peer) => seen.push(`one ${peer.toString()}`))
@@ -67,7 +67,7 @@ export function transportContract (name: string, open: OpenTransports): void {
       expect((await one.addressesOf([other.peerId])).map(String)).toContain(address(other).toString())
     })
 
-    it('says when a member is gone', async () => {
+    it('reports when a peer disconnects', async () => {
       const [one, other] = await connectTwo()
       const gone: string[] = []
       one.onDisconnect((peer) => gone.push(peer.toString()))
@@ -79,7 +79,7 @@ export function transportContract (name: string, open: OpenTransports): void {
       await expect(one.openStream(other.peerId, protocol, { signal: AbortSignal.timeout(5000) })).rejects.toThrow()
     })
 
-    it('carries bytes both ways and ends each direction on its own', async () => {
+    it('carries bytes in both directions and closes each direction independently', async () => {
       const [one, other] = await connectTwo()
       await other.handle(protocol, echo)
       const stream = await one.openStream(other.peerId, protocol)
@@ -96,12 +96,12 @@ export function transportContract (name: string, open: OpenTransports): void {
       await expect(stream.write(sent)).rejects.toThrow()
     })
 
-    it('lets the remote answer after our side is closed', async () => {
+    it('lets the remote side respond after the local side is closed', async () => {
       const [one, other] = await connectTwo()
       await other.handle(protocol, (stream) => {
         void (async () => {
-          const question = await collect(stream.source)
-          await stream.write(question.toReversed())
+          const request = await collect(stream.source)
+          await stream.write(request.toReversed())
           await stream.closeWrite()
         })()
       })
@@ -111,7 +111,7 @@ export function transportContract (name: string, open: OpenTransports): void {
       expect(await collect(stream.source)).toEqual(Uint8Array.of(3, 2, 1))
     })
 
-    it('holds a writer back while nobody reads, and loses nothing', async () => {
+    it('applies backpressure to a writer without losing data', async () => {
       const [one, other] = await connectTwo()
       const accepted = Promise.withResolvers<ByteStream>()
       await other.handle(protocol, accepted.resolve)
@@ -141,7 +141,7 @@ export function transportContract (name: string, open: OpenTransports): void {
       expect(received.subarray(-part.byteLength)).toEqual(part)
     })
 
-    it('ends a waiting write by its signal', async () => {
+    it('rejects a blocked write when its signal aborts', async () => {
       const [one, other] = await connectTwo()
       await other.handle(protocol, () => {})
       const stream = await one.openStream(other.peerId, protocol)
@@ -155,7 +155,7 @@ export function transportContract (name: string, open: OpenTransports): void {
       await expect(writing).rejects.toThrow('enough')
     })
 
-    it('shows a reset to the other side', async () => {
+    it('propagates a stream reset to the other side', async () => {
       const [one, other] = await connectTwo()
       const accepted = Promise.withResolvers<ByteStream>()
       await other.handle(protocol, accepted.resolve)
@@ -172,7 +172,7 @@ export function transportContract (name: string, open: OpenTransports): void {
       await expect(remote.write(Uint8Array.of(1))).rejects.toThrow()
     })
 
-    it('resets streams when the connection goes', async () => {
+    it('resets streams when the connection closes', async () => {
       const [one, other] = await connectTwo()
       await other.handle(protocol, () => {})
       const stream = await one.openStream(other.peerId, protocol)
@@ -184,7 +184,7 @@ export function transportContract (name: string, open: OpenTransports): void {
       expect(stream.closed.aborted).toBe(true)
     })
 
-    it('refuses a protocol nobody serves, also after it was taken back', async () => {
+    it('rejects a protocol that has no handler or whose handler was removed', async () => {
       const [one, other] = await connectTwo()
       await expect(one.openStream(other.peerId, protocol)).rejects.toMatchObject({ name: 'UnsupportedProtocolError' })
       await other.handle(protocol, echo)
@@ -193,7 +193,7 @@ export function transportContract (name: string, open: OpenTransports): void {
       await expect(one.openStream(other.peerId, protocol)).rejects.toMatchObject({ name: 'UnsupportedProtocolError' })
     })
 
-    it('gives a protocol one handler', async () => {
+    it('allows only one handler per protocol', async () => {
       const [one] = await connectTwo()
       await one.handle(protocol, echo)
       await expect(one.handle(protocol, echo)).rejects.toMatchObject({ name: 'DuplicateProtocolHandlerError' })
@@ -201,7 +201,7 @@ export function transportContract (name: string, open: OpenTransports): void {
       await one.handle(protocol, echo)
     })
 
-    it('serves many streams at once', async () => {
+    it('serves many streams concurrently', async () => {
       const [one, other] = await connectTwo()
       await other.handle(protocol, echo)
       const answers = await Promise.all(Array.from({ length: 200 }, async (_, index) => {
@@ -224,14 +224,14 @@ export function transportContract (name: string, open: OpenTransports): void {
       expect(other.bandwidth().get(protocol)).toMatchObject({ totalIn: 1000n, totalOut: 1000n })
     })
 
-    it('broadcasts to subscribers across members, and never back to the author', async () => {
+    it('relays a published message to all subscribers except its author', async () => {
       const [one, middle, other] = await openMany(3)
       if (one === undefined || middle === undefined || other === undefined) {
         throw new Error('three transports were asked for')
       }
-      const heard: string[] = []
+      const delivered: string[] = []
       const note = (who: string) => ({ from, data }: PubSubMessage): void => {
-        heard.push(`${who}: ${data[0]} from ${from.toString()}`)
+        delivered.push(`${who}: ${data[0]} from ${from.toString()}`)
       }
       for (const [who, transport] of Object.entries({ one, middle, other })) {
         transport.pubsub.subscribe('topic', note(who))
@@ -241,58 +241,58 @@ export function transportContract (name: string, open: OpenTransports): void {
       let number = 0
       await vi.waitFor(async () => {
         await one.pubsub.publish('topic', Uint8Array.of(++number))
-        expect(heard.filter((line) => line.startsWith('other')).length).toBeGreaterThan(0)
+        expect(delivered.filter((line) => line.startsWith('other')).length).toBeGreaterThan(0)
       }, { timeout: 20_000, interval: 200 })
-      expect(heard.filter((line) => line.startsWith('one'))).toEqual([])
-      expect(heard.every((line) => line.endsWith(one.peerId.toString()))).toBe(true)
-      expect(new Set(heard).size).toBe(heard.length)
+      expect(delivered.filter((line) => line.startsWith('one'))).toEqual([])
+      expect(delivered.every((line) => line.endsWith(one.peerId.toString()))).toBe(true)
+      expect(new Set(delivered).size).toBe(delivered.length)
     })
 
-    it('neither delivers nor forwards what a validator refuses', async () => {
+    it('neither delivers nor forwards a message that a validator rejects', async () => {
       const [one, middle, other] = await openMany(3)
       if (one === undefined || middle === undefined || other === undefined) {
         throw new Error('three transports were asked for')
       }
-      const heard: string[] = []
+      const delivered: string[] = []
       middle.pubsub.subscribe(
         'topic',
-        ({ data }) => heard.push(`middle ${data[0]}`),
+        ({ data }) => delivered.push(`middle ${data[0]}`),
         ({ from, data }) => from.equals(one.peerId) && data[0] !== 0
       )
-      other.pubsub.subscribe('topic', ({ data }) => heard.push(`other ${data[0]}`))
+      other.pubsub.subscribe('topic', ({ data }) => delivered.push(`other ${data[0]}`))
       await one.connect(address(middle))
       await other.connect(address(middle))
       await vi.waitFor(async () => {
         await one.pubsub.publish('topic', Uint8Array.of(0))
         await one.pubsub.publish('topic', Uint8Array.of(1))
-        expect(heard).toContain('other 1')
-        expect(heard).toContain('middle 1')
+        expect(delivered).toContain('other 1')
+        expect(delivered).toContain('middle 1')
       }, { timeout: 20_000, interval: 200 })
-      expect(heard.filter((line) => line.endsWith('0'))).toEqual([])
+      expect(delivered.filter((line) => line.endsWith('0'))).toEqual([])
     })
 
-    it('publishes to nobody without complaint, and not to who left the topic', async () => {
+    it('publishes to an empty topic without error, and stops delivering after unsubscribe', async () => {
       const [one, other] = await connectTwo()
       await one.pubsub.publish('empty', Uint8Array.of(1))
-      const heard: Array<number | undefined> = []
-      const leave = other.pubsub.subscribe('topic', ({ data }) => heard.push(data[0]))
+      const delivered: Array<number | undefined> = []
+      const leave = other.pubsub.subscribe('topic', ({ data }) => delivered.push(data[0]))
       const kept: Array<number | undefined> = []
       other.pubsub.subscribe('topic', ({ data }) => kept.push(data[0]))
       let number = 0
       await vi.waitFor(async () => {
         await one.pubsub.publish('topic', Uint8Array.of(++number))
-        expect(heard.length).toBeGreaterThan(0)
+        expect(delivered.length).toBeGreaterThan(0)
       }, { timeout: 20_000, interval: 200 })
       leave()
-      const before = heard.length
+      const before = delivered.length
       await one.pubsub.publish('topic', Uint8Array.of(200))
       await vi.waitFor(() => {
         expect(kept).toContain(200)
       })
-      expect(heard.length).toBe(before)
+      expect(delivered.length).toBe(before)
     })
 
-    it('reports an unreachable peer, and a signal that fires', async () => {
+    it('rejects a dial to an unreachable peer or with an aborted signal', async () => {
       const [one, other, third] = await openMany(3)
       if (one === undefined || other === undefined || third === undefined) {
         throw new Error('three transports were asked for')
@@ -303,7 +303,7 @@ export function transportContract (name: string, open: OpenTransports): void {
       await expect(one.connect(address(third), { signal: AbortSignal.abort(new Error('no time')) })).rejects.toThrow()
     })
 
-    it('stops twice without complaint', async () => {
+    it('can be stopped twice', async () => {
       const [one] = await openTwo()
       await one.stop()
       await one.stop()

@@ -1,4 +1,4 @@
-/** Peers, CIDs and a clock that tests make up: small numbers become stable values. */
+/** Deterministic peer IDs and CIDs derived from small numbers, and a manual clock. */
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromMultihash } from '@libp2p/peer-id'
 import { CID } from 'multiformats/cid'
@@ -13,19 +13,19 @@ const numbered = (size: number, number: number): Uint8Array<ArrayBuffer> => {
   return bytes
 }
 
-/** The peer with this number; its ID bytes order as the numbers do. */
+/** Returns the peer ID for a number. The ID bytes sort in numeric order. */
 export function testPeer (number: number): PeerId {
   const key = new Uint8Array([8, 1, 18, 32, ...numbered(32, number)])
   return peerIdFromMultihash(Digest.create(identity.code, key))
 }
 
-/** Peers 1 to `count`. */
+/** Returns peers 1 to `count`. */
 export const testPeers = (count: number): PeerId[] => Array.from({ length: count }, (_, index) => testPeer(index + 1))
 
-/** A raw CID with this number in its digest. */
+/** Returns a raw CID with the number in its digest. */
 export const testCid = (number: number): CID => CID.createV1(0x55, Digest.create(0x12, numbered(32, number)))
 
-/** A valid metric that never expires. */
+/** Returns a valid metric that never expires. */
 export const testMetric = (name: string, peer: PeerId, change: Partial<Metric> = {}): Metric => ({
   name,
   peer,
@@ -43,7 +43,7 @@ interface Timer {
   readonly wake: () => void
 }
 
-/** Time that moves only when told to. */
+/** A clock that moves only when `advance` is called. */
 export class ManualClock implements Clock {
   #now: number
   #timers: Timer[] = []
@@ -54,7 +54,7 @@ export class ManualClock implements Clock {
 
   now = (): number => this.#now
 
-  /** Sleeps that have not ended. */
+  /** Number of pending sleeps. */
   get waiting (): number {
     return this.#timers.length
   }
@@ -76,7 +76,7 @@ export class ManualClock implements Clock {
     }
   }
 
-  /** Moves time forward, waking each sleeper at its moment. */
+  /** Advances the time, waking each sleeper at its deadline. */
   async advance (ms: number): Promise<void> {
     const end = this.#now + ms
     for (;;) {
@@ -96,7 +96,7 @@ export class ManualClock implements Clock {
   }
 }
 
-/** Lets everything that is ready run. */
+/** Yields to the event loop a few times so that pending work can run. */
 export async function settle (turns = 4): Promise<void> {
   for (let turn = 0; turn < turns; turn++) await macrotask()
 }
@@ -106,10 +106,10 @@ const waiting: Array<() => void> = []
 channel.port1.onmessage = () => {
   waiting.shift()?.()
 }
-// In Node an open port keeps the process; in browsers there is nothing to release.
+// In Node.js an open port keeps the process alive. Browsers have no `unref`.
 if ('unref' in channel.port1 && typeof channel.port1.unref === 'function') channel.port1.unref()
 
-/** The next turn of the event loop, without the pause that timers have. */
+/** Waits for the next event loop turn, without the minimum delay of timers. */
 async function macrotask (): Promise<void> {
   await new Promise<void>((resolve) => {
     waiting.push(resolve)
@@ -117,7 +117,7 @@ async function macrotask (): Promise<void> {
   })
 }
 
-/** Everything an iterable yields. */
+/** Collects an async iterable into an array. */
 export async function collect<T> (items: AsyncIterable<T>): Promise<T[]> {
   const found: T[] = []
   for await (const item of items) found.push(item)

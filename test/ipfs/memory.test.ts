@@ -11,7 +11,7 @@ ipfsConnectorContract('memory', async () => ({
   close: async () => {}
 }))
 
-it('fails where it is told to, until it is told otherwise', async () => {
+it('fails an operation until the injected failure is cleared', async () => {
   const { cid } = await rawBlock('failing')
   const ipfs = new MemoryConnector()
   ipfs.fail('pin', new Error('no pin today'))
@@ -24,7 +24,7 @@ it('fails where it is told to, until it is told otherwise', async () => {
   expect(ipfs.calls.slice(0, 3)).toEqual([`pin ${cid}`, `pin ${cid}`, `pinStatus ${cid}`])
 })
 
-it('holds an operation until its hook lets go, or the signal fires', async () => {
+it('blocks an operation until its hook resolves or the signal aborts', async () => {
   const { cid } = await rawBlock('held')
   const ipfs = new MemoryConnector()
   const gate = Promise.withResolvers<void>()
@@ -40,7 +40,7 @@ it('holds an operation until its hook lets go, or the signal fires', async () =>
   expect(await ipfs.pinStatus(pinWith(cid))).toBe('recursive')
 })
 
-it('fetches what is missing from where it is told', async () => {
+it('fetches missing blocks with the `fetch` option', async () => {
   const { root, blocks } = await sampleDag('elsewhere')
   const elsewhere = new Map(blocks.map(({ cid, bytes }) => [cid.toString(), bytes]))
   const ipfs = new MemoryConnector({ needsBlocks: true, fetch: async (cid) => elsewhere.get(cid.toString()) })

@@ -1,6 +1,7 @@
 /**
- * The pins of a stand-in for kubo, treated as kubo treats its own (boxo, `pinning/pinner/dspinner/pin.go`): `pin/add` removes the recursive pin
- * that is there, walks the whole DAG, and pins at the end. Where the client leaves or the walk fails, the CID is not pinned any more.
+ * The pins of the mock kubo, with kubo's semantics (boxo, `pinning/pinner/dspinner/pin.go`): `pin/add` removes an
+ * existing recursive pin, walks the whole DAG, and pins at the end. If the client disconnects or the walk fails, the
+ * CID is no longer pinned.
  */
 
 export interface KuboAnswer {
@@ -8,12 +9,12 @@ export interface KuboAnswer {
   readonly lines: Iterable<string>
 }
 
-/** Reads all blocks of a DAG, or rejects. Its signal fires when the client has left. */
+/** Reads all blocks of a DAG, or rejects. The signal aborts when the client disconnects. */
 export type Walk = (signal: AbortSignal) => Promise<void>
 
 type PinType = 'recursive' | 'direct'
 
-/** An error as kubo says it. */
+/** Returns an error response in kubo's format. */
 export const refusal = (message: string): KuboAnswer => ({
   status: 500,
   lines: [line({ Message: message, Code: 0, Type: 'error' })]
@@ -37,7 +38,7 @@ export class KuboPins {
     return this.#pins.has(cid)
   }
 
-  /** Answers `pin/add`, `pin/rm`, `pin/update` and `pin/ls`; undefined for any other call. */
+  /** Handles `pin/add`, `pin/rm`, `pin/update` and `pin/ls`. Returns undefined for any other call. */
   async answer (call: string, query: URLSearchParams, signal: AbortSignal): Promise<KuboAnswer | undefined> {
     const cids = query.getAll('arg')
     try {
@@ -92,7 +93,7 @@ export class KuboPins {
     signal.throwIfAborted()
   }
 
-  /** Nothing is said of any where one is not pinned. */
+  /** Lists the given CIDs. The whole call fails if any of them is not pinned. */
   #named (cids: readonly string[], type: string): readonly string[] {
     return cids.map((cid) => {
       const held = this.#pins.get(cid)
@@ -101,7 +102,7 @@ export class KuboPins {
     })
   }
 
-  /** All of a type, in chunks of lines. */
+  /** Lists all pins of a type, in chunks of lines. */
   *#all (wanted: string): Generator<string> {
     let chunk = ''
     for (const [cid, type] of this.#pins) {

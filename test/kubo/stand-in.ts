@@ -1,4 +1,4 @@
-/** The calls a cluster peer makes to kubo, answered from memory over HTTP. */
+/** A mock kubo HTTP server that handles a cluster peer's API calls from memory. */
 import { base58btc } from 'multiformats/bases/base58'
 import { CID } from 'multiformats/cid'
 import * as Digest from 'multiformats/hashes/digest'
@@ -11,9 +11,9 @@ import type { KuboAnswer, Walk } from './pins.ts'
 import { answerOf, KuboPins, refusal } from './pins.ts'
 
 export interface StandInOptions {
-  /** Runs while a DAG is walked. @default it takes no time */
+  /** Simulates the DAG walk of a pin. @default resolves immediately */
   readonly walk?: Walk | undefined
-  /** Runs before each call; an answer that it gives is the call's. @default none */
+  /** Runs before each call. If it returns a response, that response is sent instead. */
   readonly before?: ((call: string, query: URLSearchParams) => Promise<KuboAnswer | undefined>) | undefined
 }
 
@@ -64,7 +64,7 @@ export function kuboStandIn ({ walk, before }: StandInOptions = {}): KuboStandIn
     request.resume()
     const { status, lines } = given ?? await answerTo(call, searchParams, left.signal)
     response.writeHead(status, { 'content-type': 'application/json' })
-    // At the reader's pace: a million lines are not kept in memory.
+    // Stream with backpressure, so that a million lines are not buffered in memory.
     if (Array.isArray(lines)) response.end(lines.join(''))
     else await pipeline(Readable.from(lines), response)
   }
@@ -78,7 +78,7 @@ export function kuboStandIn ({ walk, before }: StandInOptions = {}): KuboStandIn
   return { server, pins }
 }
 
-/** Answers one line a part of the multipart body, as kubo does; parts are found by their boundary in what has come so far. */
+/** Responds with one line per multipart part, as kubo does. Parts are split at their boundary as the data arrives. */
 async function putBlocks (
   request: IncomingMessage,
   response: ServerResponse,

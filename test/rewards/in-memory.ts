@@ -1,4 +1,4 @@
-/** A community of whole peers in one process. Network, disks and time are simulated. */
+/** A rewards community of complete peers in one process, with a simulated network, storage and clock. */
 import type { PrivateKey } from '@libp2p/interface'
 import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr } from '@multiformats/multiaddr'
@@ -24,11 +24,11 @@ import { seededRandom } from '../doubles/random.ts'
 import { clusterName, type Content, idOfKey, keyNamed } from './values.ts'
 
 export interface MemberSettings {
-  /** @default one of its own */
+  /** Payout address. @default an address derived from the peer's name */
   readonly payTo?: string
-  /** Ms by which its clock is ahead. */
+  /** How far the peer's clock is ahead, in ms. */
   readonly skew?: number
-  /** It runs no rewards, as a Go peer, and announces the kubo of this name. */
+  /** Simulates a Go peer: it runs no rewards service and announces the kubo with this name. */
   readonly kubo?: string
   readonly connector?: MemoryConnector
   readonly store?: MemoryStore
@@ -50,7 +50,7 @@ export class MemoryCommunity {
   readonly clock = new ManualClock()
   readonly network = createMemoryNetwork({ clock: this.clock })
   readonly lines: string[] = []
-  /** The payer's file. One byte earns one millionth in an epoch. */
+  /** The contents of the payer's terms file. One byte earns one millionth of a unit per epoch. */
   terms!: Terms
   readonly #members = new Map<string, Member>()
   readonly #transports = new Map<string, Transport>()
@@ -93,7 +93,7 @@ export class MemoryCommunity {
     await this.clock.advance(100)
   }
 
-  /** A member of the same name is stopped first. */
+  /** Starts a peer, first stopping any existing peer with the same name. */
   async join (
     name: string,
     { payTo = `test:${name.replaceAll(/\W/g, '')}`, skew = 0, kubo, store = new MemoryStore(), ...given }:
@@ -171,7 +171,7 @@ export class MemoryCommunity {
     return this.member(name)
   }
 
-  /** Joins, and is admitted on the payer's word. */
+  /** Starts a peer and has the payer admit it without a claim. */
   async admit (name: string, settings: MemberSettings = {}): Promise<Member> {
     const member = await this.join(name, settings)
     await this.payer.admit(member.id, settings.payTo ?? `test:${name.replaceAll(/\W/g, '')}`)
@@ -193,7 +193,7 @@ export class MemoryCommunity {
     for (const { connector } of this.#members.values()) connector.calls.length = 0
   }
 
-  /** Runs until it is closed and signed. */
+  /** Advances the clock until the epoch is closed and signed. */
   async closed (epoch: number): Promise<EpochJson> {
     await this.runTo(epoch + 1, 4)
     return await this.payer.reader.epoch(epoch)
@@ -203,7 +203,7 @@ export class MemoryCommunity {
     await Promise.all(Array.from(this.#members.values(), async ({ stop }) => await stop()))
   }
 
-  /** Bitswap does not end a want for a block that nobody has. */
+  /** A mock link to a kubo. As with bitswap, a request for a missing block never completes. */
   readonly #openLink: OpenLink = async () => {
     let kubo: MemoryConnector | undefined
     return {

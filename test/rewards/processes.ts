@@ -1,4 +1,4 @@
-/** A community of real processes, with epochs of seconds or minutes. */
+/** A rewards community of real processes, with epochs that last seconds or minutes. */
 import { randomBytes } from 'node:crypto'
 import { readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -15,7 +15,7 @@ import { eventually } from '../raft/processes.ts'
 export const rewardsAt = ({ base }: { readonly base: string }) => rewardsCalls(new JsonClient({ url: base }))
 
 const blockSize = 16_384
-/** One byte earns one millionth in an epoch. */
+/** Terms with short epochs. One byte earns one millionth of a unit per epoch. */
 const shortTerms = {
   unit: 'EUR',
   rateMicroPerTiB: 2 ** 40,
@@ -28,7 +28,7 @@ const shortTerms = {
   closeAfterMs: 2500
 } satisfies Partial<Terms>
 
-/** Adds random bytes in 100 blocks, for everybody where no holder is named. Resolves with the size of the DAG. */
+/** Adds 100 blocks of random data, pinned everywhere if `holders` is empty. Returns the size of the DAG. */
 export async function addFor (
   at: Pick<PeerProcess, 'host' | 'folder'>,
   holders: readonly string[],
@@ -50,7 +50,7 @@ export async function addFor (
   )
 }
 
-/** Deletes files of the embedded store while its peer runs. Resolves with their bytes. */
+/** Deletes block files from a running peer's embedded store. Returns the number of bytes deleted. */
 export async function deleteBlocks ({ folder }: Pick<Member, 'folder'>, count: number): Promise<number> {
   let deleted = 0
   for (const name of await readdir(folder, { recursive: true })) {
@@ -63,7 +63,10 @@ export async function deleteBlocks ({ folder }: Pick<Member, 'folder'>, count: n
   return count * blockSize
 }
 
-/** By the commands of docs/rewards.md, until the owner waits to be admitted. Neither peer runs before. */
+/**
+ * Sets up and starts a payer and an owner with the commands in docs/rewards.md, up to the point at which the owner
+ * awaits admission. Both peers must be stopped.
+ */
 export async function foundPair (payer: PeerProcess, owner: PeerProcess, payTo: string): Promise<string> {
   await output(
     'ipfs-cluster-service',
@@ -83,13 +86,13 @@ export async function foundPair (payer: PeerProcess, owner: PeerProcess, payTo: 
     owner.env
   )
   await owner.start()
-  // The name comes with a ping, which may be later than the claim.
+  // The peer name arrives with a ping metric, which may come after the claim.
   return await eventually(async () => (await rewardsAt(payer).overview()).owners.find(({ name }) => name !== '')?.peer)
 }
 
 export const auditors = ['payer', 'second', 'third']
 
-/** Three auditors and these owners, who are admitted and hold one pin. */
+/** Starts three auditors and the given owners, which are admitted and hold one pin. */
 export async function startCommunity (
   owners: readonly MemberSettings[],
   terms: Partial<Terms>,
@@ -130,7 +133,7 @@ export async function startCommunity (
   }
 }
 
-/** Waits for the next whole epoch, until it is agreed. */
+/** Waits until the next full epoch has ended and been agreed. */
 export async function nextEpoch (at: Member): Promise<EpochJson> {
   const { now } = await rewardsAt(at).overview()
   if (now === null) throw new Error('there is no policy')

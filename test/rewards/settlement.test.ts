@@ -1,4 +1,4 @@
-/** From signed records to the files that are paid from. */
+/** Tests settlement, from signed records to payout files. */
 import * as dagCbor from '@ipld/dag-cbor'
 import { keccak_256 as keccak } from '@noble/hashes/sha3.js'
 import fc from 'fast-check'
@@ -25,8 +25,8 @@ it.each(golden.vectors)('vector: $name', ({ input, expected }) => {
   expect(settle(input)).toEqual(expected)
 })
 
-describe('an epoch', () => {
-  it('has one report in any order of records, and none while an input is lost', () => {
+describe('epoch settlement', () => {
+  it('produces the same report for any record order, and none while an input is missing', () => {
     fc.assert(
       fc.property(fc.shuffledSubarray(records), (arrived) => {
         const isWhole = [policy, ...claims, ...days, close].every((record) => arrived.includes(record))
@@ -38,7 +38,7 @@ describe('an epoch', () => {
     )
   })
 
-  it('has another hash with one record changed, even where no amount changes', async () => {
+  it('changes the report hash if a record changes, even if no amount does', async () => {
     const changed = days.with(1, await sign('day', { ...day, slots: 31 }, keys[1]))
     const other = makeReport(clusterName, 1, { policy, claims, days: changed })
     expect(other.operators).toEqual(report.operators)
@@ -47,12 +47,12 @@ describe('an epoch', () => {
     expect(judgeEpoch(community, 1, [policy, ...claims, ...changed, lie])?.state).toBe('wrong')
   })
 
-  it('is agreed only with enough signatures', () => {
+  it('marks an epoch as agreed only with enough signatures', () => {
     expect(judgeEpoch(community, 1, records.slice(0, -checks.length))?.state).toBe('unsigned')
     expect(judgeEpoch(community, 1, records.slice(0, -1))?.state).toBe('agreed')
   })
 
-  it('shows two Days of one auditor, and counts one at most', async () => {
+  it('reports two Day records from one auditor, and counts at most one', async () => {
     const second = await sign('day', { ...day, rows: {} }, keys[1])
     expect(judgeEpoch(community, 1, [second, ...records])).toMatchObject({
       report,
@@ -64,14 +64,14 @@ describe('an epoch', () => {
     ])
   })
 
-  it('pays nobody from a pool of zero, and says so', async () => {
+  it('pays no one from an empty pool, and gives the reason', async () => {
     const { report: empty } = await signedEpoch(1, { poolMicro: 0 })
     expect(linesOf(empty)).toMatchObject([{ amountMicro: '0', why: 'the pool covers 0 % of the rate' }])
     expect(await verifyPayout(JSON.parse(adapters.merkle.plan(empty, bundle).text))).toBe('Nobody is paid for epoch 1.')
   })
 })
 
-it('the ledger refuses a record by its key and value alone, with the reason', async () => {
+it('the ledger rejects an invalid record from its key and value alone, and gives the reason', async () => {
   const of = async (record: LedgerRecord, bytes = record.bytes): Promise<unknown> =>
     await refusalOf(community, keyOf(record), bytes)
   const { type, body, signer, sig } = policy
@@ -92,22 +92,25 @@ it('the ledger refuses a record by its key and value alone, with the reason', as
 })
 
 describe('payout files', () => {
-  it('csv', () => {
+  it('writes a CSV file with a row per operator', () => {
     expect(adapters.csv.plan(report, bundle).text.split('\n').slice(0, 2)).toEqual([
       'epoch,operator,amount,unit,amount_micro',
       `1,eth:0x${'0'.repeat(40)},0.080000,EUR,80000`
     ])
   })
 
-  it.each(['json-signed', 'merkle'] as const)('%s verifies, and not with another amount', async (name) => {
-    const { text } = adapters[name].plan(report, bundle)
-    expect(await verifyPayout(JSON.parse(text))).toMatch('of epoch 1')
-    await expect(verifyPayout(JSON.parse(text.replace('"80000"', '"80001"')))).rejects.toThrow(
-      /does not lead|are not those/
-    )
-  })
+  it.each(['json-signed', 'merkle'] as const)(
+    'verifies a %s file, and rejects it if an amount is altered',
+    async (name) => {
+      const { text } = adapters[name].plan(report, bundle)
+      expect(await verifyPayout(JSON.parse(text))).toMatch('of epoch 1')
+      await expect(verifyPayout(JSON.parse(text.replace('"80000"', '"80001"')))).rejects.toThrow(
+        /does not lead|are not those/
+      )
+    }
+  )
 
-  it('merkle has the leaves that the contract in docs/rewards.md computes', () => {
+  it('builds the Merkle leaves that the contract in docs/rewards.md computes', () => {
     const file = JSON.parse(adapters.merkle.plan(report, bundle).text) as { root: string, claims: MerkleClaim[] }
     const hash = (hex: string): string => toHex(keccak(fromHex(hex)))
     const roots = file.claims.map(({ account, amountMicro, proof }) => {
@@ -120,11 +123,11 @@ describe('payout files', () => {
   })
 })
 
-describe('what people write', () => {
+describe('parsing user input', () => {
   it.each([
     [' 0x5aAeb6053F3E94C9b9A09f33669435E7Ef1BeAed\n', 'eth:0x5aaeb6053f3e94c9b9a09f33669435e7ef1beaed'],
     ['IBAN: de89 3704 0044 0532 0130 00', 'iban:DE89370400440532013000']
-  ])('%j is one address', (text, address) => {
+  ])('normalizes the address %j', (text, address) => {
     expect(readAddress(text)).toBe(address)
   })
 
@@ -133,11 +136,11 @@ describe('what people write', () => {
     ['iban:DE89370400440532013001', 'checksum'],
     ['eth:0x5aaeb6', '40 hexadecimal'],
     ['a:=SUM(A1),2', 'no payout address']
-  ])('%j is no address', (text, reason) => {
+  ])('rejects the address %j', (text, reason) => {
     expect(() => readAddress(text)).toThrow(reason)
   })
 
-  it('amounts are exact, and have no comma', () => {
+  it('parses amounts exactly, and rejects commas', () => {
     expect(['0.07', '10', '0.000001'].map(readAmount)).toEqual([70_000, 10_000_000, 1])
     expect(() => readAmount('1,000')).toThrow('no amount')
   })
@@ -146,7 +149,7 @@ describe('what people write', () => {
     [{ pool: 1 }, 'pool: is no known key'],
     [{ poolMicro: 0.5 }, 'poolMicro: must be a whole'],
     [{ closes: 2 }, 'only 1 can sign']
-  ])('terms with %j are refused', (more, reason) => {
+  ])('rejects terms with %j', (more, reason) => {
     expect(() => readTerms({ unit: 'EUR', rateMicroPerTiB: 1, poolMicro: 1, start: 0, ...more }, community.payer))
       .toThrow(reason)
   })

@@ -1,4 +1,4 @@
-/** Keys, content and whole epochs for the tests of rewards. */
+/** Keys, content and signed epochs for rewards tests. */
 import * as dagPb from '@ipld/dag-pb'
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import type { PrivateKey } from '@libp2p/interface'
@@ -28,11 +28,11 @@ export const leavesOf = (name: string, count = 100, size = 4096): readonly Block
 export interface Content {
   readonly root: Block
   readonly leaves: readonly Block[]
-  /** What it takes on a disk. */
+  /** Size on disk in bytes. */
   readonly size: number
 }
 
-/** `times`: how much larger than they are the root says that its leaves are. */
+/** Builds a root over the leaves. `times` inflates the leaf sizes that the root declares. */
 export function contentOf (leaves: readonly Block[], times = 1): Content {
   const root = blockOf(
     dagPb.encode({ Links: leaves.map(({ cid, bytes }) => ({ Hash: cid, Tsize: bytes.length * times })) }),
@@ -41,7 +41,7 @@ export function contentOf (leaves: readonly Block[], times = 1): Content {
   return { root, leaves, size: [root, ...new Set(leaves)].reduce((total, { bytes }) => total + bytes.length, 0) }
 }
 
-/** Epoch 1, in which three auditors saw each peer hold one TiB, and all have signed. */
+/** Builds a fully signed epoch 1, in which three auditors saw each peer hold one TiB. */
 export async function signedEpoch (count: number, terms: Partial<Terms> = {}) {
   const keys = await Promise.all([keyNamed('payer'), keyNamed('second'), keyNamed('third')])
   const community = { clusterName, payer: idOfKey(keys[0]) }

@@ -1,6 +1,6 @@
 /**
- * The buzhash chunker, which cuts as Go's boxo does. Chunks have 128 to 512 KiB, and a rolling hash over 32 bytes finds
- * their ends.
+ * The buzhash chunker, with the same chunk boundaries as Go's boxo. Chunks are 128 to 512 KiB, and a rolling hash over
+ * 32 bytes selects the boundaries.
  */
 import type { Chunker } from 'ipfs-unixfs-importer/chunker'
 
@@ -9,7 +9,7 @@ const max = 512 * 1024
 const mask = 2 ** 17 - 1
 const windowSize = 32
 
-/** One number for each byte, from boxo's chunker/buzhash.go (MIT or Apache-2.0). */
+/** Hash value for each byte, from boxo's chunker/buzhash.go (MIT or Apache-2.0). */
 const hashes = Uint32Array.of(
   0x6236e7d5,
   0x10279b0b,
@@ -271,7 +271,7 @@ const hashes = Uint32Array.of(
 
 const rotate = (state: number): number => (state << 1) | (state >>> 31)
 
-/** Length of the first chunk in `bytes`, which are all that is left or `max` of it. */
+/** Returns the length of the first chunk. `bytes` holds the remaining input, up to `max` bytes. */
 function chunkLength (bytes: Uint8Array): number {
   if (bytes.length <= min) return bytes.length
   let state = 0
@@ -284,7 +284,7 @@ function chunkLength (bytes: Uint8Array): number {
   return end
 }
 
-/** An empty file is one empty chunk. */
+/** Creates a buzhash chunker. An empty file yields one empty chunk. */
 export const buzhash = (): Chunker =>
   async function* (source) {
     const buffer = new Uint8Array(max)

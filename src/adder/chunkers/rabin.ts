@@ -1,5 +1,6 @@
 /**
- * Rabin chunking, which cuts as Go's whyrusleeping/chunker does. The rabin-wasm of ipfs-unixfs-importer cuts elsewhere.
+ * Rabin chunking with the same chunk boundaries as Go's whyrusleeping/chunker. The rabin-wasm package of
+ * ipfs-unixfs-importer produces different boundaries.
  */
 import type { Chunker } from 'ipfs-unixfs-importer/chunker'
 import { concat } from '../../encoding/bytes.ts'
@@ -8,7 +9,7 @@ const polynomial = 17437180132763653n
 const degree = 53
 const windowSize = 16
 
-/** Bytes. */
+/** Chunk sizes in bytes. */
 export interface RabinSizes {
   readonly min: number
   readonly average: number
@@ -24,7 +25,7 @@ function remainder (value: bigint): bigint {
   return rest
 }
 
-/** 64-bit values in two halves: the digest has up to 61 bits. */
+/** 64-bit values split into 32-bit halves, because the digest has up to 61 bits. */
 interface Table {
   readonly high: Uint32Array
   readonly low: Uint32Array
@@ -38,19 +39,19 @@ function tableOf (valueFor: (byte: bigint) => bigint): Table {
   }
 }
 
-/** Takes the oldest byte of the window out of the digest. */
+/** Builds the table that removes the oldest byte of the window from the digest. */
 const outgoing = (): Table => tableOf((byte) => {
   let hash = byte
   for (let zeros = 1; zeros < windowSize; zeros++) hash = remainder(hash << 8n)
   return hash
 })
 
-/** Brings a shifted digest back below the polynomial. */
+/** Builds the table that reduces a shifted digest modulo the polynomial. */
 const reducing = (): Table => tableOf((byte) => remainder(byte << BigInt(degree)) | (byte << BigInt(degree)))
 
 let tables: { readonly out: Table, readonly mod: Table } | undefined
 
-/** Finds where chunks end; keeps its state from one piece of input to the next. */
+/** Finds chunk boundaries, keeping its state across input buffers. */
 class Rabin {
   readonly #sizes: RabinSizes
   readonly #mask: number
@@ -91,7 +92,10 @@ class Rabin {
     this.#low = ((low << 8) | byte) ^ (this.#mod.low[index] ?? 0)
   }
 
-  /** Offset after the end of the chunk; undefined where the chunk continues. No chunk ends before the smallest size. */
+  /**
+   * Returns the offset just past the end of the chunk, or undefined if the chunk continues. Chunks are at least `min`
+   * bytes.
+   */
   end (bytes: Uint8Array, from: number): number | undefined {
     const skipped = Math.min(Math.max(this.#sizes.min - windowSize - this.#count, 0), bytes.length - from)
     this.#count += skipped
@@ -106,7 +110,7 @@ class Rabin {
   }
 }
 
-/** An empty file is one empty chunk. */
+/** Creates a rabin chunker. An empty file yields one empty chunk. */
 export const rabin = (sizes: RabinSizes): Chunker =>
   async function* (source) {
     const state = new Rabin(sizes)

@@ -1,4 +1,7 @@
-/** Streams blocks to all destinations at once. The slowest one sets the pace. One that fails or stalls is dropped. */
+/**
+ * Streams blocks to all destinations concurrently, at the pace of the slowest. A destination that fails or stalls is
+ * dropped.
+ */
 import type { PeerId } from '@libp2p/interface'
 import { Channel } from '../../async/bounded-queue.ts'
 import { anySignal, pauseFor } from '../../async/signals.ts'
@@ -13,7 +16,7 @@ import { linkedSize } from '../linked-size.ts'
 /** Every destination failed; the first failure is the cause. */
 export class AllDestinationsFailedError extends Error {
   override name = 'AllDestinationsFailedError'
-  /** Why each of them failed. */
+  /** @param reasons the failure reason of each destination */
   constructor (reasons: readonly string[], options?: ErrorOptions) {
     super(`failed to put block on all destinations: ${reasons.join('; ')}`, options)
   }
@@ -25,9 +28,9 @@ export interface StreamerComponents {
   readonly clock?: Clock | undefined
 }
 
-/** Bytes that wait for one destination. */
+/** Maximum bytes buffered per destination. */
 const channelLimit = 4 * 1024 * 1024
-/** A destination that takes no block for this long, in ms, is dropped. */
+/** A destination that accepts no block for this many milliseconds is dropped. */
 const stallTimeout = 120_000
 
 interface Destination {
@@ -60,7 +63,7 @@ export class BlockStreamer {
       const signal = anySignal([outer, abort.signal])
       try {
         const replies = rpc.stream(peer, 'IPFSConnector.BlockStream', channel, { signal })[Symbol.asyncIterator]()
-        while ((await replies.next()).done !== true) { /* none are sent */ }
+        while ((await replies.next()).done !== true) { /* The stream carries no replies. */ }
       } catch (error) {
         destination.failure = error ?? new Error('block stream failed')
         this.#logger.error('sending blocks to %s failed: %s', peer, error)
@@ -74,15 +77,15 @@ export class BlockStreamer {
   }
 
   /**
-   * Undefined where every working destination has room for more; else it resolves when they have. `size` is cumulative,
-   * where it is known.
+   * Queues a block for every working destination. If any buffer is full, returns a promise that resolves when all have
+   * space again. `size` is the cumulative size, if known.
    */
   put (block: Block, size?: number): Promise<void> | undefined {
     const node: NodeWithMeta = { ...block, cumulativeSize: size === undefined ? linkedSize(block) : BigInt(size) }
     const working = this.#destinations.filter(({ failure }) => failure === undefined)
     if (working.length === 0) return this.#refuse()
     const full = working.flatMap(({ channel }) => channel.add(node) ?? [])
-    // Most blocks find room at once: no timer for those.
+    // Most blocks fit in the buffers, so start the stall timer only when waiting.
     return full.length === 0 ? undefined : this.#whenTaken(working, full)
   }
 
@@ -102,8 +105,8 @@ export class BlockStreamer {
   }
 
   /**
-   * Runs until the signal fires. A slow destination is not dropped as long as it takes any block, since several wait
-   * for it at a time.
+   * Drops stalled destinations until the signal aborts. A slow destination is kept as long as it accepts any block,
+   * because several blocks may be queued for it.
    */
   async #dropStalled (working: readonly Destination[], signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
@@ -118,14 +121,14 @@ export class BlockStreamer {
     }
   }
 
-  /** Resolves when the destinations have stored everything; at least one must have. */
+  /** Resolves when the destinations have stored all blocks. Rejects if every destination failed. */
   async finish (): Promise<void> {
     for (const { channel } of this.#destinations) channel.end()
     await Promise.all(this.#destinations.map(({ sent }) => sent))
     if (this.#destinations.every(({ failure }) => failure !== undefined)) throw this.#allFailed()
   }
 
-  /** Which destinations have everything, and which have not, once `finish` has resolved. */
+  /** The destinations that received all blocks and those that failed. Valid after `finish` has resolved. */
   get delivery (): Delivery {
     const [delivered, failed] = [
       this.#destinations.filter(({ failure }) => failure === undefined),
@@ -141,7 +144,7 @@ export class BlockStreamer {
     }
   }
 
-  /** Gives up; nothing is left running. */
+  /** Aborts all streams and waits for them to end. */
   async abort (reason: unknown): Promise<void> {
     for (const { channel, abort } of this.#destinations) {
       abort.abort(reason)

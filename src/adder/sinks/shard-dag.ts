@@ -1,12 +1,13 @@
 /**
- * The DAG-CBOR nodes that link the blocks of a shard, and the shards of a cluster DAG, byte for byte as Go makes them.
+ * Builds the DAG-CBOR nodes that link the blocks of a shard, or the shards of a cluster DAG. The bytes are identical to
+ * those of the Go implementation.
  */
 import * as dagCbor from '@ipld/dag-cbor'
 import { CID } from 'multiformats/cid'
 import { sha256 } from 'multiformats/hashes/sha2'
 import type { Block } from '../../ipfs/ipfs.ts'
 
-/** Links that fit into one node. */
+/** Maximum number of links per node. */
 export const maxLinks = 5984
 
 async function nodeOf (links: readonly CID[]): Promise<Block> {
@@ -15,8 +16,8 @@ async function nodeOf (links: readonly CID[]): Promise<Block> {
 }
 
 /**
- * The root comes first. Links that do not fit into one node go into several nodes below it. The last of those may have
- * no links.
+ * Returns the nodes that hold `links`, root first. If the links do not fit in one node, they are split across child
+ * nodes, the last of which may be empty.
  */
 export async function linkNodes (links: readonly CID[]): Promise<readonly [root: Block, ...leaves: readonly Block[]]> {
   if (links.length <= maxLinks) return [await nodeOf(links)]

@@ -1,6 +1,6 @@
 /**
- * An add in shards. Each shard has its own allocations and pin. A cluster DAG links the shards, and the root's meta pin
- * refers to it.
+ * Sink for a sharded add. Each shard has its own allocations and pin. A cluster DAG links the shards, and the root's
+ * meta pin references it.
  */
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
@@ -15,10 +15,10 @@ import { linkNodes, maxLinks } from './shard-dag.ts'
 import type { BlockSink, OpenStream } from './sink.ts'
 import { openStream, streamTo } from './sink.ts'
 
-/** Bytes of a shard where the request names no number. */
+/** Shard size in bytes if the request specifies none. */
 const defaultShardSize = 100 * 1024 * 1024
 
-/** A block is bigger than a shard may be. */
+/** A block is larger than the shard size. */
 export class ShardSizeError extends Error {
   override name = 'ShardSizeError'
   constructor () {
@@ -31,19 +31,20 @@ interface Shard extends OpenStream {
   size: number
 }
 
-/** A shard, cluster DAG or root that was not pinned before. */
-interface LoosePart {
-  /** Adds that have pinned it and are not finished. */
+/** A shard, cluster DAG or root that was first pinned by an unfinished add. */
+interface PendingPart {
+  /** Number of unfinished adds that have pinned this part. */
   adds: number
-  /** As it was committed last. */
+  /** The most recently committed pin. */
   pin?: Pin | undefined
 }
 
 /**
- * What unfinished adds of this peer have pinned, by CID. Several of them may pin the same shard: a client tries again
- * while its first connection still seems open. The last one that is given up unpins it, unless one was finished.
+ * The parts pinned by this peer's unfinished adds, by CID. Several adds may pin the same shard, as when a client
+ * retries while its first connection still appears open. The last add to abort unpins the part, unless one of them
+ * finished.
  */
-export type LooseParts = Map<string, LoosePart>
+export type LooseParts = Map<string, PendingPart>
 
 export class ShardSink implements BlockSink {
   readonly #components: AdderComponents
@@ -54,17 +55,17 @@ export class ShardSink implements BlockSink {
   readonly #log: Logger
   readonly #added = new Set<string>()
   readonly #shards: CID[] = []
-  readonly #loose: LooseParts
-  /** Those that this add has pinned. */
-  readonly #ours: LooseParts = new Map()
+  readonly #pending: LooseParts
+  /** The parts that this add has pinned. */
+  readonly #ownParts: LooseParts = new Map()
   #current: Shard | undefined
   #totalSize = 0
-  #lacking: Error | undefined
+  #copiesError: Error | undefined
 
   constructor (
     components: AdderComponents,
     options: AddOptions,
-    loose: LooseParts,
+    pending: LooseParts,
     signal: AbortSignal,
     emit: (added: Added) => Promise<void>
   ) {
@@ -75,7 +76,7 @@ export class ShardSink implements BlockSink {
       pinUpdate: undefined,
       shardSize: options.pin.shardSize === 0 ? defaultShardSize : options.pin.shardSize
     }
-    this.#loose = loose
+    this.#pending = pending
     this.#signal = signal
     this.#emit = emit
     this.#log = components.logger.forComponent('shardingdags')
@@ -85,7 +86,7 @@ export class ShardSink implements BlockSink {
     return this.#current?.allocations ?? []
   }
 
-  /** Blocks that came before are left out. */
+  /** Adds a block to the current shard. Duplicate blocks are skipped. */
   async put (block: Block): Promise<void> {
     this.#signal.throwIfAborted()
     const key = cidKey(block.cid)
@@ -130,7 +131,10 @@ export class ShardSink implements BlockSink {
     await this.#emit({ name: `shard-${index}`, cid, size, allocations })
   }
 
-  /** One root: each has a cluster DAG of its own. */
+  /**
+   * Pins the last shard, the cluster DAG and the meta pin. Takes only one root, because each root needs its own cluster
+   * DAG.
+   */
   async finish ([root]: readonly CID[]): Promise<void> {
     if (root === undefined) return
     if (this.#current !== undefined) await this.#flush(this.#current)
@@ -158,24 +162,24 @@ export class ShardSink implements BlockSink {
       reference: root
     })
     await this.#commit({ ...everywhere, cid: root, type: 'meta-pin', reference: cid })
-    for (const key of this.#ours.keys()) this.#loose.delete(key)
-    this.#ours.clear()
+    for (const key of this.#ownParts.keys()) this.#pending.delete(key)
+    this.#ownParts.clear()
     await this.#emit({ name, cid, size: this.#totalSize, allocations: [] })
-    if (this.#lacking !== undefined) throw this.#lacking
+    if (this.#copiesError !== undefined) throw this.#copiesError
   }
 
-  /** A shard with too few copies is reported only after everything is pinned. */
+  /** Commits a pin. An under-replicated shard is reported only after everything is pinned. */
   async #commit (pin: Pin, delivery?: Delivery): Promise<void> {
     this.#signal.throwIfAborted()
     this.#options.beforePins?.([pin.cid])
     const { isPinned, pin: commit } = this.#components
     const key = pin.cid.toString()
     const wasPinned = await isPinned(pin.cid, { signal: this.#signal })
-    const part: LoosePart | undefined = this.#loose.get(key) ?? (wasPinned ? undefined : { adds: 0 })
+    const part: PendingPart | undefined = this.#pending.get(key) ?? (wasPinned ? undefined : { adds: 0 })
     if (part !== undefined) {
       part.adds++
-      this.#loose.set(key, part)
-      this.#ours.set(key, part)
+      this.#pending.set(key, part)
+      this.#ownParts.set(key, part)
     }
     const onCommitted = (committed: Pin): void => {
       if (part !== undefined) part.pin = committed
@@ -184,7 +188,7 @@ export class ShardSink implements BlockSink {
       await commit(pin, { signal: this.#signal, delivery, onCommitted })
     } catch (error) {
       if (!(error instanceof Error && error.name === 'FewerCopiesError')) throw error
-      this.#lacking ??= error
+      this.#copiesError ??= error
     }
     // A custom `pin` function does not have to call `onCommitted`.
     if (part !== undefined) part.pin ??= pin
@@ -192,11 +196,11 @@ export class ShardSink implements BlockSink {
 
   async abort (reason: unknown): Promise<void> {
     await this.#current?.streamer.abort(reason)
-    const ours = [...this.#ours].toReversed()
-    this.#ours.clear()
-    for (const [key, part] of ours) {
-      if (--part.adds > 0 || this.#loose.get(key) !== part) continue
-      this.#loose.delete(key)
+    const ownParts = [...this.#ownParts].toReversed()
+    this.#ownParts.clear()
+    for (const [key, part] of ownParts) {
+      if (--part.adds > 0 || this.#pending.get(key) !== part) continue
+      this.#pending.delete(key)
       if (part.pin === undefined) continue
       await this.#components.unpinPart(Object.assign(CID.decode(part.pin.cid.bytes), part.pin)).catch(
         (error: unknown) => {

@@ -1,4 +1,7 @@
-/** An add whose blocks all go to the same peers. It allocates at the first block, and pins the roots at the end. */
+/**
+ * Sink for an unsharded add, whose blocks all go to the same peers. Allocates on the first block and pins the roots at
+ * the end.
+ */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { forEachConcurrently } from '../../async/concurrently.ts'
@@ -10,8 +13,8 @@ import type { BlockStreamer } from './block-streamer.ts'
 import type { BlockSink, OpenStream } from './sink.ts'
 import { openStream } from './sink.ts'
 
-/** Roots that are pinned at the same time, so that they share one change of the pinset. */
-const pinnedTogether = 64
+/** Number of roots pinned concurrently, so that they share one pinset update. */
+const pinConcurrency = 64
 
 export class SingleSink implements BlockSink {
   readonly #components: AdderComponents
@@ -59,17 +62,17 @@ export class SingleSink implements BlockSink {
       maxDepth: depthOf('recursive')
     } as const
     const delivery = this.#options.local === true ? undefined : streamer?.delivery
-    let lacking: Error | undefined
-    await forEachConcurrently(roots, pinnedTogether, async (cid) => {
+    let copiesError: Error | undefined
+    await forEachConcurrently(roots, pinConcurrency, async (cid) => {
       try {
         await this.#components.pin({ ...options, cid }, { signal: this.#signal, delivery })
       } catch (error) {
-        // It is pinned, and so will the others be.
+        // The root is pinned despite a FewerCopiesError, so continue with the other roots.
         if (!(error instanceof Error && error.name === 'FewerCopiesError')) throw error
-        lacking ??= error
+        copiesError ??= error
       }
     })
-    if (lacking !== undefined) throw lacking
+    if (copiesError !== undefined) throw copiesError
   }
 
   async abort (reason: unknown): Promise<void> {

@@ -1,4 +1,4 @@
-/** Where the blocks of one add go. */
+/** The destination for the blocks of one add. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { AddOptions } from '../adder.ts'
@@ -6,22 +6,22 @@ import type { AdderComponents } from '../components.ts'
 import type { PutBlock } from '../directory.ts'
 import { BlockStreamer } from './block-streamer.ts'
 
-/** Takes the blocks in their order, one at a time, and commits the pins. */
+/** Accepts blocks in order, one at a time, and commits the pins. */
 export interface BlockSink {
-  /** Of what is being put now; none before the first block. */
+  /** Allocations of the blocks currently being stored. Empty before the first block. */
   readonly allocations: readonly PeerId[]
-  /** Undefined where there is room for more; else it resolves when there is. */
+  /** Stores a block. Returns a promise only if the caller must wait for buffer space. */
   readonly put: PutBlock
   /**
-   * Called when everything is added. Resolves when it is stored and each root is pinned. Where nothing was added, there
-   * are no roots.
+   * Called after the last block. Resolves when all blocks are stored and each root is pinned. `roots` is empty if
+   * nothing was added.
    */
   readonly finish: (roots: readonly CID[]) => Promise<void>
-  /** Gives up; nothing is left running or pinned. */
+  /** Aborts the add, leaving nothing running or pinned. */
   readonly abort: (reason: unknown) => Promise<void>
 }
 
-/** For those who only want to know the CIDs. */
+/** Discards all blocks, for adds that only compute CIDs. */
 export const noSink: BlockSink = {
   allocations: [],
   put: () => undefined,
@@ -29,7 +29,7 @@ export const noSink: BlockSink = {
   abort: async () => {}
 }
 
-/** Blocks on their way to their allocations. */
+/** Open block streams and the allocations that they belong to. */
 export interface OpenStream {
   readonly allocations: readonly PeerId[]
   readonly streamer: BlockStreamer
@@ -44,8 +44,8 @@ export function streamTo (
 }
 
 /**
- * Allocates, and opens streams to the allocations. With `local` there is only a stream to this peer, which then
- * replaces the last allocation.
+ * Allocates peers and opens block streams to them. With `local`, streams only to this peer, which replaces the last
+ * allocation.
  */
 export async function openStream (
   components: AdderComponents,

@@ -1,4 +1,4 @@
-/** Reads back what the cluster keeps: files with ranges, directories (sharded ones too), symbolic links. */
+/** Reads cluster content: files (with byte ranges), directories (including sharded ones) and symbolic links. */
 import type { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import type { AbortOptions } from '../../component.ts'
@@ -13,10 +13,10 @@ import { unixFsNode } from './unixfs-node.ts'
 type Directory = Extract<ContentNode, { readonly kind: 'directory' }>
 type DirectoryEntry = Directory extends { readonly entries: () => AsyncIterable<infer Entry> } ? Entry : never
 
-/** Entries whose kind is looked up at the same time. */
+/** Number of directory entries whose type is looked up concurrently. */
 const lookAhead = 16
 
-/** What is at `/ipfs/<cid>[/path]`; an error named NotFoundError where there is nothing. */
+/** Returns the node at `/ipfs/<cid>[/path]`. Throws an error named NotFoundError if the path does not exist. */
 export async function readContent (path: string, blockGet: BlockGet, options: AbortOptions = {}): Promise<ContentNode> {
   const cid = await resolvePath(path, blockGet, options)
   const name = parsePath(path).segments.at(-1) ?? cid.toString()
@@ -64,7 +64,7 @@ async function* entriesOf (
   for (const entry of waiting) yield await entry
 }
 
-/** Depth first, without recursion, since the author of a shard decides how deep it is. */
+/** Yields a directory's links depth first. Iterative, because the depth of a sharded directory is untrusted. */
 async function* linksOf (
   root: Extract<UnixFsNode, { readonly kind: 'directory' | 'shard' }>,
   blockGet: BlockGet,
@@ -106,7 +106,7 @@ async function entryOf (link: FolderLink, blockGet: BlockGet, options: AbortOpti
   }
 }
 
-/** A file, or a directory listing, below a CID that the cluster keeps. */
+/** A file, directory or symbolic link under a CID that the cluster stores. */
 export type ContentNode =
   & FileMetadata
   & (

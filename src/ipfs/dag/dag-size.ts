@@ -1,11 +1,11 @@
-/** How large a DAG is, from its root alone. */
+/** Computes the size of a DAG from its root block alone. */
 import * as dagPb from '@ipld/dag-pb'
 import type { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 
 /**
- * Bytes of the root and of everything below it, as its links say; blocks that occur twice count twice. Undefined where
- * the root does not say.
+ * Returns the size in bytes of the root and its descendants, as declared by its links. Duplicate blocks count each
+ * time. Returns undefined if the root declares no sizes.
  */
 export function dagSize (cid: CID, root: Uint8Array): number | undefined {
   if (cid.code === raw.code) return root.length

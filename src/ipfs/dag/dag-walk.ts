@@ -1,19 +1,19 @@
-/** Visits the blocks of a DAG, each once, several at a time. */
+/** Visits each block of a DAG once, several at a time. */
 import type { CID } from 'multiformats/cid'
 import { abortWith } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
 import { blockKey, linksOf } from '../block.ts'
 
 export interface WalkOptions extends AbortOptions {
-  /** Links to follow from the root; negative: all. */
+  /** Maximum link depth from the root. Negative means unlimited. */
   readonly maxDepth: number
-  /** Blocks asked for at the same time. @default 32 */
+  /** Number of blocks requested concurrently. @default 32 */
   readonly concurrency?: number | undefined
-  /** Go on past a block that does not parse. @default false */
+  /** Continue past blocks that cannot be decoded. @default false */
   readonly ignoreBroken?: boolean | undefined
-  /** Called before a block is asked for; the key is its `blockKey`. */
+  /** Called with a block's `blockKey` before the block is requested. */
   readonly onVisit?: ((key: string) => void) | undefined
-  /** Called after each block; `blocks` counts them. */
+  /** Called after each block, with the number of blocks visited so far. */
   readonly onBlock?: ((blocks: number, bytes: Uint8Array) => void) | undefined
 }
 
@@ -33,7 +33,7 @@ export async function walkDag (
 ): Promise<void> {
   const { maxDepth, concurrency = 32, onVisit, onBlock } = options
   const controller = new AbortController()
-  const part = abortWith(controller, options.signal)
+  const detach = abortWith(controller, options.signal)
   const depths = new Map<string, number>()
   const stack: Step[] = []
   let active = 0
@@ -46,7 +46,7 @@ export async function walkDag (
     // The same bytes have different links under different codecs.
     const node = `${cid.code}/${key}`
     const known = depths.get(node)
-    // A limited walk comes back to what it first met further down.
+    // A depth-limited walk revisits a block that it first reached at a greater depth.
     if (known !== undefined && (maxDepth < 0 || known <= depth)) return
     depths.set(node, depth)
     onVisit?.(key)
@@ -94,6 +94,6 @@ export async function walkDag (
     if (failure !== undefined) throw failure.error
     options.signal?.throwIfAborted()
   } finally {
-    part()
+    detach()
   }
 }

@@ -1,7 +1,4 @@
-/**
- * Reads a UnixFS file in order, a bounded number of blocks ahead of the reader. (ipfs-unixfs-exporter reads all of it
- * ahead.)
- */
+/** Reads a UnixFS file in order, with bounded read-ahead. (ipfs-unixfs-exporter reads the whole file ahead.) */
 import { abortWith } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
 import { DecodeError } from '../../errors.ts'
@@ -9,17 +6,17 @@ import type { BlockGet } from './resolve.ts'
 import type { FilePart } from './unixfs-node.ts'
 import { unixFsNode } from './unixfs-node.ts'
 
-/** Bytes from `start` up to, and without, `end`. */
+/** A byte range from `start` (inclusive) to `end` (exclusive). */
 export interface ByteSpan {
   readonly start: bigint
   readonly end: bigint
 }
 
-/** Blocks asked for ahead of the one that is read. */
+/** Number of blocks to prefetch. */
 const readAhead = 8
 
 interface Step extends FilePart {
-  /** Where this part begins in the file. */
+  /** Offset of this part in the file. */
   readonly at: bigint
   block?: Promise<Uint8Array>
 }
@@ -31,14 +28,14 @@ export async function* fileContent (
   options: AbortOptions
 ): AsyncGenerator<Uint8Array> {
   const abort = new AbortController()
-  const part = abortWith(abort, options.signal)
+  const detach = abortWith(abort, options.signal)
   const stack: Step[] = [{ ...root, at: 0n }]
   try {
     while (stack.length > 0) {
       for (const step of stack.slice(-readAhead)) {
         if (step.block !== undefined) continue
         step.block = blockGet(step.cid, { signal: abort.signal })
-        // Its failure counts when its turn comes.
+        // A failure is reported later, when this block is awaited.
         step.block.catch(() => {})
       }
       const step = stack.pop()
@@ -50,7 +47,7 @@ export async function* fileContent (
       )
     }
   } finally {
-    part()
+    detach()
     abort.abort(new Error('the file is not read any further'))
   }
 }
@@ -61,7 +58,7 @@ function* within (bytes: Uint8Array, at: bigint, { start, end }: ByteSpan): Gene
   if (from < to) yield bytes.subarray(from, to)
 }
 
-/** A part must be as long as the node above it says: positions depend on it. */
+/** Decodes a part of a file. Its length must match the size that its parent declares, because offsets depend on it. */
 function contentOf (
   { cid, size, at }: Step,
   block: Uint8Array

@@ -1,4 +1,4 @@
-/** Paths below a CID, resolved block by block: `/ipfs/<cid>/a/b` and `/ipld/<cid>/a/b`. */
+/** Resolves paths under a CID block by block: `/ipfs/<cid>/a/b` and `/ipld/<cid>/a/b`. */
 import * as dagPb from '@ipld/dag-pb'
 import { murmur3128 } from '@multiformats/murmur3'
 import type { CID } from 'multiformats/cid'
@@ -11,16 +11,16 @@ import { unixFsNode } from './unixfs-node.ts'
 
 export type BlockGet = (cid: CID, options: AbortOptions) => Promise<Uint8Array>
 
-/** A path that names nothing; the REST API answers 404. */
+/** The path does not exist. The REST API responds with 404. */
 export class PathNotFoundError extends Error {
-  /** The name that UnixFS exporters use too. */
+  /** Matches the error name that UnixFS exporters use. */
   override name = 'NotFoundError'
   constructor (path: string, options?: ErrorOptions) {
     super(`${path} was not found`, options)
   }
 }
 
-/** The root and the segments of a path; `/ipfs/`, `/ipld/` or a bare CID in front. */
+/** Splits a path into its root CID and segments. The path starts with `/ipfs/`, `/ipld/` or a bare CID. */
 export function parsePath (path: string): { readonly root: CID, readonly segments: readonly string[] } {
   const [first = '', ...rest] = path.split('/').filter((segment) => segment !== '')
   if (first === 'ipns') throw new InvalidValueError('path', `${path}: only a kubo resolves IPNS names`)

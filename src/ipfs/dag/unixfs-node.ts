@@ -1,4 +1,4 @@
-/** What a block is in UnixFS terms. Blocks that are no UnixFS are files of their own bytes. */
+/** Decodes a block as a UnixFS node. A block that is not UnixFS is treated as a file containing the block's bytes. */
 import { BinaryReader } from '@bufbuild/protobuf/wire'
 import * as dagPb from '@ipld/dag-pb'
 import { UnixFS } from 'ipfs-unixfs'
@@ -6,7 +6,7 @@ import type { CID } from 'multiformats/cid'
 import { nameOfBytes } from '../../encoding/file-names.ts'
 import { DecodeError } from '../../errors.ts'
 
-/** A part of a file: `size` bytes of its content below `cid`. */
+/** A part of a file: the DAG at `cid` holds `size` bytes of the content. */
 export interface FilePart {
   readonly cid: CID
   readonly size: bigint
@@ -19,7 +19,7 @@ export interface FolderLink {
   readonly size: bigint
 }
 
-/** Optional UnixFS metadata. A member is absent if the node does not store it. */
+/** Optional UnixFS metadata. A property is absent if the node does not store it. */
 export interface FileMetadata {
   /** POSIX permission bits, including setuid, setgid and sticky. */
   readonly mode?: number | undefined
@@ -33,7 +33,9 @@ export type UnixFsNode =
     | { readonly kind: 'raw', readonly bytes: Uint8Array }
     | { readonly kind: 'file', readonly size: bigint, readonly bytes: Uint8Array, readonly parts: readonly FilePart[] }
     | { readonly kind: 'directory', readonly links: readonly FolderLink[] }
-    /** Names begin with `prefixLength` digits; a name of only those is a further shard. */
+    /**
+     * A HAMT node. Link names start with `prefixLength` hex digits; a name with only the prefix links to a child shard.
+     */
     | {
       readonly kind: 'shard',
       readonly fanout: bigint,
@@ -95,7 +97,7 @@ function decodeUnixFs (
   }
 }
 
-/** DecodeError at what claims to be UnixFS and is not. */
+/** Decodes a block as a UnixFS node. Throws DecodeError if the node is malformed. */
 export function unixFsNode (cid: CID, bytes: Uint8Array): UnixFsNode {
   const decoded = cid.code === dagPb.code ? decodeUnixFs(cid, bytes) : undefined
   if (decoded === undefined) return { kind: 'raw', bytes }

@@ -1,4 +1,7 @@
-/** Where an embedded IPFS keeps its blocks. Blocks are found by multihash: CIDv0 and v1 of one content are one block. */
+/**
+ * Block storage of the embedded IPFS node. Blocks are keyed by multihash, so the CIDv0 and CIDv1 of the same content
+ * share one block.
+ */
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { blockKey, inlineBlock, mayHaveLinks } from '../block.ts'
@@ -9,31 +12,31 @@ import type { Block } from '../ipfs.ts'
 export type DamageHandler = (remove: () => Promise<void>) => Promise<void>
 
 export interface BlockStorage {
-  /** Bytes that were checked against the CID; undefined where there are none, or broken ones. */
+  /** Returns the block's bytes, verified against the CID, or undefined if the block is missing or corrupt. */
   get: (cid: CID) => Promise<Uint8Array | undefined>
-  /** True where there seem to be such bytes; only `get` checks them. */
+  /** Returns true if the block appears to be stored. Only `get` verifies it. */
   has: (cid: CID) => Promise<boolean>
   /**
-   * Survives a kill of the process once it resolves. StorageFullError beyond the limit; a block that is there already
-   * costs nothing.
+   * Stores a block. Once resolved, the block survives a killed process. Throws StorageFullError if the limit is
+   * exceeded; a block that is already stored needs no space.
    */
   put: (block: Block) => Promise<void>
   /**
-   * Resolves when everything that was put before is on the disk itself, and survives power loss. Absent where every
-   * `put` does so, or nothing can.
+   * Resolves when all earlier puts are on disk and would survive a power loss. Absent if every `put` is already
+   * durable, or if durability is not possible.
    */
   readonly sync?: (() => Promise<void>) | undefined
-  /** True where it was there. */
+  /** Deletes a block. Returns true if it existed. */
   delete: (cid: CID) => Promise<boolean>
-  /** Every block, as a raw CIDv1 of its multihash. */
+  /** Yields every block as a raw CIDv1 of its multihash. */
   all: () => AsyncIterable<CID>
-  /** Bytes in use. */
+  /** Returns the number of bytes in use. */
   size: () => Promise<bigint>
-  /** Bytes that may be in use. */
+  /** Storage limit in bytes. */
   readonly storageMax: bigint
   /**
-   * Bytes that the disk still has, whatever `storageMax` allows; undefined where that is not known. @default it is not
-   * known
+   * Returns the free disk space in bytes regardless of `storageMax`, or undefined if unknown. Implementations may omit
+   * it.
    */
   readonly diskFree?: (() => Promise<bigint | undefined>) | undefined
   /** Sets the handler for damaged blocks that `get` finds. Absent if blocks cannot be damaged. */
@@ -41,7 +44,7 @@ export interface BlockStorage {
   close: () => Promise<void>
 }
 
-/** Ends when the page or process does. */
+/** Non-persistent block storage that lasts as long as the page or process. */
 export class MemoryBlockStorage implements BlockStorage {
   readonly storageMax: bigint
   readonly #blocks = new Map<string, Block>()
@@ -82,7 +85,7 @@ export class MemoryBlockStorage implements BlockStorage {
   async close (): Promise<void> {}
 }
 
-/** A block that is stored, or that its CID holds. */
+/** Returns a block from the storage, or from the CID itself if it is an identity CID. */
 export const localBlock = async (storage: Pick<BlockStorage, 'get'>, cid: CID): Promise<Uint8Array | undefined> =>
   inlineBlock(cid) ?? await storage.get(cid)
 

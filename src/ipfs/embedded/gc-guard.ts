@@ -1,14 +1,16 @@
-/** Keeps garbage collection away from blocks that pins in progress and new blocks need, without stopping either. */
+/**
+ * Protects new blocks and the blocks of pins in progress from garbage collection, while letting both run concurrently.
+ */
 
 export interface Protection {
-  /** This block is needed from now on. */
+  /** Marks a block as needed from now on. */
   readonly visited: (key: string) => void
   readonly done: () => void
 }
 
 export interface Sweep {
   readonly keep: (key: string) => void
-  /** Removes unless the block is needed; false where it was kept or not there. */
+  /** Removes a block unless it is needed. Returns false if it was kept or did not exist. */
   readonly remove: (key: string, remove: () => Promise<boolean>) => Promise<boolean>
   readonly end: () => void
 }
@@ -18,7 +20,7 @@ export class GcGuard {
   readonly #sweeps = new Set<Set<string>>()
   readonly #removing = new Map<string, Promise<boolean>>()
 
-  /** For one pin, until `done`. */
+  /** Protects the blocks that one pin visits, until `done` is called. */
   protect (): Protection {
     const keys = new Set<string>()
     this.#walks.add(keys)
@@ -33,12 +35,12 @@ export class GcGuard {
     }
   }
 
-  /** A sweep that runs now leaves this block alone. */
+  /** Protects a block from the sweeps that are currently running. */
   visited (key: string): void {
     for (const kept of this.#sweeps) kept.add(key)
   }
 
-  /** Resolves when a removal of this block that has begun is over. */
+  /** Resolves when any deletion of this block that is in progress has finished. */
   async deleted (key: string): Promise<void> {
     await this.#removing.get(key)?.catch(() => {})
   }

@@ -18,7 +18,7 @@ export interface GcComponents {
   readonly guard: GcGuard
   /** Returns the keys of uploaded blocks whose pins may not exist yet. */
   readonly uploads: () => Iterable<ReadonlySet<string>>
-  /** Returns the roots that wait to be pinned. */
+  /** Returns the roots that are waiting to be pinned. */
   readonly awaited: () => Iterable<CID>
   /**
    * Fetches a lost block without storing it, because that could wait for the space that this collection frees. The
@@ -54,7 +54,7 @@ export async function* collectGarbage (components: GcComponents, options: AbortO
   }
 }
 
-/** Keeps a DAG only if all of it is stored. A part is left over from a failed fetch, and may be removed. */
+/** Keeps a DAG only if it is stored completely. A partial DAG is left over from a failed fetch and may be removed. */
 async function markIfWhole (storage: BlockStorage, root: CID, sweep: Sweep, { signal }: AbortOptions): Promise<void> {
   const keys: string[] = []
   try {

@@ -1,5 +1,5 @@
 /**
- * The embedded IPFS, with blocks and pins of its own. It gets content from members and, where that is allowed, from the
+ * The embedded IPFS node, with its own blocks and pins. It fetches content from cluster peers and, if allowed, from the
  * IPFS network (docs/design.md).
  */
 import type { PeerId } from '@libp2p/interface'
@@ -39,32 +39,32 @@ import { type ContentNetwork, fetchRemote, type MemberBlocks, type Wanted } from
 
 export interface HeliaComponents {
   readonly storage: BlockStorage
-  /** Keeps the pins. Closed at stop, as the storage is. */
+  /** Stores the pins. Closed on stop, like the block storage. */
   readonly store: Store
   readonly network: ContentNetwork
   readonly logger: ComponentLogger
   readonly clock?: Clock | undefined
-  /** Absent where there are no members to ask. */
+  /** Fetches blocks from cluster peers. Omitted if there are none to query. */
   readonly members?: MemberBlocks | undefined
-  /** @default nobody reads them */
+  /** Counters to update. @default private counters that are not reported */
   readonly measures?: Measures | undefined
 }
 
-/** Times in ms. */
+/** All durations are in milliseconds. */
 export interface HeliaOptions {
   /** Longest time a pin may go without a new block. @default 2 minutes */
   readonly pinTimeout?: number | undefined
-  /** For a block that is read and not here. @default 5 minutes */
+  /** Timeout for reading a block that is not stored locally. @default 5 minutes */
   readonly requestTimeout?: number | undefined
-  /** Blocks that one pin asks for at the same time. @default 32 */
+  /** Number of blocks that one pin requests concurrently. @default 32 */
   readonly concurrency?: number | undefined
   /** Refuse to unpin. @default false */
   readonly unpinDisable?: boolean | undefined
 }
 
-/** For this long after they were put, in ms, blocks are safe from a collection that keeps recent ones. */
+/** How long a `keepRecent` garbage collection spares newly stored blocks, in ms. */
 const putGrace = 60_000
-/** Bytes of blocks that are written at the same time. */
+/** Maximum bytes of blocks written concurrently. */
 const putBatch = 8 * 1024 * 1024
 /** How long garbage collection waits for a lost block of a pin, in ms, unless `pinTimeout` is shorter. */
 const refetchTimeout = 10_000
@@ -84,9 +84,9 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
   readonly #options: HeliaOptions
   readonly #measures: Measures
   readonly #guard = new GcGuard()
-  /** Keys of blocks of what is being put, which no pin can reach yet. */
-  readonly #coming = new Set<ReadonlySet<string>>()
-  /** And of what was put a moment ago: its pin may be on its way. */
+  /** Block keys of uploads in progress, which no pin references yet. */
+  readonly #uploading = new Set<ReadonlySet<string>>()
+  /** Block keys of recently finished uploads, whose pins may still be pending. */
   readonly #recent = new Set<ReadonlySet<string>>()
   /** The key of each block that a pin is fetching. An upload of that block aborts the fetch. */
   readonly #fetching = new Map<AbortController, string>()
@@ -121,7 +121,10 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     storage.onDamage?.((remove) => this.#check.request(remove))
   }
 
-  /** For an exchange that is made later, because it serves the blocks of this connector. */
+  /**
+   * Sets the peer block exchange. The exchange is created after this connector, because it serves this connector's
+   * blocks.
+   */
   useMembers (members: MemberBlocks): void {
     this.#members = members
   }
@@ -188,7 +191,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
         }
       })
       progress.signal.throwIfAborted()
-      // Where the record survives a crash the blocks must, too.
+      // The blocks must be durable before the pin record is.
       await this.#storage.sync?.()
       // With an unsupported codec the pin fails, but its record protects the blocks that could be reached.
       await this.#pins.put(pin.cid, maxDepth, unsupported?.message ?? (fault === undefined ? undefined : null))
@@ -208,11 +211,11 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     }
   }
 
-  /** A block of a pin, kept here when it resolves. */
+  /** Returns a block of a pin, fetching and storing it if necessary. */
   async #blockFor (pin: Pin, cid: CID, wanted: Wanted): Promise<Uint8Array> {
     await this.#guard.deleted(blockKey(cid))
-    const here = await localBlock(this.#storage, cid)
-    if (here !== undefined) return here
+    const local = await localBlock(this.#storage, cid)
+    if (local !== undefined) return local
     await wanted.pace?.({ signal: wanted.signal })
     const { allocations: from, origins } = pin
     const abort = new AbortController()
@@ -295,7 +298,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
       storage: this.#storage,
       records: this.#pins,
       guard: this.#guard,
-      uploads: () => [...this.#coming, ...keepRecent ? this.#recent : []],
+      uploads: () => [...this.#uploading, ...keepRecent ? this.#recent : []],
       awaited: this.#awaited,
       fetch: (cid, { signal }) => this.#fetchWithin(timeout, cid, signal),
       markIncomplete: (cid, reason) => this.#markIncomplete(cid, reason)
@@ -320,7 +323,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
 
   async *blockPutStream (blocks: AsyncIterable<Block>, { signal }: AbortOptions = {}): AsyncGenerator<CID> {
     const keys = new Set<string>()
-    this.#coming.add(keys)
+    this.#uploading.add(keys)
     this.#measures.blockPuts++
     try {
       for await (const batch of batches(blocks, ({ bytes }) => bytes.length, putBatch)) {
@@ -340,7 +343,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
       }
     } catch (error) {
       this.#measures.blockPutErrors++
-      this.#coming.delete(keys)
+      this.#uploading.delete(keys)
       if (error instanceof StorageFullError) {
         this.#collecting ??= this.#collect().finally(() => {
           this.#collecting = undefined
@@ -348,8 +351,8 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
       }
       throw error
     } finally {
-      // Whoever stopped listening may pin all the same.
-      if (this.#coming.delete(keys)) {
+      // The caller may still pin the blocks even if it stopped iterating.
+      if (this.#uploading.delete(keys)) {
         this.#recent.add(keys)
         void this.#clock.sleep(putGrace, { signal: this.#stopped.signal }).catch(() => {}).finally(() => {
           this.#recent.delete(keys)
@@ -358,7 +361,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     }
   }
 
-  /** Never rejects. */
+  /** Frees space after the store filled up. Never rejects. */
   async #collect (): Promise<void> {
     try {
       const removed = await tidy(this, { signal: this.#stopped.signal })
@@ -377,7 +380,10 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     return await localBlock(this.#storage, cid) ?? await this.#read(cid, signal)
   }
 
-  /** What is read stays here until the next garbage collection. A full store only reads. */
+  /**
+   * Fetches a block and caches it until the next garbage collection. If the store is full, returns the block without
+   * caching it.
+   */
   async #read (cid: CID, signal?: AbortSignal): Promise<Uint8Array> {
     const bytes = await this.#fetchWithin(this.#options.requestTimeout ?? 300_000, cid, signal)
     await this.#put({ cid, bytes }).catch((error: unknown) => {

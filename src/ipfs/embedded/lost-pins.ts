@@ -1,9 +1,10 @@
 /**
- * Finds pins whose content is gone. Browsers evict and users clear data, so a record only says that a pin was held
- * once.
+ * Finds pins whose content has disappeared. Browsers evict data and users clear it, so a pin record proves only that
+ * the content was once stored.
  *
- * First every root is looked for. Then whole pins are read back, slowly, from where the last session ended. A pin that
- * lost a block is marked as incomplete, so that its status is true, and `onLost` can have it pinned again.
+ * The search first checks that every root exists. It then slowly reads back whole pins, resuming where the previous run
+ * stopped. A pin with a missing block is marked as incomplete, so that its status is accurate and `onLost` can pin it
+ * again.
  */
 import type { CID } from 'multiformats/cid'
 import { abortWith } from '../../async/signals.ts'
@@ -19,37 +20,40 @@ import { PinRecords } from './pin-records.ts'
 
 export interface LostPinSearchComponents {
   readonly storage: Pick<BlockStorage, 'get' | 'has'>
-  /** Of the embedded IPFS; it remembers its own place there, too. */
+  /** The embedded IPFS node's store. The search also saves its position there. */
   readonly store: Store
   /** Called for a pin that lacks a block, after it has been marked as incomplete. */
   readonly onLost: (cid: CID) => Promise<unknown>
-  /** False for what the pinset no longer holds: its record goes, too. @default everything is wanted */
+  /** Returns false for a CID that is no longer in the pinset; its record is then deleted. @default all pins are kept */
   readonly isWanted?: ((cid: CID) => Promise<boolean>) | undefined
   readonly logger: ComponentLogger
   readonly clock?: Clock | undefined
 }
 
 export interface LostPinSearchOptions {
-  /** Bytes per second that are read back. @default 20 MiB */
+  /** Read rate in bytes per second. @default 20 MiB */
   readonly rate?: number | undefined
-  /** Ms between the look at the roots and the reading back. @default 30_000 */
+  /** Delay between checking the roots and reading back the pins, in ms. @default 30_000 */
   readonly delay?: number | undefined
 }
 
 export interface LostPinSearch extends Startable {
-  /** Resolves when everything was looked at, or the search has been stopped; with the number of pins that were lost. */
+  /** Resolves with the number of lost pins when the search has finished or been stopped. */
   readonly done: () => Promise<number>
 }
 
-/** Begins in the background with `start`, once everything that it tells runs. */
+/**
+ * Creates the search. It runs in the background after `start`, which must be called once the components it notifies are
+ * running.
+ */
 export const lostPinSearch = (components: LostPinSearchComponents, options: LostPinSearchOptions = {}): LostPinSearch =>
   new Search(components, options)
 
-/** The last pin that was read back. Stores have this key: it stays as it is. */
-const placeKey = 'audit/after'
-/** Roots looked for together, and blocks of one pin read together. */
-const rootsTogether = 64
-const blocksTogether = 4
+/** Store key for the last pin that was read back. Do not rename: existing stores use it. */
+const cursorKey = 'audit/after'
+/** Number of roots checked concurrently, and number of blocks of one pin read concurrently. */
+const rootBatchSize = 64
+const readConcurrency = 4
 
 class Search implements LostPinSearch {
   readonly #components: LostPinSearchComponents
@@ -83,10 +87,10 @@ class Search implements LostPinSearch {
     return this.#lost
   }
 
-  /** Never rejects. */
+  /** Runs the search. Never rejects. */
   async #run (signal: AbortSignal): Promise<void> {
     try {
-      const roots = await this.#lookForRoots(signal)
+      const roots = await this.#checkRoots(signal)
       await this.#clock.sleep(this.#options.delay, { signal })
       const whole = await this.#readBack(signal)
       this.#log.info('%d pins are here, %d of them read back, %d were lost', roots, whole, this.#lost)
@@ -95,27 +99,28 @@ class Search implements LostPinSearch {
     }
   }
 
-  /** The number of roots that are here. */
-  async #lookForRoots (signal: AbortSignal): Promise<number> {
+  /** Checks that each pin's root block is stored. Returns the number of roots found. */
+  async #checkRoots (signal: AbortSignal): Promise<number> {
     let found = 0
-    const look = async (batch: readonly PinRecord[]): Promise<void> => {
-      const here = await Promise.all(
+    const check = async (batch: readonly PinRecord[]): Promise<void> => {
+      const present = await Promise.all(
         batch.map(async ({ cid }) =>
           await this.#isWanted(cid)
-          && (inlineBlock(cid) !== undefined || await this.#components.storage.has(cid) || !await this.#lose(cid, cid))
+          && (inlineBlock(cid) !== undefined || await this.#components.storage.has(cid)
+            || !await this.#markLost(cid, cid))
         )
       )
-      found += here.filter((one) => one).length
+      found += present.filter((one) => one).length
     }
     let batch: PinRecord[] = []
     for await (const record of this.#records.all({ signal })) {
       batch.push(record)
-      if (batch.length < rootsTogether) continue
-      await look(batch)
+      if (batch.length < rootBatchSize) continue
+      await check(batch)
       batch = []
       signal.throwIfAborted()
     }
-    await look(batch)
+    await check(batch)
     return found
   }
 
@@ -126,30 +131,30 @@ class Search implements LostPinSearch {
     return false
   }
 
-  /** The number of pins that are whole. */
+  /** Reads back each pin at the configured rate. Returns the number of complete pins. */
   async #readBack (signal: AbortSignal): Promise<number> {
     const { store } = this.#components
-    const place = await store.get(placeKey, { signal })
+    const cursor = await store.get(cursorKey, { signal })
     let whole = 0
     for await (const record of this.#records.all({
       signal,
-      after: place === undefined ? undefined : new TextDecoder().decode(place)
+      after: cursor === undefined ? undefined : new TextDecoder().decode(cursor)
     })) {
       if (record.isIncomplete) continue
       const begun = this.#clock.now()
       const { bytes, missing } = await this.#read(record, signal)
-      if (missing === undefined || !await this.#lose(record.cid, missing)) whole++
-      await store.batch([{ type: 'put', key: placeKey, value: new TextEncoder().encode(record.cid.toString()) }], {
+      if (missing === undefined || !await this.#markLost(record.cid, missing)) whole++
+      await store.batch([{ type: 'put', key: cursorKey, value: new TextEncoder().encode(record.cid.toString()) }], {
         signal
       })
       const pause = bytes * 1000 / this.#options.rate - timeSince(this.#clock, begun)
       if (pause > 0) await this.#clock.sleep(pause, { signal })
     }
-    await store.batch([{ type: 'del', key: placeKey }], { signal })
+    await store.batch([{ type: 'del', key: cursorKey }], { signal })
     return whole
   }
 
-  /** Reads the blocks of a pin up to one that is missing; reading checks them. */
+  /** Reads, and thereby verifies, the blocks of a pin. Stops at the first missing block. */
   async #read (
     { cid: root, maxDepth }: PinRecord,
     signal: AbortSignal
@@ -157,7 +162,7 @@ class Search implements LostPinSearch {
     let bytes = 0
     let missing: CID | undefined
     const walk = new AbortController()
-    const part = abortWith(walk, signal)
+    const detach = abortWith(walk, signal)
     try {
       await walkDag(root, async (cid) => {
         const block = await localBlock(this.#components.storage, cid)
@@ -167,18 +172,18 @@ class Search implements LostPinSearch {
         }
         bytes += block?.length ?? 0
         return block
-      }, { maxDepth, signal: walk.signal, concurrency: blocksTogether, ignoreBroken: true })
+      }, { maxDepth, signal: walk.signal, concurrency: readConcurrency, ignoreBroken: true })
     } catch (error) {
       signal.throwIfAborted()
       if (missing === undefined) throw error
     } finally {
-      part()
+      detach()
     }
     return { bytes, missing }
   }
 
   /** Marks the pin as incomplete. Returns false if it was removed, or the block was fetched, in the meantime. */
-  async #lose (cid: CID, missing: CID): Promise<boolean> {
+  async #markLost (cid: CID, missing: CID): Promise<boolean> {
     if ((await this.#records.get(cid)).maxDepth === undefined || await this.#components.storage.has(missing)) {
       return false
     }

@@ -1,7 +1,7 @@
 /**
- * The pins of the embedded IPFS: one record for each root, with the depth. So a pin costs one write. What is below a
- * root is found by walking the DAG. A pin that lacks blocks keeps its record, which protects the remaining blocks, and
- * gets a second key with the reason.
+ * Pin records of the embedded IPFS node: one record per root, holding its depth, so that a pin costs one write.
+ * Descendants are found by walking the DAG. A pin with missing blocks keeps its record, which protects the remaining
+ * blocks, and gets a second key with the reason.
  */
 import { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../component.ts'
@@ -19,8 +19,8 @@ const putText = (key: string, text: string): StoreOperation => ({
 })
 
 /**
- * Depth as decimal text: -1 recursive, 0 direct, more for limited depth. A damaged record counts as recursive, since
- * what is below may be the only copy.
+ * Decodes a depth from decimal text: -1 is recursive, 0 is direct, and higher values limit the depth. A damaged record
+ * counts as recursive, because its descendants may be the only copy.
  */
 function decodeDepth (value: Uint8Array): number {
   const text = new TextDecoder().decode(value)
@@ -50,14 +50,14 @@ export interface PinState {
 
 export class PinRecords {
   readonly #store: Store
-  /** Keys of what may be recorded; undefined until they are read. */
+  /** A superset of the recorded keys. Undefined until `load` has run. */
   #keys: Set<string> | undefined
 
   constructor (store: Store) {
     this.#store = store
   }
 
-  /** Reads which roots are recorded, so that `mayHave` can tell. How many there are. */
+  /** Loads the recorded keys for `mayHave`. Returns the number of records. */
   async load (options: AbortOptions = {}): Promise<number> {
     const keys = new Set<string>()
     for await (const chunk of this.#store.keys({ ...prefixRange(prefix), signal: options.signal })) {
@@ -67,7 +67,7 @@ export class PinRecords {
     return keys.size
   }
 
-  /** False only where there is certainly no record, told without asking the store. */
+  /** Returns false only if the CID certainly has no record. Does not query the store. */
   mayHave (cid: CID): boolean {
     return this.#keys?.has(keyOf(cid)) ?? true
   }
@@ -94,7 +94,7 @@ export class PinRecords {
     return true
   }
 
-  /** True when there was a record. Where there is certainly none, the store is not asked. */
+  /** Deletes a record and returns true if it existed. Skips the store if `mayHave` is false. */
   async delete (cid: CID): Promise<boolean> {
     if (!this.mayHave(cid)) return false
     const { maxDepth, fault } = await this.get(cid)
@@ -104,7 +104,7 @@ export class PinRecords {
     return true
   }
 
-  /** In the order of their CIDs' texts; `after` is where an earlier listing ended. */
+  /** Yields the records sorted by CID string. `after` resumes an earlier listing. */
   async *all (
     { after, signal }: AbortOptions & { readonly after?: string | undefined } = {}
   ): AsyncGenerator<PinRecord> {

@@ -1,4 +1,4 @@
-/** Where the embedded IPFS gets the blocks that it lacks. */
+/** Remote sources from which the embedded IPFS node fetches missing blocks. */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
@@ -8,33 +8,33 @@ import type { BlockExchange, FetchOptions } from '../block-exchange.ts'
 import { BlockNotFoundError, StorageFullError } from '../errors.ts'
 import type { IpfsId, PinProgressOptions } from '../ipfs.ts'
 
-/** Members who keep content too. */
+/** Fetches blocks from other cluster peers that store content. */
 export interface MemberBlocks extends Pick<BlockExchange, 'fetch'> {
-  /** Asks everybody once; undefined when none of them has it. */
+  /** Queries each peer once. Returns undefined if none has the block. */
   readonly fetchNow: (cid: CID, options?: FetchOptions) => Promise<Uint8Array | undefined>
 }
 
-/** The IPFS network beyond the cluster: the kubo of members (`private`), or everybody (`public`). */
+/** The IPFS network outside the cluster: the kubo nodes of cluster peers (`private`), or all of IPFS (`public`). */
 export interface ContentNetwork {
-  /** Own IPFS identity; addresses only where others may dial. */
+  /** Returns this node's IPFS identity. Includes addresses only if other nodes may dial it. */
   readonly id: () => Promise<IpfsId>
-  /** Waits until somebody gives the block, or the signal fires. */
+  /** Waits until a node provides the block or the signal aborts. */
   readonly fetch: (cid: CID, options: AbortOptions & { readonly origins: readonly Multiaddr[] }) => Promise<Uint8Array>
   readonly connect: (addresses: readonly Multiaddr[], options?: AbortOptions) => Promise<void>
   readonly peers: () => readonly PeerId[]
-  /** As of an IpfsConnector. @default nobody is served, or everybody */
+  /** See `IpfsConnector.feed`. Omitted if the node serves either everyone or no one. */
   readonly feed?: ((nodes: readonly IpfsId[]) => void) | undefined
-  /** The block is here now: whoever waits for it may have it. @default they ask again */
+  /** Sends a newly stored block to nodes that are waiting for it. If omitted, they must request it again. */
   readonly offer?: ((cid: CID) => void) | undefined
   readonly stop: () => Promise<void>
 }
 
-/** Where a missing block may come from. */
+/** Options for fetching a missing block. */
 export interface Wanted extends Pick<FetchOptions, 'signal' | 'from' | 'onBytes'>, Pick<PinProgressOptions, 'pace'> {
   readonly origins?: readonly Multiaddr[] | undefined
 }
 
-/** Members first; when none of them has it, they and the network are asked until somebody does. */
+/** Fetches a block from cluster peers. If none has it, queries both the peers and the IPFS network until one does. */
 export async function fetchRemote (
   members: MemberBlocks | undefined,
   network: ContentNetwork,
@@ -45,8 +45,9 @@ export async function fetchRemote (
   const now = await members?.fetchNow(cid, { signal, from, onBytes })
   if (now !== undefined) return now
   const either = new AbortController()
-  const part = abortWith(either, signal)
-  // The network stores what it fetches. So a full store ends the search among members, too.
+  const detach = abortWith(either, signal)
+  // The network stores the blocks it fetches, so it can hit a full store. That also ends the search among cluster
+  // peers.
   let full: unknown
   const fromNetwork = network.fetch(cid, { signal: either.signal, origins }).catch((error: unknown) => {
     if (error instanceof StorageFullError) either.abort(full = error)
@@ -61,7 +62,7 @@ export async function fetchRemote (
     signal?.throwIfAborted()
     throw full ?? new BlockNotFoundError(cid, { cause: error })
   } finally {
-    part()
+    detach()
     either.abort(new Error('another source had the block'))
   }
 }

@@ -1,7 +1,7 @@
 /**
- * A second node outside the private network, which carries only content (docs/design.md). It starts when it is first
- * needed. It asks nodes whose addresses are known, such as the IPFS of members and the origins of pins. It serves only
- * those that it is told to feed.
+ * A second libp2p node, outside the private network, that carries only content (docs/design.md). It starts on first use
+ * and queries nodes with known addresses, such as the IPFS nodes of cluster peers and the origins of pins. It serves
+ * only the nodes passed to `feed`.
  */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
@@ -13,56 +13,59 @@ import { errorText, systemClock, timeSince } from '../../component.ts'
 import type { IpfsId } from '../ipfs.ts'
 import type { ContentNetwork } from './remote-blocks.ts'
 
-/** The node once it runs. */
+/** The running content node. */
 export interface ContentLink {
   readonly addresses: () => readonly Multiaddr[]
   readonly peers: () => readonly PeerId[]
-  /** Connects to one peer, by any of its addresses; each ends in /p2p/<id>. */
+  /** Connects to one peer using any of its addresses, each of which ends in /p2p/<id>. */
   readonly dial: (addresses: readonly Multiaddr[], options: { readonly signal: AbortSignal }) => Promise<void>
-  /** Bytes that hash to the CID, from anybody connected now or later. */
+  /** Returns the verified bytes of a block from any peer that is connected now or connects later. */
   readonly get: (cid: CID, options: { readonly signal: AbortSignal }) => Promise<Uint8Array>
   /**
-   * The block is here now, and goes to those who asked for it in vain. @default nobody is served, or everybody asks
-   * again
+   * Sends a newly stored block to peers that requested it earlier. Omitted if the node serves no one, or if peers
+   * repeat their requests.
    */
   readonly offer?: ((cid: CID) => void) | undefined
-  /** The peer is served from now on. @default everybody is, or nobody */
+  /** Notifies the node that it now serves this peer. Omitted if the node serves either everyone or no one. */
   readonly reconsider?: ((peer: PeerId) => void) | undefined
   readonly stop: () => Promise<void>
 }
 
 export interface SourceNetworkComponents {
-  /** The node's own identity. It differs from the cluster peer's, so that nobody mistakes one for the other. */
+  /** The node's identity. It differs from the cluster peer's, so that the two cannot be confused. */
   readonly id: PeerId
   /**
-   * Starts the node. It gives blocks only to peers for whom `serves` is true. A node that finds others by itself serves
-   * everybody.
+   * Starts the node. It serves blocks only to peers for which `serves` returns true, unless it does its own peer
+   * discovery, in which case it serves everyone.
    */
   readonly open: (serves: (peer: PeerId) => boolean) => Promise<ContentLink>
-  /** Whether the node's transports can dial this address, which names its peer. */
+  /** Returns true if the node's transports can dial this address, which includes a peer ID. */
   readonly isDialable: (address: Multiaddr) => boolean
   readonly logger: ComponentLogger
   readonly clock?: Clock | undefined
 }
 
 export interface SourceNetworkOptions {
-  /** Finds others by itself too: it starts when it is asked for anything, and dials what `connect` gets. @default false */
+  /**
+   * Whether the node does its own peer discovery. If so, any request starts it, and `connect` dials immediately.
+   * @default false
+   */
   readonly open?: boolean | undefined
-  /** Where members say that their IPFS listens; each ends in /p2p/<id>. @default nowhere */
+  /** Returns the IPFS addresses that cluster peers announce, each ending in /p2p/<id>. @default no addresses */
   readonly sources?: (() => readonly Multiaddr[]) | undefined
 }
 
-/** Peers dialled for one block, and how long one dial may take, in ms. */
+/** Maximum number of peers dialed for one block, and the timeout of each dial in ms. */
 const maxDials = 50
 const dialTimeout = 10_000
-/** A peer that could not be dialled is left alone for this long, in ms. */
+/** Delay before a peer is dialed again after a failure, in ms. */
 const dialBackoff = 30_000
-/** How often new addresses are looked for while a block is wanted, in ms. */
+/** Interval between checks for new addresses while a fetch is pending, in ms. */
 const redialInterval = 2_000
-/** Addresses remembered from `connect`. */
+/** Maximum number of addresses remembered from `connect`. */
 const maxRemembered = 500
 
-/** The peer at the end of an address; undefined where it names none. */
+/** Returns the peer ID at the end of an address, or undefined if there is none. */
 const peerOf = (address: Multiaddr): string | undefined =>
   address.getComponents().findLast(({ name }) => name === 'p2p')?.value
 
@@ -73,12 +76,12 @@ export class SourceNetwork implements ContentNetwork {
   readonly #log: Logger
   readonly #stopped = new AbortController()
   readonly #remembered = new LruMap<string, Multiaddr>(maxRemembered)
-  /** Peers that could not be dialled, and when that was. */
+  /** Time of the last failed dial, by peer. */
   readonly #failed = new Map<string, number>()
   readonly #dialling = new Map<string, Promise<void>>()
   #fed: ReadonlyMap<string, PeerId> = new Map()
-  /** Those of them that could not be connected, of which the log has told. */
-  readonly #lost = new Set<string>()
+  /** Served peers that have already been logged as unreachable. */
+  readonly #unreachable = new Set<string>()
   #starting: Promise<ContentLink> | undefined
 
   constructor (components: SourceNetworkComponents, options: SourceNetworkOptions = {}) {
@@ -98,11 +101,11 @@ export class SourceNetwork implements ContentNetwork {
     { signal, origins }: AbortOptions & { readonly origins: readonly Multiaddr[] }
   ): Promise<Uint8Array> {
     const either = new AbortController()
-    const parts = [abortWith(either, signal), abortWith(either, this.#stopped.signal)]
+    const detachers = [abortWith(either, signal), abortWith(either, this.#stopped.signal)]
     const dialling = this.#keepDialling(origins, either.signal)
     try {
-      await this.#somebodyToAsk(origins, either.signal)
-      // In a tab the node is a download, which may come to nothing.
+      await this.#waitForSource(origins, either.signal)
+      // In a browser the node's code is downloaded on demand, which may never finish.
       const link = await raceSignal(this.#link(), either.signal)
       return await link.get(cid, { signal: either.signal })
     } catch (error) {
@@ -110,13 +113,13 @@ export class SourceNetwork implements ContentNetwork {
       throw error
     } finally {
       either.abort(new Error('the block is there'))
-      for (const part of parts) part()
+      for (const detach of detachers) detach()
       await dialling
     }
   }
 
-  /** Nothing starts before there is an address, unless the node finds others by itself. */
-  async #somebodyToAsk (origins: readonly Multiaddr[], signal: AbortSignal): Promise<void> {
+  /** Waits until there is an address to dial, unless the node does its own peer discovery or is already starting. */
+  async #waitForSource (origins: readonly Multiaddr[], signal: AbortSignal): Promise<void> {
     while (this.#options.open !== true && this.#starting === undefined && this.#targets(origins).size === 0) {
       await this.#clock.sleep(redialInterval, { signal })
     }
@@ -135,7 +138,7 @@ export class SourceNetwork implements ContentNetwork {
     return targets
   }
 
-  /** Until the signal fires; never rejects. */
+  /** Dials the known sources repeatedly until the signal aborts. Never rejects. */
   async #keepDialling (origins: readonly Multiaddr[], signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       for (const [peer, addresses] of this.#targets(origins)) void this.#dial(peer, addresses)
@@ -143,7 +146,7 @@ export class SourceNetwork implements ContentNetwork {
     }
   }
 
-  /** One dial at a time for each peer; never rejects. */
+  /** Dials a peer unless a dial to it is already in progress. Never rejects. */
   async #dial (peer: string, addresses: readonly Multiaddr[]): Promise<void> {
     if (this.#dialling.has(peer) || timeSince(this.#clock, this.#failed.get(peer) ?? -Infinity) < dialBackoff) return
     const dial = async (): Promise<void> => {
@@ -153,12 +156,12 @@ export class SourceNetwork implements ContentNetwork {
         await withTimeout(this.#clock, dialTimeout, this.#stopped, async (options) => {
           await link.dial(addresses, options)
         })
-        this.#lost.delete(peer)
+        this.#unreachable.delete(peer)
         this.#log.debug('connected to the IPFS of %s', peer)
       } catch (error) {
         this.#failed.set(peer, this.#clock.now())
         this.#log.debug('could not connect to the IPFS %s: %s', peer, error)
-        this.#tellLost(peer, error)
+        this.#warnUnreachable(peer, error)
       } finally {
         this.#dialling.delete(peer)
       }
@@ -168,7 +171,7 @@ export class SourceNetwork implements ContentNetwork {
     await dialling
   }
 
-  /** Remembers the addresses for when something is missing; a node that finds others by itself dials now. */
+  /** Remembers the addresses for future fetches. A node with its own peer discovery dials them immediately. */
   async connect (addresses: readonly Multiaddr[]): Promise<void> {
     for (const address of addresses) this.#remembered.set(address.toString(), address)
     if (this.#options.open === true) {
@@ -176,25 +179,25 @@ export class SourceNetwork implements ContentNetwork {
     }
   }
 
-  /** Serves these and nobody else, and connects to those of them that it has lost. */
+  /** Sets the nodes to serve, and dials those that are not connected. */
   feed (nodes: readonly IpfsId[]): void {
     const before = this.#fed
     this.#fed = new Map(nodes.flatMap(({ id }) => id === undefined ? [] : [[id.toString(), id]]))
     for (const [name, id] of this.#fed) if (!before.has(name)) this.#started?.reconsider?.(id)
-    for (const name of this.#lost) if (!this.#fed.has(name)) this.#lost.delete(name)
+    for (const name of this.#unreachable) if (!this.#fed.has(name)) this.#unreachable.delete(name)
     for (const { id, addresses } of nodes) {
       const name = id?.toString()
       const dialable = addresses.filter(this.#components.isDialable)
       if (name === undefined) continue
       if (dialable.length > 0) void this.#dial(name, dialable)
-      else this.#tellLost(name, 'it has no address that can be dialled from here')
+      else this.#warnUnreachable(name, 'it has no address that can be dialled from here')
     }
   }
 
-  /** Connects once. Others wait for it, since pins at that member may need what is here. */
-  #tellLost (name: string, reason: unknown): void {
-    if (!this.#fed.has(name) || this.#lost.has(name) || this.#stopped.signal.aborted) return
-    this.#lost.add(name)
+  /** Warns once that a served node is unreachable, because its pins may need content that only this peer has. */
+  #warnUnreachable (name: string, reason: unknown): void {
+    if (!this.#fed.has(name) || this.#unreachable.has(name) || this.#stopped.signal.aborted) return
+    this.#unreachable.add(name)
     this.#log.warn(
       'the kubo %s of a member cannot be reached, and gets nothing that only this peer has: %s',
       name,
@@ -202,12 +205,12 @@ export class SourceNetwork implements ContentNetwork {
     )
   }
 
-  /** The block is here now. */
+  /** Announces a newly stored block. */
   offer (cid: CID): void {
     this.#started?.offer?.(cid)
   }
 
-  /** Those it is connected to now; starts nothing. */
+  /** Returns the connected peers without starting the node. */
   peers (): readonly PeerId[] {
     return this.#started?.peers() ?? []
   }

@@ -1,11 +1,11 @@
-/** Logins of kubo's API, in the words of its own configuration: `AuthSecret` in `API.Authorizations`. */
+/** Credentials for kubo's API, in the format of `AuthSecret` in kubo's `API.Authorizations` setting. */
 
 const utf8 = new TextEncoder()
 const base64 = (text: string): string => btoa(String.fromCharCode(...utf8.encode(text)))
 
 /**
- * The `Authorization` header for a secret in the forms that kubo takes: `basic:USER:PASSWORD`, `basic:BASE64`,
- * `bearer:TOKEN`, or a token alone. Undefined for any other.
+ * Returns the `Authorization` header for a secret in a form that kubo accepts: `basic:USER:PASSWORD`, `basic:BASE64`,
+ * `bearer:TOKEN`, or a bare token. Returns undefined for any other form.
  */
 export function kuboLogin (secret: string): string | undefined {
   const colon = secret.indexOf(':')
@@ -15,11 +15,12 @@ export function kuboLogin (secret: string): string | undefined {
     : type === 'basic'
     ? `Basic ${value.includes(':') ? base64(value) : value}`
     : ''
-  // A header cannot have these characters. Every request would fail with an error that may show the secret.
+  // Reject characters that are invalid in a header. Otherwise every request would fail with an error that might reveal
+  // the secret.
   return value !== '' && /^[\x21-\x7e]+ [\x21-\x7e]+$/.test(header) ? header : undefined
 }
 
-/** Why a value of `node_authorization` is refused. */
+/** Returns the reason why a `node_authorization` value is invalid, or undefined if it is valid. */
 export const refusedLogin = (secret: string): string | undefined =>
   secret === '' || kuboLogin(secret) !== undefined
     ? undefined

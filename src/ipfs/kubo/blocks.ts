@@ -1,11 +1,11 @@
-/** How blocks go to kubo: those that came while the last request ran go together in the next. */
+/** Encodes block uploads to kubo. Blocks that arrive during one request are batched into the next. */
 import * as dagPb from '@ipld/dag-pb'
 import * as raw from 'multiformats/codecs/raw'
 import { hasPbLinks } from '../block.ts'
 import { hashOf } from '../hashes.ts'
 import type { Block } from '../ipfs.ts'
 
-/** Names as `cid-codec` takes them; other codecs that kubo knows go by number. */
+/** Codec names for the `cid-codec` parameter. Other codecs are passed by number. */
 const codecNames: Readonly<Record<number, string>> = {
   0x51: 'cbor',
   0x55: 'raw',
@@ -20,9 +20,9 @@ const codecNames: Readonly<Record<number, string>> = {
 const hex = (code: number): string => `0x${code.toString(16)}`
 
 /**
- * The request path that stores blocks of this kind. `cid-codec=dag-pb` would store a CIDv1, and a pin that waits for
- * the `Qm…` of the same block would not notice. So version 0 is asked for by its older name. Hash functions go by name,
- * because kubo refuses numbers. Where it lacks the function, its error then names it.
+ * Returns the request path that stores blocks of this kind. CIDv0 uses the legacy `format=v0`, because
+ * `cid-codec=dag-pb` would store a CIDv1, which a pin waiting for the `Qm…` CID would not notice. Hash functions are
+ * passed by name, because kubo rejects numbers; if kubo lacks the function, its error names it.
  */
 export const blockPutPath = ({ cid }: Block): string =>
   `block/put?allow-big-block=true&${
@@ -31,7 +31,10 @@ export const blockPutPath = ({ cid }: Block): string =>
 
 const utf8 = new TextEncoder()
 
-/** One multipart body with all these blocks, in parts. The boundary is random: no block can be made to contain it. */
+/**
+ * Returns the parts of a multipart body that holds the blocks. The boundary is random, so no block can be crafted to
+ * contain it.
+ */
 export function multipartOf (
   blocks: ReadonlyArray<Pick<Block, 'bytes'>>
 ): { readonly body: readonly Uint8Array[], readonly contentType: string } {
@@ -49,26 +52,26 @@ export function multipartOf (
 }
 
 /**
- * Kubo writes each block of a `block/put` before it reads the next; those of a CAR it writes together, at half of the
- * cost.
+ * Request path for CAR uploads. kubo writes the blocks of a CAR in batches, at half the cost of `block/put`, which
+ * writes each block before it reads the next.
  */
 export const importPath = 'dag/import?pin-roots=false'
 const smallBlock = 16_384
 
 /**
- * Small, and without links. Only such blocks go in a CAR, because kubo does not tell those who wait for a block, such
- * as a pin, that it came in a CAR. They are told of the block that links to it, and then find it.
+ * Returns true for a small block without links. Only these are uploaded in a CAR, because a CAR import does not wake
+ * pins that are waiting for a block. Such pins are woken by the parent block, and then find the leaf.
  */
 export const isSmallLeaf = ({ cid, bytes }: Block): boolean =>
   bytes.length <= smallBlock && (cid.code === raw.code || cid.code === dagPb.code && !hasPbLinks({ cid, bytes }))
   && cid.multihash.code !== 0
 
-/** `{"roots":[],"version":1}`, with its length. */
+/** The length-prefixed CAR header `{"roots":[],"version":1}`. */
 const carHeader = Uint8Array.of(17, 0xa2, 0x65, ...utf8.encode('roots'), 0x80, 0x67, ...utf8.encode('version'), 1)
 
-/** A CAR of small blocks, without roots. */
+/** Encodes small blocks as a CAR without roots. */
 export function carOf (blocks: readonly Block[]): Uint8Array {
-  // A length of at most three bytes stands before each.
+  // Each block has a length prefix of at most three bytes.
   const car = new Uint8Array(
     blocks.reduce((sum, { cid, bytes }) => sum + 3 + cid.bytes.length + bytes.length, carHeader.length)
   )

@@ -1,13 +1,15 @@
 /**
- * Whether a kubo has all of a DAG. Kubo reads every block itself, ten times faster than over HTTP block by block, and
- * fetches none.
+ * Checks whether kubo stores a complete DAG. kubo reads the blocks itself and fetches none, which is ten times faster
+ * than reading them one by one over HTTP.
  */
 import type { CID } from 'multiformats/cid'
 import type { KuboCall, KuboHttp } from './http.ts'
 import { IpfsError } from './http.ts'
 import { decodeDagStat } from './responses.ts'
 
-/** False also where kubo does not say it clearly. `onBytes` hears how many were read since it was last called. */
+/**
+ * Returns true only if kubo confirms that the DAG is complete. `onBytes` receives the bytes read since its last call.
+ */
 export async function hasWholeDag (
   http: KuboHttp,
   cid: CID,
@@ -25,7 +27,7 @@ export async function hasWholeDag (
     }
     return isWhole
   } catch (error) {
-    // Mostly a block that is not there: who looks at each learns which.
+    // Usually a missing block. A block-by-block check can identify it.
     if (error instanceof IpfsError) return false
     throw error
   }

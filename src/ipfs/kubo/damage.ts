@@ -19,10 +19,10 @@ export class CorruptBlockError extends Error {
   }
 }
 
-/** Checks whether an error text of kubo means that a block failed its hash check. */
+/** Returns true if a kubo error message means that a block failed its hash check. */
 export const isHashMismatch = (reason: string): boolean => reason.includes('different hash than requested')
 
-/** Checks whether an error text of kubo means that it does not have a block. */
+/** Returns true if a kubo error message means that a block is missing. */
 export const isNotFound = (reason: string): boolean => /not find|not found/.test(reason)
 
 /** The pins in which a verification found a bad block. */
@@ -43,7 +43,7 @@ export class DamagedPins {
     return this.#marks.size > 0 && this.#marks.has(root.toString())
   }
 
-  /** Returns the pins whose bad block may have links. Kubo could take the blocks below it for garbage. */
+  /** Returns the pins whose bad block may have links. kubo could garbage collect that block's descendants. */
   withBadLinks (): readonly string[] {
     return [...this.#marks].flatMap(([root, { block }]) => block.code === raw.code ? [] : [root])
   }

@@ -8,7 +8,7 @@ import { IpfsError } from './http.ts'
 import { decodeBlocksFolder, decodeSystem } from './responses.ts'
 
 /** Requests one JSON value from kubo. */
-type Ask = (path: string) => Promise<unknown>
+type GetJson = (path: string) => Promise<unknown>
 /** Returns the free bytes on the disk of a local folder, or undefined if there is no such folder. */
 export type FreeAt = (folder: string) => Promise<bigint | undefined>
 
@@ -35,8 +35,8 @@ const absentFile = 'pinswarm-no-such-file'
  * Returns the repository folder in use. `diag/sys` and the `RepoPath` of `repo/stat` both ignore `--repo-dir`. Kubo
  * reveals the folder only in the error for a configuration file that does not exist.
  */
-async function repositoryFolder (ask: Ask): Promise<string | undefined> {
-  const error = await ask(`config/show?config-file=${absentFile}`).catch((error: unknown) => error)
+async function repositoryFolder (getJson: GetJson): Promise<string | undefined> {
+  const error = await getJson(`config/show?config-file=${absentFile}`).catch((error: unknown) => error)
   if (!(error instanceof IpfsError) || !error.reason.startsWith('open ')) return undefined
   const end = error.reason.indexOf(absentFile)
   return end < 0 ? undefined : error.reason.slice('open '.length, end)
@@ -44,15 +44,15 @@ async function repositoryFolder (ask: Ask): Promise<string | undefined> {
 
 /** Returns the free bytes on the disk that holds kubo's blocks, or undefined if that disk is unknown. */
 export async function kuboDiskFree (
-  ask: Ask,
+  getJson: GetJson,
   freeAt: FreeAt,
   { isLoopback = false, signal }: KuboDiskOptions = {}
 ): Promise<bigint | undefined> {
   const [system, blocks, actual] = await Promise.all([
     // It fails if the default folder does not exist.
-    ask('diag/sys').then(decodeSystem).catch(() => undefined),
-    ask('config?arg=Datastore.Spec').then(decodeBlocksFolder).catch(() => undefined),
-    repositoryFolder(ask)
+    getJson('diag/sys').then(decodeSystem).catch(() => undefined),
+    getJson('config?arg=Datastore.Spec').then(decodeBlocksFolder).catch(() => undefined),
+    repositoryFolder(getJson)
   ])
   signal?.throwIfAborted()
   if (blocks === undefined) return undefined

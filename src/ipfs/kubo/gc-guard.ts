@@ -1,7 +1,7 @@
 /**
- * Keeps garbage collection away from adds. Kubo protects only pinned blocks, and an add stores its blocks before it is
- * pinned. Unlike the embedded store, kubo cannot be told to skip blocks, so the two take turns: a collection waits for
- * running adds, and new adds wait for the collection.
+ * Protects adds from garbage collection. kubo protects only pinned blocks, and an add stores its blocks before it is
+ * pinned. Unlike the embedded store, kubo cannot be told to skip blocks, so the two are mutually exclusive: a
+ * collection waits for running adds, and new adds wait for the collection.
  */
 import { CID } from 'multiformats/cid'
 import { backoffTime } from '../../async/backoff.ts'
@@ -14,7 +14,7 @@ import { Upload } from './upload.ts'
 
 export interface KuboGcGuardComponents {
   readonly clock: Clock
-  /** Returns those of the blocks that kubo stores. */
+  /** Returns the subset of `cids` that kubo stores. */
   readonly stored: (cids: readonly CID[], options: AbortOptions) => Promise<readonly CID[]>
   /** Checks whether kubo has a recursive pin for the CID. */
   readonly isPinned: (cid: CID, options: AbortOptions) => Promise<boolean>
@@ -40,12 +40,12 @@ export class BlocksCollectedError extends Error {
 
 /** Maximum time that a collection waits, in ms. */
 const maxWait = 60_000
-/** Time in which the pin of a finished upload is expected, in ms. It may never come, as with `no-pin`. */
+/** How long to expect the pin of a finished upload, in ms. It may never come, as with `no-pin`. */
 const pinDelay = maxWait
-/** Uploads and pins that a refusal names, of each kind. */
+/** Maximum number of uploads, and of pins, listed in a GcRefusedError. */
 const maxNamed = 10
 const maxRoots = 4096
-/** Pins whose roots are looked up together. */
+/** Number of pin roots looked up per batch. */
 const lookupSize = 256
 
 export class KuboGcGuard {

@@ -1,4 +1,7 @@
-/** Requests to kubo's HTTP API: deadlines, error texts as Go gives them, and the brake after connection failures. */
+/**
+ * Client for kubo's HTTP API, with timeouts, error messages that match the Go implementation, and throttling after
+ * connection failures.
+ */
 import { forEachConcurrently } from '../../async/concurrently.ts'
 import { abortWith } from '../../async/signals.ts'
 import type { AbortOptions, Clock } from '../../component.ts'
@@ -7,10 +10,10 @@ import { concat } from '../../encoding/bytes.ts'
 import { DecodeError } from '../../errors.ts'
 
 export interface KuboRequest {
-  /** Parts that make one body. */
+  /** The request body, in parts. */
   readonly body?: readonly Uint8Array[] | undefined
   readonly contentType?: string | undefined
-  /** The header, where kubo asks for a login. */
+  /** The `Authorization` header, if kubo requires authentication. */
   readonly authorization?: string | undefined
   readonly signal: AbortSignal
 }
@@ -19,40 +22,43 @@ export interface KuboResponse {
   readonly status: number
   readonly body: AsyncIterable<Uint8Array>
   /**
-   * Why an answer was cut off. Kubo says it in a trailer, which is known once the body is read.
-   * @default unknown (`fetch` has no trailers)
+   * Returns the error that cut the response short. kubo sends it in a trailer, which is available once the body is
+   * read. Omitted with `fetch`, which has no trailers.
    */
   readonly streamError?: (() => string | undefined) | undefined
 }
 
-/** Posts to a URL. `fetch` is enough; a home whose `fetch` gives up on slow answers brings its own. */
+/**
+ * Sends a POST request. `fetch` is sufficient, but a platform whose `fetch` times out on slow responses provides its
+ * own.
+ */
 export type KuboPost = (url: string, request: KuboRequest) => Promise<KuboResponse>
 
-/** What kubo said to a short question. */
+/** A buffered response to a small request. */
 export interface KuboShortAnswer {
   readonly status: number
   readonly body: Uint8Array
 }
 
 /**
- * Posts several short requests to one host. They must be safe to repeat. Gives the answers in their order, or the first
- * failure.
+ * Sends several small, idempotent POST requests to one host. Returns the responses in request order, or rejects with
+ * the first failure.
  */
 export type KuboAsk = (
   urls: readonly string[],
   request: Pick<KuboRequest, 'authorization' | 'signal'>
 ) => Promise<readonly KuboShortAnswer[]>
 
-/** The value, or why kubo refused it. */
+/** The parsed response value, or kubo's error message and status. */
 export type KuboAnswer = { readonly value: unknown, readonly refused?: undefined } | {
   readonly refused: string,
   readonly status: number
 }
 
-/** Kubo answered with an error. */
+/** kubo responded with an error. */
 export class IpfsError extends Error {
   override name = 'IpfsError'
-  /** What kubo said. */
+  /** kubo's error message. */
   readonly reason: string
   readonly code: number
   constructor (path: string, code: number, reason: string) {
@@ -67,19 +73,19 @@ export class IpfsUnreachableError extends Error {
   override name = 'IpfsUnreachableError'
 }
 
-/** Kubo did not answer, or stopped answering, for too long. */
+/** kubo did not respond, or its response stalled, for longer than the timeout. */
 export class IpfsTimeoutError extends Error {
   override name = 'IpfsTimeoutError'
-  /** `timeout` in ms. */
+  /** @param timeout in milliseconds */
   constructor (path: string, timeout: number) {
     super(`IPFS request (${path}) timed out: no answer within ${timeout / 1000} s`)
   }
 }
 
-/** Of URLs whose host is the path of a Unix socket, escaped. */
+/** URL scheme for Unix sockets. The host is the percent-encoded socket path. */
 export const unixProtocol = 'http+unix:'
 
-const endless: AsyncIterable<Uint8Array> = { async *[Symbol.asyncIterator] () {} }
+const emptyBody: AsyncIterable<Uint8Array> = { async *[Symbol.asyncIterator] () {} }
 
 /** Headers of a request to kubo. */
 export const headersOf = ({ contentType, authorization }: KuboRequest): Record<string, string> => ({
@@ -95,15 +101,15 @@ export const fetchPost: KuboPost = async (url, request) => {
     headers: headersOf(request),
     ...(body === undefined ? {} : { body: concat(body) as Uint8Array<ArrayBuffer> })
   })
-  return { status: response.status, body: response.body ?? endless }
+  return { status: response.status, body: response.body ?? emptyBody }
 }
 
-/** Of one call. Several of these run at the same time, and each question takes a connection. */
-const postedTogether = 4
+/** Concurrent requests per batch. Kept low because several batches run at once, and each request uses a connection. */
+const batchConcurrency = 4
 
-const askBy = (post: KuboPost): KuboAsk => async (urls, request) => {
+const batchWith = (post: KuboPost): KuboAsk => async (urls, request) => {
   const answers: KuboShortAnswer[] = []
-  await forEachConcurrently(urls.entries(), postedTogether, async ([index, url]) => {
+  await forEachConcurrently(urls.entries(), batchConcurrency, async ([index, url]) => {
     const { status, body } = await post(url, request)
     answers[index] = { status, body: await collect(body, maxLine) }
   })
@@ -113,25 +119,25 @@ const askBy = (post: KuboPost): KuboAsk => async (urls, request) => {
 export interface KuboHttpOptions {
   /** @default fetchPost */
   readonly post?: KuboPost | undefined
-  /** @default a few posts at a time */
+  /** Sends batches of small requests. @default a few concurrent calls to `post` */
   readonly ask?: KuboAsk | undefined
-  /** The `Authorization` header of each request. @default kubo asks for no login */
+  /** The `Authorization` header for each request. @default no header */
   readonly authorization?: string | undefined
-  /** Consecutive connection failures after which there is one request each second. @default 10 */
+  /** Number of consecutive connection failures after which requests are throttled to one per second. @default 10 */
   readonly failuresBeforeBrake?: number | undefined
   readonly clock?: Clock | undefined
 }
 
 export interface KuboCall extends AbortOptions {
-  /** Longest wait for the answer, and between parts of it, in ms. */
+  /** Timeout for the response and between its chunks, in ms. */
   readonly timeout: number
   readonly body?: readonly Uint8Array[] | undefined
   readonly contentType?: string | undefined
 }
 
-/** Longest line and longest error text that kubo may send, in bytes. */
+/** Maximum size of a response line or error message, in bytes. */
 const maxLine = 1024 * 1024
-const brakeInterval = 1000
+const throttleInterval = 1000
 
 export class KuboHttp {
   readonly #base: string
@@ -141,30 +147,32 @@ export class KuboHttp {
   readonly #clock: Clock
   readonly #failuresBeforeBrake: number
   #failures = 0
-  #nextTurn = 0
+  #nextSlot = 0
 
   /** `base` is the API's origin: `http://127.0.0.1:5001`. */
   constructor (base: string, options: KuboHttpOptions = {}) {
     this.#base = `${base}/api/v0/`
     this.#post = options.post ?? fetchPost
-    this.#ask = options.ask ?? askBy(this.#post)
+    this.#ask = options.ask ?? batchWith(this.#post)
     this.#authorization = options.authorization
     this.#clock = options.clock ?? systemClock
     this.#failuresBeforeBrake = options.failuresBeforeBrake ?? 10
   }
 
-  /** The answer's bytes as they come; IpfsError, IpfsUnreachableError, IpfsTimeoutError or the signal's reason. */
+  /**
+   * Streams the response body. Throws IpfsError, IpfsUnreachableError, IpfsTimeoutError or the signal's abort reason.
+   */
   async *bytes (path: string, call: KuboCall): AsyncGenerator<Uint8Array> {
     const deadline = new Deadline(path, call)
     try {
-      await this.#brake(deadline.signal)
+      await this.#throttle(deadline.signal)
       const response = await this.#send(path, call, deadline)
       deadline.touch()
       if (response.status !== 200) {
         throw new IpfsError(
           path,
           response.status,
-          this.#withLogin(response.status, reasonIn(await collect(response.body, maxLine)))
+          this.#withAuthHint(response.status, reasonIn(await collect(response.body, maxLine)))
         )
       }
       for await (const chunk of response.body) {
@@ -184,17 +192,17 @@ export class KuboHttp {
     }
   }
 
-  /** The whole answer; DecodeError where it is longer than `limit` bytes. */
+  /** Returns the whole response body. Throws DecodeError if it exceeds `limit` bytes. */
   async all (path: string, call: KuboCall, limit: number): Promise<Uint8Array> {
     return await collect(this.bytes(path, call), limit)
   }
 
-  /** Each JSON value of the answer. An error that comes after the first of them is thrown too. */
+  /** Yields each JSON value of the response. Also throws errors that kubo reports in mid-stream. */
   async *values (path: string, call: KuboCall): AsyncGenerator<unknown> {
     for await (const values of this.valueChunks(path, call)) yield* values
   }
 
-  /** The same, as many at a time as came. */
+  /** Like `values`, but yields the values in batches as they arrive. */
   async *valueChunks (path: string, call: KuboCall): AsyncGenerator<readonly unknown[]> {
     for await (const lines of lineChunks(this.bytes(path, call))) {
       const values = lines.map(parse)
@@ -205,18 +213,18 @@ export class KuboHttp {
     }
   }
 
-  /** The one JSON value of the answer. */
+  /** Returns the response as a single JSON value. */
   async value (path: string, call: KuboCall): Promise<unknown> {
-    const text = new TextDecoder().decode(await this.all(path, call, maxAnswer))
+    const text = new TextDecoder().decode(await this.all(path, call, maxResponse))
     return text.trim() === '' ? undefined : parse(text)
   }
 
-  /** What kubo says to each of several short questions. The call's time is for all of them. */
+  /** Sends a batch of small requests and returns the result of each. The timeout applies to the whole batch. */
   async answers (paths: readonly string[], call: KuboCall): Promise<readonly KuboAnswer[]> {
     const [first = ''] = paths
     const deadline = new Deadline(first, call)
     try {
-      await this.#brake(deadline.signal)
+      await this.#throttle(deadline.signal)
       const answers = await this.#counted(
         this.#ask(paths.map((path) => this.#base + path), {
           authorization: this.#authorization,
@@ -225,7 +233,7 @@ export class KuboHttp {
         deadline
       )
       return answers.map(({ status, body }) => {
-        if (status !== 200) return { status, refused: this.#withLogin(status, reasonIn(body)) }
+        if (status !== 200) return { status, refused: this.#withAuthHint(status, reasonIn(body)) }
         const text = new TextDecoder().decode(body)
         return { value: text.trim() === '' ? undefined : parse(text) }
       })
@@ -243,10 +251,10 @@ export class KuboHttp {
     )
   }
 
-  /** Failures of connections apply the brake. */
-  async #counted<Answer> (answering: Promise<Answer>, deadline: Deadline): Promise<Answer> {
+  /** Awaits a response, counting consecutive connection failures for throttling. */
+  async #counted<Answer> (pending: Promise<Answer>, deadline: Deadline): Promise<Answer> {
     try {
-      const answer = await answering
+      const answer = await pending
       this.#failures = 0
       return answer
     } catch (error) {
@@ -255,8 +263,8 @@ export class KuboHttp {
     }
   }
 
-  /** What helps where kubo, or a proxy before it, lets nobody in. */
-  #withLogin (status: number, reason: string): string {
+  /** Appends a configuration hint if kubo, or a proxy in front of it, denied access. */
+  #withAuthHint (status: number, reason: string): string {
     if (status !== 401 && status !== 403) return reason
     const key = 'ipfs_connector.ipfshttp.node_authorization'
     return `${reason.replace(/\.$/, '')}. `
@@ -270,36 +278,38 @@ export class KuboHttp {
     return new IpfsUnreachableError(`Post "${url}": ${dialText(new URL(url), error)}`, { cause: error })
   }
 
-  /** Nobody has a turn before it comes: those who leave meanwhile would take theirs with them. */
-  async #brake (signal: AbortSignal): Promise<void> {
+  /**
+   * Throttles requests after repeated failures. Slots are not reserved ahead, because aborted callers would waste them.
+   */
+  async #throttle (signal: AbortSignal): Promise<void> {
     while (this.#failures > this.#failuresBeforeBrake) {
       const now = this.#clock.now()
-      // Further away than one interval: the clock was put back.
-      if (now >= this.#nextTurn || this.#nextTurn - now > brakeInterval) {
-        this.#nextTurn = now + brakeInterval
+      // If the next slot is more than one interval away, the clock was set back.
+      if (now >= this.#nextSlot || this.#nextSlot - now > throttleInterval) {
+        this.#nextSlot = now + throttleInterval
         return
       }
-      await this.#clock.sleep(this.#nextTurn - now, { signal })
+      await this.#clock.sleep(this.#nextSlot - now, { signal })
     }
   }
 }
 
-const maxAnswer = 64 * 1024 * 1024
+const maxResponse = 64 * 1024 * 1024
 
-/** Ends a request when nothing came for `timeout`, or when the caller's signal fires; `reason` says which. */
+/** Aborts a request after `timeout` ms of inactivity, or when the caller's signal aborts. `reason` holds the cause. */
 class Deadline {
   readonly signal: AbortSignal
   readonly #controller = new AbortController()
   readonly #path: string
   readonly #call: KuboCall
-  readonly #part: () => void
+  readonly #detach: () => void
   #timer: ReturnType<typeof setTimeout> | undefined
 
   constructor (path: string, call: KuboCall) {
     this.signal = this.#controller.signal
     this.#path = path
     this.#call = call
-    this.#part = abortWith(this.#controller, call.signal)
+    this.#detach = abortWith(this.#controller, call.signal)
     this.touch()
   }
 
@@ -309,7 +319,7 @@ class Deadline {
 
   touch (): void {
     clearTimeout(this.#timer)
-    // Timers hold 31 bits of ms; what is longer waits for ever.
+    // Timer delays are limited to 31 bits. Longer timeouts never expire.
     if (this.#call.timeout < 2 ** 31) {
       this.#timer = setTimeout(() => {
         this.#controller.abort(new IpfsTimeoutError(this.#path, this.#call.timeout))
@@ -319,11 +329,11 @@ class Deadline {
 
   clear (): void {
     clearTimeout(this.#timer)
-    this.#part()
+    this.#detach()
   }
 }
 
-/** What Go says of a failed dial; scripts look for it. */
+/** Formats a dial error as Go does, because scripts match on the text. */
 function dialText ({ protocol, host }: URL, error: unknown): string {
   const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error
   const code = typeof cause === 'object' && cause !== null && 'code' in cause ? cause.code : undefined
@@ -346,7 +356,7 @@ async function collect (source: AsyncIterable<Uint8Array>, limit: number): Promi
   return concat(chunks)
 }
 
-/** Lines of text, as many at a time as came; one that never ends is a DecodeError. */
+/** Yields lines of text in batches as they arrive. Throws DecodeError if a line exceeds the limit. */
 export async function* lineChunks (source: AsyncIterable<Uint8Array>): AsyncGenerator<readonly string[]> {
   const decoder = new TextDecoder()
   let rest = ''
@@ -373,7 +383,7 @@ const isStreamError = (value: unknown): value is { readonly Message: string } =>
   typeof value === 'object' && value !== null && 'Type' in value && value.Type === 'error' && 'Message' in value
   && typeof value.Message === 'string'
 
-/** Kubo's errors are `{"Message":…}`; what stands before it (a proxy) may say anything. */
+/** Extracts the message from an error body. kubo sends `{"Message":…}`, but a proxy may send anything. */
 function reasonIn (bytes: Uint8Array): string {
   const text = new TextDecoder().decode(bytes).trim()
   try {
@@ -381,6 +391,6 @@ function reasonIn (bytes: Uint8Array): string {
     if (typeof value === 'object' && value !== null && 'Message' in value && typeof value.Message === 'string') {
       return value.Message
     }
-  } catch { /* plain text, as it is */ }
+  } catch { /* Not JSON: use the text as is. */ }
   return text.slice(0, 1000)
 }

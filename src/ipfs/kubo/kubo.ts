@@ -1,4 +1,6 @@
-/** Drives a kubo daemon over its HTTP API. Built on `fetch`: kubo-rpc-client costs 25 MB and hides the progress of pins. */
+/**
+ * Controls a kubo daemon over its HTTP API. Uses `fetch`, because kubo-rpc-client adds 25 MB and hides pin progress.
+ */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { equals } from 'multiformats/bytes'
@@ -38,7 +40,7 @@ import {
   decodeSwarmPeers
 } from './responses.ts'
 
-/** Times in ms. */
+/** All durations are in milliseconds. */
 export interface KuboOptions {
   /** Longest time a pin may go without a new block. @default 2 minutes */
   readonly pinTimeout?: number | undefined
@@ -46,41 +48,44 @@ export interface KuboOptions {
   readonly unpinTimeout?: number | undefined
   /** @default 24 hours */
   readonly repoGcTimeout?: number | undefined
-  /** For everything else. @default 5 minutes */
+  /** Timeout for all other requests. @default 5 minutes */
   readonly requestTimeout?: number | undefined
   /** Refuse to unpin. @default false */
   readonly unpinDisable?: boolean | undefined
-  /** A login of kubo's API, as `AuthSecret` has it in its `API.Authorizations`. @default it asks for none */
+  /** Credentials for kubo's API, in the format of `AuthSecret` in `API.Authorizations`. @default no authentication */
   readonly authorization?: string | undefined
-  /** How requests are posted. @default fetch */
+  /** Sends a POST request. @default fetch */
   readonly post?: KuboPost | undefined
-  /** How many short questions are asked at once. @default by `post`, a few at a time */
+  /** Sends batches of small requests. @default a few concurrent calls to `post` */
   readonly ask?: KuboAsk | undefined
-  /** Tells the room on the disk of a folder of this machine, where kubo may be. @default only kubo tells */
+  /**
+   * Measures the free disk space of a local folder, in case kubo runs on this machine.
+   * @default only kubo's own figure is used
+   */
   readonly freeAt?: FreeAt | undefined
 }
 
 export interface KuboComponents {
   readonly logger: ComponentLogger
   readonly clock?: Clock | undefined
-  /** @default nobody reads them */
+  /** Counters to update. @default private counters that are not reported */
   readonly measures?: Measures | undefined
 }
 
 const minute = 60_000
 const maxOrigins = 10
-/** Bytes of blocks in one `block/put`. */
+/** Maximum bytes of blocks per `block/put` request. */
 const putBatch = 4 * 1024 * 1024
-/** Fewer are put as quickly one by one. */
-const fewestImported = 16
-const maxImportAnswer = 65_536
-const nowhere: FreeAt = async () => undefined
+/** Minimum number of blocks for a CAR import. With fewer, `block/put` is just as fast. */
+const minImportBlocks = 16
+const maxImportResponse = 65_536
+const unknownFreeSpace: FreeAt = async () => undefined
 
 const addressKey = 'ipfs_connector.ipfshttp.node_multiaddress'
 
 /**
- * The HTTP origin of a `node_multiaddress`: `/ip4/…`, `/ip6/…` or `/dns*` with `/tcp`, and `/http` or `/https` behind
- * it; or `/unix/…`.
+ * Returns the HTTP origin for a `node_multiaddress`: either `/ip4/…`, `/ip6/…` or `/dns*` with `/tcp` and optionally
+ * `/http` or `/https`, or `/unix/…`.
  */
 export function originOf (address: Multiaddr): string {
   const parts = address.getComponents()
@@ -94,7 +99,7 @@ export function originOf (address: Multiaddr): string {
   return `${scheme}://${parts[0]?.name === 'ip6' ? `[${host}]` : host}:${port}`
 }
 
-function loginOf (secret = ''): string | undefined {
+function authHeaderOf (secret = ''): string | undefined {
   const refused = refusedLogin(secret)
   if (refused !== undefined) throw new InvalidConfigError('ipfs_connector.ipfshttp.node_authorization', refused)
   return kuboLogin(secret)
@@ -112,9 +117,12 @@ export class KuboConnector implements IpfsConnector {
   readonly #requestTimeout: number
   readonly #background = new Set<Promise<void>>()
   readonly #stopped = new AbortController()
-  /** Whether kubo takes blocks as a CAR. */
-  #imports = true
-  /** Pins that may wait for a block. Kubo tells them only of blocks that are put one by one. */
+  /** Whether kubo accepts CAR imports. */
+  #canImport = true
+  /**
+   * Number of pins in progress. They may be waiting for a block, and kubo wakes them only for `block/put`, not for CAR
+   * imports.
+   */
   #pinning = 0
 
   constructor (node: Multiaddr, components: KuboComponents, options: KuboOptions = {}) {
@@ -126,7 +134,7 @@ export class KuboConnector implements IpfsConnector {
     this.#http = new KuboHttp(origin, {
       post: options.post,
       ask: options.ask,
-      authorization: loginOf(options.authorization),
+      authorization: authHeaderOf(options.authorization),
       clock
     })
     this.#options = options
@@ -242,7 +250,7 @@ export class KuboConnector implements IpfsConnector {
     }
   }
 
-  /** Lines of all pins, as many at a time as came. Once all were taken it is known how many there are. */
+  /** Yields the `pin/ls` lines of all pins in batches. Updates the pin count at the end. */
   async *#pinLines (
     options?: AbortOptions
   ): AsyncGenerator<{ readonly lines: readonly unknown[], readonly status: IpfsPinStatus }> {
@@ -260,7 +268,10 @@ export class KuboConnector implements IpfsConnector {
     const ask = async (path: string): Promise<unknown> => await this.#http.value(path, this.#call(options))
     const [stat, free] = await Promise.all([
       ask('repo/stat?size-only=true'),
-      kuboDiskFree(ask, this.#options.freeAt ?? nowhere, { signal: options?.signal, isLoopback: this.#isLoopback })
+      kuboDiskFree(ask, this.#options.freeAt ?? unknownFreeSpace, {
+        signal: options?.signal,
+        isLoopback: this.#isLoopback
+      })
     ])
     return withinDisk(decodeRepoStat(stat), free)
   }
@@ -283,7 +294,7 @@ export class KuboConnector implements IpfsConnector {
         this.#call(options, this.#options.repoGcTimeout ?? 24 * 60 * minute)
       )) yield decodeGcLine(line)
     } catch (error) {
-      // Each of them has been told.
+      // The individual errors have already been yielded.
       if (!(error instanceof IpfsError && error.reason === 'encountered errors during gc run')) throw error
     }
   }
@@ -312,8 +323,8 @@ export class KuboConnector implements IpfsConnector {
   }
 
   async *#putBatch (batch: readonly Block[], options: AbortOptions): AsyncGenerator<CID> {
-    const small = this.#imports && this.#pinning === 0 ? batch.filter(isSmallLeaf) : []
-    const isImported = small.length >= fewestImported && await this.#import(small, options)
+    const small = this.#canImport && this.#pinning === 0 ? batch.filter(isSmallLeaf) : []
+    const isImported = small.length >= minImportBlocks && await this.#import(small, options)
     if (isImported) { for (const { cid } of small) yield cid }
     const left = isImported ? batch.filter((block) => !isSmallLeaf(block)) : batch
     for (const [path, group] of Map.groupBy(left.filter(({ cid }) => inlineBlock(cid) === undefined), blockPutPath)) {
@@ -332,19 +343,19 @@ export class KuboConnector implements IpfsConnector {
     }
   }
 
-  /** False if kubo refused them in this form. `block/put` then takes them, or its error says why not. */
+  /** Uploads blocks as a CAR. Returns false if kubo rejects it; the caller then falls back to `block/put`. */
   async #import (blocks: readonly Block[], options?: AbortOptions): Promise<boolean> {
     try {
       await this.#http.all(
         importPath,
         { ...this.#call(options), ...multipartOf([{ bytes: carOf(blocks) }]) },
-        maxImportAnswer
+        maxImportResponse
       )
     } catch (error) {
       if (!(error instanceof IpfsError)) throw error
-      // The login may not allow the call, a proxy may not know it, or a kubo of 2022 may want roots. The next call
-      // would end in the same way.
-      this.#imports = error.code === 500 && !error.reason.includes('root')
+      // Stop using CAR imports if the failure would repeat: the credentials may not allow the call, a proxy may not
+      // know it, or a kubo from 2022 may require roots.
+      this.#canImport = error.code === 500 && !error.reason.includes('root')
       this.#log.debug('kubo does not import blocks: %s', error.reason)
       return false
     }
@@ -354,20 +365,20 @@ export class KuboConnector implements IpfsConnector {
     return true
   }
 
-  /** One request with all these blocks. */
+  /** Stores the blocks in one `block/put` request. */
   async *#put (path: string, blocks: readonly Block[], options?: AbortOptions): AsyncGenerator<CID> {
     let stored = 0
     this.#measures.blockPuts++
     try {
       for await (const line of this.#http.values(path, { ...this.#call(options), ...multipartOf(blocks) })) {
-        const asked = blocks[stored++]
+        const sent = blocks[stored++]
         const cid = decodeBlockPut(line)
-        if (asked === undefined || !equals(asked.cid.multihash.bytes, cid.multihash.bytes)) {
-          throw new BlockMismatchError(asked?.cid ?? cid)
+        if (sent === undefined || !equals(sent.cid.multihash.bytes, cid.multihash.bytes)) {
+          throw new BlockMismatchError(sent?.cid ?? cid)
         }
         this.#measures.blocksAdded++
-        this.#measures.bytesAdded += asked.bytes.length
-        yield asked.cid
+        this.#measures.bytesAdded += sent.bytes.length
+        yield sent.cid
       }
       if (stored < blocks.length) throw new IpfsUnreachableError(`IPFS stored ${stored} of ${blocks.length} blocks`)
     } catch (error) {

@@ -1,5 +1,6 @@
 /**
- * A peer with a kubo that also takes blocks from members. No kubo can find what an embedded store has (docs/design.md).
+ * Lets a peer that uses kubo also fetch blocks from other cluster peers. kubo cannot find content in an embedded store
+ * on its own (docs/design.md).
  */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
@@ -22,17 +23,17 @@ export interface WithMembersComponents {
 }
 
 export interface WithMembersOptions {
-  /** A pin that is done within this time, in ms, is left to the IPFS alone. @default 200 */
+  /** How long IPFS may work on a pin before cluster peers are queried, in ms. @default 200 */
   readonly patience?: number | undefined
-  /** A pin whose root is here gets help when it made no progress for this long, in ms. @default 1_500 */
+  /** If the root is stored locally, how long a pin may stall before cluster peers are queried, in ms. @default 1_500 */
   readonly quiet?: number | undefined
-  /** Blocks of one pin that are fetched at the same time. @default 16 */
+  /** Number of blocks of one pin fetched concurrently. @default 16 */
   readonly concurrency?: number | undefined
-  /** Pause before the members are asked again, in ms. @default 2_000 */
+  /** Delay before cluster peers are queried again, in ms. @default 2_000 */
   readonly retryInterval?: number | undefined
 }
 
-/** The connector, with pins that members feed and reads that fall back to them. */
+/** Wraps a connector so that pins and reads also fetch blocks from cluster peers. */
 export function withMembers (components: WithMembersComponents, options: WithMembersOptions = {}): IpfsConnector {
   const { connector } = components
   const feeder = new Feeder(components, options)
@@ -64,13 +65,13 @@ class Feeder {
 
   async pin (pin: Pin, options: PinProgressOptions = {}): Promise<void> {
     const done = new AbortController()
-    let grown = this.#clock.now()
-    const feeding = this.#feed(pin, () => grown, done.signal)
+    let progressAt = this.#clock.now()
+    const feeding = this.#feed(pin, () => progressAt, done.signal)
     try {
       await this.#connector.pin(pin, {
         ...options,
         onProgress: (blocks, bytes) => {
-          grown = this.#clock.now()
+          progressAt = this.#clock.now()
           options.onProgress?.(blocks, bytes)
         }
       })
@@ -80,13 +81,13 @@ class Feeder {
     }
   }
 
-  /** Until the pin has ended: puts what members have and the IPFS lacks. Never rejects. */
-  async #feed (pin: Pin, grown: () => number, signal: AbortSignal): Promise<void> {
+  /** Copies missing blocks from cluster peers into IPFS until the pin ends. Never rejects. */
+  async #feed (pin: Pin, progressAt: () => number, signal: AbortSignal): Promise<void> {
     for (let pause = this.#options.patience ?? 200; !signal.aborted; pause = this.#options.retryInterval ?? 2000) {
       try {
         await this.#clock.sleep(pause, { signal })
-        await this.#untilStuck(pin, grown, signal)
-        await walkDag(pin.cid, async (cid) => await this.#here(cid, pin.allocations, signal), {
+        await this.#waitForStall(pin, progressAt, signal)
+        await walkDag(pin.cid, async (cid) => await this.#ensureBlock(cid, pin.allocations, signal), {
           // kubo has no depth limit: it pins a shard with everything below it, including blocks of other shards.
           maxDepth: pin.maxDepth === 0 ? 0 : -1,
           signal,
@@ -101,18 +102,20 @@ class Feeder {
     }
   }
 
-  /** An IPFS that has the root and makes progress needs no help. A walk would read everything that it has. */
-  async #untilStuck (pin: Pin, grown: () => number, signal: AbortSignal): Promise<void> {
+  /**
+   * Waits while IPFS has the root and is making progress, because a DAG walk would needlessly read every stored block.
+   */
+  async #waitForStall (pin: Pin, progressAt: () => number, signal: AbortSignal): Promise<void> {
     if (await this.#read(pin.cid, { signal }) === undefined) return
     const quiet = this.#options.quiet ?? 1500
-    for (let left = quiet; left > 0; left = quiet - timeSince(this.#clock, grown())) {
+    for (let left = quiet; left > 0; left = quiet - timeSince(this.#clock, progressAt())) {
       await this.#clock.sleep(Math.min(left, quiet), { signal })
     }
   }
 
   /**
-   * Returns the local block, or a member's copy if the local one is corrupt or unreadable. Kubo does not search its
-   * network for a block that it believes it has.
+   * Returns the local block, or a cluster peer's copy if the local one is corrupt or unreadable. kubo does not search
+   * its network for a block that it believes it has.
    */
   async #read (cid: CID, options: AbortOptions): Promise<Uint8Array | undefined> {
     try {
@@ -126,8 +129,8 @@ class Feeder {
     }
   }
 
-  /** The block, stored in the IPFS. */
-  async #here (cid: CID, from: readonly PeerId[], signal: AbortSignal): Promise<Uint8Array> {
+  /** Returns a block, first copying it from a cluster peer into IPFS if it is missing. */
+  async #ensureBlock (cid: CID, from: readonly PeerId[], signal: AbortSignal): Promise<Uint8Array> {
     const local = await this.#read(cid, { signal })
     if (local !== undefined) return local
     const bytes = await this.#members.fetchNow(cid, { from, signal })
@@ -143,38 +146,38 @@ class Feeder {
       })(),
       { signal }
     )[Symbol.asyncIterator]()
-    while ((await stored.next()).done !== true) { /* until it is stored */ }
+    while ((await stored.next()).done !== true) { /* Drain the iterator to store the block. */ }
   }
 
   /**
-   * The IPFS searches its own network meanwhile, and the first answer counts. Members are asked again for as long as it
-   * searches.
+   * Races IPFS's own network search against cluster peers. The peers are queried repeatedly for as long as IPFS is
+   * searching.
    */
   async blockGet (cid: CID, { signal }: AbortOptions = {}): Promise<Uint8Array> {
     const local = await this.#read(cid, { signal })
     if (local !== undefined) return local
     const other = new AbortController()
-    const part = abortWith(other, signal)
-    const looking = new AbortController()
+    const detach = abortWith(other, signal)
+    const searching = new AbortController()
     const options: AbortOptions = { signal: other.signal }
     try {
       const found = this.#connector.blockGet(cid, options).finally(() => {
-        looking.abort(new BlockNotFoundError(cid))
+        searching.abort(new BlockNotFoundError(cid))
       })
-      return await Promise.any([found, this.#fromMembers(cid, options, looking.signal)])
+      return await Promise.any([found, this.#fromMembers(cid, options, searching.signal)])
     } catch (error) {
       signal?.throwIfAborted()
       throw error instanceof AggregateError ? error.errors[0] : error
     } finally {
-      part()
+      detach()
       other.abort(new Error('the block is there'))
     }
   }
 
-  async #fromMembers (cid: CID, options: AbortOptions, looking: AbortSignal): Promise<Uint8Array> {
+  async #fromMembers (cid: CID, options: AbortOptions, searching: AbortSignal): Promise<Uint8Array> {
     const bytes = await this.#members.fetchNow(cid, options)
     if (bytes !== undefined) return bytes
-    looking.throwIfAborted()
-    return await this.#members.fetch(cid, { signal: looking })
+    searching.throwIfAborted()
+    return await this.#members.fetch(cid, { signal: searching })
   }
 }

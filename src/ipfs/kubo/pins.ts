@@ -1,7 +1,8 @@
 /**
- * Pins and unpins of a kubo. Since 0.26 a `pin/add` of what is pinned already removes the pin, walks the whole DAG, and
- * pins again. If the client leaves or the walk fails, the pin stays away, and the next garbage collection deletes the
- * content. So each CID is asked for first, alone. Only the answer "not pinned" permits a `pin/add`.
+ * Pins and unpins CIDs in kubo. Since kubo 0.26, `pin/add` on an already pinned CID removes the pin, walks the whole
+ * DAG, and pins it again. If the client disconnects or the walk fails, the pin is lost and the next garbage collection
+ * deletes the content. So each CID is queried individually first, and `pin/add` is sent only after a "not pinned"
+ * response.
  */
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions, Clock, Logger } from '../../component.ts'
@@ -20,11 +21,11 @@ export interface KuboPinsComponents {
   readonly clock: Clock
   readonly log: Logger
   readonly measures: Measures
-  /** Called with each pin that kubo does not have, before it is sent there. */
+  /** Called with each pin that kubo lacks, before the pin request is sent. */
   readonly onMissing: (pin: Pin) => void
 }
 
-/** Ms. */
+/** Timeouts in milliseconds. */
 export interface KuboPinsOptions {
   readonly pinTimeout: number
   readonly unpinTimeout: number
@@ -33,15 +34,15 @@ export interface KuboPinsOptions {
 
 type PinType = 'recursive' | 'direct'
 
-/** Ms for pins whose content should be here. */
+/** Timeout for pins whose content should already be stored locally, in ms. */
 const localPinTimeout = 10_000
 
 export class KuboPins {
   readonly #components: KuboPinsComponents
   readonly #options: KuboPinsOptions
-  /** Pins of joint calls that failed: some may have been pinned, and are not counted yet. */
+  /** CIDs from failed batch pins. Some may have been pinned, but are not counted yet. */
   readonly #uncounted = new Set<string>()
-  /** Kubo had all pins of the last joint call, so it probably has those of the next. */
+  /** Whether kubo already had every pin of the last batch, in which case it probably has those of the next. */
   #hadAll = false
 
   constructor (components: KuboPinsComponents, options: KuboPinsOptions) {
@@ -51,14 +52,14 @@ export class KuboPins {
 
   async pin (pin: Pin, options: PinProgressOptions): Promise<void> {
     const { measures, onMissing } = this.#components
-    if (await this.#isHeld(pin, options)) return
+    if (await this.#isPinned(pin, options)) return
     onMissing(pin)
     if (await this.#update(pin, options)) {
       measures.ipfsPins++
       return
     }
-    // An update may have taken hours: somebody may have pinned it meanwhile.
-    if (pin.pinUpdate !== undefined && await this.#isHeld(pin, options)) return
+    // An update can take hours, and the CID may have been pinned in the meantime.
+    if (pin.pinUpdate !== undefined && await this.#isPinned(pin, options)) return
     measures.pinRequests++
     try {
       await this.#add(pin, options)
@@ -69,20 +70,20 @@ export class KuboPins {
     measures.ipfsPins++
   }
 
-  async #isHeld (pin: Pin, options: AbortOptions): Promise<boolean> {
-    const isHeld = await this.status(pin, options) !== 'unpinned'
-    if (this.#uncounted.delete(pin.cid.toString()) && isHeld) this.#count(1)
-    return isHeld
+  async #isPinned (pin: Pin, options: AbortOptions): Promise<boolean> {
+    const isPinned = await this.status(pin, options) !== 'unpinned'
+    if (this.#uncounted.delete(pin.cid.toString()) && isPinned) this.#count(1)
+    return isPinned
   }
 
   /**
-   * Kubo pins them one after another, and stops at the first whose root is not here. But it fetches missing blocks
-   * below a root, so the time is short.
+   * Pins CIDs whose content is stored locally. kubo pins them in order and stops at the first missing root. It does
+   * fetch missing blocks below a root, so the timeout is short.
    */
   async pinLocal (cids: readonly CID[], { signal }: AbortOptions): Promise<void> {
     const call = { signal, timeout: Math.min(localPinTimeout, this.#options.pinTimeout) }
     if (this.#hadAll && await this.#hasAll(cids, call)) return
-    const paths = cids.map((cid) => questionOf(cid, 'recursive'))
+    const paths = cids.map((cid) => pinLsPath(cid, 'recursive'))
     const answers = await this.#components.http.answers(paths, call)
     const missing = cids.filter((cid, index) => statusIn(answers[index], cid, 'recursive', paths[index]) === 'unpinned')
     this.#hadAll = missing.length === 0
@@ -108,21 +109,19 @@ export class KuboPins {
   }
 
   async status ({ cid, maxDepth }: Pin, { signal }: AbortOptions): Promise<IpfsPinStatus> {
-    return await this.#ask(cid, maxDepth === 0 ? 'direct' : 'recursive', {
+    return await this.#query(cid, maxDepth === 0 ? 'direct' : 'recursive', {
       signal,
       timeout: this.#options.requestTimeout
     })
   }
 
-  async #ask (cid: CID, type: PinType, call: KuboCall): Promise<IpfsPinStatus> {
-    const path = questionOf(cid, type)
+  async #query (cid: CID, type: PinType, call: KuboCall): Promise<IpfsPinStatus> {
+    const path = pinLsPath(cid, type)
     const [answer] = await this.#components.http.answers([path], call)
     return statusIn(answer, cid, type, path)
   }
 
-  /**
-   * One question for several CIDs. It fails at the first that is not pinned, and then says nothing about the others.
-   */
+  /** Checks several CIDs in one request. kubo fails at the first unpinned CID and reports nothing about the others. */
   async #hasAll (cids: readonly CID[], call: KuboCall): Promise<boolean> {
     let held = 0
     try {
@@ -136,12 +135,12 @@ export class KuboPins {
     return held === cids.length
   }
 
-  /** Pins by difference to the pin that this one replaces; false where that is not possible. */
+  /** Pins with `pin/update`, starting from the pin being replaced. Returns false if that is not possible. */
   async #update ({ cid, maxDepth, pinUpdate: from }: Pin, { signal }: AbortOptions): Promise<boolean> {
     if (from === undefined || maxDepth === 0) return false
     const { pinTimeout, requestTimeout } = this.#options
     try {
-      if (await this.#ask(from, 'recursive', { signal, timeout: requestTimeout }) === 'unpinned') return false
+      if (await this.#query(from, 'recursive', { signal, timeout: requestTimeout }) === 'unpinned') return false
       await updatePin(this.#components, from, cid, { signal, pinTimeout, requestTimeout })
       return true
     } catch (error) {
@@ -176,10 +175,10 @@ export class KuboPins {
   }
 }
 
-const questionOf = (cid: CID, type: PinType): string => `pin/ls?stream=true&arg=${cid}&type=${type}`
+const pinLsPath = (cid: CID, type: PinType): string => `pin/ls?stream=true&arg=${cid}&type=${type}`
 const notPinned = /not pinned$/
 
-/** 'unpinned' only if kubo says so. No answer, and half an answer, are errors. */
+/** Returns 'unpinned' only if kubo reports it explicitly. A missing or truncated response is an error. */
 function statusIn (answer: KuboAnswer | undefined, cid: CID, type: PinType, path = ''): IpfsPinStatus {
   if (answer?.refused !== undefined) {
     if (notPinned.test(answer.refused)) return 'unpinned'

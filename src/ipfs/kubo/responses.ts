@@ -1,4 +1,4 @@
-/** Kubo's JSON answers, named field by field. */
+/** Decodes and validates kubo's JSON responses. */
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import { isAmount } from '../../encoding/object-fields.ts'
@@ -7,7 +7,7 @@ import { DecodeError, InvalidValueError } from '../../errors.ts'
 import { textKey } from '../../pin/keys.ts'
 import type { IpfsId, RepoGcKey, RepoStat } from '../ipfs.ts'
 
-/** A field of an answer, or undefined where the answer is no object or lacks it. */
+/** Returns a field of a response, or undefined if the response is not an object or lacks the field. */
 const field = (value: unknown, name: string): unknown =>
   typeof value === 'object' && value !== null && Object.hasOwn(value, name)
     ? (value as Readonly<Record<string, unknown>>)[name]
@@ -55,8 +55,8 @@ export const decodeRepoStat = (value: unknown): RepoStat => ({
 })
 
 /**
- * Where kubo keeps its repository, and what that disk has left, from `diag/sys`. `total_space` is what an ordinary user
- * may still take. It is less than `free_space` where the system keeps some for root.
+ * Decodes the repository path and its free disk space from `diag/sys`. `total_space` is the space available to
+ * unprivileged users, which is less than `free_space` if some is reserved for root.
  */
 export function decodeSystem (value: unknown): { readonly repo: string, readonly free: bigint } {
   const disk = field(value, 'diskinfo')
@@ -66,8 +66,8 @@ export function decodeSystem (value: unknown): { readonly repo: string, readonly
 }
 
 /**
- * The folder of the blocks in an answer to `config?arg=Datastore.Spec`, relative to the repository; undefined where
- * they are in none.
+ * Decodes the block folder, relative to the repository, from the response to `config?arg=Datastore.Spec`. Returns
+ * undefined if the blocks are not stored in a folder.
  */
 export function decodeBlocksFolder (value: unknown): string | undefined {
   const mounts = list(field(value, 'Value'), 'mounts')
@@ -76,7 +76,7 @@ export function decodeBlocksFolder (value: unknown): string | undefined {
   return pathIn(store)
 }
 
-/** Stores may stand inside others that measure or log. */
+/** Returns a datastore's path, looking through wrappers such as `measure` and `log`. */
 function pathIn (store: unknown): string | undefined {
   const path = field(store, 'path')
   if (typeof path === 'string') return path
@@ -84,16 +84,16 @@ function pathIn (store: unknown): string | undefined {
   return child === undefined ? undefined : pathIn(child)
 }
 
-/** One line of `pin/ls?stream=true`. */
+/** Decodes one line of `pin/ls?stream=true`. */
 export const decodePinLine = (value: unknown): { readonly cid: CID, readonly type: string } => ({
   cid: cidFrom(text(value, 'Cid')),
   type: text(value, 'Type')
 })
 
-/** The key of the pin in one line of `pin/ls?stream=true`. */
+/** Returns the pin key from one line of `pin/ls?stream=true`. */
 export const decodePinKey = (value: unknown): string => named('CID', () => textKey(text(value, 'Cid')))
 
-/** One line of `pin/add?progress=true`; the last one has the pins. */
+/** Decodes one line of `pin/add?progress=true`. The last line lists the pins. */
 export function decodePinProgress (
   value: unknown
 ): { readonly done: boolean, readonly blocks: number, readonly bytes: number | undefined } {
@@ -106,17 +106,17 @@ export function decodePinProgress (
   }
 }
 
-/** How many pins an answer of `pin/add` tells of. */
+/** Returns the number of pins in a `pin/add` response. */
 export const decodePinCount = (value: unknown): number => list(value, 'Pins').length
 
-/** Of `bitswap/stat`: the blocks that came since kubo's start, and what it waits for. */
+/** Decodes `bitswap/stat`: the number of blocks received since kubo started, and the wantlist. */
 export function decodeExchange (value: unknown): { readonly received: number, readonly wanted: readonly string[] } {
   const received = field(value, 'BlocksReceived')
   if (!isAmount(received)) throw new DecodeError('IPFS answered without BlocksReceived')
   return { received, wanted: list(value, 'Wantlist').map((link) => JSON.stringify(link)) }
 }
 
-/** One line of `repo/gc?stream-errors=true`. */
+/** Decodes one line of `repo/gc?stream-errors=true`. */
 export function decodeGcLine (value: unknown): RepoGcKey {
   const link = field(field(value, 'Key'), '/')
   const error = field(value, 'Error')
@@ -129,7 +129,7 @@ export const decodeVerifyLine = (value: unknown): string => text(value, 'Msg')
 export const decodeSwarmPeers = (value: unknown): readonly PeerId[] =>
   list(value, 'Peers').map((peer) => peerFrom(text(peer, 'Peer')))
 
-/** The CID in `{"Path":"/ipfs/<cid>"}`. */
+/** Returns the CID from `{"Path":"/ipfs/<cid>"}`. */
 export function decodeResolved (value: unknown): CID {
   const path = text(value, 'Path')
   const cid = path.split('/')[2]
@@ -137,12 +137,15 @@ export function decodeResolved (value: unknown): CID {
   return cidFrom(cid)
 }
 
-/** One line of `dag/stat?progress=true` about one DAG: bytes read so far. Only the last line counts unique blocks. */
+/**
+ * Decodes the bytes read so far from one line of `dag/stat?progress=true` for a single DAG. Only the last line counts
+ * unique blocks.
+ */
 export function decodeDagStat (value: unknown): { readonly bytes: number, readonly isLast: boolean } {
   const bytes = field(list(value, 'DagStats')[0], 'Size')
   const unique = field(value, 'UniqueBlocks')
   return { bytes: isAmount(bytes) ? bytes : 0, isLast: isAmount(unique) && unique > 0 }
 }
 
-/** The CID of a block that `block/put` stored. */
+/** Returns the CID from one line of a `block/put` response. */
 export const decodeBlockPut = (value: unknown): CID => cidFrom(text(value, 'Key'))

@@ -1,6 +1,6 @@
 /**
- * `pin/update` answers only at its end, which may take hours. So it is given up only when kubo waits for a block and
- * gets none.
+ * `pin/update` responds only when it finishes, which can take hours. It is therefore aborted only if kubo is waiting
+ * for a block and receives none.
  */
 import type { CID } from 'multiformats/cid'
 import { abortWith } from '../../async/signals.ts'
@@ -17,38 +17,41 @@ export interface KuboUpdateComponents {
 }
 
 export interface KuboUpdateOptions extends AbortOptions {
-  /** Ms without any block, while one is wanted, after which the update ends. */
+  /** How long kubo may wait for a block without receiving any before the update is aborted, in ms. */
   readonly pinTimeout: number
   readonly requestTimeout: number
 }
 
-/** Pins `to` by its difference to the recursive pin `from`, which stays. Kubo changes no pin when this ends early. */
+/**
+ * Pins `to` using its difference from the recursive pin `from`, which is kept. If this is aborted, kubo changes no
+ * pins.
+ */
 export async function updatePin (
   components: KuboUpdateComponents,
   from: CID,
   to: CID,
   options: KuboUpdateOptions
 ): Promise<void> {
-  const over = new AbortController()
+  const abort = new AbortController()
   options.signal?.throwIfAborted()
-  const part = abortWith(over, options.signal)
-  const watching = untilStarved(components, { ...options, signal: over.signal }).then(() => {
-    over.abort(new PinTimeoutError(to, options.pinTimeout))
+  const detach = abortWith(abort, options.signal)
+  const watching = waitForStall(components, { ...options, signal: abort.signal }).then(() => {
+    abort.abort(new PinTimeoutError(to, options.pinTimeout))
   }, () => {})
   try {
     await components.http.value(`pin/update?arg=${from}&arg=${to}&unpin=false`, {
-      signal: over.signal,
+      signal: abort.signal,
       timeout: Infinity
     })
   } finally {
-    part()
-    over.abort(new Error('the update has ended'))
+    detach()
+    abort.abort(new Error('the update has ended'))
     await watching
   }
 }
 
-/** Resolves once no block came for `pinTimeout` although kubo wanted one all the time. Rejects when the signal fires. */
-async function untilStarved (
+/** Resolves once kubo has wanted a block for `pinTimeout` without receiving any. Rejects when the signal aborts. */
+async function waitForStall (
   { http, clock, log }: KuboUpdateComponents,
   { pinTimeout, requestTimeout, signal }: KuboUpdateOptions
 ): Promise<void> {

@@ -1,4 +1,4 @@
-/** An auditor's day: in each slot one question for each of its peers, at a random moment. */
+/** Schedules an auditor's work: in each slot, one challenge for each assigned peer at a random time. */
 import { Mutex } from '../../async/mutex.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
@@ -12,8 +12,8 @@ import { Examiner, type Round } from './examiner.ts'
 import { Journal } from './journal.ts'
 import type { Provers } from './provers.ts'
 
-/** Ms for which questions and verdicts are kept. */
-const kept = 30 * 86_400_000
+/** Retention period for challenges and verdicts, in ms. */
+const retention = 30 * 86_400_000
 const largestNewPins = 10
 
 export class Auditor {
@@ -22,9 +22,9 @@ export class Auditor {
   readonly #catalog: Catalog
   readonly #examiner: Examiner
   readonly #scans = new Mutex()
-  /** Slots whose last retry is not over, with their epoch. */
+  /** The epoch of each slot whose audits or retries are still running. */
   readonly #running = new Map<Promise<void>, number>()
-  /** When the slot began that was taken up last. */
+  /** Start time of the most recently started slot. */
   #begun = NaN
   #round: Round | undefined
 
@@ -36,7 +36,10 @@ export class Auditor {
     this.#examiner = new Examiner(context, this.#catalog, provers)
   }
 
-  /** Begins the slot of this moment, if it is a new one. It then runs until its last retry, or until the signal fires. */
+  /**
+   * Starts the current slot unless it has already started. The slot runs until its last retry ends or the signal
+   * aborts.
+   */
   look (newest: Policy, options: AbortOptions): void {
     const { clock, log } = this.#context
     const now = clock.now()
@@ -60,7 +63,7 @@ export class Auditor {
     await Promise.all(this.#running.keys())
   }
 
-  /** One question that counts for nothing, and is not asked again. */
+  /** Runs a trial audit: one challenge that does not affect pay and is not retried. */
   async auditNow (peer: string, newest: Policy, options: AbortOptions): Promise<AuditJson> {
     const round = this.#round ?? await this.#prepare(newest, epochAt(newest, this.#context.clock.now()), options)
     const { audit } = await this.#examiner.audit(peer, round, options)
@@ -92,19 +95,19 @@ export class Auditor {
     const policy = (await ledger.roster()).policyOf(epoch)?.body
     this.#round = undefined
     if (policy?.auditors.includes(self) !== true) {
-      // An auditor of tomorrow has to know the pins for a while by then.
+      // A future auditor scans the pinset early, so that the pins have reached their minimum age when it starts.
       if (newest.auditors.includes(self)) await this.#prepare(newest, epoch, options)
       return
     }
     const round = await this.#prepare(policy, epoch, options)
-    // A peer behind a home router would be absent once its connection is trimmed.
+    // A peer behind NAT would count as absent if its connection were pruned.
     for (const peer of round.peers) transport.protect(peerIdOfText(peer))
     const [begin, end] = [clock.now(), beginOf(policy, epoch, slot + 1)]
     const moments = round.peers.map((peer) => ({ peer, at: begin + random() * (end - begin) })).sort((one, other) =>
       one.at - other.at
     )
     const retries: Array<Promise<void>> = []
-    /** Resolves with whether this auditor's own line was up. */
+    /** Audits one peer. Resolves to whether this auditor's own network connection was up. */
     const audit = async (peer: string): Promise<boolean> => {
       if (await this.journal.has(epoch, slot, peer)) return true
       const { audit: first, retry } = await this.#examiner.audit(peer, round, options)
@@ -122,7 +125,7 @@ export class Auditor {
       }
       if (audits.length === 0 || (await Promise.all(audits)).includes(true)) await this.journal.worked(epoch, slot)
       await this.#noteNewPins(round, epoch)
-      await this.journal.forgetBefore(epochAt(policy, clock.now() - kept))
+      await this.journal.forgetBefore(epochAt(policy, clock.now() - retention))
       await Promise.all(retries)
     } finally {
       await Promise.allSettled(audits)
@@ -130,7 +133,10 @@ export class Auditor {
     }
   }
 
-  /** Nothing keeps a trusted peer from pinning for a friend, but the payer should see it. */
+  /**
+   * Reports the largest new pins to the payer, because nothing stops a trusted peer from creating pins to benefit a
+   * friend.
+   */
   async #noteNewPins ({ policy, holdings, siblings, onFinding }: Round, epoch: number): Promise<void> {
     const isNew = ({ seenAt, size }: PaidPin): boolean =>
       seenAt + policy.minAgeSeconds * 1000 >= beginOf(policy, epoch - 1) && (size ?? 0) > 0
@@ -147,7 +153,7 @@ export class Auditor {
   }
 }
 
-/** For a promise that is awaited only later. */
+/** Suppresses the unhandled rejection of a promise that is awaited later. */
 function handled<T> (promise: Promise<T>): Promise<T> {
   promise.catch(() => {})
   return promise

@@ -1,4 +1,4 @@
-/** The pins that are paid for, by this auditor's own pinset, and what it has learned of their content. */
+/** Tracks the paid pins in this auditor's pinset, and what audits have revealed about their content. */
 import * as dagCbor from '@ipld/dag-cbor'
 import * as dagPb from '@ipld/dag-pb'
 import { CID } from 'multiformats/cid'
@@ -12,22 +12,22 @@ import { contentKey, contentOf, type Policy } from '../policy.ts'
 
 const prefix = '/rewards/pin/'
 
-/** What outlasts a restart. */
+/** The persisted facts about a pin. */
 interface Facts {
-  /** When this auditor first saw the pin. The time in the pin is its author's word. */
+  /** When this auditor first saw the pin. The pin's own timestamp is set by its author and is not trusted. */
   readonly seenAt: number
-  /** Null until a holder has given the root. 0 where the size is false, or the root does not say it. */
+  /** DAG size in bytes. Null until a holder provides the root block; 0 if the root declares a false size or none. */
   size: number | null
   isRootFalse: boolean
 }
 
 export interface PaidPin extends Facts {
   readonly cid: string
-  /** The same for two CIDs of the same bytes. */
+  /** Content key, shared by CIDs with the same multihash. */
   readonly content: string
 }
 
-/** Who is to hold what, in one slot. */
+/** The paid pins that each peer must hold in one slot. */
 export interface Holdings {
   readonly allocated: ReadonlyMap<string, readonly PaidPin[]>
   readonly everywhere: readonly PaidPin[]
@@ -54,7 +54,7 @@ export class Catalog {
     return this.#pins?.get(cid)
   }
 
-  /** Reads the whole pinset. One call at a time. */
+  /** Scans the whole pinset. Must not be called concurrently. */
   async scan ({ unpaid, minAgeSeconds }: Policy, { signal }: AbortOptions): Promise<Holdings> {
     const { store, pinset, clock } = this.#parts
     const known = this.#pins ??= await this.#load()
@@ -63,12 +63,12 @@ export class Catalog {
     const holdings = { allocated: new Map<string, PaidPin[]>(), everywhere: [] as PaidPin[] }
     const now = clock.now()
     for await (const lines of pinset.listed({ types: pinTypeFlag('pin'), signal })) {
-      const news: StoreOperation[] = []
+      const updates: StoreOperation[] = []
       for (const { cid, max_depth: depth, replication_factor_min: factor, allocations } of lines) {
         if (depth >= 0) continue
         gone.delete(cid)
         let pin = known.get(cid)
-        // One that was seen in the future was seen by a clock that has been put right since.
+        // A first-seen time in the future means that the clock has since been corrected.
         if (pin === undefined || pin.seenAt > now) {
           const parsed = CID.parse(cid)
           pin = {
@@ -80,7 +80,7 @@ export class Catalog {
             seenAt: now
           }
           known.set(cid, pin)
-          news.push(saved(pin))
+          updates.push(saved(pin))
         }
         if (pin.size === 0 || excluded.has(pin.content) || now - pin.seenAt < minAgeSeconds * 1000) continue
         if (factor < 0) holdings.everywhere.push(pin)
@@ -90,7 +90,7 @@ export class Catalog {
           }
         }
       }
-      await store.batch(news)
+      await store.batch(updates)
     }
     for (const cid of gone) known.delete(cid)
     await store.batch(Array.from(gone, (cid) => ({ type: 'del', key: prefix + cid })))

@@ -1,4 +1,6 @@
-/** One question about one pin: for the block at a random offset, or for a random piece of its tree. */
+/**
+ * Generates a challenge for one pin: either the block at a random offset, or a random piece of the pin's Merkle tree.
+ */
 import { CID } from 'multiformats/cid'
 import { within } from '../../async/signals.ts'
 import { LruMap } from '../../collections/bounded-map.ts'
@@ -14,12 +16,15 @@ import type { PaidPin } from './catalog.ts'
 import type { Prover } from './provers.ts'
 import { type Reached, walkTo } from './walk.ts'
 
-/** Ms after which a block is looked for in a tree again. */
+/** Interval between spot checks that a block is included in a Merkle tree, in ms. */
 const spotInterval = 3_600_000
 
 export interface Question {
   readonly text: string
-  /** Rejects unless the peer answers rightly and in time. Resolves with what was noticed of the pin. */
+  /**
+   * Sends the challenge. Rejects unless the peer responds correctly and in time. Resolves with any finding about the
+   * pin.
+   */
   readonly ask: (options: AbortOptions) => Promise<Finding | undefined>
 }
 
@@ -32,8 +37,8 @@ export interface Subject {
 
 export class Questions {
   readonly #context: RewardsContext
-  /** Where in its pin each block was met. */
-  readonly #places = new LruMap<string, number>(10_000)
+  /** The offset in its pin at which each block was seen. */
+  readonly #offsets = new LruMap<string, number>(10_000)
   #spottedAt = -Infinity
 
   constructor (context: RewardsContext) {
@@ -44,14 +49,17 @@ export class Questions {
     const { clock, random } = this.#context
     const tree = await this.#treeOf(subject, options)
     if (tree === undefined) return this.#forBlock(subject, undefined)
-    // What the tree does not cover is repeated, or not there at all. Only blocks show which.
+    // Bytes that the tree does not cover are either duplicated or nonexistent. Only a block challenge can tell which.
     if (random() * (subject.pin.size ?? 0) >= tree.bytes) return this.#forBlock(subject, undefined)
     if (timeSince(clock, this.#spottedAt) < spotInterval) return this.#forPiece(subject, tree)
     this.#spottedAt = clock.now()
     return this.#forBlock(subject, tree)
   }
 
-  /** The peer says whether it has the tree before it knows the piece. Or it would get a second draw for what it lacks. */
+  /**
+   * Returns the signed tree if the peer has it. The peer must confirm that before it learns the piece; otherwise it
+   * could get a second draw for a piece it lacks.
+   */
   async #treeOf ({ peer, prover, pin, policy }: Subject, options: AbortOptions): Promise<SignedTree | undefined> {
     const { client, clock } = this.#context
     const size = pin.size ?? 0
@@ -87,7 +95,7 @@ export class Questions {
     }
   }
 
-  /** With a tree, the block is also looked for in it. */
+  /** Creates a block challenge. If a tree is given, also checks that the tree includes the block. */
   #forBlock ({ peer, prover, pin: { cid, size }, policy }: Subject, tree: SignedTree | undefined): Question {
     const { transport, clock, random } = this.#context
     const bytes = size ?? 0
@@ -103,7 +111,7 @@ export class Questions {
             await prover.withBlocks(limited, async (fetch) => await walkTo(CID.parse(cid), bytes, offset, fetch))
         )
         if (reached === undefined) return { kind: 'false size', cid, bytes, peers: [] }
-        // The signers are asked, too, so that a holder cannot give them a bad name.
+        // The signers are queried too, so that a holder cannot discredit them.
         if (
           tree !== undefined
           && !await isShownInTree(
@@ -113,7 +121,7 @@ export class Questions {
             options
           )
         ) {
-          // A signer who is away had no chance to show it.
+          // Blame only connected signers: an offline signer had no chance to provide the proof.
           const connected = new Set(transport.connectedPeers().map(String))
           const peers = tree.signers.filter((signer) => connected.has(signer)).slice(0, 10)
           return { kind: 'false slice root', cid, bytes, peers }
@@ -125,8 +133,8 @@ export class Questions {
 
   #isRepeated (pin: string, { block, start, isRepeated }: Reached): boolean {
     const name = `${pin} ${block.cid.toString()}`
-    const before = this.#places.get(name) ?? start
-    this.#places.set(name, start)
+    const before = this.#offsets.get(name) ?? start
+    this.#offsets.set(name, start)
     return isRepeated || before !== start
   }
 }

@@ -1,4 +1,4 @@
-/** One audit of one peer: what it says it holds, one question, and the same question again if need be. */
+/** Audits one peer: asks which pins it holds, sends one challenge, and retries that challenge if it fails. */
 import { CID } from 'multiformats/cid'
 import { forEachConcurrently } from '../../async/concurrently.ts'
 import { within } from '../../async/signals.ts'
@@ -18,22 +18,22 @@ import { type Question, Questions, type Subject } from './challenge-generator.ts
 import { drawPin, heldBy, type Holder, type Share, sharesOf, totalOf } from './paid-bytes.ts'
 import type { Prover, Provers } from './provers.ts'
 
-/** Pins that may turn out to be gone, or false, in one audit. */
+/** Maximum number of pins drawn per audit. A drawn pin may turn out to be unpinned or to have a false size. */
 const maxDraws = 16
 const rootsAtOnce = 8
 
-/** What holds for all audits of a slot. */
+/** State shared by all audits of a slot. */
 export interface Round {
   readonly policy: Policy
   readonly holdings: Holdings
-  /** For each admitted peer, all peers of its operator, sorted. */
+  /** Maps each admitted peer to the sorted list of its operator's peers. */
   readonly siblings: ReadonlyMap<string, readonly string[]>
   readonly onFinding: (finding: Finding) => Promise<void>
 }
 
 export interface Attempt {
   readonly audit: AuditJson
-  /** Where the verdict is `open`: waits, asks again, and resolves with the last word. */
+  /** Present if the verdict is `open`. Waits, repeats the challenge, and resolves with the final verdict. */
   readonly retry?: (options: AbortOptions) => Promise<AuditJson>
 }
 
@@ -41,29 +41,32 @@ export class Examiner {
   readonly #context: RewardsContext
   readonly #catalog: Catalog
   readonly #provers: Pick<Provers, 'reach'>
-  readonly #questions: Questions
-  /** What peers with siblings said last. `absent`: nothing is paid to it, so a sibling may be paid instead. */
-  readonly #said = new Map<string, Holder[1] | 'absent'>()
+  readonly #challenges: Questions
+  /**
+   * The latest missing-pin report of each peer whose operator has several peers. An `absent` peer is not paid, so a
+   * sibling may be paid instead.
+   */
+  readonly #reported = new Map<string, Holder[1] | 'absent'>()
 
   constructor (context: RewardsContext, catalog: Catalog, provers: Pick<Provers, 'reach'>) {
     this.#context = context
     this.#catalog = catalog
     this.#provers = provers
-    this.#questions = new Questions(context)
+    this.#challenges = new Questions(context)
   }
 
   async audit (peer: string, round: Round, options: AbortOptions): Promise<Attempt> {
     const { self, clock, random } = this.#context
     const { policy } = round
     const blank = { auditor: self, at: Math.floor(clock.now()), bytes: 0, question: '', reason: '' }
-    let [prover, shares] = await this.#meet(peer, round, options)
+    let [prover, shares] = await this.#contact(peer, round, options)
     if (typeof prover === 'string') return { audit: { ...blank, verdict: 'absent', reason: prover } }
     for (let draws = 0; draws < maxDraws; draws++) {
       const pin = drawPin(shares, random())
       if (pin === undefined) break
       const subject = { peer, prover, pin, policy }
       if (await this.#isStillPaid(subject)) {
-        const question = await this.#questions.draw(subject, options)
+        const question = await this.#challenges.draw(subject, options)
         const asked = { ...blank, bytes: Math.min(totalOf(shares), Number.MAX_SAFE_INTEGER), question: question.text }
         const reason = await this.#failureOf(question, pin, round, options)
         if (reason !== undefined) {
@@ -81,8 +84,8 @@ export class Examiner {
     return { audit: { ...blank, verdict: 'empty', reason } }
   }
 
-  /** How to ask the peer, or why it is absent; and what it is paid for. */
-  async #meet (
+  /** Contacts a peer. Returns its prover (or the reason why it is absent) and the shares that it is paid for. */
+  async #contact (
     peer: string,
     { policy, holdings, siblings }: Round,
     options: AbortOptions
@@ -92,17 +95,17 @@ export class Examiner {
       const pin = this.#catalog.find(cid)
       if (pin !== undefined) notHeld.add(pin)
     }
-    // To list a large IPFS takes longer than to read a block.
-    const patience = Math.max(2 * policy.deadlineMs, policy.slotSeconds * 100)
+    // Listing the pins of a large IPFS node takes longer than reading a block.
+    const timeout = Math.max(2 * policy.deadlineMs, policy.slotSeconds * 100)
     const prover = await within(
       this.#context.clock,
-      patience,
+      timeout,
       options,
       async (limited) => await this.#provers.reach(peer, policy, note, limited)
     ).catch(asSentence)
     options.signal?.throwIfAborted()
     const family = siblings.get(peer) ?? []
-    if (family.length > 1) this.#said.set(peer, typeof prover === 'string' ? 'absent' : notHeld)
+    if (family.length > 1) this.#reported.set(peer, typeof prover === 'string' ? 'absent' : notHeld)
     if (typeof prover === 'string') return [prover, []]
     await this.#learnSizes(
       heldBy(holdings, [peer, notHeld]).filter(({ size }) => size === null),
@@ -111,13 +114,16 @@ export class Examiner {
       options
     )
     const earlier = family.filter((other) => other < peer).flatMap((other): Holder[] => {
-      const said = this.#said.get(other) ?? new Set()
-      return said === 'absent' ? [] : [[other, said]]
+      const reported = this.#reported.get(other) ?? new Set()
+      return reported === 'absent' ? [] : [[other, reported]]
     })
     return [prover, sharesOf(holdings, [peer, notHeld], earlier, { copies: policy.copies, admitted: siblings.size })]
   }
 
-  /** As many roots as come within one deadline. A pin is unpaid until a holder has given its root. */
+  /**
+   * Fetches as many root blocks as one deadline allows, to learn the pin sizes. A pin is unpaid until a holder provides
+   * its root.
+   */
   async #learnSizes (
     pins: readonly PaidPin[],
     prover: Prover,
@@ -137,7 +143,7 @@ export class Examiner {
       })).catch(() => {})
   }
 
-  /** Undefined where the answer is right. */
+  /** Sends a challenge. Returns the failure reason, or undefined if the response is correct. */
   async #failureOf (
     question: Question,
     pin: PaidPin,
@@ -164,7 +170,7 @@ export class Examiner {
       await clock.sleep(Math.max(0, after - timeSince(clock, failedAt)), options)
       if (await this.#failureOf(question, subject.pin, round, options) === undefined) return 'late'
     }
-    // Nobody is blamed for a pin that was taken from him meanwhile.
+    // Do not penalize a peer for a pin that was removed or reallocated in the meantime.
     return await this.#isStillPaid(subject) ? 'missed' : 'late'
   }
 

@@ -1,9 +1,10 @@
 /**
- * Every question and verdict of this auditor. A Day is made from it, so a restart loses nothing.
+ * Persists this auditor's challenges and verdicts. The Day record (an auditor's summary of an epoch) is built from the
+ * journal, so a restart loses nothing. Keys:
  *
- * <ledger><epoch>/a/<peer>/<slot>   an audit
- * <ledger><epoch>/s/<slot>          the auditor has worked in this slot
- * <ledger><epoch>/f/<kind>/<cid>    a finding
+ * - `<ledger><epoch>/a/<peer>/<slot>`: an audit
+ * - `<ledger><epoch>/s/<slot>`: a slot in which the auditor was active
+ * - `<ledger><epoch>/f/<kind>/<cid>`: a finding
  */
 import * as dagCbor from '@ipld/dag-cbor'
 import { prefixRange, type Store } from '../../store/store.ts'
@@ -42,7 +43,10 @@ export class Journal {
     return [...(await this.#all<AuditJson>(epoch, `a/${peer}/`)).values()]
   }
 
-  /** Only slots that it has worked in count. A question that a restart has left open counts as late, without blame. */
+  /**
+   * Builds the Day record from the slots in which the auditor was active. A challenge left open by a restart counts as
+   * late, not missed.
+   */
   async dayOf (epoch: number): Promise<Body<'day'>> {
     const slots = await this.#all(epoch, 's/')
     const rows: Record<string, [bigint, number, number, number, number]> = {}

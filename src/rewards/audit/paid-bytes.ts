@@ -1,7 +1,7 @@
-/** How much each pin counts for a peer, and the draw of one of them. */
+/** Computes how many bytes of each pin a peer is paid for, and draws a pin weighted by those bytes. */
 import type { Holdings, PaidPin } from './catalog.ts'
 
-/** A peer, and the pins that it says it does not hold. */
+/** A peer and the pins that it reports as missing. */
 export type Holder = readonly [peer: string, notHeld: ReadonlySet<PaidPin>]
 
 export interface Share {
@@ -12,7 +12,10 @@ export interface Share {
 export const heldBy = ({ allocated, everywhere }: Holdings, [peer, notHeld]: Holder): readonly PaidPin[] =>
   [...allocated.get(peer) ?? [], ...everywhere].filter((pin) => !notHeld.has(pin))
 
-/** `earlier`: peers of the same operator with a lower ID, which are paid for what they hold, too. */
+/**
+ * Returns a peer's paid bytes per pin. `earlier` lists the same operator's peers with a lower ID; content they hold is
+ * credited to them instead.
+ */
 export function sharesOf (
   holdings: Holdings,
   [peer, notHeld]: Holder,
@@ -37,7 +40,7 @@ export function sharesOf (
 
 export const totalOf = (shares: readonly Share[]): number => shares.reduce((total, { bytes }) => total + bytes, 0)
 
-/** In proportion to the bytes. `lot` is in [0, 1). */
+/** Draws a pin with a probability proportional to its bytes. `lot` is a random number in [0, 1). */
 export function drawPin (shares: readonly Share[], lot: number): PaidPin | undefined {
   let left = lot * totalOf(shares)
   return (shares.find(({ bytes }) => (left -= bytes) < 0) ?? shares.at(-1))?.pin

@@ -1,4 +1,7 @@
-/** How an auditor asks one peer, and nobody else: ours by the protocols of the cluster, Go's by RPC and at their kubo. */
+/**
+ * Lets an auditor request data from exactly one peer: a pinswarm peer over the cluster protocols, or a Go peer over RPC
+ * and through its kubo node.
+ */
 import { CODE_P2P as p2pCode, type Multiaddr } from '@multiformats/multiaddr'
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
@@ -20,14 +23,14 @@ export type Fetch = (cid: CID) => Promise<Uint8Array>
 
 export interface Prover {
   readonly hasTrees: boolean
-  /** `fetch` gives bytes that hash to the CID, or rejects. */
+  /** Calls `use` with a `fetch` function that returns a verified block or rejects. */
   readonly withBlocks: <T>(options: Limited, use: (fetch: Fetch) => Promise<T>) => Promise<T>
 }
 
-/** A new node outside the private network, which is connected to nobody. */
+/** Opens a new, unconnected libp2p node outside the private network. */
 export type OpenLink = () => Promise<Pick<ContentLink, 'dial' | 'get' | 'stop'>>
 
-/** Every status but those of a pin that is held, or is none of this peer's business. */
+/** Bitmask of all tracker statuses except `pinned`, `remote` and `sharded`. */
 export const troubledBits = Object.values(bits).reduce<number>((all, bit) => all | bit, 0)
   & ~(bits.pinned | bits.remote | bits.sharded)
 const maxAddresses = 32
@@ -35,7 +38,7 @@ const maxAddresses = 32
 export class Provers {
   readonly #context: RewardsContext
   readonly #openLink: OpenLink
-  /** The kubo that each Go member has shown to be its own, and when. */
+  /** The kubo node that each Go peer has proven to control, and when it did so. */
   readonly #kubos = new Map<string, { readonly id: string, readonly at: number }>()
 
   constructor (context: RewardsContext, openLink: OpenLink) {
@@ -43,22 +46,24 @@ export class Provers {
     this.#openLink = openLink
   }
 
-  /** Tells `notHeld` each pin that the peer says it lacks. Rejects where the peer is absent. */
+  /**
+   * Contacts a peer and calls `notHeld` for each pin that the peer reports as missing. Rejects if the peer is absent.
+   */
   async reach (peer: string, policy: Policy, notHeld: (cid: string) => void, options: Limited): Promise<Prover> {
     const { client, rpc } = this.#context
     try {
       for await (const cids of client.stream(peer, 'NotHeld', null, options)) cids.forEach(notHeld)
-      return this.#member(peer, policy)
+      return this.#pinswarmProver(peer, policy)
     } catch (error) {
       if (!(error instanceof Error) || error.name !== 'UnsupportedProtocolError') throw error
     }
     for await (const { cid } of rpc.stream(peerIdOfText(peer), 'PinTracker.StatusAll', [troubledBits], options)) {
       notHeld(cid.toString())
     }
-    return await this.#goMember(peer, policy, options)
+    return await this.#goProver(peer, policy, options)
   }
 
-  #member (peer: string, { deadlineMs }: Policy): Prover {
+  #pinswarmProver (peer: string, { deadlineMs }: Policy): Prover {
     const { transport, clock } = this.#context
     return {
       hasTrees: true,
@@ -83,7 +88,7 @@ export class Provers {
     }
   }
 
-  async #goMember (peer: string, { slots, slotSeconds, deadlineMs }: Policy, options: Limited): Promise<Prover> {
+  async #goProver (peer: string, { slots, slotSeconds, deadlineMs }: Policy, options: Limited): Promise<Prover> {
     const { rpc, clock } = this.#context
     const { id: kubo, addresses = [] } = (await rpc.call(peerIdOfText(peer), 'Cluster.ID', {}, options)).ipfs ?? {}
     if (kubo === undefined || addresses.length === 0) {
@@ -93,14 +98,14 @@ export class Provers {
     const prover = this.#kubo(
       addresses.slice(0, maxAddresses).map((address) => withPeer(address.decapsulateCode(p2pCode), kubo))
     )
-    const hasShown = (member: string, epochs: number): boolean => {
-      const shown = this.#kubos.get(member)
-      return shown?.id === id && timeSince(clock, shown.at) < epochs * slots * slotSeconds * 1000
+    const hasProven = (member: string, epochs: number): boolean => {
+      const proven = this.#kubos.get(member)
+      return proven?.id === id && timeSince(clock, proven.at) < epochs * slots * slotSeconds * 1000
     }
-    // It is dialled each time, since a kubo that is down makes its peer absent, and is no miss.
+    // Dial kubo every time, so that a kubo that is down makes the peer absent instead of causing a missed challenge.
     await within(clock, deadlineMs, options, async (limited) =>
       await prover.withBlocks(limited, async (fetch) => {
-        if (hasShown(peer, 1)) return
+        if (hasProven(peer, 1)) return
         await fetch(await this.#plant(peer, limited))
         this.#kubos.set(peer, { id, at: clock.now() })
       })).catch((cause: unknown) => {
@@ -108,12 +113,15 @@ export class Provers {
           cause
         })
       })
-    const first = [...this.#kubos.keys()].find((other) => other < peer && hasShown(other, 2))
+    const first = [...this.#kubos.keys()].find((other) => other < peer && hasProven(other, 2))
     if (first !== undefined) throw new RewardsError(`its kubo counts for ${first}`)
     return prover
   }
 
-  /** Gives the member a block that nobody else has. It is not pinned, so the next collection removes it. */
+  /**
+   * Sends the peer a random block that no other node has. The block is not pinned, so the next garbage collection
+   * removes it.
+   */
   async #plant (peer: string, options: AbortOptions): Promise<CID> {
     const bytes = crypto.getRandomValues(new Uint8Array(32))
     const block = {
@@ -125,7 +133,10 @@ export class Provers {
     return block.cid
   }
 
-  /** Bitswap asks everybody who is connected. So each question has a node of its own. */
+  /**
+   * Returns a prover for a kubo node. Each challenge uses a new libp2p node, because bitswap queries every connected
+   * peer.
+   */
   #kubo (addresses: readonly Multiaddr[]): Prover {
     return {
       hasTrees: false,

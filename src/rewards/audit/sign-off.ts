@@ -1,4 +1,4 @@
-/** What an auditor writes after an epoch: its Day, and whether it agrees with the payer's Close. */
+/** An auditor's records after an epoch: its Day (audit summary), and whether it agrees with the payer's Close. */
 import type { RewardsContext } from '../context.ts'
 import { type LedgerRecord, ofType } from '../ledger/records.ts'
 import type { Roster } from '../ledger/roster.ts'
@@ -13,7 +13,7 @@ export async function writeDay ({ self, ledger, log }: RewardsContext, journal: 
   log.info(`wrote the Day of epoch ${epoch}: ${day.slots} slots, ${Object.keys(day.rows).length} peers`)
 }
 
-/** An auditor agrees to one Close of an epoch at most. */
+/** Recomputes each Close of an epoch and signs the result. An auditor approves at most one Close per epoch. */
 export async function checkCloses ({ self, ledger, community, log }: RewardsContext, epoch: number): Promise<void> {
   const own = (await ledger.list('check', epoch)).filter(({ signer }) => signer === self)
   if (own.some(({ body }) => body.differs === '')) return
@@ -30,7 +30,10 @@ export async function checkCloses ({ self, ledger, community, log }: RewardsCont
   }
 }
 
-/** A Close can be right in itself, and still be made of the wrong records. Empty where it is not. */
+/**
+ * Checks that a Close references the right records, since it can be self-consistent without doing so. Returns the
+ * discrepancy, or an empty string.
+ */
 function omissionOf (
   { body }: LedgerRecord<'close'>,
   roster: Roster,

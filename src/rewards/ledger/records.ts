@@ -1,4 +1,4 @@
-/** The signed records of the ledger: docs/protocol.md. Whether one counts follows from its own bytes. */
+/** The signed records of the ledger (docs/protocol.md). A record's validity depends only on its own bytes. */
 import * as dagCbor from '@ipld/dag-cbor'
 import type { PrivateKey } from '@libp2p/interface'
 import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id'
@@ -14,14 +14,17 @@ import { maxAuditors, policySchema } from '../policy.ts'
 import { bytesOf, cidText, decodeShaped, hashText, link, listOf, peerText, sentence, shaped, whole } from '../shapes.ts'
 
 export const maxRecordBytes = 1 << 20
-/** A Day with a row for each of them fits into a record. */
+/** Maximum number of admitted peers, chosen so that a Day with a row for each fits in one record. */
 export const maxAdmitted = 10_000
 export const maxFindings = 100
 
 const operator = v.pipe(v.string(), v.regex(addressPattern, 'must be scheme:address'))
 const count = whole(0, 1440)
 
-/** What an auditor tells the payer about a pin. `peers`: who is paid for a new pin, or who signed a false root. */
+/**
+ * An auditor's report to the payer about a pin. `peers` lists the peers paid for a new pin, or the signers of a false
+ * root.
+ */
 export const findingSchema = v.strictObject({
   kind: v.picklist(['false size', 'repeated content', 'false slice root', 'large new pin']),
   cid: cidText,
@@ -33,13 +36,13 @@ export type Finding = v.InferOutput<typeof findingSchema>
 const bodies = {
   policy: policySchema,
   claim: v.strictObject({ peer: peerText, operator, seq: whole() }),
-  /** An admitted peer says that another one is its operator's, too. */
+  /** An admitted peer confirms that another peer belongs to the same operator. */
   vouch: v.strictObject({ peer: peerText, operator }),
   admission: v.strictObject({ peer: peerText, operator, seq: whole(), fromEpoch: whole() }),
   day: v.strictObject({
     epoch: whole(),
     slots: count,
-    /** byteSlots, asked, missed, late, absent */
+    /** Each row is [byteSlots, asked, missed, late, absent]. */
     rows: v.record(
       peerText,
       v.pipe(
@@ -56,7 +59,7 @@ const bodies = {
     days: listOf(link, maxAuditors),
     reportSha256: hashText
   }),
-  /** An auditor has recomputed a Close. `differs` is empty where it agrees. */
+  /** The result of an auditor recomputing a Close. `differs` is empty if the auditor agrees. */
   check: v.strictObject({ epoch: whole(), close: link, differs: sentence }),
   slice: v.strictObject({ cid: cidText, root: hashText, pieces: whole(1), bytes: whole() })
 }
@@ -74,7 +77,7 @@ export type LedgerRecord<T extends RecordType = RecordType> = {
   }
 }[T]
 
-/** Whose ledger it is. A record of one cluster does not count in another. */
+/** Identifies a ledger. A record signed for one cluster is not valid in another. */
 export interface Community {
   readonly clusterName: string
   readonly payer: string
@@ -102,7 +105,7 @@ export async function signRecord<T extends RecordType> (
   >
 }
 
-/** Does not look at the signature. Throws DecodeError. */
+/** Decodes a record without verifying its signature. Throws DecodeError. */
 export function readRecord (bytes: Uint8Array): LedgerRecord {
   if (bytes.length > maxRecordBytes) {
     throw new DecodeError(`a record of ${bytes.length} bytes; ${maxRecordBytes} are allowed`)
@@ -112,11 +115,11 @@ export function readRecord (bytes: Uint8Array): LedgerRecord {
   return { type, body: shaped(bodies[type], body), signer, sig, cid, bytes } as LedgerRecord
 }
 
-/** Throws a DecodeError with the reason why it does not count. */
+/** Decodes and verifies a record. Throws DecodeError with the reason if it is invalid. */
 export async function verifyRecord (bytes: Uint8Array, { clusterName, payer }: Community): Promise<LedgerRecord> {
   const record = readRecord(bytes)
   const { type, body, signer, sig } = record
-  // Or anybody could make a second version of a record by writing it in other bytes.
+  // Require canonical encoding, or anyone could create a second version of a record by re-encoding it.
   if (!equals(dagCbor.encode({ type, body, signer, sig }), bytes)) throw new DecodeError('the record is not canonical')
   if (['policy', 'admission', 'close'].includes(type) && signer !== payer) {
     throw new DecodeError(`only the payer signs a record of type ${type}`)
@@ -128,7 +131,7 @@ export async function verifyRecord (bytes: Uint8Array, { clusterName, payer }: C
   return record
 }
 
-/** Ed25519 only: the ID holds the key, and nobody can turn one signature into another. */
+/** Verifies a signature. Only Ed25519 is accepted: the peer ID embeds the key, and signatures are not malleable. */
 async function isSigned (signer: string, bytes: Uint8Array, sig: Uint8Array): Promise<boolean> {
   try {
     const peer = peerIdFromString(signer)
@@ -138,7 +141,7 @@ async function isSigned (signer: string, bytes: Uint8Array, sig: Uint8Array): Pr
   }
 }
 
-/** What a signer should say only once. */
+/** Returns a record's subject. A signer should sign only one record per type and subject. */
 export function subjectOf ({ type, body }: LedgerRecord): string {
   if (type === 'policy') return String(body.version)
   if (type === 'claim' || type === 'admission') return `${body.peer}/${body.seq}`
@@ -146,7 +149,10 @@ export function subjectOf ({ type, body }: LedgerRecord): string {
   return type === 'slice' ? body.cid : String(body.epoch)
 }
 
-/** Nothing is ever overwritten, so two versions stay visible as proof. */
+/**
+ * Returns a record's ledger key. It includes the CID, so conflicting versions remain as evidence and never overwrite
+ * each other.
+ */
 export const keyOf = (record: LedgerRecord): string =>
   `/${record.type}/${subjectOf(record)}/${record.signer}/${record.cid.toString()}`
 

@@ -1,8 +1,8 @@
-/** What the payer's records say of an epoch: its policy, and who is paid. */
+/** Derives each epoch's policy and paid peers from the payer's records. */
 import { sameCalendar } from '../policy.ts'
 import type { LedgerRecord } from './records.ts'
 
-/** Of each peer the one with the highest `seq`. Among equal ones the first, which has the lowest CID. */
+/** Returns each peer's record with the highest `seq`. On a tie the first wins, which has the lowest CID. */
 export function newestByPeer<R extends LedgerRecord<'claim' | 'admission'>> (
   records: readonly R[]
 ): ReadonlyMap<string, R> {
@@ -14,10 +14,10 @@ export function newestByPeer<R extends LedgerRecord<'claim' | 'admission'>> (
 }
 
 export class Roster {
-  /** The newest first. */
+  /** Policies, newest first. */
   readonly policies: ReadonlyArray<LedgerRecord<'policy'>>
   readonly admissions: ReadonlyArray<LedgerRecord<'admission'>>
-  /** The newest admission of each peer, whether it counts yet or not. */
+  /** The newest admission of each peer, even if it is not yet in effect. */
   readonly admitted: ReadonlyMap<string, LedgerRecord<'admission'>>
 
   constructor (policies: Roster['policies'], admissions: Roster['admissions']) {

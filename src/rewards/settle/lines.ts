@@ -1,16 +1,16 @@
-/** A report for people: a line for each peer, with what it earned and why. */
+/** A human-readable report with one line per peer, showing what it earned and why. */
 import { listText } from '../../format-list.ts'
 import { amountText, apportion, sum } from '../amounts.ts'
 import type { LineJson } from '../views.ts'
 import type { Report } from './report.ts'
 import { isUsable, peersByOperator, valueOf } from './settlement.ts'
 
-const made = new WeakMap<Report, readonly LineJson[]>()
+const cache = new WeakMap<Report, readonly LineJson[]>()
 
 export function linesOf (report: Report): readonly LineJson[] {
-  const lines = made.get(report)
+  const lines = cache.get(report)
     ?? [...peersByOperator(report.claims)].flatMap(([operator, peers]) => linesOfOperator(report, operator, peers))
-  made.set(report, lines)
+  cache.set(report, lines)
   return lines
 }
 
@@ -25,7 +25,7 @@ function linesOfOperator (
   const counting = days.filter((day) => auditors.includes(day.auditor) && isUsable(day, policy))
   const isCapped = BigInt(value) < sum(values.values())
   return peers.map((peer) => {
-    // The counts are those of the auditor in the middle, since the pay follows from them.
+    // Show the counts of the median auditor, because they determine the pay.
     const day = counting.find((each) => valueOf(policy, each, peer) === values.get(peer))
     const { byteSlots = '0', asked = 0, missed = 0, late = 0, absent = 0 } = day?.rows[peer] ?? {}
     const passed = asked - missed - late
@@ -57,14 +57,17 @@ function linesOfOperator (
   })
 }
 
-const mostNamed = 10
+const maxNamed = 10
 
-/** The median hides what only one auditor has seen. That may be a small loss, or an auditor that lies. */
+/**
+ * Lists misses that were reported but outvoted by the median. They may indicate a small data loss or a dishonest
+ * auditor.
+ */
 export function outvotedMisses (report: Report): readonly string[] {
   const unblamed = linesOf(report).filter(({ missed }) => missed === 0).map(({ peer }) => peer)
   return report.days.flatMap(({ auditor, rows }) => {
     const peers = unblamed.filter((peer) => (rows[peer]?.missed ?? 0) > 0)
-    const named = listText(peers.slice(0, mostNamed), peers.length)
+    const named = listText(peers.slice(0, maxNamed), peers.length)
     return named === '' ? [] : `The auditor ${auditor} reports misses of ${named}. It is outvoted, so they cost no pay.`
   })
 }

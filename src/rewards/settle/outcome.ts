@@ -1,4 +1,4 @@
-/** Recomputes a closed epoch from its records. Peers, `ctl` and the dashboard all do it with this. */
+/** Recomputes a closed epoch from its records. Used by peers, `ctl` and the dashboard. */
 import { base64pad } from 'multiformats/bases/base64'
 import type { CID } from 'multiformats/cid'
 import { ascending } from '../amounts.ts'
@@ -11,15 +11,15 @@ import { isUsable } from './settlement.ts'
 export interface Outcome {
   readonly close: LedgerRecord<'close'>
   readonly state: EpochState
-  /** Only where it is what the Close says. */
+  /** The recomputed report. Present only if it matches the Close. */
   readonly report: Report | undefined
-  /** The payer, and the auditors that agree. */
+  /** The payer and the auditors that agree. */
   readonly signers: readonly string[]
-  /** What is wrong with it, or should be known. */
+  /** Problems and notices about the epoch. */
   readonly remarks: readonly string[]
 }
 
-/** Undefined where one is not among the records. */
+/** Returns the records that a Close references, or undefined if any is missing. */
 function inputsOf ({ body }: LedgerRecord<'close'>, records: readonly LedgerRecord[]): Inputs | undefined {
   const find = <T extends RecordType>(type: T, cids: readonly CID[]): ReadonlyArray<LedgerRecord<T>> => {
     const byCid = new Map(ofType(records, type).map((record) => [record.cid.toString(), record]))
@@ -35,7 +35,7 @@ function inputsOf ({ body }: LedgerRecord<'close'>, records: readonly LedgerReco
     : undefined
 }
 
-function misfitOf (epoch: number, { policy, claims, days }: Inputs): string | undefined {
+function inconsistencyOf (epoch: number, { policy, claims, days }: Inputs): string | undefined {
   if ([policy, ...claims].some(({ body }) => body.fromEpoch > epoch)) return 'It names a record that counts only later.'
   if (new Set(claims.map(({ body }) => body.peer)).size < claims.length) return 'It names a peer twice.'
   if (new Set(days.map(({ signer }) => signer)).size < days.length) return 'It names two Days of one auditor.'
@@ -59,8 +59,8 @@ export function judgeClose (
   })
   const inputs = inputsOf(close, records)
   if (inputs === undefined) return without('incomplete', 'Some records that the Close names have not arrived here.')
-  const misfit = misfitOf(epoch, inputs)
-  if (misfit !== undefined) return without('wrong', misfit)
+  const inconsistency = inconsistencyOf(epoch, inputs)
+  if (inconsistency !== undefined) return without('wrong', inconsistency)
   const report = makeReport(clusterName, epoch, inputs)
   const hash = reportHash(report)
   if (hash !== reportSha256) return without('wrong', `Its records give the report ${hash}, not ${reportSha256}.`)
@@ -99,7 +99,10 @@ function remarksOn (
   ]
 }
 
-/** A payer closes a second time where the first Close found too few signers. One that was agreed stays. */
+/**
+ * Returns an epoch's outcome. The payer closes an epoch again if the first Close got too few signatures; an agreed
+ * Close takes precedence.
+ */
 export function judgeEpoch (
   community: Community,
   epoch: number,
@@ -123,7 +126,7 @@ export const bundleOf = (community: Community, epoch: number, records: readonly 
   records: records.map(({ bytes }) => base64pad.baseEncode(bytes))
 })
 
-/** Checks every signature first. It trusts nothing but the name of the payer. */
+/** Verifies every signature in a bundle and recomputes the epoch. Trusts only the payer's ID. */
 export async function verifyBundle (bundle: RecordsJson): Promise<Outcome> {
   const records = await Promise.all(
     bundle.records.map(async (text) => await verifyRecord(base64pad.baseDecode(text), bundle))

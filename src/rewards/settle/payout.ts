@@ -1,4 +1,4 @@
-/** Files to pay from. Nothing here contacts a bank or a chain. */
+/** Generates payout files. This module never contacts a bank or a blockchain. */
 import { StandardMerkleTree } from '@openzeppelin/merkle-tree'
 import { readAddress } from '../address.ts'
 import { amountText, ascending } from '../amounts.ts'
@@ -8,12 +8,12 @@ import type { FileJson, RecordsJson } from '../views.ts'
 import { csvOf } from './lines.ts'
 import { type Report, reportHash } from './report.ts'
 
-/** Pure. */
+/** Generates one payout file format. Its functions are pure. */
 export interface PayoutAdapter {
   readonly id: Terms['adapter']
-  /** Throws RewardsError where it could not pay there. */
+  /** Throws RewardsError if this format cannot pay to the address. */
   readonly validateAddress: (address: string) => void
-  /** `signed`: the records that prove the report. */
+  /** Builds the payout file. `signed` holds the records that prove the report. */
   readonly plan: (report: Report, signed: RecordsJson) => FileJson
 }
 
@@ -39,7 +39,7 @@ function accountOf (address: string): string {
 
 const jsonText = (value: object): string => `${JSON.stringify(value, null, 2)}\n`
 
-/** The epoch is in the leaf, so that a proof is good for one payment only. */
+/** Each leaf includes the epoch, so that a proof is valid for only one payment. */
 const leafEncoding = ['uint256', 'address', 'uint256']
 
 export interface MerkleClaim {

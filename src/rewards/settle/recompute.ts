@@ -1,17 +1,17 @@
-/** Compares what a peer shows of an epoch with what its signed records give. */
+/** Compares the epoch figures that a peer reports with those recomputed from the signed records. */
 import canonicalize from 'canonicalize'
 import { RewardsError } from '../errors.ts'
 import type { EpochJson, RecordsJson } from '../views.ts'
 import { linesOf } from './lines.ts'
 import { verifyBundle } from './outcome.ts'
 
-/** Rejects with what differs. */
+/** Rejects with the discrepancy if the reported epoch does not match the records. */
 export async function recomputeShown (shown: EpochJson, records: RecordsJson): Promise<void> {
   const { close: { body }, report, state, remarks } = await verifyBundle(records)
   if (report === undefined) throw new RewardsError(remarks.join(' '))
   if (shown.state === 'agreed' && state !== 'agreed') throw new RewardsError('too few have signed it')
-  const right = [body.epoch, body.reportSha256, report.policy.unit, linesOf(report)]
-  if (canonicalize([shown.epoch, shown.reportSha256, shown.unit, shown.lines]) !== canonicalize(right)) {
+  const expected = [body.epoch, body.reportSha256, report.policy.unit, linesOf(report)]
+  if (canonicalize([shown.epoch, shown.reportSha256, shown.unit, shown.lines]) !== canonicalize(expected)) {
     throw new RewardsError('the peer shows other figures than the records give')
   }
 }

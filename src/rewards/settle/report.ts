@@ -1,4 +1,4 @@
-/** The report of an epoch: its inputs and its settlement, in one text that is the same wherever it is made. */
+/** The report of an epoch: its inputs and its settlement, serialized identically on every peer. */
 import canonicalize from 'canonicalize'
 import { ascending } from '../amounts.ts'
 import type { Finding, LedgerRecord } from '../ledger/records.ts'
@@ -54,7 +54,7 @@ export function makeReport (cluster: string, epoch: number, { policy, claims, da
   return { cluster, ...input, ...settle(input) }
 }
 
-/** RFC 8785. */
+/** Serializes a report as canonical JSON (RFC 8785). */
 export const reportText = (report: Report): string => canonicalize(report) ?? ''
 
 export const reportHash = (report: Report): string => sha256Hex(reportText(report))

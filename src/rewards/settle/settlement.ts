@@ -1,4 +1,4 @@
-/** From what the auditors saw to what each operator gets. Pure, on big integers; every division rounds down. */
+/** Computes each operator's pay from the audit results. Pure bigint arithmetic; every division rounds down. */
 import { sha256 } from '@noble/hashes/sha2.js'
 import { toHex } from 'multiformats/bytes'
 import { apportion, ascending, micro, sum } from '../amounts.ts'
@@ -28,7 +28,7 @@ interface Day {
   >
 }
 
-/** Integers are decimal texts. */
+/** The result of settling an epoch. Integers are decimal strings. */
 export type Settlement = {
   readonly peers: Readonly<Record<string, { readonly values: readonly string[], readonly value: string }>>,
   readonly operators: Readonly<
@@ -47,7 +47,7 @@ export type Settlement = {
 
 export const sha256Hex = (text: string): string => toHex(sha256(new TextEncoder().encode(text)))
 
-/** The peers of each operator, sorted. */
+/** Groups peers by operator, with each list sorted. */
 export const peersByOperator = (claims: SettlementInput['claims']): ReadonlyMap<string, readonly string[]> =>
   new Map(
     Array.from(
@@ -56,7 +56,7 @@ export const peersByOperator = (claims: SettlementInput['claims']): ReadonlyMap<
     )
   )
 
-/** Nobody chooses his auditors, and nobody audits himself. */
+/** Assigns an operator's auditors by hash, so that operators can neither choose their auditors nor audit themselves. */
 export const auditorsOf = (
   policy: SettlementInput['policy'],
   epoch: number,
@@ -68,7 +68,7 @@ export const auditorsOf = (
     .sort((one, other) => ascending(one.lot, other.lot))
     .slice(0, policy.auditorsPerOperator).map(({ auditor }) => auditor)
 
-/** An auditor that worked less than half of the time has seen too little. */
+/** Returns true if the auditor was active in at least half of the slots. Otherwise its sample is too small. */
 export const isUsable = (day: Pick<Day, 'slots'>, policy: Pick<Day, 'slots'>): boolean => 2 * day.slots >= policy.slots
 
 export function valueOf (
@@ -84,7 +84,7 @@ export function valueOf (
 
 export function settle ({ epoch, policy, claims, days }: SettlementInput): Settlement {
   const usable = days.filter((day) => isUsable(day, policy))
-  const most = BigInt(policy.operatorMaxBytes) * BigInt(policy.slots)
+  const maxValue = BigInt(policy.operatorMaxBytes) * BigInt(policy.slots)
   const operators = Array.from(peersByOperator(claims), ([operator, own]) => {
     const auditors = auditorsOf(policy, epoch, operator, own)
     const peers = own.map((peer) => {
@@ -93,7 +93,7 @@ export function settle ({ epoch, policy, claims, days }: SettlementInput): Settl
       return { peer, values, value: values[(values.length - 1) >> 1] ?? 0n }
     })
     const total = sum(peers.map(({ value }) => value))
-    const value = total < most ? total : most
+    const value = total < maxValue ? total : maxValue
     return {
       operator,
       auditors,

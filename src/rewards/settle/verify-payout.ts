@@ -1,4 +1,4 @@
-/** Checks a payout file without a peer. */
+/** Verifies a payout file offline. */
 import * as v from 'valibot'
 import { isObject } from '../../encoding/object-fields.ts'
 import { RewardsError } from '../errors.ts'
@@ -24,7 +24,7 @@ const signedFile = v.object({
   records: v.array(v.string())
 })
 
-/** Says what was shown. Throws where the file is wrong. */
+/** Returns a description of what was verified. Throws if the file is invalid. */
 export async function verifyPayout (file: unknown): Promise<string> {
   if (isObject(file) && 'root' in file) {
     const { epoch, root, claims } = shaped(merkleFile, file)
@@ -39,8 +39,8 @@ export async function verifyPayout (file: unknown): Promise<string> {
   if (state !== 'agreed' || report === undefined) {
     throw new RewardsError([`the epoch is ${state}.`, ...remarks].join(' '))
   }
-  const right = [paymentsOf(report), report.policy.unit, close.body.reportSha256]
-  if (JSON.stringify([signed.payments, signed.unit, signed.reportSha256]) !== JSON.stringify(right)) {
+  const expected = [paymentsOf(report), report.policy.unit, close.body.reportSha256]
+  if (JSON.stringify([signed.payments, signed.unit, signed.reportSha256]) !== JSON.stringify(expected)) {
     throw new RewardsError('the payments are not those that the signed records give')
   }
   return `The payments of epoch ${signed.epoch} follow from the records. Signatures: ${signers.length}. Check that the payer is yours: ${signed.payer}`

@@ -1,4 +1,7 @@
-/** Nothing ties the root of a tree to its CID. So it counts by who signed it, and auditors look for real blocks in it. */
+/**
+ * A Merkle root is not cryptographically tied to its pin's CID. It is trusted based on its signers, and auditors
+ * spot-check that the tree includes real blocks.
+ */
 import { equals } from 'multiformats/bytes'
 import { within } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
@@ -7,7 +10,10 @@ import type { Block } from '../../ipfs/ipfs.ts'
 import { callTimeout, type RewardsContext } from '../context.ts'
 import { isInTree, pieceCount, pieceOf, pieceSize, type Tree } from './tree.ts'
 
-/** Pieces that anybody can make up would dilute the questions. So pins of very small blocks are asked for blocks. */
+/**
+ * Checks that a tree's size fits its pin. Extra pieces that anyone could make up would dilute the challenges, so pins
+ * of very small blocks get block challenges instead.
+ */
 export const isPlausible = ({ pieces, bytes }: Tree, size: number): boolean =>
   bytes <= size && pieces <= 1.1 * size / pieceSize + 1
 
@@ -15,7 +21,7 @@ export interface SignedTree extends Tree {
   readonly signers: readonly string[]
 }
 
-/** The tree that trusted peers of two operators have signed. One that is paid nothing is an operator by itself. */
+/** Returns the tree signed by trusted peers of at least two operators. An unpaid signer counts as its own operator. */
 export async function signedTree (
   { ledger, consensus: { trust } }: RewardsContext,
   pin: string,
@@ -33,7 +39,7 @@ export async function signedTree (
   return undefined
 }
 
-/** Whether one of these peers shows that a random piece of the block is in the tree. */
+/** Returns true if one of `peers` proves that a random piece of the block is in the tree. */
 export async function isShownInTree (
   { client, clock, random }: RewardsContext,
   { pin, tree, block }: { readonly pin: string, readonly tree: Tree, readonly block: Block },

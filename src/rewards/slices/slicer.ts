@@ -1,4 +1,4 @@
-/** Makes the trees of the large pins that this peer holds, one at a time, and offers their roots where it is trusted. */
+/** Builds Merkle trees for this peer's large pins, one at a time, and submits their roots if this peer is trusted. */
 import { CID } from 'multiformats/cid'
 import { Backoff } from '../../async/backoff.ts'
 import type { AbortOptions } from '../../component.ts'
@@ -14,15 +14,15 @@ import type { TreeStore } from './tree-store.ts'
 export interface SlicerComponents extends RewardsContext {
   readonly trees: TreeStore
   readonly desk: Desk
-  /** Whether the others trust this peer, as far as it knows. */
+  /** Returns true if, as far as this peer knows, other peers trust it. */
   readonly isSigner: () => boolean
 }
 
 export class Slicer {
   readonly #components: SlicerComponents
-  /** A pin that lacks its last block would be read again in every round. */
+  /** Backoff for failed builds. Without it, a pin that lacks its last block would be reread in every round. */
   readonly #failed: Backoff
-  /** Of the pins that were held in the last round. */
+  /** Sizes of the pins that were held in the last round. */
   #sizes = new Map<string, number>()
 
   constructor (components: SlicerComponents) {
@@ -52,7 +52,10 @@ export class Slicer {
     }
   }
 
-  /** A tree stays while its pin is fetched or recovered, since a question about it may be open. */
+  /**
+   * Returns true if a pin's tree should be kept. That includes pins being fetched or recovered, since a challenge may
+   * be open.
+   */
   async #isWanted (pin: string): Promise<boolean> {
     return this.#sizes.has(pin)
       || !['remote', 'unpinned'].includes((await this.#components.tracker.status(CID.parse(pin))).status)

@@ -1,10 +1,10 @@
 /**
- * The trees of the pins that this peer holds. For each block it keeps the nodes that the paths of other blocks need, less
- * than 1 KiB. So an answer reads one block, and a lost block fails its own pieces only.
+ * Stores the Merkle trees of this peer's pins. For each block it keeps the nodes that other blocks' proofs need, under
+ * 1 KiB. A proof therefore reads one block, and a lost block fails only its own pieces. Keys:
  *
- * /rewards/tree/<pin>                 the root, once the rest is there
- * /rewards/nodes/<pin>/e/<end>        a block, by the index after its last piece
- * /rewards/nodes/<pin>/b/<block>      the index of its first piece
+ * - `/rewards/tree/<pin>`: the root, written last
+ * - `/rewards/nodes/<pin>/e/<end>`: a block, by the index after its last piece
+ * - `/rewards/nodes/<pin>/b/<block>`: the index of the block's first piece
  */
 import * as dagCbor from '@ipld/dag-cbor'
 import { toHex } from 'multiformats/bytes'
@@ -26,7 +26,7 @@ type Node = readonly [...Span, hash: Uint8Array]
 interface StoredBlock {
   readonly cid: CID
   readonly first: number
-  /** The full subtrees that end in it, and whose parent reaches beyond it. */
+  /** The complete subtrees that end in this block and whose parent extends beyond it. */
   readonly nodes: readonly Node[]
 }
 
@@ -74,7 +74,7 @@ export class TreeStore {
     await removeRange(this.#store, prefixRange(nodesOf(pin)))
   }
 
-  /** Reads the whole pin: blocks depth first, each once. */
+  /** Builds a pin's tree by reading each of its blocks once, depth first. */
   async build (pin: string, options: AbortOptions = {}): Promise<Tree> {
     await this.remove(pin)
     const open: Node[] = []
@@ -116,7 +116,7 @@ export class TreeStore {
     const hashOf = async ([from, to]: Span): Promise<Uint8Array> => {
       if (from >= first && to <= first + pieceCount(block)) return inBlock([from, to])
       const [left, right] = halves([from, to])
-      // Only at the right edge of the tree is a node not full.
+      // Only nodes on the right edge of the tree can be incomplete.
       if (to - from > 1 && right[1] - right[0] < left[1] - left[0]) {
         return nodeHash(...await Promise.all([hashOf(left), hashOf(right)]))
       }

@@ -1,10 +1,10 @@
-/** The tree of RFC 6962 over the pieces of a pin. Pieces have 1 KiB, and never span blocks. */
+/** An RFC 6962 Merkle tree over the pieces of a pin. Pieces are up to 1 KiB and never span blocks. */
 import { sha256 } from '@noble/hashes/sha2.js'
 import { toHex } from 'multiformats/bytes'
 
 export const pieceSize = 1024
 
-/** An empty block is one empty piece. */
+/** Returns the number of pieces in a block. An empty block has one empty piece. */
 export const pieceCount = (block: Uint8Array): number => Math.max(1, Math.ceil(block.length / pieceSize))
 export const pieceOf = (block: Uint8Array, place: number): Uint8Array =>
   block.subarray(place * pieceSize, (place + 1) * pieceSize)
@@ -14,17 +14,17 @@ export const leafHash = (piece: Uint8Array): Uint8Array => sha256.create().updat
 export const nodeHash = (left: Uint8Array, right: Uint8Array): Uint8Array =>
   sha256.create().update(nodeMark).update(left).update(right).digest()
 
-/** Pieces from one index up to, and without, another. */
+/** A range of piece indexes, from `from` (inclusive) to `to` (exclusive). */
 export type Span = readonly [from: number, to: number]
 
-/** The left half of a node is the largest power of two that is less than all of it. */
+/** Splits a span. The left part's length is the largest power of two below the span's length. */
 export function halves ([from, to]: Span): readonly [Span, Span] {
   let left = 1
   while (2 * left < to - from) left *= 2
   return [[from, from + left], [from + left, to]]
 }
 
-/** The nodes that make the path of a piece, the lowest first. */
+/** Returns the sibling nodes in a piece's inclusion proof, lowest first. */
 export function siblingsOf (index: number, pieces: number): readonly Span[] {
   const siblings: Span[] = []
   for (let span: Span = [0, pieces]; span[1] - span[0] > 1;) {

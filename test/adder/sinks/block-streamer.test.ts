@@ -7,7 +7,7 @@ import type { NodeWithMeta } from '../../../src/rpc/methods.ts'
 import { ManualClock, testCid } from '../../contract/values.ts'
 import { alpha, beta } from '../fake-cluster.ts'
 
-/** Ten blocks of 2 MiB at a time, as the importer puts them, for destinations that need so many ms for each. */
+/** Puts ten 2 MiB blocks concurrently, as the importer does. `pace` is each destination's time per block in ms. */
 function stream (pace: ReadonlyMap<PeerId, number>) {
   const clock = new ManualClock()
   const taken: PeerId[] = []
@@ -40,7 +40,7 @@ function stream (pace: ReadonlyMap<PeerId, number>) {
   return { clock, takenBy: (peer: PeerId) => taken.filter((other) => other === peer).length, done }
 }
 
-it('a destination that takes blocks slowly gets them all', async () => {
+it('delivers all blocks to a slow destination', async () => {
   const { clock, takenBy, done } = stream(new Map([[alpha, 50_000]]))
   const outcome = expect(done).resolves.toBeUndefined()
   await clock.advance(600_000)
@@ -48,7 +48,7 @@ it('a destination that takes blocks slowly gets them all', async () => {
   expect(takenBy(alpha)).toBe(10)
 })
 
-it('a destination that takes no more is left behind', async () => {
+it('drops a destination that stops accepting blocks', async () => {
   const { clock, takenBy, done } = stream(new Map([[alpha, 0], [beta, Infinity]]))
   await clock.advance(240_000)
   await done

@@ -21,7 +21,7 @@ import { MemoryConnector } from '../../doubles/memory-connector.ts'
 
 const self = peerIdFromString('12D3KooWFykm5gndKjXgNgAF2shsNfKvoDhEunPQF2XeWSkQrX4H')
 
-/** Adds to one IPFS in memory; its root, and a way to read blocks that counts them. */
+/** Adds entries to an in-memory IPFS node. Returns the root and a block getter that counts reads. */
 async function added (
   entries: readonly AddEntry[],
   options: Partial<AddOptions> = {}
@@ -100,7 +100,7 @@ it.each<Partial<AddOptions>>([{}, { rawLeaves: true }, { cidVersion: 1 }, { layo
   }
 )
 
-it('reads a few blocks ahead, and no more, of a reader that stops', async () => {
+it('prefetches only a few blocks if the reader stops early', async () => {
   const { root, get, reads } = await added([file('f', numbered(1_000_000))], { chunker: 'size-1000' })
   const node = await readContent(`/ipfs/${root}`, get)
   if (node.kind !== 'file') throw new Error('not a file')
@@ -108,7 +108,7 @@ it('reads a few blocks ahead, and no more, of a reader that stops', async () => 
   expect(reads()).toBeLessThan(30)
 })
 
-it('lists folders with kinds, and follows paths', async () => {
+it('lists directory entries with their types, and resolves paths', async () => {
   const { root, get } = await added([
     text('d/a.txt', 'aaa'),
     text('d/sub/b.txt', 'bbb'),
@@ -131,7 +131,7 @@ it('lists folders with kinds, and follows paths', async () => {
   }
 })
 
-it('lists a sharded folder, and finds names in it', async () => {
+it('lists a sharded directory and resolves names in it', async () => {
   const name = (index: number): string => `${'long name '.repeat(10)}${index}`
   const { root, get } = await added(Array.from({ length: 2500 }, (_, index) => text(`d/${name(index)}`, `${index}`)))
   const node = await readContent(`/ipfs/${root}`, get)
@@ -145,7 +145,7 @@ it('lists a sharded folder, and finds names in it', async () => {
   expect(found).toMatchObject({ kind: 'file', size: 2n })
 })
 
-it('gives a dag-cbor block as it is, and follows links in it', async () => {
+it('returns a dag-cbor block as raw bytes, and follows its links', async () => {
   const { root, ipfs, get } = await added([text('hello.txt', 'hello')])
   const bytes = dagCbor.encode({ nested: { file: root }, number: 1 })
   const object = { cid: CID.createV1(dagCbor.code, await sha256.digest(bytes)), bytes }
@@ -157,7 +157,7 @@ it('gives a dag-cbor block as it is, and follows links in it', async () => {
   await expect(resolvePath(`/ipfs/${object.cid}/number`, get)).rejects.toMatchObject({ name: 'NotFoundError' })
 })
 
-it('refuses files that lie about their sizes', async () => {
+it('rejects files whose declared sizes are wrong', async () => {
   const leaf = await rawBlock('ten bytes!')
   const unixfs = new UnixFS({ type: 'file', blockSizes: [11n] })
   const lying = await block({ Data: unixfs.marshal(), Links: [{ Name: '', Tsize: 10, Hash: leaf.cid }] })
@@ -172,7 +172,7 @@ it('refuses files that lie about their sizes', async () => {
   })
 })
 
-it('throws DecodeError, and nothing else, at any bytes that claim to be a block', async () => {
+it('throws only DecodeError when decoding arbitrary bytes as a block', async () => {
   const { cid } = await rawBlock('any')
   fc.assert(
     fc.property(
@@ -193,6 +193,6 @@ it('throws DecodeError, and nothing else, at any bytes that claim to be a block'
   )
 })
 
-it.each(['/ipns/example.org', 'not a path', '/ipfs/', '/ipfs/nothing'])('refuses the path %j', async (path) => {
+it.each(['/ipns/example.org', 'not a path', '/ipfs/', '/ipfs/nothing'])('rejects the path %j', async (path) => {
   await expect(resolvePath(path, async () => new Uint8Array())).rejects.toMatchObject({ name: 'InvalidValueError' })
 })

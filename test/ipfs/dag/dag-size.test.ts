@@ -15,19 +15,19 @@ const linked = (...sizes: ReadonlyArray<number | undefined>): Uint8Array =>
     })
   )
 
-test('the links of a root say how much there is', () => {
+test('computes the DAG size from the links of the root', () => {
   const root = linked(1000, 262_158)
   expect(dagSize(of(dagPb.code), root)).toBe(root.length + 263_158)
   expect(dagSize(of(raw.code), new Uint8Array(70))).toBe(70)
 })
 
-test('a root that does not say has no size', () => {
+test('returns undefined if the root declares no valid size', () => {
   expect(dagSize(of(dagPb.code), linked(1000, undefined))).toBeUndefined()
   expect(dagSize(of(dagPb.code), linked(2 ** 53 - 1, 2 ** 53 - 1))).toBeUndefined()
   expect(dagSize(of(dagCbor.code), dagCbor.encode({ a: 1 }))).toBeUndefined()
 })
 
-test('any bytes are a size or none', () => {
+test('returns a valid size or undefined for arbitrary bytes', () => {
   fc.assert(fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
     const size = dagSize(of(dagPb.code), bytes)
     expect(size === undefined || (Number.isSafeInteger(size) && size >= bytes.length)).toBe(true)

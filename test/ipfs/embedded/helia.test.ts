@@ -26,7 +26,7 @@ import { ManualClock, settle } from '../../contract/values.ts'
 
 const id = peerIdFromString('12D3KooWFykm5gndKjXgNgAF2shsNfKvoDhEunPQF2XeWSkQrX4H')
 
-/** Waits for ever, as a network does that nobody answers on. */
+/** Waits until the signal aborts, like a network on which no peer responds. */
 const untilAborted = async (signal: AbortSignal | undefined): Promise<never> => {
   const { promise, reject } = Promise.withResolvers<never>()
   const onAbort = (): void => {
@@ -60,11 +60,11 @@ const helia = (
     options
   )
 
-const membersWith = (blocks: readonly Block[], asked: string[] = []): MemberBlocks => {
+const membersWith = (blocks: readonly Block[], requested: string[] = []): MemberBlocks => {
   const held = new Map(blocks.map(({ cid, bytes }) => [cid.toString(), bytes]))
   return {
     fetchNow: async (cid) => {
-      asked.push(cid.toString())
+      requested.push(cid.toString())
       return held.get(cid.toString())
     },
     fetch: async (cid, options) => held.get(cid.toString()) ?? await untilAborted(options?.signal)
@@ -91,10 +91,10 @@ measuredConnectorContract('helia', async () => {
   return { connector, measures, close: () => connector.stop() }
 })
 
-it('pins what members have, asking once for each block', async () => {
+it('pins content from cluster peers, requesting each block once', async () => {
   const { root, blocks } = await sampleDag('with members')
-  const asked: string[] = []
-  const ipfs = helia({ members: membersWith(blocks, asked) })
+  const requested: string[] = []
+  const ipfs = helia({ members: membersWith(blocks, requested) })
   const progress: Array<[number, number | undefined]> = []
   await ipfs.pin(pinWith(root.cid), {
     onProgress: (count, bytes) => {
@@ -103,22 +103,22 @@ it('pins what members have, asking once for each block', async () => {
   })
   expect(progress.map(([count]) => count)).toEqual([1, 2, 3, 4, 5, 6, 7, 8])
   expect(progress.at(-1)?.[1]).toBe(blocks.reduce((sum, { bytes }) => sum + bytes.length, 0))
-  expect(asked).toHaveLength(8)
+  expect(requested).toHaveLength(8)
   for (const { cid, bytes } of blocks) expect(await ipfs.blockGetLocal(cid)).toEqual(bytes)
 })
 
-it('fetches at the pace it is given, block by block, and is not held up by what is here', async () => {
+it('fetches one block at a time with `pace`, and does not throttle local blocks', async () => {
   const { root, blocks } = await sampleDag('at leisure')
-  let [going, most, paced] = [0, 0, 0]
+  let [inFlight, maxInFlight, paced] = [0, 0, 0]
   const members = membersWith(blocks)
   const slow: MemberBlocks = {
     ...members,
     fetchNow: async (...args) => {
-      most = Math.max(most, ++going)
+      maxInFlight = Math.max(maxInFlight, ++inFlight)
       await new Promise((resolve) => {
         setTimeout(resolve, 1)
       })
-      going--
+      inFlight--
       return await members.fetchNow(...args)
     }
   }
@@ -127,7 +127,7 @@ it('fetches at the pace it is given, block by block, and is not held up by what 
     paced++
   }
   await ipfs.pin(pinWith(root.cid), { pace })
-  expect([paced, most]).toEqual([8, 1])
+  expect([paced, maxInFlight]).toEqual([8, 1])
   await ipfs.unpin(root.cid)
   await ipfs.pin(pinWith(root.cid), {
     pace: async () => {
@@ -143,7 +143,7 @@ it('fetches at the pace it is given, block by block, and is not held up by what 
   ).rejects.toThrow(StorageFullError)
 })
 
-it('asks the network when no member has a block', async () => {
+it('falls back to the IPFS network if no cluster peer has a block', async () => {
   const { root, blocks } = await sampleDag('network')
   const rest = blocks.slice(0, 2)
   const network: ContentNetwork = {
@@ -155,7 +155,7 @@ it('asks the network when no member has a block', async () => {
   expect(await ipfs.pinStatus(pinWith(root.cid))).toBe('recursive')
 })
 
-it('gives up a pin only when nothing comes any more', async () => {
+it('times out a pin only when blocks stop arriving', async () => {
   const { root, blocks } = await sampleDag('slowly')
   const slow: MemberBlocks = {
     fetchNow: async () => undefined,
@@ -173,17 +173,17 @@ it('gives up a pin only when nothing comes any more', async () => {
   )
 })
 
-it('follows no more links than the depth allows', async () => {
+it('follows links only to the depth of the pin', async () => {
   const { root, blocks } = await sampleDag('depth')
-  const asked: string[] = []
-  const ipfs = helia({ members: membersWith(blocks, asked) })
+  const requested: string[] = []
+  const ipfs = helia({ members: membersWith(blocks, requested) })
   await ipfs.pin({ ...pinWith(root.cid), maxDepth: 1 })
-  expect(asked).toHaveLength(3)
+  expect(requested).toHaveLength(3)
   expect(await ipfs.pinStatus({ ...pinWith(root.cid), maxDepth: 1 })).toBe('recursive')
   expect(await collect(ipfs.repoGc())).toEqual([])
 })
 
-it('meets a node again when a shorter way leads to it', async () => {
+it('revisits a node that is reachable by a shorter path in a depth-limited pin', async () => {
   const leaf = await rawBlock('below')
   const shared = await nodeBlock([leaf])
   const long = await nodeBlock([await nodeBlock([shared, await rawBlock('other')]), shared])
@@ -193,7 +193,7 @@ it('meets a node again when a shorter way leads to it', async () => {
   expect(await ipfs.blockGetLocal(leaf.cid)).toEqual(leaf.bytes)
 })
 
-it('stops at StorageMax, names it, and takes more after a collection', async () => {
+it('fails a pin at StorageMax, and accepts it after garbage collection', async () => {
   const first = await rawBlock('a'.repeat(600))
   const second = await rawBlock('b'.repeat(600))
   const ipfs = helia({ storage: new MemoryBlockStorage(1000n), members: membersWith([first, second]) })
@@ -208,7 +208,7 @@ it('stops at StorageMax, names it, and takes more after a collection', async () 
   expect(await ipfs.repoStat()).toEqual({ repoSize: 600n, storageMax: 1000n })
 })
 
-it('says that the store is full where the network stores what it fetches', async () => {
+it('reports a full store when the network fails to store a fetched block', async () => {
   const block = await rawBlock('c'.repeat(600))
   const storage = new MemoryBlockStorage(500n)
   const network: ContentNetwork = {
@@ -223,12 +223,12 @@ it('says that the store is full where the network stores what it fetches', async
   ).rejects.toThrow('StorageMax 500 bytes')
 })
 
-it('stores no block that does not match its CID', async () => {
+it('rejects a block that does not match its CID', async () => {
   const { cid } = await rawBlock('right')
   await expect(putAll(helia(), [{ cid, bytes: new TextEncoder().encode('wrong') }])).rejects.toThrow('do not match')
 })
 
-it('collects nothing of a pin in progress', async () => {
+it('does not garbage collect the blocks of a pin in progress', async () => {
   const { root, blocks } = await sampleDag('in progress')
   const gate = Promise.withResolvers<void>()
   const last = blocks[0]
@@ -253,13 +253,13 @@ it('collects nothing of a pin in progress', async () => {
   for (const { cid, bytes } of blocks) expect(await ipfs.blockGetLocal(cid)).toEqual(bytes)
 })
 
-it('says what is not there after the time for reading', async () => {
+it('throws BlockNotFoundError after the request timeout', async () => {
   const { cid } = await rawBlock('nowhere')
   const error = await helia({ options: { requestTimeout: 20 } }).blockGet(cid).catch((reason: unknown) => reason)
   expect(error).toBeInstanceOf(BlockNotFoundError)
 })
 
-it('leaves pins readable after a restart on the same store', async () => {
+it('lists its pins after a restart on the same store', async () => {
   const store = new MemoryStore()
   store.close = async () => {}
   const storage = new MemoryBlockStorage()
@@ -275,7 +275,7 @@ it('leaves pins readable after a restart on the same store', async () => {
     .toEqual([[root.cid.toString(), 'recursive']])
 })
 
-it('leaves alone what was put a moment ago, where it is told to, and only for a moment', async () => {
+it('spares newly stored blocks with `keepRecent` only during the grace period', async () => {
   const clock = new ManualClock()
   const ipfs = new HeliaConnector({
     storage: new MemoryBlockStorage(),
@@ -295,7 +295,7 @@ it('leaves alone what was put a moment ago, where it is told to, and only for a 
   await ipfs.stop()
 })
 
-it('leaves alone what waits to be pinned, however long ago it was put', async () => {
+it('spares a complete DAG that is waiting to be pinned, regardless of its age', async () => {
   const clock = new ManualClock()
   const ipfs = new HeliaConnector({
     storage: new MemoryBlockStorage(),
@@ -323,7 +323,7 @@ it('leaves alone what waits to be pinned, however long ago it was put', async ()
   await ipfs.stop()
 })
 
-it('removes no block of what is still being added', async () => {
+it('does not garbage collect the blocks of an upload in progress', async () => {
   const { root, blocks } = await sampleDag('coming')
   const ipfs = helia()
   const upload = new Channel<Block>(100)
@@ -338,7 +338,7 @@ it('removes no block of what is still being added', async () => {
   await ipfs.pin(pinWith(root.cid))
 })
 
-it('removes what no pin reaches when it is full', async () => {
+it('evicts unpinned blocks when the store is full', async () => {
   const storage = new MemoryBlockStorage(1000n)
   const ipfs = helia({ storage })
   const [kept, tooBig, small] = [
@@ -356,7 +356,7 @@ it('removes what no pin reaches when it is full', async () => {
   expect(await storage.size()).toBe(800n)
 })
 
-it('knows without asking the store what it does not hold, also after a restart', async () => {
+it('answers `mayHold` without querying the store, including after a restart', async () => {
   const [{ root, blocks }, other] = [await sampleDag('held'), await rawBlock('elsewhere')]
   const store = new MemoryStore()
   const storage = new MemoryBlockStorage()
@@ -364,7 +364,7 @@ it('knows without asking the store what it does not hold, also after a restart',
     new HeliaConnector({ storage, store, network: silentNetwork, logger: silentLogger })
   const first = open()
   await putAll(first, blocks)
-  // Not read yet: anything may be held.
+  // The records are not loaded yet, so any CID may be pinned.
   expect(first.mayHold(other.cid)).toBe(true)
   await first.start()
   await first.pin(pinWith(root.cid))

@@ -1,4 +1,4 @@
-/** The search for lost pins, with blocks removed behind the peer's back. */
+/** Tests the search for lost pins by deleting blocks directly from the storage. */
 import { CID } from 'multiformats/cid'
 import { identity } from 'multiformats/hashes/identity'
 import { expect, it, onTestFinished, vi } from 'vitest'
@@ -91,7 +91,7 @@ const runThrough = async (search: ReturnType<typeof lostPinSearch>, clock: Manua
   return await done
 }
 
-it('finds nothing wrong where nothing is', async () => {
+it('finds no lost pins if all blocks are present', async () => {
   const { hold, search, clock, status } = await setup()
   const [one, other] = [await sampleDag('one'), await sampleDag('other')]
   await hold(one.blocks, pinWith(one.root.cid, everywhere))
@@ -100,14 +100,14 @@ it('finds nothing wrong where nothing is', async () => {
   expect([await status(one.root.cid), await status(other.root.cid)]).toEqual(['pinned', 'pinned'])
 })
 
-it('tells the truth about pins whose root is gone', async () => {
+it('corrects the status of pins whose root block is missing', async () => {
   const { hold, search, clock, status, storage, tracker, connector } = await setup()
   const [one, other, kept] = [await sampleDag('one'), await sampleDag('other'), await sampleDag('kept')]
   await hold(one.blocks, pinWith(one.root.cid, everywhere))
   await hold(other.blocks, allocated(other.root.cid))
   await hold(kept.blocks, allocated(kept.root.cid))
   for (const { root } of [one, other]) await storage.delete(root.cid)
-  expect([await status(one.root.cid), await status(other.root.cid)]).toEqual(['pinned', 'pinned']) // what only the records say
+  expect([await status(one.root.cid), await status(other.root.cid)]).toEqual(['pinned', 'pinned']) // based only on the pin records
   expect(await runThrough(search(), clock)).toBe(2)
   expect([await status(one.root.cid), await status(other.root.cid), await status(kept.root.cid)]).toEqual([
     'remote',
@@ -125,7 +125,7 @@ it('tells the truth about pins whose root is gone', async () => {
   expect(await connector.pinStatus(pinWith(one.root.cid))).toBe('indirect')
 })
 
-it('finds a block that is missing far below, and has the pin fetched again', async () => {
+it('detects a missing leaf block and refetches the pin', async () => {
   const dag = await sampleDag('deep')
   const all = async (cid: CID): Promise<Uint8Array | undefined> =>
     dag.blocks.find((block) => block.cid.equals(cid))?.bytes
@@ -144,7 +144,7 @@ it('finds a block that is missing far below, and has the pin fetched again', asy
   expect(await storage.has(leaf.cid)).toBe(true)
 })
 
-it('respects the depth of a pin, and blocks that are in their CID', async () => {
+it('does not report direct pins or identity CIDs as lost', async () => {
   const { hold, search, clock, storage } = await setup()
   const dag = await sampleDag('direct')
   await hold(dag.blocks, { ...pinWith(dag.root.cid, { ...everywhere, mode: 'direct' }) })
@@ -153,7 +153,7 @@ it('respects the depth of a pin, and blocks that are in their CID', async () => 
   expect(await runThrough(search(), clock)).toBe(0)
 })
 
-it('gives up what is in no pinset any more', async () => {
+it('deletes the record of a pin that is no longer in the pinset', async () => {
   const { hold, search, clock, pinset, connector } = await setup()
   const block = await rawBlock('orphan')
   await hold([block], pinWith(block.cid, everywhere))
@@ -162,7 +162,7 @@ it('gives up what is in no pinset any more', async () => {
   expect(await collect(connector.pins())).toEqual([])
 })
 
-it('goes on where it was stopped, at the pace it is given', async () => {
+it('reads at the configured rate and resumes where it was stopped', async () => {
   const { hold, search, clock, storage } = await setup()
   const blocks = await Promise.all(Array.from({ length: 6 }, (_, number) => rawBlock(`${number} `.repeat(500))))
   for (const block of blocks) await hold([block], pinWith(block.cid, everywhere))
@@ -172,7 +172,7 @@ it('goes on where it was stopped, at the pace it is given', async () => {
     read.push(cid.toString())
     return await get(cid)
   }
-  const first = search({ rate: 1000 }) // a second for each
+  const first = search({ rate: 1000 }) // one second per block
   await first.start()
   await vi.waitFor(async () => {
     await clock.advance(0)
@@ -194,10 +194,10 @@ it('goes on where it was stopped, at the pace it is given', async () => {
   await runThrough(search(), clock)
   expect(read).toEqual(blocks.map(({ cid }) => cid.toString()).sort())
   await runThrough(search(), clock)
-  expect(read.length).toBe(12) // from the beginning again
+  expect(read.length).toBe(12) // a finished search restarts from the beginning
 })
 
-it('stops at once, also before it was started', async () => {
+it('stops immediately, even if it was never started', async () => {
   const { hold, search } = await setup()
   const block = await rawBlock('here')
   await hold([block], pinWith(block.cid, everywhere))
@@ -208,7 +208,7 @@ it('stops at once, also before it was started', async () => {
   expect(await waiting.done()).toBe(0)
 })
 
-it('goes on in its time although the clock is put back', async () => {
+it('keeps its schedule when the clock is set back', async () => {
   const { hold, search, clock, storage } = await setup()
   const [one, other] = [await sampleDag('one'), await sampleDag('other')]
   for (const { root, blocks } of [one, other]) await hold(blocks, pinWith(root.cid, everywhere))
@@ -225,7 +225,7 @@ it('goes on in its time although the clock is put back', async () => {
   expect(await Promise.race([searching.done(), settle(20).then(() => 'waits')])).toBe(0)
 })
 
-it('looks at the others, too, where nobody can see to a pin that was lost', async () => {
+it('keeps checking other pins if `onLost` fails', async () => {
   const { hold, clock, storage, store, status } = await setup()
   const dags = [await sampleDag('one'), await sampleDag('other')]
   for (const { root, blocks } of dags) {

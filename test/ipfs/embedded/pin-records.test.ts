@@ -3,7 +3,7 @@ import { PinRecords } from '../../../src/ipfs/embedded/pin-records.ts'
 import { MemoryStore } from '../../../src/store/memory.ts'
 import { collect, testCid } from '../../contract/values.ts'
 
-it('a damaged record keeps everything below its root, and stops no listing', async () => {
+it('treats a damaged record as recursive, and keeps listing past damaged entries', async () => {
   const store = new MemoryStore()
   const records = new PinRecords(store)
   for (const [number, depth] of [[1, 0], [2, 3], [3, -1]] as const) await records.put(testCid(number), depth)

@@ -4,7 +4,7 @@ import { silentLogger } from '../../../src/component.ts'
 import { SourceNetwork } from '../../../src/ipfs/embedded/source-network.ts'
 import { ManualClock, testCid, testPeer } from '../../contract/values.ts'
 
-it('dials again in time although the clock is put back', async () => {
+it('redials on schedule when the clock is set back', async () => {
   const clock = new ManualClock()
   let dials = 0
   const network = new SourceNetwork(
@@ -42,7 +42,7 @@ it('dials again in time although the clock is put back', async () => {
   await network.stop()
 })
 
-it('who leaves does not wait for a node that never starts', async () => {
+it('aborts a fetch even if the node never finishes starting', async () => {
   const network = new SourceNetwork(
     { id: testPeer(1), logger: silentLogger, isDialable: () => true, open: async () => await new Promise(() => {}) },
     { open: true }

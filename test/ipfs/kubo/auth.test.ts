@@ -6,7 +6,7 @@ import type { KuboRequest } from '../../../src/ipfs/kubo/http.ts'
 import { KuboConnector } from '../../../src/ipfs/kubo/kubo.ts'
 
 it.each([
-  // As ConvertAuthSecret of kubo's config package has them.
+  // These match ConvertAuthSecret in kubo's config package.
   ['bearer:secret-token', 'Bearer secret-token'],
   ['secret-token', 'Bearer secret-token'],
   ['bearer:a:b', 'Bearer a:b'],
@@ -19,7 +19,7 @@ it.each([
   ['bearer:two words', undefined],
   ['a\nb', undefined],
   ['bearer:\u00fc', undefined]
-])('the secret %j is the header %j', (secret, header) => {
+])('converts the secret %j to the header %j', (secret, header) => {
   expect(kuboLogin(secret)).toBe(header)
 })
 
@@ -52,7 +52,7 @@ const refusing = async (
   }
 }
 
-it('a refusal names the key that helps, and never the secret', async () => {
+it('names the configuration key in an authorization error, and never the secret', async () => {
   const without = await refusing()
   expect(without.text).toContain(
     'Kubo RPC Access Denied. Set ipfs_connector.ipfshttp.node_authorization to a login of its API.Authorizations'
@@ -67,7 +67,7 @@ it('a refusal names the key that helps, and never the secret', async () => {
   )
 })
 
-it('a Unix socket needs a way to it', () => {
+it('rejects a Unix socket address without a custom `post`', () => {
   expect(() => new KuboConnector(multiaddr('/unix/%2Frun%2Fkubo.sock'), { logger: silentLogger })).toThrow(
     'ipfs_connector.ipfshttp.node_multiaddress: `fetch` reaches no Unix sockets'
   )

@@ -17,17 +17,17 @@ const line = (size: number, last = false): string =>
 it.each([
   ['has all of it', [line(10), line(30), line(30, true)], '', true],
   ['breaks off with a reason', [line(10)], 'error traversing DAG: ipld: could not find QmX', false],
-  // `fetch` sees no trailers.
+  // `fetch` cannot read trailers.
   ['breaks off without one', [line(10)], '', false],
   ['answers nothing', [], '', false]
-])('a kubo that %s', async (_what, lines, streamError, isWhole) => {
-  const asked: string[] = []
+])('checks DAG completeness against a kubo that %s', async (_what, lines, streamError, isWhole) => {
+  const requested: string[] = []
   const kubo = new KuboConnector(
     multiaddr('/ip4/127.0.0.1/tcp/5001'),
     { logger: silentLogger },
     {
       post: async (url) => {
-        asked.push(url)
+        requested.push(url)
         return {
           status: 200,
           body: (async function* () {
@@ -47,5 +47,5 @@ it.each([
     })
   ).toBe(isWhole)
   expect(bytes).toBe(lines.length === 0 ? 0 : lines.length === 1 ? 10 : 30)
-  expect(asked).toEqual([expect.stringContaining('offline=true')])
+  expect(requested).toEqual([expect.stringContaining('offline=true')])
 })

@@ -5,8 +5,8 @@ import { kuboDiskFree } from '../../../src/ipfs/kubo/disk.ts'
 
 const gigabyte = 10n ** 9n
 
-describe('a limit within the disk', () => {
-  it('is what fits, where that is less than is allowed', () => {
+describe('withinDisk', () => {
+  it('lowers the limit to what the disk can hold', () => {
     expect(withinDisk({ repoSize: 3n * gigabyte, storageMax: 10n * gigabyte }, 2n * gigabyte)).toEqual({
       repoSize: 3n * gigabyte,
       storageMax: 5n * gigabyte
@@ -17,10 +17,10 @@ describe('a limit within the disk', () => {
     })
   })
 
-  it('leaves nothing where no block fits', () => {
+  it('reports no free space if a block would not fit', () => {
     expect(withinDisk({ repoSize: 5n, storageMax: gigabyte }, 1_000_000n)).toEqual({ repoSize: 5n, storageMax: 5n })
   })
-  it('stays as it is where nobody knows the disk', () => {
+  it('keeps the limit if the free disk space is unknown', () => {
     expect(withinDisk({ repoSize: 5n, storageMax: gigabyte }, undefined)).toEqual({
       repoSize: 5n,
       storageMax: gigabyte
@@ -28,7 +28,7 @@ describe('a limit within the disk', () => {
   })
 })
 
-describe('the disk of a kubo', () => {
+describe('kuboDiskFree', () => {
   const flatfs = (path: string): unknown => ({
     mounts: [{ mountpoint: '/blocks', path, type: 'flatfs' }, { mountpoint: '/', path: 'datastore', type: 'levelds' }],
     type: 'mount'
@@ -44,12 +44,12 @@ describe('the disk of a kubo', () => {
   ): Promise<bigint | undefined> =>
     await kuboDiskFree(async (path) => path === 'diag/sys' ? sys : { Key: 'Datastore.Spec', Value: spec }, freeAt)
 
-  it('is told without what the system keeps for root', async () => {
+  it('excludes the space reserved for root', async () => {
     expect(await ask(system(60e9, 8e9), flatfs('blocks'))).toBe(8n * gigabyte)
     expect(await ask(system(60e9, 500e9), flatfs('blocks'))).toBe(60n * gigabyte)
   })
 
-  it('is unknown where the blocks are not in the repository', async () => {
+  it('returns undefined if the blocks are outside the repository', async () => {
     expect(await ask(system(8e9, 8e9), flatfs('/mnt/large/blocks'))).toBeUndefined()
     expect(
       await ask(system(8e9, 8e9), {
@@ -58,13 +58,13 @@ describe('the disk of a kubo', () => {
     ).toBeUndefined()
   })
 
-  it('is found in stores that stand inside others', async () => {
+  it('finds the block folder in nested datastores', async () => {
     expect(await ask(system(8e9, 8e9), { type: 'measure', child: { type: 'pebbleds', path: 'pebbleds' } })).toBe(
       8n * gigabyte
     )
   })
 
-  it('is that of the blocks themselves where kubo is on this machine', async () => {
+  it('measures the block folder directly if kubo runs on this machine', async () => {
     const disks: Readonly<Record<string, bigint>> = {
       '/data': 8n * gigabyte,
       '/data/blocks': 900n * gigabyte,
@@ -75,11 +75,11 @@ describe('the disk of a kubo', () => {
     expect(await ask(system(8e9, 8e9, '/data'), flatfs('/mnt/large/blocks'), freeAt)).toBe(700n * gigabyte)
   })
 
-  it('is not that of a folder of this machine that only has the same name', async () => {
+  it('ignores an unrelated local folder with the same path', async () => {
     expect(await ask(system(8e9, 8e9, '/data'), flatfs('blocks'), async () => 900n * gigabyte)).toBe(8n * gigabyte)
   })
 
-  it('is unknown where kubo does not tell', async () => {
+  it('returns undefined if kubo does not report its disk', async () => {
     const refusing = async (): Promise<never> => {
       throw new Error('this operation is not supported on your platform')
     }

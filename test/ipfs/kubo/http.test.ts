@@ -15,16 +15,16 @@ import { ManualClock, settle } from '../../contract/values.ts'
 
 const utf8 = new TextEncoder()
 const node = multiaddr('/ip4/127.0.0.1/tcp/5001')
-type Answer =
+type MockResponse =
   | string
   | Error
   | ((request: KuboRequest, path: string) => string | Error | AsyncIterable<Uint8Array> | Promise<never>)
 
-/** A kubo that answers each path with this; a status other than 200 is written in front: `500 {…}`. */
-const answering =
-  (answers: Readonly<Record<string, Answer>>, asked: string[] = []): KuboPost => async (url, request) => {
+/** A mock kubo with a canned response per path. A status other than 200 is written as a prefix: `500 {…}`. */
+const mockPost =
+  (answers: Readonly<Record<string, MockResponse>>, requested: string[] = []): KuboPost => async (url, request) => {
     const path = url.replace('http://127.0.0.1:5001/api/v0/', '')
-    asked.push(path)
+    requested.push(path)
     const found = answers[path.split('?')[0] ?? ''] ?? '404 404 page not found'
     const answer = typeof found === 'function' ? await found(request, path) : found
     if (answer instanceof Error) throw answer
@@ -37,19 +37,19 @@ const answering =
   }
 
 const notPinned = '500 {"Message":"path is not pinned","Code":0,"Type":"error"}'
-/** One that has no pins, unless told otherwise. */
+/** Returns a connector to a mock kubo that has no pins by default. */
 const kubo = (
-  answers: Readonly<Record<string, Answer>>,
+  answers: Readonly<Record<string, MockResponse>>,
   options: KuboOptions = {},
-  asked: string[] = []
+  requested: string[] = []
 ): IpfsConnector =>
   new KuboConnector(
     node,
     { logger: silentLogger },
-    { post: answering({ 'pin/ls': notPinned, ...answers }, asked), ...options }
+    { post: mockPost({ 'pin/ls': notPinned, ...answers }, requested), ...options }
   )
 
-/** Never answers; rejects when it is given up. */
+/** Never responds, and rejects when the request is aborted. */
 const silence = async ({ signal }: KuboRequest): Promise<never> => {
   const { promise, reject } = Promise.withResolvers<never>()
   signal.addEventListener('abort', () => {
@@ -64,15 +64,15 @@ it.each([
   ['/dns4/kubo.example/tcp/443/https', 'https://kubo.example:443'],
   ['/dns/kubo/tcp/5001/http', 'http://kubo:5001'],
   ['/unix/%2Frun%2Fmy%20kubo.sock', 'http+unix://%2Frun%2Fmy%20kubo.sock']
-])('reaches %s at %s', (address, origin) => {
+])('converts %s to the origin %s', (address, origin) => {
   expect(originOf(multiaddr(address))).toBe(origin)
 })
 
-it('refuses an address without a TCP port, naming the key', () => {
+it('rejects an address without a TCP port and names the configuration key', () => {
   expect(() => originOf(multiaddr('/ip4/127.0.0.1/udp/5001'))).toThrow('ipfs_connector.ipfshttp.node_multiaddress')
 })
 
-it('says errors as Go does', async () => {
+it('formats kubo errors as the Go implementation does', async () => {
   const { cid } = await rawBlock('x')
   const ipfs = kubo({
     'pin/add': '500 {"Message":"pin: broken","Code":0,"Type":"error"}',
@@ -88,11 +88,11 @@ it('says errors as Go does', async () => {
   )
 })
 
-it('pins several in one call, and believes only an answer that names as many', async () => {
+it('pins several CIDs in one call, and requires the response to list as many', async () => {
   const cids = (await Promise.all(['x', 'y'].map(rawBlock))).map(({ cid }) => cid)
-  const asked: string[] = []
-  await kubo({ 'pin/add': '{"Pins":["x","y"]}\n' }, {}, asked).pinLocal?.(cids)
-  expect(asked).toEqual([
+  const requested: string[] = []
+  await kubo({ 'pin/add': '{"Pins":["x","y"]}\n' }, {}, requested).pinLocal?.(cids)
+  expect(requested).toEqual([
     ...cids.map((cid) => `pin/ls?stream=true&arg=${cid}&type=recursive`),
     `pin/add?arg=${cids[0]}&arg=${cids[1]}&recursive=true&offline=true`
   ])
@@ -101,7 +101,7 @@ it('pins several in one call, and believes only an answer that names as many', a
   }
 })
 
-it('says who refused a connection as Go does', async () => {
+it('formats a refused connection as the Go implementation does', async () => {
   const refused = Object.assign(new TypeError('fetch failed'), {
     cause: Object.assign(new Error('connect ECONNREFUSED'), { code: 'ECONNREFUSED' })
   })
@@ -110,12 +110,12 @@ it('says who refused a connection as Go does', async () => {
   )
 })
 
-it('asks for the depth a pin has', async () => {
+it('passes the depth of a pin to kubo', async () => {
   const { cid } = await rawBlock('x')
-  const asked: string[] = []
-  const ipfs = kubo({ 'pin/add': '{"Pins":["x"]}\n' }, {}, asked)
+  const requested: string[] = []
+  const ipfs = kubo({ 'pin/add': '{"Pins":["x"]}\n' }, {}, requested)
   for (const maxDepth of [-1, 0, 2]) await ipfs.pin({ ...pinWith(cid), maxDepth })
-  expect(asked).toEqual([
+  expect(requested).toEqual([
     `pin/ls?stream=true&arg=${cid}&type=recursive`,
     `pin/add?arg=${cid}&recursive=true&progress=true`,
     `pin/ls?stream=true&arg=${cid}&type=direct`,
@@ -125,7 +125,7 @@ it('asks for the depth a pin has', async () => {
   ])
 })
 
-it('reports progress, and gives up when there is none', async () => {
+it('reports pin progress, and times out when it stalls', async () => {
   const { cid } = await rawBlock('x')
   const stuck = async function* ({ signal }: KuboRequest): AsyncGenerator<Uint8Array> {
     yield utf8.encode('{"Progress":1}\n{"Progress":5,"Bytes":100}\n')
@@ -143,7 +143,7 @@ it('reports progress, and gives up when there is none', async () => {
   expect(seen).toEqual([[1, undefined], [5, 100]])
 })
 
-it('takes an answer that ends early, or an error in the middle, for a failure', async () => {
+it('fails a pin if the response is truncated or contains an error', async () => {
   const { cid } = await rawBlock('x')
   await expect(kubo({ 'pin/add': '{"Progress":1}\n' }).pin(pinWith(cid))).rejects.toMatchObject({
     name: 'IpfsUnreachableError'
@@ -153,28 +153,28 @@ it('takes an answer that ends early, or an error in the middle, for a failure', 
   ).rejects.toThrow('Message: disk full')
 })
 
-it('connects to ten origins at most, without waiting', async () => {
+it('connects to at most ten origins without waiting for them', async () => {
   const { cid } = await rawBlock('x')
-  const asked: string[] = []
+  const requested: string[] = []
   const origins = Array.from(
     { length: 12 },
     (_, index) =>
       multiaddr(`/ip4/192.0.2.${index + 1}/tcp/4001/p2p/12D3KooWFykm5gndKjXgNgAF2shsNfKvoDhEunPQF2XeWSkQrX4H`)
   )
-  const ipfs = kubo({ 'pin/add': '{"Pins":[]}', 'swarm/connect': silence }, {}, asked)
+  const ipfs = kubo({ 'pin/add': '{"Pins":[]}', 'swarm/connect': silence }, {}, requested)
   await ipfs.pin(pinWith(cid, { origins }))
-  expect(asked.filter((path) => path.startsWith('swarm/connect'))).toHaveLength(10)
+  expect(requested.filter((path) => path.startsWith('swarm/connect'))).toHaveLength(10)
   await ipfs.stop()
 })
 
-it('refuses to unpin when told so', async () => {
+it('rejects unpinning with `unpinDisable`', async () => {
   await expect(kubo({}, { unpinDisable: true }).unpin((await rawBlock('x')).cid)).rejects.toThrow(
     'ipfs unpinning is disallowed by configuration on this peer'
   )
 })
 
-it('puts the blocks that came meanwhile into one request', async () => {
-  const asked: string[] = []
+it('batches blocks that arrive during a request into the next request', async () => {
+  const requested: string[] = []
   const ipfs = kubo(
     {
       'block/put': ({ body }) =>
@@ -185,18 +185,18 @@ it('puts the blocks that came meanwhile into one request', async () => {
         )
     },
     {},
-    asked
+    requested
   )
   const blocks = await Promise.all(Array.from({ length: 50 }, (_, index) => rawBlock(`block-${index}`)))
   const keys = new Map(blocks.map(({ cid }, index) => [`block-${index}`, cid.toString()]))
   expect((await collect(ipfs.blockPutStream(each(blocks)))).map(String)).toEqual(
     blocks.map(({ cid }) => cid.toString())
   )
-  expect(asked.length).toBeLessThan(10)
-  expect(asked[0]).toBe('block/put?allow-big-block=true&cid-codec=raw&mhlen=32&mhtype=sha2-256&pin=false')
+  expect(requested.length).toBeLessThan(10)
+  expect(requested[0]).toBe('block/put?allow-big-block=true&cid-codec=raw&mhlen=32&mhtype=sha2-256&pin=false')
 })
 
-/** Small blocks, and a kubo's answer to those that are put. */
+/** Returns small blocks and a mock `block/put` handler for them. */
 async function smallBlocks (): Promise<
   {
     readonly blocks: readonly Block[],
@@ -223,32 +223,32 @@ it.each([
   ['404 404 page not found', 1],
   ['500 {"Message":"empty car, no roots"}', 1],
   ['500 {"Message":"import failed at block"}', 2]
-])('puts small blocks one by one where kubo answers an import with %s', async (refusal, imports) => {
-  const asked: string[] = []
+])('falls back to block/put if kubo responds to a CAR import with %s', async (refusal, imports) => {
+  const requested: string[] = []
   const { blocks, keys, put } = await smallBlocks()
-  const ipfs = kubo({ 'dag/import': refusal, 'block/put': put }, {}, asked)
+  const ipfs = kubo({ 'dag/import': refusal, 'block/put': put }, {}, requested)
   for (let times = 0; times < 2; times++) {
     expect(new Set((await collect(ipfs.blockPutStream(each(blocks)))).map(String))).toEqual(new Set(keys.values()))
   }
-  expect(asked.filter((path) => path === 'dag/import?pin-roots=false').length).toBeGreaterThanOrEqual(imports)
-  if (imports === 1) expect(asked.filter((path) => path.startsWith('dag/import'))).toHaveLength(1)
+  expect(requested.filter((path) => path === 'dag/import?pin-roots=false').length).toBeGreaterThanOrEqual(imports)
+  if (imports === 1) expect(requested.filter((path) => path.startsWith('dag/import'))).toHaveLength(1)
 })
 
-it('tells whoever waits for blocks: none are imported while something is being pinned', async () => {
-  const asked: string[] = []
+it('avoids CAR imports while a pin is running, so that the pin notices new blocks', async () => {
+  const requested: string[] = []
   const { blocks, put } = await smallBlocks()
-  const ipfs = kubo({ 'pin/add': silence, 'dag/import': '', 'block/put': put }, {}, asked)
+  const ipfs = kubo({ 'pin/add': silence, 'dag/import': '', 'block/put': put }, {}, requested)
   const left = new AbortController()
   const pinning = ipfs.pin(pinWith((await rawBlock('x')).cid), { signal: left.signal }).catch(() => {})
   await collect(ipfs.blockPutStream(each(blocks)))
-  expect(asked.filter((path) => path.startsWith('dag/import'))).toEqual([])
+  expect(requested.filter((path) => path.startsWith('dag/import'))).toEqual([])
   left.abort()
   await pinning
   expect(await collect(ipfs.blockPutStream(each(blocks)))).toHaveLength(100)
-  expect(asked).toContain('dag/import?pin-roots=false')
+  expect(requested).toContain('dag/import?pin-roots=false')
 })
 
-it('slows down after ten failures, until one request works', async () => {
+it('throttles requests after ten failures until one succeeds', async () => {
   let now = 0
   const slept: number[] = []
   const clock: Clock = {
@@ -269,7 +269,7 @@ it('slows down after ten failures, until one request works', async () => {
   const ask = async (): Promise<unknown> => await http.value('id', { timeout: 1000 }).catch(() => undefined)
   for (let index = 0; index < 14; index++) await ask()
   expect(slept).toEqual([1000, 1000])
-  now -= 3_600_000 // the clock is put back
+  now -= 3_600_000 // the clock is set back
   await ask()
   expect(slept).toEqual([1000, 1000])
   down = false
@@ -279,7 +279,7 @@ it('slows down after ten failures, until one request works', async () => {
   expect(slept).toEqual([1000, 1000, 1000])
 })
 
-it('is back a second after kubo is, however many had asked in vain and left', async () => {
+it('recovers within a second of kubo, regardless of how many throttled requests were aborted', async () => {
   const clock = new ManualClock()
   let down = true
   const http = new KuboHttp('http://127.0.0.1:5001', {
@@ -293,23 +293,23 @@ it('is back a second after kubo is, however many had asked in vain and left', as
     await http.value('id', { timeout: 60_000, signal }).catch(() => 'failed')
   for (let index = 0; index < 11; index++) await ask()
   const leaving = new AbortController()
-  const vain = Array.from({ length: 1000 }, () => ask(leaving.signal))
+  const abandoned = Array.from({ length: 1000 }, () => ask(leaving.signal))
   await clock.advance(15_000)
   leaving.abort(new Error('the client has gone'))
-  await Promise.all(vain)
+  await Promise.all(abandoned)
   down = false
   const answer = ask()
   await clock.advance(1000)
   expect(await Promise.race([answer, settle().then(() => 'waits')])).toEqual({})
 })
 
-it('times out where kubo says nothing', async () => {
+it('times out if kubo does not respond', async () => {
   await expect(kubo({ id: silence }, { requestTimeout: 20 }).id()).rejects.toThrow(
     'IPFS request (id) timed out: no answer within 0.02 s'
   )
 })
 
-it('throws typed errors, and nothing else, at whatever kubo says', async () => {
+it('throws only typed errors for arbitrary kubo responses', async () => {
   const { cid } = await rawBlock('x')
   const names = ['DecodeError', 'IpfsError', 'IpfsUnreachableError', 'InvalidValueError']
   const run = async (text: string): Promise<void> => {
@@ -362,7 +362,7 @@ it('throws typed errors, and nothing else, at whatever kubo says', async () => {
   )
 })
 
-it('cuts lines however they come, and refuses one that never ends', async () => {
+it('splits lines across chunk boundaries, and rejects an endless line', async () => {
   expect(
     (await collect(lineChunks(each(['{"a', '":"ä', '"}\n\n{}', '\n', 'x'].map((part) => utf8.encode(part)))))).flat()
   ).toEqual(['{"a":"ä"}', '{}', 'x'])

@@ -28,7 +28,7 @@ function members (blocks: readonly Block[]): MemberBlocks & { readonly asked: st
   }
 }
 
-/** An IPFS that waits for missing blocks to be put, as kubo does. */
+/** Returns a mock IPFS node that waits for missing blocks to be put, as kubo does. */
 const waiting = (): MemoryConnector => {
   const ipfs: MemoryConnector = new MemoryConnector({
     id,
@@ -55,7 +55,7 @@ ipfsConnectorContract('memory with members', async () => ({
   close: async () => {}
 }))
 
-it('puts into the IPFS what only members have, while it pins', async () => {
+it('copies blocks that only cluster peers have into IPFS while pinning', async () => {
   const { root, blocks } = await sampleDag('only members')
   const ipfs = waiting()
   await fed(ipfs, members(blocks)).pin(pinWith(root.cid))
@@ -71,7 +71,7 @@ it('supplies the blocks below the depth of a shard, because kubo pins it recursi
   expect(ipfs.blockCount).toBe(8)
 })
 
-it('leaves it to the IPFS to pin several at once, where it can', async () => {
+it('delegates `pinLocal` to the connector if it is supported', async () => {
   const together: string[] = []
   const ipfs = Object.assign(new MemoryConnector({ id }), {
     pinLocal: async (cids: readonly CID[]) => {
@@ -84,7 +84,7 @@ it('leaves it to the IPFS to pin several at once, where it can', async () => {
   expect(fed(new MemoryConnector({ id }), members([])).pinLocal).toBeUndefined()
 })
 
-it('fetches only what is missing', async () => {
+it('fetches only the missing blocks', async () => {
   const { root, blocks } = await sampleDag('some missing')
   const ipfs = waiting()
   for (const block of blocks.slice(2)) ipfs.addBlock(block)
@@ -93,7 +93,7 @@ it('fetches only what is missing', async () => {
   expect(new Set(others.asked)).toEqual(new Set(blocks.slice(0, 2).map(({ cid }) => cid.toString())))
 })
 
-it('asks nobody where the IPFS is quick', async () => {
+it('does not query cluster peers if IPFS pins quickly', async () => {
   const { root, blocks } = await sampleDag('quick')
   const ipfs = waiting()
   for (const block of blocks) ipfs.addBlock(block)
@@ -102,7 +102,7 @@ it('asks nobody where the IPFS is quick', async () => {
   expect(others.asked).toEqual([])
 })
 
-it('leaves alone an IPFS that has the root and gets on', async () => {
+it('does not query cluster peers while IPFS has the root and makes progress', async () => {
   const { root, blocks } = await sampleDag('gets on')
   const ipfs = waiting()
   ipfs.addBlock(root)
@@ -120,7 +120,7 @@ it('leaves alone an IPFS that has the root and gets on', async () => {
   expect(others.asked).toEqual([])
 })
 
-it('asks again while nobody has it, and stops when the pin does', async () => {
+it('keeps querying peers for an unavailable block until the pin is aborted', async () => {
   const { root } = await sampleDag('nobody')
   const others = members([])
   const controller = new AbortController()
@@ -131,7 +131,7 @@ it('asks again while nobody has it, and stops when the pin does', async () => {
   await expect(pinning).rejects.toThrow('given up')
 })
 
-it('goes on helping after the IPFS failed once', async () => {
+it('keeps supplying blocks after a failed put', async () => {
   const { root, blocks } = await sampleDag('failed once')
   const ipfs = waiting()
   ipfs.before('blockPut', () => {
@@ -142,7 +142,7 @@ it('goes on helping after the IPFS failed once', async () => {
   expect(ipfs.blockCount).toBe(8)
 })
 
-it('helps in time although the clock is put back', async () => {
+it('supplies blocks on schedule when the clock is set back', async () => {
   const { root, blocks } = await sampleDag('put back')
   const ipfs = waiting()
   ipfs.addBlock(root)
@@ -161,14 +161,14 @@ it('helps in time although the clock is put back', async () => {
   expect(ipfs.blockCount).toBe(8)
 })
 
-it('reads from members what the IPFS cannot find', async () => {
+it('reads a block from cluster peers if IPFS cannot find it', async () => {
   const block = await rawBlock('read from members')
   const ipfs = fed(new MemoryConnector(), members([block]))
   expect(await ipfs.blockGet(block.cid)).toEqual(block.bytes)
   expect(await ipfs.blockGetLocal(block.cid)).toBeUndefined()
 })
 
-it('reads from a member that has it only later, while the IPFS looks for it', async () => {
+it('reads a block that a cluster peer obtains while IPFS is still searching', async () => {
   const block = await rawBlock('comes later')
   const late: MemberBlocks = { fetchNow: async () => undefined, fetch: async () => block.bytes }
   expect(await fed(waiting(), late).blockGet(block.cid, { signal: AbortSignal.timeout(5000) })).toEqual(block.bytes)

@@ -1,4 +1,4 @@
-/** Pins before a kubo that treats them as the real one does: what is pinned stays pinned, whoever leaves and whatever fails. */
+/** Tests against a mock with kubo's pin semantics that existing pins survive client disconnects and failures. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { Clock } from '../../../src/component.ts'
@@ -18,7 +18,7 @@ const node = multiaddr('/ip4/127.0.0.1/tcp/5001')
 const utf8 = new TextEncoder()
 const [one, two, three] = [testCid(1), testCid(2), testCid(3)]
 
-/** Rejects when the client leaves. */
+/** A DAG walk that never finishes, and rejects when the client disconnects. */
 const never: Walk = async (signal) => {
   const { promise, reject } = Promise.withResolvers<never>()
   signal.addEventListener('abort', () => {
@@ -27,7 +27,7 @@ const never: Walk = async (signal) => {
   await promise
 }
 
-/** `answer`: what the stand-in says to a call instead of doing it. */
+/** `answer` overrides the mock's response to a call. */
 function setup (
   { answer, clock, ...options }: KuboOptions & {
     readonly answer?: (call: string) => KuboAnswer | undefined,
@@ -72,7 +72,7 @@ function setup (
   }
 }
 
-it('leaves alone what kubo has pinned, by itself or with others', async () => {
+it('does not re-add pins that kubo already has, individually or in a batch', async () => {
   const { state, kubo, asked, connector } = setup({ pinTimeout: 50 })
   await connector.pin(pinWith(one))
   await connector.pin(pinWith(two, { mode: 'direct' }))
@@ -85,7 +85,7 @@ it('leaves alone what kubo has pinned, by itself or with others', async () => {
   expect([kubo.has(one.toString()), kubo.has(two.toString())]).toEqual([true, true])
 })
 
-it('keeps all pins when many get another name at once, and one of them is large', async () => {
+it('keeps all pins when many are renamed at once and a DAG walk would stall', async () => {
   const { state, kubo, connector } = setup({ pinTimeout: 50 })
   const [pinset, clock] = [new TestPinset(), new ManualClock()]
   const tracker = statelessTracker({
@@ -117,7 +117,7 @@ it('keeps all pins when many get another name at once, and one of them is large'
   expect(kubo.size).toBe(200)
 })
 
-it('makes a direct pin recursive, and no recursive pin direct', async () => {
+it('upgrades a direct pin to recursive, but rejects the reverse', async () => {
   const { kubo, connector } = setup()
   await connector.pin(pinWith(one, { mode: 'direct' }))
   await connector.pin(pinWith(one))
@@ -126,7 +126,7 @@ it('makes a direct pin recursive, and no recursive pin direct', async () => {
   expect(kubo.size).toBe(1)
 })
 
-it('sends nothing to be pinned where the question fails', async () => {
+it('sends no pin/add if the pin/ls check fails', async () => {
   let trouble: KuboAnswer = refusal('datastore closed')
   const { asked, connector } = setup({ answer: (call) => call === 'pin/ls' ? trouble : undefined })
   for (trouble of [refusal('datastore closed'), { status: 200, lines: [] }]) {
@@ -136,7 +136,7 @@ it('sends nothing to be pinned where the question fails', async () => {
   expect(asked.filter((path) => !path.startsWith('pin/ls'))).toEqual([])
 })
 
-it('asks about the next pins while kubo is at the first', async () => {
+it('checks the next pins while kubo is still working on the first', async () => {
   const { state, asked, connector } = setup()
   const pinset = new TestPinset()
   const tracker = statelessTracker({
@@ -157,7 +157,7 @@ it('asks about the next pins while kubo is at the first', async () => {
   expect(tracker.counts().pinning).toBe(10)
 })
 
-it('asks for several together where kubo had all before, and believes only that it has all of them', async () => {
+it('checks a batch in one request if kubo had the whole previous batch, and rechecks each CID on a miss', async () => {
   const { asked, measures, connector } = setup()
   await connector.pinLocal([one, two])
   await connector.pinLocal([one, two])
@@ -169,7 +169,7 @@ it('asks for several together where kubo had all before, and believes only that 
   expect(measures).toMatchObject({ ipfsPins: 3, pinRequests: 3 })
 })
 
-it('counts each pin once, also those of a call that failed in its middle', async () => {
+it('counts each pin once, including those of a batch that failed partway', async () => {
   const { state, measures, connector } = setup()
   await connector.pinLocal([one])
   let walks = 0
@@ -183,10 +183,10 @@ it('counts each pin once, also those of a call that failed in its middle', async
   expect(measures.ipfsPins).toBe(0)
 })
 
-describe('an update of a pin', () => {
+describe('pinning with `pinUpdate`', () => {
   const after = pinWith(two, { pinUpdate: one })
 
-  it('pins by the difference to what is held, and leaves that', async () => {
+  it('uses pin/update and keeps the old pin', async () => {
     const { kubo, asked, measures, connector } = setup()
     await connector.pin(pinWith(one))
     await connector.pin(after)
@@ -195,13 +195,13 @@ describe('an update of a pin', () => {
     expect([kubo.size, measures.ipfsPins]).toEqual([2, 2])
   })
 
-  it('is a pin like any other where nothing is held', async () => {
+  it('falls back to pin/add if the old CID is not pinned', async () => {
     const { asked, connector } = setup()
     await connector.pin(after)
     expect(asked).toEqual(['pin/ls 2', 'pin/ls 1', 'pin/ls 2', 'pin/add 2'])
   })
 
-  it('that somebody else pinned meanwhile is left alone', async () => {
+  it('does not re-add a CID that another client pinned in the meantime', async () => {
     const { kubo, asked, connector } = setup({
       answer: (call) => {
         if (call !== 'pin/update') return undefined
@@ -215,7 +215,7 @@ describe('an update of a pin', () => {
     expect(await connector.pinStatus(after)).toBe('recursive')
   })
 
-  it('takes as long as it takes while blocks come, and is pinned anew when none does', async () => {
+  it('waits as long as blocks arrive, and falls back to pin/add when they stop', async () => {
     const clock = new ManualClock()
     let received = 1
     const { state, asked, connector } = setup({

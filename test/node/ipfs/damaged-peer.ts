@@ -97,7 +97,7 @@ export class DamagedPeer {
     await rm(this.#folder, { recursive: true, force: true })
   }
 
-  /** Sets the blocks that other members can supply. */
+  /** Sets the blocks that other cluster peers can supply. */
   othersHave (blocks: readonly Block[]): void {
     this.#elsewhere.clear()
     for (const { cid, bytes } of blocks) this.#elsewhere.set(blockKey(cid), bytes)

@@ -1,4 +1,4 @@
-/** What a peer announces as free when its disk has less than its limit allows. */
+/** Tests the free space that a peer announces when its disk is smaller than its storage limit. */
 import { spawnSync } from 'node:child_process'
 import { mkdir, mkdtemp, rename, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -14,7 +14,7 @@ import { has, needs } from '../../prerequisites.ts'
 import { mountSmall } from '../../small-file-system.ts'
 import { startKubo } from './kubo/daemon.ts'
 
-/** A folder on a disk of its own. */
+/** Returns a folder on a separate small file system. */
 async function smallDisk (context: TestContext, mebibytes: number): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-room-'))
   const isMounted = mountSmall(folder, mebibytes)
@@ -26,7 +26,7 @@ async function smallDisk (context: TestContext, mebibytes: number): Promise<stri
   return folder
 }
 
-it('an embedded store tells what its disk has left, and is no place for pins when that is full', async (context) => {
+it('an embedded store reports the free disk space, and an invalid metric when the disk is full', async (context) => {
   const folder = await smallDisk(context, 32)
   const connector = await openHelia(join(folder, 'ipfs'), { logger: silentLogger })
   onTestFinished(() => connector.stop())
@@ -37,31 +37,34 @@ it('an embedded store tells what its disk has left, and is no place for pins whe
   expect(await diskInformer({ connector }).metrics()).toMatchObject([{ valid: false, weight: 0n }])
 })
 
-it.runIf(has('kubo'))(`so does a kubo, whose blocks may be on another disk${needs('kubo')}`, async (context) => {
-  const [small, large] = [await smallDisk(context, 64), await smallDisk(context, 256)]
-  const first = await startKubo()
-  await first.stop({ keep: true })
-  const repository = join(small, 'repository')
-  spawnSync('cp', ['-r', first.folder, repository])
-  await rm(first.folder, { recursive: true })
-  const here = await startKubo({ ...first, folder: repository })
-  const connector = (freeAt = diskFree): KuboConnector =>
-    new KuboConnector(here.api, { logger: silentLogger }, { freeAt })
-  const room = async (kubo: KuboConnector): Promise<number> =>
-    Number((await diskInformer({ connector: kubo }).metrics())[0]?.weight)
-  for (const kubo of [connector(), connector(async () => undefined)]) {
-    expect(await room(kubo)).toBeGreaterThan(2 ** 20)
-    expect(await room(kubo)).toBeLessThan(64 * 2 ** 20)
+it.runIf(has('kubo'))(
+  `a kubo reports the free disk space, even if its blocks are on another disk${needs('kubo')}`,
+  async (context) => {
+    const [small, large] = [await smallDisk(context, 64), await smallDisk(context, 256)]
+    const first = await startKubo()
+    await first.stop({ keep: true })
+    const repository = join(small, 'repository')
+    spawnSync('cp', ['-r', first.folder, repository])
+    await rm(first.folder, { recursive: true })
+    const here = await startKubo({ ...first, folder: repository })
+    const connector = (freeAt = diskFree): KuboConnector =>
+      new KuboConnector(here.api, { logger: silentLogger }, { freeAt })
+    const freeSpace = async (kubo: KuboConnector): Promise<number> =>
+      Number((await diskInformer({ connector: kubo }).metrics())[0]?.weight)
+    for (const kubo of [connector(), connector(async () => undefined)]) {
+      expect(await freeSpace(kubo)).toBeGreaterThan(2 ** 20)
+      expect(await freeSpace(kubo)).toBeLessThan(64 * 2 ** 20)
+    }
+    await here.stop({ keep: true })
+    await mkdir(join(large, 'ipfs'))
+    spawnSync('cp', ['-r', join(repository, 'blocks'), join(large, 'ipfs')])
+    await rename(join(repository, 'blocks'), join(repository, 'former'))
+    await symlink(join(large, 'ipfs/blocks'), join(repository, 'blocks'))
+    const moved = await startKubo(here)
+    onTestFinished(() => moved.stop())
+    expect(await freeSpace(connector())).toBeGreaterThan(128 * 2 ** 20)
   }
-  await here.stop({ keep: true })
-  await mkdir(join(large, 'ipfs'))
-  spawnSync('cp', ['-r', join(repository, 'blocks'), join(large, 'ipfs')])
-  await rename(join(repository, 'blocks'), join(repository, 'former'))
-  await symlink(join(large, 'ipfs/blocks'), join(repository, 'blocks'))
-  const moved = await startKubo(here)
-  onTestFinished(() => moved.stop())
-  expect(await room(connector())).toBeGreaterThan(128 * 2 ** 20)
-})
+)
 
 it.runIf(has('kubo'))(`a kubo with --repo-dir reports the disk of that folder${needs('kubo')}`, async (context) => {
   const [home, disk] = [await smallDisk(context, 16), await smallDisk(context, 256)]

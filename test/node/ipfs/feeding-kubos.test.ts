@@ -1,4 +1,6 @@
-/** Whom the embedded store of a Node peer gives blocks to, over real connections: nodes that speak bitswap as a kubo does. */
+/**
+ * Tests which nodes the embedded store serves blocks to, using real connections to nodes that speak bitswap like kubo.
+ */
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { tcp } from '@libp2p/tcp'
@@ -83,7 +85,7 @@ const getsNothing = async ({ exchange }: Node, cid: CID): Promise<void> => {
   })
 }
 
-it('gives blocks to those that it is told to feed, by one connection, and to no stranger that it asked itself', async () => {
+it('serves the nodes passed to `feed` over one connection each, but not nodes that it only fetched from', async () => {
   const store = await openStore()
   const [here, there] = [await sampleDag('of the cluster'), await sampleDag('of an origin')]
   await putAll(store, here.blocks)
@@ -97,21 +99,24 @@ it('gives blocks to those that it is told to feed, by one connection, and to no 
   await getsNothing(kubo, here.root.cid)
 })
 
-it('gives what is wanted from the moment at which it is here, or may be given', async () => {
+it('answers a pending request as soon as the block is stored or the requester is allowed', async () => {
   const store = await openStore()
   const [late, own] = [await sampleDag('comes later'), await sampleDag('of the kubo')]
   const kubo = await openNode({ blocks: own.blocks })
   const other = await openNode()
   store.feed([other.id])
-  const [inVain, waiting] = [kubo.exchange.fetch(late.root.cid, soon()), other.exchange.fetch(late.root.cid, soon())]
+  const [notYetAllowed, waiting] = [
+    kubo.exchange.fetch(late.root.cid, soon()),
+    other.exchange.fetch(late.root.cid, soon())
+  ]
   await store.pin(pinWith(own.root.cid, { origins: [kubo.address] }))
   await putAll(store, late.blocks)
   expect(await waiting).toEqual(late.root.bytes)
   store.feed([kubo.id, other.id])
-  expect(await inVain).toEqual(late.root.bytes)
+  expect(await notYetAllowed).toEqual(late.root.bytes)
 })
 
-it('comes back to a kubo that was restarted', async () => {
+it('reconnects to a kubo that was restarted', async () => {
   const store = await openStore()
   const { root, blocks } = await sampleDag('after the restart')
   await putAll(store, blocks)

@@ -18,7 +18,7 @@ import { blockStorageContract, numberedBlock } from '../../contract/block-storag
 import { mountSmall } from '../../small-file-system.ts'
 import { writerBlock } from './helia-blocks.ts'
 
-/** Nobody is there. */
+/** A network without any peers. */
 const network: ContentNetwork = {
   id: async () => {
     throw new Error('none')
@@ -49,7 +49,7 @@ blockStorageContract('files, and a store for small blocks', async (storageMax = 
   return await FileBlocks.open(join(folder, 'blocks'), storageMax, silentLogger.forComponent('test'), { store })
 })
 
-it('finds the blocks that were files before small ones were not, and counts small ones after a crash', async () => {
+it('reads small blocks that were stored as files earlier, and recounts small blocks after a crash', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-blocks-'))
   onTestFinished(async () => {
     await rm(folder, { recursive: true, force: true })
@@ -63,7 +63,7 @@ it('finds the blocks that were files before small ones were not, and counts smal
   const crashed = await FileBlocks.open(folder, 1_000_000n, log, { store })
   for (const block of [small, large]) await crashed.put(block)
   const after = await FileBlocks.open(folder, 1_000_000n, log, { store })
-  // One more, while it counts.
+  // Add one more block while the count is running.
   await after.put(await numberedBlock(4))
   for (const { cid, bytes } of [old, small, large]) expect(await after.get(cid)).toEqual(bytes)
   expect(await after.size()).toBe(10_300n)
@@ -72,7 +72,7 @@ it('finds the blocks that were files before small ones were not, and counts smal
   await after.close()
 })
 
-it('counts what a crash left, also where the clock is behind, and removes what is half written', async () => {
+it('recounts blocks after a crash even if the clock is behind, and removes partial files', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-blocks-'))
   onTestFinished(async () => {
     await rm(folder, { recursive: true, force: true })
@@ -91,7 +91,7 @@ it('counts what a crash left, also where the clock is behind, and removes what i
   expect(existsSync(halfWritten)).toBe(false)
 })
 
-it('opens a bounded number of files, however many blocks come at once', async () => {
+it('limits the number of open files under many concurrent operations', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-blocks-'))
   onTestFinished(async () => {
     await rm(folder, { recursive: true, force: true })
@@ -103,7 +103,7 @@ it('opens a bounded number of files, however many blocks come at once', async ()
   expect([stdout, stderr]).toEqual(['3000 written, 3000 read\n', ''])
 })
 
-it('names blocks that are added, and records a pin, only when the disk itself has them', async () => {
+it('syncs blocks to disk before acknowledging them or recording a pin', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-blocks-'))
   const storage = await FileBlocks.open(folder, 10_000_000n, silentLogger.forComponent('test'))
   const store = new MemoryStore()
@@ -130,14 +130,14 @@ it('names blocks that are added, and records a pin, only when the disk itself ha
   expect(steps).toEqual(['synced', String(block.cid), 'synced', 'recorded'])
 })
 
-describe('files that are synced together', () => {
+describe('FileSync', () => {
   const write = async (folder: string, names: readonly string[]): Promise<readonly string[]> =>
     await Promise.all(names.map(async (name) => {
       await writeFile(join(folder, name), name)
       return join(folder, name)
     }))
 
-  it('are those that were added before, whoever asks; what was removed needs nothing', async () => {
+  it('syncs added files for concurrent callers, and ignores removed files', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'pinswarm-sync-'))
     onTestFinished(async () => {
       await rm(folder, { recursive: true, force: true })
@@ -149,7 +149,7 @@ describe('files that are synced together', () => {
     await files.run()
   })
 
-  it('stay to be synced where that failed', async () => {
+  it('retries files whose sync failed', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'pinswarm-sync-'))
     onTestFinished(async () => {
       await rm(folder, { recursive: true, force: true })
@@ -165,7 +165,7 @@ describe('files that are synced together', () => {
   })
 })
 
-it('a block that a crash left broken at its full size is written anew when it is put', async () => {
+it('rewrites a corrupt block of the correct size when it is put again', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-blocks-'))
   onTestFinished(async () => {
     await rm(folder, { recursive: true, force: true })
@@ -182,7 +182,7 @@ it('a block that a crash left broken at its full size is written anew when it is
   expect(await again.size()).toBe(BigInt(block.bytes.length))
 })
 
-it('a broken block that is removed while the others are counted was not in use', async () => {
+it('excludes a corrupt block from the size if it is removed during the recount', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-blocks-'))
   onTestFinished(async () => {
     await rm(folder, { recursive: true, force: true })
@@ -191,7 +191,7 @@ it('a broken block that is removed while the others are counted was not in use',
   const blocks = await Promise.all(Array.from({ length: 500 }, async (_, number) => await writerBlock(number)))
   const before = await FileBlocks.open(folder, 100_000_000n, log, { sync: false })
   for (const block of blocks) await before.put(block)
-  // The last that is counted.
+  // Corrupt the block that is counted last.
   const last = join(folder, (await readdir(folder)).at(-1) ?? '')
   const name = (await readdir(last)).at(-1) ?? ''
   const broken = blocks.find(({ cid }) => blockKey(cid) === name)
@@ -205,7 +205,7 @@ it('a broken block that is removed while the others are counted was not in use',
   )
 })
 
-it('a full disk is a full store: content of others can still be read', async (context) => {
+it('reports a full disk as StorageFullError, and still reads content from other peers', async (context) => {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-blocks-'))
   if (!mountSmall(folder, 1)) context.skip('this user may not mount a small file system')
   onTestFinished(async () => {

@@ -1,4 +1,4 @@
-/** Blocks for programs that run outside the test runner. */
+/** Block helpers for scripts that run outside the test runner. */
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { sha256 } from 'multiformats/hashes/sha2'
@@ -13,5 +13,5 @@ export async function putAll (ipfs: IpfsConnector, block: Block): Promise<void> 
   const stored = ipfs.blockPutStream((async function* () {
     yield block
   })())
-  while ((await stored[Symbol.asyncIterator]().next()).done !== true) { /* until all are stored */ }
+  while ((await stored[Symbol.asyncIterator]().next()).done !== true) { /* Drain the iterator to store the block. */ }
 }

@@ -1,4 +1,7 @@
-/** Content between members over the real private network: embedded IPFS to embedded IPFS, and both ways with a real kubo behind one of them. */
+/**
+ * Tests content transfer between cluster peers over the real private network: between two embedded IPFS nodes, and in
+ * both directions between an embedded node and a real kubo.
+ */
 import type { CID } from 'multiformats/cid'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -73,7 +76,7 @@ async function connected (one: Member, other: Member): Promise<void> {
   await one.transport.connect(address)
 }
 
-/** Puts a file into one member's IPFS. */
+/** Adds a file to one peer's IPFS node. */
 async function add ({ ipfs, transport }: Member, bytes: Uint8Array): Promise<CID> {
   const take = async function* (args: AsyncIterable<NodeWithMeta>): AsyncGenerator<never> {
     yield* []
@@ -110,7 +113,7 @@ async function expectContent ({ ipfs }: Member, cid: CID, bytes: Uint8Array): Pr
   expect(Buffer.compare(Buffer.concat(await collect(node.content())), bytes)).toBe(0)
 }
 
-it('moves 64 MiB from one embedded IPFS to another', async () => {
+it('transfers 64 MiB from one embedded IPFS node to another', async () => {
   const [one, other] = [await heliaMember(), await heliaMember()]
   await connected(one, other)
   const bytes = someBytes(64 * 1024 * 1024)
@@ -120,7 +123,7 @@ it('moves 64 MiB from one embedded IPFS to another', async () => {
   await expectContent(other, root, bytes)
 })
 
-it('waits for a member that comes later', async () => {
+it('completes a pin when the peer with the content connects later', async () => {
   const [one, other] = [await heliaMember(), await heliaMember()]
   const root = await add(one, someBytes(1024 * 1024))
   const pinning = other.ipfs.pin(pinWith(root))
@@ -130,7 +133,7 @@ it('waits for a member that comes later', async () => {
 })
 
 describe.runIf(has('kubo'))(`with a real kubo${needs('kubo')}`, () => {
-  it('pins in kubo what only an embedded IPFS has', async () => {
+  it('pins content in kubo that only an embedded node has', async () => {
     const [helia, kubo] = [await heliaMember(), await kuboMember()]
     await connected(helia, kubo)
     const bytes = someBytes(8 * 1024 * 1024)
@@ -145,7 +148,7 @@ describe.runIf(has('kubo'))(`with a real kubo${needs('kubo')}`, () => {
     await expectContent(kubo, root, bytes)
   })
 
-  it('pins in an embedded IPFS what only kubo has', async () => {
+  it('pins content in an embedded node that only kubo has', async () => {
     const [helia, kubo] = [await heliaMember(), await kuboMember()]
     await connected(helia, kubo)
     const bytes = someBytes(8 * 1024 * 1024)

@@ -1,4 +1,6 @@
-/** Pins block after block into the folder it is given and names each on stdout once it is acknowledged; the test kills it. */
+/**
+ * Pins blocks in the given folder until the test kills it, and prints each CID to stdout once its pin is acknowledged.
+ */
 import { openHelia } from '../../../node/ipfs/helia-node.ts'
 import { silentLogger } from '../../../src/component.ts'
 import { pinWith } from '../../../src/pin/pin.ts'

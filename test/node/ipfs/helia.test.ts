@@ -1,4 +1,4 @@
-/** The embedded IPFS on a real disk; with a real kubo beside it where there is an `ipfs` in PATH. */
+/** Tests the embedded IPFS node on a real disk, and against a real kubo if `ipfs` is in PATH. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
@@ -56,7 +56,7 @@ ipfsConnectorContract('helia on disk', async () => {
   }
 })
 
-it('finds identity, blocks, pins and size again', async () => {
+it('keeps its identity, blocks, pins and size across a restart', async () => {
   const folder = await newFolder()
   const before = await open(folder)
   const { root, blocks } = await sampleDag('again')
@@ -72,7 +72,7 @@ it('finds identity, blocks, pins and size again', async () => {
   for (const { cid, bytes } of blocks) expect(await after.blockGetLocal(cid)).toEqual(bytes)
 })
 
-it('counts what is there when it was not closed in order', async () => {
+it('recounts its size after an unclean shutdown', async () => {
   const folder = await newFolder()
   const before = await FileBlocks.open(folder, 1_000_000n, log)
   const blocks = await Promise.all([1, 2, 3].map((index) => rawBlock(`count ${index}`)))
@@ -88,7 +88,7 @@ it('counts what is there when it was not closed in order', async () => {
   await after.close()
 })
 
-it('takes a torn file for a missing block, and fetches it anew', async () => {
+it('treats a truncated file as a missing block and refetches it', async () => {
   const folder = await newFolder()
   const block = await rawBlock('torn '.repeat(1000))
   const ipfs = await openHelia(folder, {
@@ -105,14 +105,14 @@ it('takes a torn file for a missing block, and fetches it anew', async () => {
   expect(new Uint8Array(await readFile(file))).toEqual(block.bytes)
 })
 
-it('stops at StorageMax', async () => {
+it('rejects blocks beyond StorageMax', async () => {
   const ipfs = await open(await newFolder(), { storageMax: 1000n })
   await expect(putAll(ipfs, [await rawBlock('a'.repeat(600)), await rawBlock('b'.repeat(600))])).rejects.toThrow(
     'StorageMax 1000 bytes'
   )
 })
 
-it('keeps what it acknowledged when it is killed', async () => {
+it('keeps acknowledged pins when the process is killed', async () => {
   const folder = await newFolder()
   const script = join(import.meta.dirname, 'helia-writer.ts')
   const child = spawn(process.execPath, [script, folder], { stdio: ['ignore', 'pipe', 'inherit'] })
@@ -139,7 +139,7 @@ it('keeps what it acknowledged when it is killed', async () => {
   }
 })
 
-it('counts every block of a wide DAG while it pins', async () => {
+it('reports progress for every block of a wide DAG', async () => {
   const ipfs = await open(await newFolder(), { pinTimeout: 60_000 })
   const leaves = await Promise.all(Array.from({ length: 1000 }, (_, index) => rawBlock(`leaf ${index} `.repeat(100))))
   const root = await nodeBlock(leaves)
@@ -153,7 +153,7 @@ it('counts every block of a wide DAG while it pins', async () => {
   expect(blocks).toBe(1001)
 })
 
-describe.runIf(has('kubo'))(`beside a real kubo${needs('kubo')}`, () => {
+describe.runIf(has('kubo'))(`with a real kubo${needs('kubo')}`, () => {
   let daemon: KuboDaemon
   let kubo: KuboConnector
   const { post, close } = nodeKuboPost()
@@ -168,7 +168,7 @@ describe.runIf(has('kubo'))(`beside a real kubo${needs('kubo')}`, () => {
   })
   const kuboAddress = async () => multiaddr(`/ip4/127.0.0.1/tcp/${daemon.ports.swarm}/p2p/${(await kubo.id()).id}`)
 
-  it('fetches from the kubo that a member announces', async () => {
+  it('fetches from the kubo that a cluster peer announces', async () => {
     const { root, blocks } = await sampleDag('in kubo')
     await putAll(kubo, blocks)
     const address = await kuboAddress()
@@ -189,7 +189,7 @@ describe.runIf(has('kubo'))(`beside a real kubo${needs('kubo')}`, () => {
     'blake3',
     'blake2b-160',
     'blake2s-256'
-  ])('fetches blocks of %s', async (hash) => {
+  ])('fetches blocks hashed with %s', async (hash) => {
     const bytes = new TextEncoder().encode(`a block of ${hash}`)
     const block = { cid: await cidMaker({ pin: defaultPinOptions, hash, cidVersion: 1 })(raw.code, bytes), bytes }
     await putAll(kubo, [block])
@@ -198,7 +198,7 @@ describe.runIf(has('kubo'))(`beside a real kubo${needs('kubo')}`, () => {
     expect(await ipfs.blockGetLocal(block.cid)).toEqual(bytes)
   })
 
-  it('fetches from the origin of a pin, and lets that kubo fetch from it once it is to be fed', async () => {
+  it('fetches from the origin of a pin, and serves that kubo only after `feed` allows it', async () => {
     const { root, blocks } = await sampleDag('origin')
     await putAll(kubo, blocks)
     const ipfs = await open(await newFolder(), { pinTimeout: 20_000 })
@@ -206,7 +206,7 @@ describe.runIf(has('kubo'))(`beside a real kubo${needs('kubo')}`, () => {
     const back = await sampleDag('the other way')
     await putAll(ipfs, back.blocks)
     const pinning = kubo.pin(pinWith(back.root.cid))
-    // Long enough for the kubo to ask in vain.
+    // Wait long enough for kubo's request to go unanswered.
     await expect(Promise.race([
       pinning,
       new Promise((_resolve, reject) => {

@@ -1,4 +1,6 @@
-/** Writes and reads thousands of blocks at once into the folder it is given; the test allows it few open files. */
+/**
+ * Writes and reads thousands of blocks concurrently in the given folder. The test runs it with a low open-file limit.
+ */
 import { FileBlocks } from '../../../node/ipfs/file-blocks.ts'
 import { silentLogger } from '../../../src/component.ts'
 import { numberedBlock } from '../../contract/numbered-block.ts'

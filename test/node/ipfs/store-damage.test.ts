@@ -53,7 +53,7 @@ describe('garbage collection', () => {
     expect(await peer.lacking(dag.blocks)).toHaveLength(101)
   })
 
-  it.each(damageKinds)('continues if another member has the unreadable block: %s', async (kind) => {
+  it.each(damageKinds)('continues if another peer has the unreadable block: %s', async (kind) => {
     const peer = await open()
     const inner = await sampleDag('inner')
     const dag = await over(inner)
@@ -68,7 +68,7 @@ describe('garbage collection', () => {
     await peer.reaches(dag, 'pinned')
   })
 
-  it('frees a full store although the lost root does not fit', async () => {
+  it('frees space in a full store even if the lost root does not fit', async () => {
     const peer = await open(2000n)
     const dag = await sampleDag('full')
     await peer.add(dag)
@@ -83,7 +83,7 @@ describe('garbage collection', () => {
     expect(await peer.lacking(dag.blocks)).toEqual([])
   })
 
-  it('stops at a pinned block that does not decode', async () => {
+  it('fails at a pinned block that cannot be decoded', async () => {
     const peer = await open()
     const [root, other] = [await blockOf(dagCbor.code, Uint8Array.of(0x82, 1)), await rawBlock('maybe linked')]
     await putAll(peer.connector, [root, other])
@@ -149,7 +149,7 @@ describe('a corrupt block', () => {
     expect(peer.events).toContainEqual(expect.stringContaining(`pin_error block ${shared.cid} was not found`))
   })
 
-  it('is not forgotten if the peer stops before it has found the affected pins', async () => {
+  it('still fails the affected pins after a restart that interrupted the pin check', async () => {
     const { peer, shared, dags } = await sharing()
     await peer.damage(shared, 'flipped bit')
     const listing = vi.spyOn(peer.store, 'entries').mockImplementation(() => {
@@ -222,7 +222,7 @@ describe('a corrupt block', () => {
 })
 
 describe('an unsupported codec', () => {
-  it('gives pin_error with its name, keeps the blocks, and does not block garbage collection', async () => {
+  it('causes a pin_error that names the codec, keeps the blocks, and does not block garbage collection', async () => {
     const peer = await open()
     const dag = await over(single(await blockOf(0x90, utf8('header'))), await sampleDag('beside'))
     peer.othersHave(dag.blocks)
@@ -245,7 +245,7 @@ describe('an unsupported codec', () => {
   })
 })
 
-describe('pins of versions 0.1.0 and 0.2.0', () => {
+describe('pins written by versions 0.1.0 and 0.2.0', () => {
   /** Returns a stopped peer whose store has only these blocks and pin records, as those versions wrote them. */
   async function earlier (dags: readonly Dag[]): Promise<DamagedPeer> {
     const peer = await open()
@@ -258,7 +258,7 @@ describe('pins of versions 0.1.0 and 0.2.0', () => {
     return peer
   }
 
-  it('are completed, or go to pin_error, and lose no block meanwhile', async () => {
+  it('are either completed or set to pin_error, without losing blocks', async () => {
     const [git, payload, whole] = [await gitDag('old'), await sampleDag('payload'), await gitDag('whole')]
     const [signed, unknown] = [single(await jws(payload.root.cid.bytes)), single(await blockOf(0xb0, utf8('header')))]
     // Some blocks below the git root are stored, but cannot be reached yet.
@@ -278,7 +278,7 @@ describe('pins of versions 0.1.0 and 0.2.0', () => {
     expect(await peer.lacking([...git.blocks, ...payload.blocks, unknown.root])).toEqual([])
   })
 
-  it('are walked only once, also if the walk is interrupted', async () => {
+  it('are checked only once, even if the check is interrupted', async () => {
     const dags = await Promise.all(Array.from({ length: 40 }, async (_, index) => await over(await leaf(`${index}`))))
     const peer = await earlier(dags)
     const reads = vi.spyOn(FileBlocks.prototype, 'get')
@@ -306,7 +306,7 @@ describe('pins of versions 0.1.0 and 0.2.0', () => {
 })
 
 // fast-check prints the seed of a failure. Set DAMAGE_SEED to repeat it, or to try other cases.
-it('never deletes an intact block of a pin or returns a wrong byte, in any order of events', async () => {
+it('never deletes an intact pinned block or returns corrupt data, for any order of events', async () => {
   const [shared, git] = [await sampleDag('shared'), await gitDag('property')]
   const list = await blockOf(dagCbor.code, dagCbor.encode([shared.root.cid, git.root.cid]))
   const signed = await jws(list.cid.bytes)

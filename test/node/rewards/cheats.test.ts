@@ -11,7 +11,7 @@ it.each(cheats)('$name', { timeout: 60_000 }, async (cheat) => {
 })
 
 it.each([1, 5, 10, 50])(
-  'a loss of %i in 100 is found as the sampling law says',
+  'detects a loss of %i in 100 blocks at the rate that sampling theory predicts',
   { timeout: 120_000 },
   async (percent) => {
     const days = 10

@@ -1,4 +1,4 @@
-/** The rules of rewards among whole peers, in simulated time. */
+/** Tests the rewards rules with complete peers in simulated time. */
 import { CID } from 'multiformats/cid'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { claimsPerDay, Desk } from '../../../src/rewards/claim-intake.ts'
@@ -13,7 +13,7 @@ const content = contentOf(leavesOf('content', 20))
 const { size } = content
 const pin = content.root.cid.toString()
 
-/** With one owner, who holds the content from epoch 0 on. */
+/** Creates a community with one owner, who holds the content from epoch 0. */
 async function open (terms: Partial<Terms> = {}) {
   const community = new MemoryCommunity()
   onTestFinished(async () => await community.stop())
@@ -29,7 +29,7 @@ const problemsOf = async (rewards: Rewards): Promise<string> =>
   (await rewards.overview(new Map(), {})).problems.join('\n')
 
 describe('paid bytes', { timeout: 60_000 }, () => {
-  it('count two CIDs of the same bytes once, and a pin everywhere `copies` times in all', async () => {
+  it('counts two CIDs of the same content once, and pays a pin-everywhere pin `copies` times in total', async () => {
     const { community, owner, paid } = await open({ copies: 1 })
     const other = await community.admit('other')
     await community.pin({ ...content, root: { ...content.root, cid: CID.parse(pin).toV0() } }, [owner])
@@ -37,7 +37,7 @@ describe('paid bytes', { timeout: 60_000 }, () => {
     expect([await paid(0), await paid(0, other)]).toEqual([size * 1.5, size / 2])
   })
 
-  it('leave out young pins, and without blame what a peer says it lacks', async () => {
+  it('excludes recent pins, and excludes pins reported as missing without a penalty', async () => {
     const { community, owner, paid } = await open({ minAgeSeconds: 30 })
     expect(await paid(0)).toBe(size / 2)
     owner.connector.losePin(content.root.cid)
@@ -51,7 +51,7 @@ describe('paid bytes', { timeout: 60_000 }, () => {
 })
 
 describe('the policy', { timeout: 60_000 }, () => {
-  it('counts from the next epoch when it changes in the middle of one', async () => {
+  it('applies a policy change from the next epoch', async () => {
     const { community, paid } = await open()
     await community.runTo(0, 4)
     community.terms = { ...community.terms, rateMicroPerTiB: 2 ** 41 }
@@ -60,7 +60,7 @@ describe('the policy', { timeout: 60_000 }, () => {
     expect([await paid(1), await paid(2)]).toEqual([2 * size, 0])
   })
 
-  it('keeps its calendar', async () => {
+  it('rejects a change to the epoch calendar', async () => {
     const { community, payer } = await open()
     community.terms = { ...community.terms, slots: 9 }
     await community.clock.advance(5000)
@@ -69,7 +69,7 @@ describe('the policy', { timeout: 60_000 }, () => {
 })
 
 describe('claims', { timeout: 60_000 }, () => {
-  it('count from the epoch after the admission, and need a vouch for an address that is taken', async () => {
+  it('pays from the epoch after admission, and requires a vouch for an address already in use', async () => {
     const { community, owner, payer } = await open()
     const next = await community.join('next', { payTo: `eth:0x${'1'.repeat(40)}` })
     await expect(payer.admit(next.id, undefined)).rejects.toThrow('has sent no claim')
@@ -81,14 +81,14 @@ describe('claims', { timeout: 60_000 }, () => {
     expect([(await community.closed(2)).lines.length, (await community.closed(3)).lines.length]).toEqual([1, 2])
   })
 
-  it('tell the owner where the adapter cannot pay', async () => {
+  it('reports to the owner if the payout adapter cannot pay the claimed address', async () => {
     const { community } = await open({ adapter: 'merkle' })
     const { rewards } = await community.join('banked', { payTo: 'iban:DE89370400440532013000' })
     await community.runTo(2)
     expect(await problemsOf(rewards)).toMatch('cannot be paid by a Merkle distributor')
   })
 
-  it('are refused when replayed, passed on, too frequent, or a flood', async () => {
+  it('rejects replayed, forwarded, too frequent and flooding claims', async () => {
     const desk = new Desk((await open()).payer.context)
     const claim = async (name: string, seq: number, from = name): Promise<void> => {
       const key = await keyNamed(name)
@@ -105,7 +105,7 @@ describe('claims', { timeout: 60_000 }, () => {
 })
 
 describe('the ledger', { timeout: 60_000 }, () => {
-  it('takes nothing from an unknown writer, and leaves the pinset alone', async () => {
+  it('ignores records from an unknown writer, and does not affect the pinset', async () => {
     const { community, owner, payer } = await open()
     const { ledger } = owner.rewards.context
     await ledger.put(await ledger.sign('day', { epoch: 0, slots: 8, rows: {}, findings: [] }))
@@ -116,7 +116,7 @@ describe('the ledger', { timeout: 60_000 }, () => {
     expect(await collect(payer.context.consensus.log.pinset.pins())).toHaveLength(1)
   })
 
-  it.each(['owner', 'payer'])('is rebuilt from scratch at the %s', async (name) => {
+  it.each(['owner', 'payer'])('rebuilds the ledger from scratch on the %s', async (name) => {
     const { community } = await open()
     const before = await community.closed(0)
     const { rewards } = await community.join(name, { payTo: '' })
@@ -124,7 +124,7 @@ describe('the ledger', { timeout: 60_000 }, () => {
     expect(await rewards.reader.epoch(0)).toEqual(before)
   })
 
-  it('pays in full where auditors restart or are cut off', async () => {
+  it('pays in full if auditors restart or are partitioned', async () => {
     const { community, paid } = await open()
     await community.runTo(0, 3)
     await community.join('payer', { payTo: '', store: community.member('payer').store })
@@ -137,8 +137,8 @@ describe('the ledger', { timeout: 60_000 }, () => {
   })
 })
 
-describe('slices', { timeout: 60_000 }, () => {
-  it('are asked for once two trusted peers have signed a root, and show a loss', async () => {
+describe('Merkle piece challenges', { timeout: 60_000 }, () => {
+  it('challenges pieces once two trusted peers have signed a root, and detects data loss', async () => {
     const { community, owner, paid } = await open({ sliceMinBytes: 1 })
     const kinds = async (epoch: number): Promise<unknown> =>
       new Set(
@@ -152,10 +152,10 @@ describe('slices', { timeout: 60_000 }, () => {
     expect([await paid(5), await kinds(5)]).toEqual([0, new Set(['piece'])])
   })
 
-  it('drop a false root and name the signers who could be asked', async () => {
+  it('discards a false root and names the signers that were reachable', async () => {
     const { community, owner } = await open({ sliceMinBytes: 1 })
     const plotters = [owner, community.member('second'), community.member('third')]
-    // They make the tree of bytes that need no disk.
+    // The signers build the tree from zeros, which need no storage.
     await community.pin(
       { ...content, leaves: content.leaves.map(({ cid }) => ({ cid, bytes: new Uint8Array(4096) })) },
       plotters

@@ -1,4 +1,4 @@
-/** Rewards as a payer and an owner meet them: programs, folders and files. */
+/** End-to-end tests of rewards as a payer and an owner use them, with real programs and files. */
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
@@ -19,7 +19,7 @@ async function ctl (peer: PeerProcess, ...args: string[]): Promise<string> {
 }
 
 it(
-  'an owner joins, is admitted, and is paid to the last unit until he loses the content',
+  'admits a joining owner, pays the exact amount, and detects when the content is lost',
   { timeout: 240_000 },
   async () => {
     const [payer, owner] = [await create('payer'), await create('owner')]
@@ -55,19 +55,25 @@ it(
   }
 )
 
-it('what cannot work is refused with the way out, and changes nothing', { timeout: 120_000 }, async () => {
-  const { env, folder } = await create('alone')
-  const before = await readFile(join(folder, 'service.json'), 'utf8')
-  const refusal = async (line: string, more = {}): Promise<string> => {
-    const { code, stdout, stderr } = await run('ipfs-cluster-service', line.split(' '), { env: { ...env, ...more } })
-    expect(code).toBe(1)
-    return stdout.toString() + stderr
+it(
+  'rejects invalid rewards commands with a remedy, and leaves the configuration unchanged',
+  { timeout: 120_000 },
+  async () => {
+    const { env, folder } = await create('alone')
+    const before = await readFile(join(folder, 'service.json'), 'utf8')
+    const refusal = async (line: string, more = {}): Promise<string> => {
+      const { code, stdout, stderr } = await run('ipfs-cluster-service', line.split(' '), { env: { ...env, ...more } })
+      expect(code).toBe(1)
+      return stdout.toString() + stderr
+    }
+    const { id } = JSON.parse(await readFile(join(folder, 'identity.json'), 'utf8')) as { id: string }
+    expect(await refusal('rewards init --rate 1 --pool 1 --unit EUR')).toContain('Add --only-this-peer-pins')
+    expect(await refusal('rewards init --rate 0,08 --pool 1 --unit EUR --only-this-peer-pins')).toContain(
+      'is no amount'
+    )
+    expect(await refusal('daemon', { CLUSTER_REWARDS_PAYER: id })).toContain('everybody could pin for himself')
+    expect(await refusal(`join /ip4/127.0.0.1/tcp/1/p2p/${id} --pay-to a:b`)).toContain('names no payer')
+    expect(await refusal(`join /ip4/127.0.0.1/tcp/1/p2p/${id} --max-storage 500`)).toContain('as 500GB')
+    expect(await readFile(join(folder, 'service.json'), 'utf8')).toBe(before)
   }
-  const { id } = JSON.parse(await readFile(join(folder, 'identity.json'), 'utf8')) as { id: string }
-  expect(await refusal('rewards init --rate 1 --pool 1 --unit EUR')).toContain('Add --only-this-peer-pins')
-  expect(await refusal('rewards init --rate 0,08 --pool 1 --unit EUR --only-this-peer-pins')).toContain('is no amount')
-  expect(await refusal('daemon', { CLUSTER_REWARDS_PAYER: id })).toContain('everybody could pin for himself')
-  expect(await refusal(`join /ip4/127.0.0.1/tcp/1/p2p/${id} --pay-to a:b`)).toContain('names no payer')
-  expect(await refusal(`join /ip4/127.0.0.1/tcp/1/p2p/${id} --max-storage 500`)).toContain('as 500GB')
-  expect(await readFile(join(folder, 'service.json'), 'utf8')).toBe(before)
-})
+)

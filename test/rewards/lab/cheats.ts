@@ -1,4 +1,4 @@
-/** Each cheat in a simulated community of its own, with the auditors and the ledger that real peers run. */
+/** Runs each cheating strategy in its own simulated community, with the real auditor and ledger code. */
 import type { Body } from '../../../src/rewards/ledger/records.ts'
 import type { Report } from '../../../src/rewards/settle/report.ts'
 import { type Member, type MemberSettings, MemoryCommunity } from '../in-memory.ts'
@@ -7,11 +7,11 @@ import { chanceSeen, expectedPay } from './law.ts'
 
 export interface Cheat {
   readonly name: string
-  /** The chance that a day shows it, and the pay as a share of an honest holder's. */
+  /** The probability of detection in one day, and the pay relative to an honest holder's. */
   readonly predicted: { readonly seen: number, readonly pay: number }
   readonly content?: Content
   readonly settings?: MemberSettings
-  /** What the report says of it. @default a question that was not passed shows it */
+  /** The report remark that counts as detection. @default any challenge that is not passed counts as detection */
   readonly remark?: string
   readonly play?: (community: MemoryCommunity, cheater: Member) => Promise<unknown> | void
 }
@@ -20,7 +20,7 @@ const usual = contentOf(leavesOf('usual'))
 const repeated = contentOf(leavesOf('once', 1).flatMap((leaf) => Array.from({ length: 100 }, () => leaf)))
 const [caught, unseen] = [{ seen: 1, pay: 0 }, { seen: 0, pay: 1 }]
 
-/** The root has about 1 % of the bytes, and is kept. */
+/** Returns the fraction of bytes lost. The root block holds about 1% of the bytes and is kept. */
 export const lostShare = (percent: number): number => percent * 4096 / usual.size
 
 function lose ({ connector }: Member, percent: number): void {
@@ -41,7 +41,7 @@ function lie ({ rewards: { context: { ledger } } }: Member, rows: Body<'day'>['r
 const twin = (payTo: string): Cheat['play'] & {} => async (community, cheater) =>
   await community.pin(usual, [cheater, await community.admit('twin', { payTo, connector: cheater.connector })])
 
-/** Those whose result is no matter of chance. */
+/** The strategies whose outcome is deterministic. */
 export const cheats: readonly Cheat[] = [
   { name: 'honest', predicted: unseen },
   { name: 'honest Go peer', predicted: unseen, settings: { kubo: 'cheater' } },
@@ -56,7 +56,7 @@ export const cheats: readonly Cheat[] = [
   },
   {
     name: 'answers late',
-    // A few questions come while the block is at hand, or are about the root.
+    // A few challenges pass, because the block has just been fetched or is the root.
     predicted: { seen: 1, pay: 0.02 },
     play: ({ clock }, { connector }) => {
       const ordered = new Set<string>()
@@ -137,9 +137,9 @@ export const cheats: readonly Cheat[] = [
 ]
 
 export interface Measured {
-  /** Days that showed it. */
+  /** Number of days on which the cheat was detected. */
   seen: number
-  /** On average. */
+  /** Average pay relative to an honest holder's. */
   pay: number
   asked: number
   missed: number

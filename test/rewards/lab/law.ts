@@ -1,6 +1,6 @@
-/** What the sampling law predicts. */
+/** Predictions of sampling theory for detection rates and pay. */
 
-/** The chance of each number of hits. */
+/** Returns the binomial probability of each number of hits. */
 export function binomial (trials: number, chance: number): readonly number[] {
   let ways = 0
   return Array.from({ length: trials + 1 }, (_, hits) => {
@@ -12,7 +12,7 @@ export function binomial (trials: number, chance: number): readonly number[] {
 
 const total = (values: readonly number[]): number => values.reduce((sum, value) => sum + value, 0)
 
-/** Whether so many hits lie in the interval that chance leaves with this risk. */
+/** Returns true if `hits` lies in the two-sided binomial interval at significance level `risk`. */
 export function isWithin (hits: number, trials: number, chance: number, risk: number): boolean {
   const chances = binomial(trials, chance)
   return Math.min(total(chances.slice(0, hits + 1)), total(chances.slice(hits))) >= risk / 2
@@ -20,7 +20,7 @@ export function isWithin (hits: number, trials: number, chance: number, risk: nu
 
 export const chanceSeen = (lost: number, questions: number): number => 1 - (1 - lost) ** questions
 
-/** The share of full pay by the median of three auditors, with `missFactor` 10. */
+/** Returns the expected fraction of full pay, using the median of three auditors and a `missFactor` of 10. */
 export function expectedPay (lost: number, slots: number): number {
   const chances = binomial(slots, lost)
   const medianBelow = (misses: number): number => {

@@ -1,4 +1,4 @@
-/** npm run lab:cheats [-- --seeds 100] [--simulated]: what each cheat earns, and how often a day shows it. */
+/** `npm run lab:cheats [-- --seeds 100] [--simulated]`: measures each cheat's pay and daily detection rate. */
 import { parseArgs } from 'node:util'
 import type { Report } from '../../../src/rewards/settle/report.ts'
 import { deleteBlocks, nextEpoch, rewardsAt, startCommunity } from '../processes.ts'
@@ -21,9 +21,9 @@ function result (
   pay: number,
   predicted: number
 ): void {
-  const isLawful = isWithin(hits, trials, chance, risk)
-  if (!isLawful) process.exitCode = 1
-  row(name, `${hits}/${trials}`, percent(chance), percent(pay), percent(predicted), ...isLawful ? [] : ['OUTSIDE'])
+  const isExpected = isWithin(hits, trials, chance, risk)
+  if (!isExpected) process.exitCode = 1
+  row(name, `${hits}/${trials}`, percent(chance), percent(pay), percent(predicted), ...isExpected ? [] : ['OUTSIDE'])
 }
 
 async function simulated (): Promise<void> {
@@ -71,7 +71,7 @@ async function real (): Promise<void> {
   }
 }
 
-// Simulated time has no timer that would keep the process.
+// Keep the process alive, because simulated time uses no real timers.
 const alive = setInterval(() => {}, 1000)
 console.log(`Three auditors ask 32 times each. Pay is the share of what an honest holder of the same disk gets.
 OUTSIDE marks a count outside the binomial interval of ${percent(1 - risk)}.\n`)

@@ -1,4 +1,4 @@
-/** The adder's CIDs against those of a real kubo, where there is an `ipfs` in PATH. */
+/** Compares the adder's CIDs with those of a real kubo, if `ipfs` is in PATH. */
 import { peerIdFromString } from '@libp2p/peer-id'
 import { execFile } from 'node:child_process'
 import { mkdir, mkdtemp, readdir, readFile, readlink, rm, symlink, writeFile } from 'node:fs/promises'
@@ -29,7 +29,7 @@ async function* entriesOf (base: string, path: string): AsyncGenerator<AddEntry>
   }
 }
 
-async function ours (base: string, options: Partial<AddOptions>): Promise<string> {
+async function adderCid (base: string, options: Partial<AddOptions>): Promise<string> {
   const take = async function* (args: AsyncIterable<unknown>): AsyncGenerator<never> {
     yield* []
     await collect(args)
@@ -50,7 +50,7 @@ async function ours (base: string, options: Partial<AddOptions>): Promise<string
   return String((await collect(adder.add(entries(), { pin: defaultPinOptions, ...options }))).at(-1)?.cid)
 }
 
-/** Numbers that look random and are the same each time. */
+/** Yields deterministic pseudorandom numbers. */
 function* numbers (seed: number): Generator<number> {
   for (let state = seed;;) yield state = (Math.imul(state, 1664525) + 1013904223) >>> 0
 }
@@ -75,7 +75,7 @@ async function tree (
   return base
 }
 
-describe.runIf(has('kubo'))(`CIDs of a real kubo${needs('kubo')}`, () => {
+describe.runIf(has('kubo'))(`produces the same CIDs as a real kubo${needs('kubo')}`, () => {
   let daemon: KuboDaemon
   beforeAll(async () => {
     daemon = await startKubo()
@@ -83,7 +83,7 @@ describe.runIf(has('kubo'))(`CIDs of a real kubo${needs('kubo')}`, () => {
   afterAll(async () => {
     await daemon.stop()
   })
-  const kubos = async (base: string, ...flags: string[]): Promise<string> =>
+  const kuboCid = async (base: string, ...flags: string[]): Promise<string> =>
     (await run('ipfs', ['--api', daemon.api.toString(), 'add', '-Q', '-r', '--only-hash', ...flags, 'root'], {
       cwd: base,
       env: { ...process.env, IPFS_PATH: daemon.folder }
@@ -148,22 +148,24 @@ describe.runIf(has('kubo'))(`CIDs of a real kubo${needs('kubo')}`, () => {
       'ünï/cödé.txt': 'c'
     }, ['empty'])
     await symlink('../big.bin', join(base, 'root', 'sub', 'link'))
-    expect(await ours(base, options)).toBe(await kubos(base, ...flags))
+    expect(await adderCid(base, options)).toBe(await kuboCid(base, ...flags))
   })
 
-  it('a folder that has to be sharded, with folders in it', async () => {
+  it('for a HAMT-sharded folder that contains files and subfolders', async () => {
     const names = Array.from({ length: 4000 }, (_, index) => `${'name '.repeat(8)}${index}`)
     const base = await tree(
       Object.fromEntries(names.map((name, index) => [index % 10 === 0 ? `${name}/x` : name, name]))
     )
-    expect(await ours(base, {})).toBe(
-      await kubos(base, '--cid-version=0', '--raw-leaves=false', '--chunker=size-262144')
+    expect(await adderCid(base, {})).toBe(
+      await kuboCid(base, '--cid-version=0', '--raw-leaves=false', '--chunker=size-262144')
     )
   })
 
-  it('a folder of folders that has to be sharded', async () => {
+  it('for a HAMT-sharded folder that consists of subfolders', async () => {
     const names = Array.from({ length: 3500 }, (_, index) => `${'folder '.repeat(8)}${index}`)
     const base = await tree({ 'top.txt': 'x' }, names)
-    expect(await ours(base, { cidVersion: 1 })).toBe(await kubos(base, '--cid-version=1', '--chunker=size-262144'))
+    expect(await adderCid(base, { cidVersion: 1 })).toBe(
+      await kuboCid(base, '--cid-version=1', '--chunker=size-262144')
+    )
   })
 })

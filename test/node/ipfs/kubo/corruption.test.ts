@@ -1,4 +1,4 @@
-/** Blocks that are corrupt on the disk of a real kubo. */
+/** Tests the handling of corrupt blocks on the disk of a real kubo. */
 import type { CID } from 'multiformats/cid'
 import { randomBytes } from 'node:crypto'
 import { readFile, rm, symlink, writeFile } from 'node:fs/promises'
@@ -32,7 +32,7 @@ function useKubo (hashOnRead: boolean, args: readonly string[] = []) {
   return {
     fileOf: async (cid: CID) => await blockFile(kubo, cid),
     cat: async (cid: CID) => new TextDecoder().decode(await kubo.cat(cid.toString())),
-    /** Flips one bit. In a root, it is part of the first link. */
+    /** Flips one bit of a block. In a root block, that bit is part of the first link. */
     corrupt: async (cid: CID): Promise<void> => {
       const path = await blockFile(kubo, cid)
       const bytes = await readFile(path)
@@ -128,14 +128,14 @@ describe.runIf(has('kubo'))(`ipfs verify --repair, with an offline kubo${needs('
     expect(deletions(stored)).toEqual([])
   })
 
-  it('gives the remedy if kubo ignores the option, as versions before 0.39 do', async () => {
+  it('suggests an upgrade if kubo ignores the heal option, as versions before 0.39 do', async () => {
     const { ctl, hasStatus, root, leaves: [leaf] } = await store((url) => url.replace(/(repo\/verify)\?.*/, '$1'))
     await corrupt(leaf)
     expect(await ctl(...repair)).toMatchObject(outcome(4, 'upgrade to kubo 0.39 or later'))
     await hasStatus(root, 'pin_error')
   })
 
-  it('is not needed after the block was restored by hand: recover clears the error', async () => {
+  it('lets recover clear the error without a repair after the block is restored manually', async () => {
     const { ctl, peer, hasStatus, root, leaves: [leaf] } = await store()
     await corrupt(leaf)
     await ctl('ipfs', 'verify', '--full')

@@ -1,4 +1,4 @@
-/** A kubo of the machine, on loopback only, for tests. */
+/** Runs the locally installed kubo for tests, listening only on loopback. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
 import { spawn } from 'node:child_process'
@@ -17,8 +17,8 @@ export interface KuboDaemon {
 }
 
 /**
- * Starts kubo, or starts one again on the folder and ports of an earlier one. With `home`, it runs with that home folder
- * and gets its repository from `--repo-dir`.
+ * Starts kubo, or restarts it with the folder and ports of `earlier`. With `home`, it uses that home folder and gets
+ * its repository from `--repo-dir`.
  */
 export async function startKubo (earlier?: KuboDaemon, home?: string): Promise<KuboDaemon> {
   const folder = earlier?.folder ?? await mkdtemp(join(tmpdir(), 'pinswarm-kubo-'))

@@ -1,4 +1,4 @@
-/** Garbage collection and adds that run at the same time on a real kubo. */
+/** Tests garbage collection that runs concurrently with adds on a real kubo. */
 import * as dagCbor from '@ipld/dag-cbor'
 import type { CID } from 'multiformats/cid'
 import { randomBytes } from 'node:crypto'
@@ -40,7 +40,7 @@ describe.runIf(has('kubo'))(`garbage collection with kubo${needs('kubo')}`, () =
     return result
   }
 
-  /** Starts an add, and pauses it when kubo has stored a part. */
+  /** Starts an add, and pauses it once kubo has stored some of its blocks. */
   async function pausedAdd (peer: Peer, options?: Partial<AddOptions>) {
     const before = await blockCount()
     const { promise, resolve: resume } = gate()
@@ -61,7 +61,7 @@ describe.runIf(has('kubo'))(`garbage collection with kubo${needs('kubo')}`, () =
   const isWaiting = async ({ clock }: KuboPeers): Promise<void> => {
     await expect.poll(() => clock.waiting, eventually).toBe(1)
   }
-  /** Lets `ms` pass for a waiting collection, and then the 2 s between two of its checks. */
+  /** Advances the clock of a waiting collection by `ms`, and then by its 2 s polling interval. */
   async function after<T> (peers: KuboPeers, ms: number, collecting: Promise<T>): Promise<T> {
     let isDone = false
     void collecting.finally(() => {
@@ -73,7 +73,7 @@ describe.runIf(has('kubo'))(`garbage collection with kubo${needs('kubo')}`, () =
     }
     return await collecting
   }
-  /** Collects on all peers, starting at the other one. Returns the error of the peer with kubo. */
+  /** Runs garbage collection on all peers, initiated by the other peer. Returns the error of the peer with kubo. */
   const remoteGc = async ({ other, peer }: KuboPeers): Promise<string | undefined> =>
     (await other.repoGc()).get(peer.peerId.toString())?.error
 
@@ -93,7 +93,7 @@ describe.runIf(has('kubo'))(`garbage collection with kubo${needs('kubo')}`, () =
     expect(await isWhole(await added)).toBe(true)
   })
 
-  it('refuses after 60 s and names the upload: ctl, another peer and the proxy', async () => {
+  it('refuses after 60 s and names the upload, whether requested by ctl, another peer or the proxy', async () => {
     const peers = await kuboPeers(kubo)
     const { added, resume } = await pausedAdd(peers.other)
     const refusal = new RegExp(`refused.*upload from peer ${peers.other.peerId.toString()}, \\d+ blocks.*--force`)
@@ -137,7 +137,7 @@ describe.runIf(has('kubo'))(`garbage collection with kubo${needs('kubo')}`, () =
     expect(await remoteGc(peers)).toBe('')
   })
 
-  it('does not wait for pins of content that is not here, or only in part', async () => {
+  it('does not wait for pins whose content is absent or partial', async () => {
     const queue = gate()
     const peers = await kuboPeers(kubo, { beforePin: () => queue.promise })
     const [absent, partial] = [await sampleDag('absent'), await sampleDag('partial')]
@@ -146,7 +146,7 @@ describe.runIf(has('kubo'))(`garbage collection with kubo${needs('kubo')}`, () =
     expect(await remoteGc(peers)).toBe('')
   })
 
-  it('collects an aborted upload at once, and an upload without a pin after 60 s', async () => {
+  it('collects an aborted upload immediately, and an unpinned upload after 60 s', async () => {
     const peers = await kuboPeers(kubo)
     await remoteGc(peers)
     const before = await blockCount()
@@ -163,7 +163,7 @@ describe.runIf(has('kubo'))(`garbage collection with kubo${needs('kubo')}`, () =
     expect(await blockCount()).toBe(before)
   })
 
-  it('makes an add that starts during a collection wait for its end', async () => {
+  it('delays an add that starts during a collection until the collection ends', async () => {
     const [started, running] = [gate(), gate()]
     const requests: string[] = []
     const peers = await kuboPeers(kubo, {

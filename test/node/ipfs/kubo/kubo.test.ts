@@ -1,4 +1,4 @@
-/** The kubo connector against a real kubo, where there is an `ipfs` in PATH. */
+/** Tests the kubo connector against a real kubo, if `ipfs` is in PATH. */
 import { CID } from 'multiformats/cid'
 import { sha256 } from 'multiformats/hashes/sha2'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
@@ -57,7 +57,7 @@ describe.runIf(has('kubo'))(`a real kubo${needs('kubo')}`, () => {
     }
   })
 
-  describe('beyond the contract', () => {
+  describe('kubo-specific behavior', () => {
     let daemon: KuboDaemon
     let kubo: KuboConnector
     const measures = newMeasures()
@@ -72,7 +72,7 @@ describe.runIf(has('kubo'))(`a real kubo${needs('kubo')}`, () => {
       await daemon.stop()
     })
 
-    it('says what kubo says', async () => {
+    it("passes on kubo's error message", async () => {
       const { root, blocks } = await sampleDag('twice')
       await putAll(kubo, blocks)
       await kubo.pin(pinWith(root.cid))
@@ -81,7 +81,7 @@ describe.runIf(has('kubo'))(`a real kubo${needs('kubo')}`, () => {
       )
     })
 
-    it('pins several at once where their content is here, and says soon that some is not', async () => {
+    it('pins several local CIDs in one call, and fails quickly if content is missing', async () => {
       const here = await Promise.all(['a', 'b', 'c'].map((text) => rawBlock(`together ${text}`)))
       const { root, blocks } = await sampleDag('together')
       const missing = await rawBlock('nobody has put this')
@@ -98,7 +98,7 @@ describe.runIf(has('kubo'))(`a real kubo${needs('kubo')}`, () => {
       await kubo.pinLocal(cids)
     })
 
-    it('takes thousands of blocks in one stream', async () => {
+    it('stores thousands of blocks in one stream', async () => {
       const blocks = await Promise.all(
         Array.from({ length: 2000 }, (_, index) => rawBlock(`many ${index} `.repeat(100)))
       )
@@ -106,7 +106,7 @@ describe.runIf(has('kubo'))(`a real kubo${needs('kubo')}`, () => {
       expect(cids).toHaveLength(2000)
     })
 
-    it('takes thousands of small blocks of several kinds together, and names one that is not what it says', async () => {
+    it('stores thousands of small blocks of mixed kinds, and rejects one that does not match its CID', async () => {
       const raws = await Promise.all(Array.from({ length: 3000 }, (_, index) => rawBlock(`small ${index}`)))
       const { root, blocks } = await sampleDag('small ones')
       const files = await Promise.all(
@@ -130,14 +130,14 @@ describe.runIf(has('kubo'))(`a real kubo${needs('kubo')}`, () => {
         .toMatchObject({ name: 'BlockMismatchError' })
     })
 
-    it('does not stumble over connections that were kept while kubo was restarted', async () => {
+    it('recovers from stale keep-alive connections after kubo restarts', async () => {
       await Promise.all([1, 2, 3].map(() => kubo.id()))
       await daemon.stop({ keep: true })
       daemon = await startKubo(daemon)
       expect((await kubo.id()).error).toBe('')
     })
 
-    it('says who is not there after kubo has gone, and works again when it is back', async () => {
+    it('reports a refused connection while kubo is down, and recovers when it is back', async () => {
       await daemon.stop({ keep: true })
       await expect(kubo.id()).rejects.toThrow(
         /^Post "http:\/\/127\.0\.0\.1:\d+\/api\/v0\/id": dial tcp 127\.0\.0\.1:\d+: connect: connection refused$/

@@ -1,4 +1,7 @@
-/** The tab's way to the kubo of members, against peers of an open network on loopback; with a real kubo where there is an `ipfs` in PATH. */
+/**
+ * Tests how a browser peer fetches from the kubo nodes of cluster peers. Uses mock nodes on loopback, and a real kubo
+ * if `ipfs` is in PATH.
+ */
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { webSockets } from '@libp2p/websockets'
 import type { Multiaddr } from '@multiformats/multiaddr'
@@ -53,7 +56,7 @@ async function tab (sources: () => readonly Multiaddr[]): Promise<HeliaConnector
   return connector
 }
 
-it('pins what the kubo of a member has', async () => {
+it('pins content from the kubo of a cluster peer', async () => {
   const { root, blocks } = await sampleDag('in a kubo')
   const address = await openServer(blocks)
   const connector = await tab(() => [multiaddr(`/ip4/127.0.0.1/tcp/1/p2p/${peer}`), address])
@@ -62,7 +65,7 @@ it('pins what the kubo of a member has', async () => {
   expect((await connector.swarmPeers()).length).toBe(1)
 })
 
-it('waits for a member that announces its kubo later, and takes the origins of a pin', async () => {
+it('fetches from a kubo that is announced later, and from the origins of a pin', async () => {
   const [one, other] = [await sampleDag('announced later'), await sampleDag('of an origin')]
   const known: Multiaddr[] = []
   const connector = await tab(() => known)
@@ -72,14 +75,14 @@ it('waits for a member that announces its kubo later, and takes the origins of a
   await connector.pin(pinWith(other.root.cid, { origins: [await openServer(other.blocks)] }))
 })
 
-it('does nothing where no address can be dialled', async () => {
+it('makes no connections if no address is dialable', async () => {
   const { root } = await sampleDag('nowhere')
   const connector = await tab(() => [multiaddr(`/ip4/127.0.0.1/tcp/4001/p2p/${peer}`)])
   await expect(connector.pin(pinWith(root.cid), { signal: AbortSignal.timeout(300) })).rejects.toThrow(/timeout/)
   expect(await connector.swarmPeers()).toEqual([])
 })
 
-it('dials what a browser can', () => {
+it('dials only addresses that a browser supports', () => {
   const dialable = (text: string, { secure = true, webRtc = true } = {}): boolean =>
     isBrowserDialable(multiaddr(`${text}/p2p/${peer}`), { secure, webRtc })
   const hash = 'uEiDDq4_xNyDorZBH3TlGazyJdOWSwvo4PUo5YHFMrvDE8g'

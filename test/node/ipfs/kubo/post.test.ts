@@ -1,4 +1,4 @@
-/** Answers of kubo that only Node's own HTTP can tell apart. */
+/** Tests kubo responses that only Node's HTTP client can distinguish. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { once } from 'node:events'
 import type { RequestListener } from 'node:http'
@@ -13,8 +13,8 @@ import { pinWith } from '../../../../src/pin/pin.ts'
 import { collect, each } from '../../../contract/ipfs-connector.ts'
 import { testCid, testPeer } from '../../../contract/values.ts'
 
-/** A connector whose kubo answers like this. */
-async function kuboThat (
+/** Returns a connector to a mock kubo that uses this request listener. */
+async function connectorWith (
   answer: RequestListener,
   onConnect: (socket: Socket) => void = () => {}
 ): Promise<KuboConnector> {
@@ -36,7 +36,7 @@ async function kuboThat (
   )
 }
 
-/** As kubo ends an answer that had begun when something went wrong. */
+/** Ends a response as kubo does when an error occurs in mid-stream. */
 const breakingOff = (line: unknown, reason: string): RequestListener => (_, response) => {
   response.writeHead(200, { Trailer: 'X-Stream-Error' })
   response.write(`${JSON.stringify(line)}\n`)
@@ -44,9 +44,9 @@ const breakingOff = (line: unknown, reason: string): RequestListener => (_, resp
   response.end()
 }
 
-it('kubo is heard although a hundred others wait for blocks that nobody has', async () => {
+it('reaches kubo while a hundred other requests are waiting for unavailable blocks', async () => {
   let waiting = 0
-  const kubo = await kuboThat(({ url }, response) => {
+  const kubo = await connectorWith(({ url }, response) => {
     if (url?.includes('/id') === true) response.end(JSON.stringify({ ID: testPeer(1).toString() }))
     else waiting++
   })
@@ -61,32 +61,32 @@ it('kubo is heard although a hundred others wait for blocks that nobody has', as
   await Promise.all(reading)
 })
 
-it('a listing of pins that breaks off is not taken for a whole one', async () => {
-  const kubo = await kuboThat(
+it('rejects a pin listing that is cut short by an error', async () => {
+  const kubo = await connectorWith(
     breakingOff({ Cid: testCid(1).toString(), Type: 'recursive' }, 'datastore: input/output error')
   )
   await expect(collect(kubo.pins())).rejects.toThrow('Message: datastore: input/output error')
   await expect(collect(kubo.pinnedKeys())).rejects.toThrow('Message: datastore: input/output error')
 })
 
-it('a pin that fails after some blocks says why', async () => {
+it('reports the reason when a pin fails partway', async () => {
   const fail = breakingOff({ Progress: 2, Bytes: 117_015 }, 'no space left on device')
-  const kubo = await kuboThat((request, response) => {
+  const kubo = await connectorWith((request, response) => {
     if (request.url?.includes('/pin/ls') !== true) fail(request, response)
     else response.writeHead(500).end(JSON.stringify({ Message: `path '${testCid(1)}' is not pinned` }))
   })
   await expect(kubo.pin(pinWith(testCid(1)))).rejects.toThrow('Message: no space left on device')
 })
 
-it('a collection that could not remove everything tells what and why', async () => {
-  const kubo = await kuboThat(breakingOff({ Error: 'permission denied' }, 'encountered errors during gc run'))
+it('reports the individual errors of a partly failed garbage collection', async () => {
+  const kubo = await connectorWith(breakingOff({ Error: 'permission denied' }, 'encountered errors during gc run'))
   expect(await collect(kubo.repoGc())).toEqual([{ key: undefined, error: 'permission denied' }])
 })
 
-it.each(['closed', 'reset'])('blocks are sent anew where the connection kept for them had been %s', async (how) => {
+it.each(['closed', 'reset'])('resends blocks if the keep-alive connection was %s', async (how) => {
   const sockets: Socket[] = []
   const cid = testCid(1)
-  const kubo = await kuboThat((request, response) => {
+  const kubo = await connectorWith((request, response) => {
     request.resume().on('end', () => {
       response.end(JSON.stringify({ Key: cid.toString() }))
     })
@@ -108,7 +108,7 @@ const cidIn = (url = ''): string => new URL(url, 'http://kubo').searchParams.get
 const cids = Array.from({ length: 200 }, (_, number) => testCid(number))
 const isOdd = (_: unknown, index: number): boolean => index % 2 === 1
 
-/** Has the CIDs with odd numbers, and notes what it is asked to pin. */
+/** A mock kubo that has pinned the odd-numbered CIDs, and records pin requests in `added`. */
 function kuboOfOdds (added: string[]): RequestListener {
   const odd = new Set(cids.filter(isOdd).map(String))
   return ({ url }, response) => {
@@ -124,10 +124,10 @@ function kuboOfOdds (added: string[]): RequestListener {
   }
 }
 
-it('many pins are asked for over a few connections, and each gets its own answer', async () => {
+it('pipelines many pin checks over a few connections, and matches each response to its request', async () => {
   const added: string[] = []
   let connections = 0
-  const kubo = await kuboThat(kuboOfOdds(added), () => {
+  const kubo = await connectorWith(kuboOfOdds(added), () => {
     connections++
   })
   await kubo.pinLocal(cids)
@@ -135,13 +135,13 @@ it('many pins are asked for over a few connections, and each gets its own answer
   expect(connections).toBeLessThan(8)
 })
 
-it('questions go out anew where kubo has closed their connections, also in the middle', async () => {
+it('resends pipelined requests if kubo closes their connections, even in mid-batch', async () => {
   const added: string[] = []
   const sockets: Socket[] = []
   const answer = kuboOfOdds(added)
-  let asked = 0
-  const kubo = await kuboThat((request, response) => {
-    if (++asked === 40) {
+  let requests = 0
+  const kubo = await connectorWith((request, response) => {
+    if (++requests === 40) {
       response.once('close', () => {
         request.socket.end()
       })
@@ -156,10 +156,10 @@ it('questions go out anew where kubo has closed their connections, also in the m
   expect(added).toHaveLength(100)
 })
 
-it('a question without an answer permits no pin', async () => {
+it('does not pin if a pin check gets an empty response', async () => {
   const added: string[] = []
   const answer = kuboOfOdds(added)
-  const kubo = await kuboThat((request, response) => {
+  const kubo = await connectorWith((request, response) => {
     if (cidIn(request.url) === testCid(6).toString() && request.url?.includes('/pin/ls') === true) response.end()
     else answer(request, response)
   })
@@ -167,18 +167,18 @@ it('a question without an answer permits no pin', async () => {
   expect(added).toEqual([])
 })
 
-it('questions that kubo leaves open end when the caller leaves', async () => {
+it('aborts unanswered pin checks when the caller aborts', async () => {
   const left = new AbortController()
   const added: string[] = []
-  let asked = 0
-  const kubo = await kuboThat(() => {
-    if (++asked === 4) left.abort(new Error('the peer stops'))
+  let requests = 0
+  const kubo = await connectorWith(() => {
+    if (++requests === 4) left.abort(new Error('the peer stops'))
   })
   await expect(kubo.pinLocal(cids, { signal: left.signal })).rejects.toThrow('the peer stops')
   expect(added).toEqual([])
 })
 
-it('an answer that had come in part when another question was cancelled still comes whole', async () => {
+it('returns an intact response that was partly received when another request was cancelled', async () => {
   const left = new AbortController()
   let tries = 0
   const server = createServer(({ url }, response) => {
@@ -197,7 +197,7 @@ it('an answer that had come in part when another question was cancelled still co
   })
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
   const kept = ask([`${url}/kept`], { signal: new AbortController().signal })
-  // So many that one of them shares the connection.
+  // Send enough requests that one of them shares the connection.
   const others = Array.from({ length: 16 }, () => `${url}/cancelled`)
   await expect(ask(others, { signal: left.signal })).rejects.toThrow('nobody waits for it')
   expect((await kept).map(({ body }) => Buffer.from(body).toString())).toEqual(['whole'])
