@@ -1,6 +1,6 @@
 /**
- * The ready-made light peer. It takes a join link, and is a member of the cluster. Tabs of one browser that joined the
- * same cluster share a peer, unless they name different stores.
+ * Creates a preconfigured light peer that joins a cluster by join link. Tabs of one browser that join the same cluster
+ * share a peer, unless they specify different stores.
  */
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
@@ -22,16 +22,16 @@ import { lasting } from './tabs/lasting.ts'
 import { TabSession } from './tabs/session.ts'
 import type { WebPeer, WebPeerEvents, WebPeerOptions, WebPeerRole } from './web-peer.ts'
 
-/** Requests name no host: they never leave the browser. */
+/** A placeholder origin, because requests never leave the browser. */
 const base = 'http://tab.invalid'
-/** Between looks for a member, in ms. */
-const lookInterval = 250
-/** How long another tab may take to end its peer, in ms. */
+/** Interval in ms between checks for a connected peer. */
+const pollInterval = 250
+/** Time in ms to wait for another tab to stop its peer when leaving the cluster. */
 const leaveTimeout = 10_000
 
 /**
- * Names that all tabs of one peer share. In the store of version 0.1.0 each cluster has its own peer. Any other store
- * has one peer.
+ * Returns the channel and lock names shared by all tabs of one peer. The version 0.1.0 store has one peer per cluster;
+ * any other store has a single peer.
  */
 const sharedBy = ({ store, databases }: Profile) => {
   const scope = store === firstStore ? databases : store
@@ -43,7 +43,7 @@ const sharedBy = ({ store, databases }: Profile) => {
 }
 
 /**
- * A peer of this browser profile. Throws UnsupportedPageError, NotJoinedError, SecretNeededError or
+ * Creates the peer of this browser profile. Throws UnsupportedPageError, NotJoinedError, SecretNeededError or
  * InvalidJoinLinkError.
  *
  * @example
@@ -63,7 +63,7 @@ export async function createWebPeer (options: WebPeerOptions = {}): Promise<WebP
 
 interface Session {
   readonly tab: TabSession<RunningPeer>
-  /** Set once it ends. */
+  /** Set once the session starts to stop. */
   ending?: Promise<void>
 }
 
@@ -78,7 +78,7 @@ class TabPeer implements WebPeer {
   readonly #profile: Profile
   readonly #log: Logger
   readonly #events = new EventTarget()
-  readonly #unshared: Unshared
+  readonly #localOnly: Unshared
   #role: WebPeerRole = 'electing'
   #session: Session | undefined
   #hasLeft = false
@@ -98,7 +98,7 @@ class TabPeer implements WebPeer {
         isOver: () => this.#role === 'stopped'
       })
     })
-    this.#unshared = new Unshared(this.client, options.askBeforeClose ?? true)
+    this.#localOnly = new Unshared(this.client, options.askBeforeClose ?? true)
   }
 
   get role (): WebPeerRole {
@@ -111,7 +111,7 @@ class TabPeer implements WebPeer {
     if (before !== undefined && before.ending === undefined) return
     if (before !== undefined) {
       await before.ending?.catch(() => {})
-      // Somebody else may have started it meanwhile.
+      // Another caller may have started the peer while this one waited.
       if (this.#session !== before) return
     }
     const session = this.#open()
@@ -129,17 +129,17 @@ class TabPeer implements WebPeer {
   }
 
   async connected ({ signal }: AbortOptions = {}): Promise<void> {
-    while (this.#session === undefined) await systemClock.sleep(lookInterval, { signal })
+    while (this.#session === undefined) await systemClock.sleep(pollInterval, { signal })
     const session = this.#current()
     const given = signal === undefined ? session.signal : AbortSignal.any([signal, session.signal])
     for (;;) {
       given.throwIfAborted()
       const transport = session.running?.transport
-      if (transport === undefined ? await this.#isMemberNear(given) : transport.connectedPeers().length > 0) return
+      if (transport === undefined ? await this.#hasReachablePeer(given) : transport.connectedPeers().length > 0) return
       const { promise, resolve } = Promise.withResolvers<unknown>()
       const stopListening = transport?.onConnect(resolve)
       try {
-        await Promise.race([promise, systemClock.sleep(lookInterval, { signal: given })])
+        await Promise.race([promise, systemClock.sleep(pollInterval, { signal: given })])
       } finally {
         stopListening?.()
       }
@@ -151,7 +151,7 @@ class TabPeer implements WebPeer {
   }
 
   add (...[entries, { pin, ...options } = {}]: Parameters<WebPeer['add']>): ReturnType<WebPeer['add']> {
-    return this.#unshared.add(entries, { ...pin, ...options })
+    return this.#localOnly.add(entries, { ...pin, ...options })
   }
 
   addEventListener<K extends keyof WebPeerEvents> (type: K, listener: (event: WebPeerEvents[K]) => void): void {
@@ -168,7 +168,8 @@ class TabPeer implements WebPeer {
     const channel = tabChannel(shared.channel)
     try {
       channel.send({ kind: 'left', cluster: this.#profile.databases })
-      // Every other tab has ended its peer once this tab has the turn. One that hangs loses its databases.
+      // Acquiring the leader lock means that all other tabs have stopped their peer. After the timeout, the databases
+      // are deleted anyway.
       const turn = await new Election(shared.locks).next(AbortSignal.timeout(leaveTimeout)).catch(() => undefined)
       try {
         await forget(this.#profile)
@@ -185,8 +186,8 @@ class TabPeer implements WebPeer {
     return this.#session.tab
   }
 
-  /** Whether the peer in another tab is connected to a member, which then appears in its list of peers. */
-  async #isMemberNear (signal: AbortSignal): Promise<boolean> {
+  /** Returns true if the peer in the leader tab lists another reachable cluster peer. */
+  async #hasReachablePeer (signal: AbortSignal): Promise<boolean> {
     try {
       for await (const { id, error } of this.client.peers({ signal })) {
         if (error === '' && !id.equals(this.peerId)) return true
@@ -213,7 +214,7 @@ class TabPeer implements WebPeer {
         this.#hasLeft = true
         fail(new LeftError())
       } else if (message.kind === 'leader' && message.cluster !== cluster) {
-        // Peers of several clusters run side by side, unless an older page has one.
+        // Peers of different clusters can run concurrently, unless one of them runs in a version 0.1.0 page.
         if (store !== firstStore) fail(new OtherClusterError())
         else {
           void election.isHeldByOlderPage().then((isHeld) => {
@@ -252,7 +253,7 @@ class TabPeer implements WebPeer {
     this.#events.dispatchEvent(new CustomEvent('role:changed', { detail: role }))
   }
 
-  /** Ends a peer that cannot go on, and reports that by `peer:failed`. */
+  /** Stops the peer after a fatal error and emits `peer:failed`. */
   #fail (session: Session, error: unknown): void {
     if (session.ending !== undefined) return
     this.#log.error('the peer of this tab ended: %s', errorText(error))

@@ -1,6 +1,6 @@
-/** What can keep a tab from being a member. */
+/** Errors that prevent a tab from running a cluster peer. */
 
-/** This page has joined no cluster: a join link is needed. */
+/** This page has not joined a cluster, so a join link is required. */
 export class NotJoinedError extends Error {
   override name = 'NotJoinedError'
   /** Clusters that other pages of this site have joined. */
@@ -25,7 +25,7 @@ export class SecretNeededError extends Error {
   }
 }
 
-/** The page lacks something that a peer needs; `missing` names it. */
+/** The page lacks browser features that a peer requires. `missing` lists them. */
 export class UnsupportedPageError extends Error {
   override name = 'UnsupportedPageError'
   readonly missing: readonly string[]
@@ -39,7 +39,7 @@ export class UnsupportedPageError extends Error {
   }
 }
 
-/** The tab that ran the peer is gone, and its unanswered calls are lost. */
+/** The leader tab went away before it completed the request. */
 export class LeaderGoneError extends Error {
   override name = 'LeaderGoneError'
   constructor () {
@@ -47,7 +47,7 @@ export class LeaderGoneError extends Error {
   }
 }
 
-/** A page of version 0.1.0 runs the peer, or is the next to do so, and does not answer. It cannot be told to stop. */
+/** An unresponsive version 0.1.0 page runs the peer or is queued to run it. Such a page cannot be forced to stop. */
 export class SleepingTabError extends Error {
   override name = 'SleepingTabError'
   constructor () {
@@ -56,8 +56,8 @@ export class SleepingTabError extends Error {
 }
 
 /**
- * Another tab runs a peer of another cluster, and both cannot run at the same time. That is so if the app names one
- * store for both, or if the other page is of version 0.1.0.
+ * Another tab runs a peer of a different cluster, and the two cannot run concurrently. This happens if the app uses the
+ * same store for both, or if the other page is version 0.1.0.
  */
 export class OtherClusterError extends Error {
   override name = 'OtherClusterError'
@@ -68,7 +68,7 @@ export class OtherClusterError extends Error {
   }
 }
 
-/** This profile left its cluster, in this tab or another. */
+/** This browser profile has left its cluster, from this tab or another. */
 export class LeftError extends Error {
   override name = 'LeftError'
   constructor () {
@@ -76,7 +76,7 @@ export class LeftError extends Error {
   }
 }
 
-/** A browser that keeps nothing of this page (a sandboxed frame, blocked cookies) counts as one without storage. */
+/** Converts the SecurityError of denied storage (sandboxed frame, blocked cookies) to an UnsupportedPageError. */
 export function asDenied (error: unknown): unknown {
   const reasons = error instanceof Error ? [error, error.cause] : []
   return reasons.some((reason) => reason instanceof Error && reason.name === 'SecurityError')
@@ -84,7 +84,7 @@ export function asDenied (error: unknown): unknown {
     : error
 }
 
-/** Throws UnsupportedPageError where something is missing. */
+/** Throws UnsupportedPageError if a required browser feature is missing. */
 export function checkPage (scope: typeof globalThis = globalThis): void {
   const parts: ReadonlyArray<readonly [string, boolean]> = [
     ['Web Locks', 'locks' in scope.navigator],

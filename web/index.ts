@@ -1,4 +1,4 @@
-/** The entry point `pinswarm/web`: a member of a cluster in a browser tab. */
+/** The `pinswarm/web` entry point, which runs a cluster peer in a browser tab. */
 export { createWebPeer } from './create-web-peer.ts'
 export {
   LeaderGoneError,

@@ -1,41 +1,44 @@
-/** Watches the life of a page: when the network may be back, when timers are slowed down, and when the page closes. */
+/**
+ * Watches the page lifecycle to detect when the network may be back, when timers are throttled and when the page
+ * closes.
+ */
 import type { Startable } from '../src/component.ts'
 
 export interface LifeListener {
-  /** The page is visible again, woken up, or online. It is time to look for members. */
+  /** Called when the page becomes visible, resumes or goes online, which is a good time to reconnect to peers. */
   readonly woken: () => void
   /**
-   * Called when the page is hidden or shown. Hidden pages run timers once a minute at best. A page that closes is
-   * hidden first, so `true` comes only once the page has lived on for a moment.
+   * Called when the page is hidden or shown. Hidden pages run timers at most once a minute. A closing page is hidden
+   * first, so `true` is reported only after a short delay.
    */
   readonly hidden: (isHidden: boolean) => void
-  /** The page closes for good. Only work that begins at once is still done. */
+  /** Called when the page closes permanently. Only work that starts immediately still runs. */
   readonly closing?: (() => void) | undefined
 }
 
-/** Ms between two ticks. Only a stalled or frozen page has a gap of more than `stall` ms. */
+/** The timer interval in ms. A gap of more than `stall` ms between ticks means that the page was stalled or frozen. */
 const tick = 5_000
 const stall = 15_000
 /** A page that still runs this many ms after it was hidden is not closing. */
-const moment = 1_500
+const hiddenDelay = 1_500
 
 export function watchLife (listener: LifeListener): Startable {
   const abort = new AbortController()
   const isHidden = (): boolean => typeof document !== 'undefined' && document.visibilityState === 'hidden'
   let timer: ReturnType<typeof setInterval> | undefined
-  let telling: ReturnType<typeof setTimeout> | undefined
-  const tell = (): void => {
-    clearTimeout(telling)
+  let hiddenTimer: ReturnType<typeof setTimeout> | undefined
+  const reportVisibility = (): void => {
+    clearTimeout(hiddenTimer)
     if (isHidden()) {
-      telling = setTimeout(() => {
+      hiddenTimer = setTimeout(() => {
         listener.hidden(true)
-      }, moment)
+      }, hiddenDelay)
     } else listener.hidden(false)
   }
   return {
     start: async () => {
       const { signal } = abort
-      // The time of day, because other clocks stand still while the machine sleeps.
+      // Uses the wall clock, because other clocks stop while the machine sleeps.
       let last = Date.now()
       timer = setInterval(() => {
         const now = Date.now()
@@ -56,15 +59,15 @@ export function watchLife (listener: LifeListener): Startable {
         listener.woken()
       }, { signal })
       document.addEventListener('visibilitychange', () => {
-        tell()
+        reportVisibility()
         if (!isHidden()) listener.woken()
       }, { signal })
-      tell()
+      reportVisibility()
     },
     stop: async () => {
       abort.abort()
       clearInterval(timer)
-      clearTimeout(telling)
+      clearTimeout(hiddenTimer)
     }
   }
 }

@@ -1,4 +1,4 @@
-/** The peer itself, in the tab that runs it: the core of every peer on this browser's storage and transports. */
+/** Assembles the peer in the leader tab from the portable core and the browser's storage and transports. */
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import type { Api } from '../src/api/api.ts'
 import { createApi } from '../src/api/api.ts'
@@ -43,22 +43,22 @@ export interface RunOptions
 {
   readonly profile: Profile
   readonly logger: ComponentLogger
-  /** The right to write to the databases. */
+  /** The leadership term that permits writing to the databases. */
   readonly turn: Pick<Turn, 'isContested' | 'confirm'>
-  /** Called when a database of the peer was deleted or closed from outside. */
+  /** Called when one of the peer's databases is deleted or closed externally. */
   readonly onLost: (error: Error) => void
 }
 
-/** A tab dials members that may be far, and others through them. */
+/** Dial timeout in ms. A tab may dial distant peers, or dial through a relay. */
 const dialTimeout = 10_000
-/** Number of connections from which a tab looks for no further members. */
+/** A tab stops dialing further peers once it has this many connections. */
 const enoughNeighbours = 8
 /** TTL of pings from hidden pages, in ms. Their timers run once a minute, so two pings may be missed. */
 const hiddenTtl = 180_000
-/** How often a lonely tab looks for members, in ms. */
+/** Interval in ms at which a tab with too few connections looks for peers. */
 const lookInterval = 5_000
 
-/** Opens the databases and starts the peer; a failing step undoes those before it. */
+/** Opens the databases and starts the peer. If a step fails, the earlier steps are undone. */
 export async function runPeer (options: RunOptions, abort?: AbortOptions): Promise<RunningPeer> {
   const { profile: { privateKey, link, databases }, logger, storageMax, iceServers, dnsResolver, turn, onLost } =
     options
@@ -88,7 +88,7 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
     }).then(keepOpen)
     const freeReserve = async (): Promise<boolean> => await (await blocks).freeReserve()
     const [state, pins, storage] = await Promise.all([
-      // If there is no room for the pinset, copies of content make way.
+      // If the pinset runs out of space, replicated content is evicted.
       openIdbStore(names.state, {
         ...lost,
         makeRoom: async () => await freeReserve() || await copies.makeWay()
@@ -112,8 +112,8 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
     )
     const members = memberNetwork({ transport, logger })
     const copying = new Copying(async () => await storage.size(), options.copyMax)
-    /** The browser slows this page's timers down. */
-    let slow = false
+    /** True while the browser throttles this page's timers. */
+    let isThrottled = false
     const connector = new TabConnector({
       storage,
       store: pins,
@@ -157,7 +157,7 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
         },
         allowLightPeers: link.allowLightPeers,
         connectSwarmsDelay: 0,
-        leastMetricTtl: () => slow ? hiddenTtl : 0
+        leastMetricTtl: () => isThrottled ? hiddenTtl : 0
       }
     )
     copies.begin({
@@ -183,9 +183,9 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
         bootstrap.lookNow()
       },
       hidden: (isHidden) => {
-        if (slow === isHidden) return
-        slow = isHidden
-        // Announces this before the timers are slowed down, so that members know how long to wait for the next ping.
+        if (isThrottled === isHidden) return
+        isThrottled = isHidden
+        // Announces the new TTL before timers are throttled, so that peers know how long to wait for the next ping.
         void announce()
       },
       closing: () => {
@@ -217,7 +217,7 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
       transport,
       api,
       stop: async () => {
-        // If another tab has taken over, this peer goes on there, and has not left.
+        // If another tab has taken over, the peer keeps running there and must not announce that it is leaving.
         if (await turn.confirm().then(() => true, () => false)) await announce({ isLeaving: true })
         await stopAll(opened)
       }

@@ -1,4 +1,4 @@
-/** The peer of a browser tab as its users see it: the entry point `pinswarm/web`. */
+/** The public interface of a peer in a browser tab, exported from `pinswarm/web`. */
 import type { PeerId } from '@libp2p/interface'
 import type { AddOptions } from '../src/adder/adder.ts'
 import type { ClusterClient } from '../src/api/client.ts'
@@ -10,77 +10,76 @@ import type { WebRtcOptions } from '../src/transport/webrtc/webrtc.ts'
 import type { AddedHere } from './ipfs/local-only.ts'
 
 export interface WebPeerOptions {
-  /** A join link, its fragment, or what it says. @default what this profile joined before */
+  /** A join link, its URL fragment, or a decoded link. @default the link that this browser profile last joined */
   readonly join?: string | JoinLink | undefined
-  /** 64 hex characters, where the link carries none. */
+  /** The cluster secret as 64 hex characters. Needed if the link does not contain it. */
   readonly secret?: string | undefined
-  /** Keep the secret in this profile's storage, so that a reload does not ask for it. @default true */
+  /** Whether to save the secret in browser storage, so that it is not needed again after a reload. @default true */
   readonly keepSecret?: boolean | undefined
-  /** Name of the peer. @default `tab-` and the end of its peer ID */
+  /** The peer name. @default `tab-` followed by the end of the peer ID */
   readonly name?: string | undefined
   /**
-   * Prefix of the databases, locks and channels of this peer; one peer runs per store and profile.
-   * @default one for each cluster
+   * Prefix for the names of this peer's databases, locks and channels. One peer runs per store and browser profile.
+   * @default a separate store for each cluster
    */
   readonly store?: string | undefined
-  /** Most bytes of content kept here. @default half of what the browser grants */
+  /** Maximum bytes of content to store in this browser. @default half of the browser's quota */
   readonly storageMax?: bigint | undefined
-  /** Keep what is pinned everywhere, as far as there is room and `copyMax` allows. @default true */
+  /** Whether to replicate pins that are allocated to all peers, subject to free space and `copyMax`. @default true */
   readonly keepEverywhere?: boolean | undefined
   /**
-   * Once this many bytes are stored here, no more copies are made of what others pinned. Copies are made slowly, while
-   * the app requests nothing.
+   * Stops replicating other peers' pins once this many bytes are stored. Replication is throttled and runs only while
+   * the app makes no requests.
    * @default 50 MB
    */
   readonly copyMax?: bigint | undefined
   /**
-   * Let the browser ask the user before this page closes, as long as added content is only in this browser.
+   * Whether the browser asks for confirmation before closing the page while added content exists only in this browser.
    * @default true
    */
   readonly askBeforeClose?: boolean | undefined
   /** STUN and TURN servers for WebRTC. @default none */
   readonly iceServers?: WebRtcOptions['iceServers']
   /**
-   * URL of a DNS resolver that answers in JSON, such as `https://cloudflare-dns.com/dns-query`, for addresses that
-   * begin with /dnsaddr.
-   * @default nobody is asked, and such addresses lead nowhere
+   * URL of a JSON DNS-over-HTTPS resolver for /dnsaddr addresses, such as `https://cloudflare-dns.com/dns-query`.
+   * @default /dnsaddr addresses are not resolved
    */
   readonly dnsResolver?: string | undefined
-  /** @default silent */
+  /** @default a logger that discards all output */
   readonly logger?: ComponentLogger | undefined
 }
 
 /**
  * - `leader`: the peer runs in this tab.
- * - `follower`: it runs in another tab of this profile, and this tab uses it.
- * - `electing`: neither is known yet.
- * - `stopped`.
+ * - `follower`: the peer runs in another tab of this browser profile, and this tab uses it.
+ * - `electing`: the leader is not known yet.
+ * - `stopped`: the peer is not running.
  */
 export type WebPeerRole = 'electing' | 'leader' | 'follower' | 'stopped'
 
 export interface WebPeerEvents {
   'role:changed': CustomEvent<WebPeerRole>
-  /** The peer could not start, or cannot go on (its database was deleted, for instance). */
+  /** The peer failed to start or failed permanently, for example because its database was deleted. */
   'peer:failed': CustomEvent<Error>
 }
 
-/** A light peer, or the way to the one that runs in another tab: every call works in both. */
+/** A light peer, or a proxy for the peer running in another tab. Every method works in both cases. */
 export interface WebPeer extends Startable {
   readonly role: WebPeerRole
-  /** Everything a peer can do, wherever it runs. */
+  /** A client for the peer's full API, regardless of which tab runs the peer. */
   readonly client: ClusterClient
-  /** This profile's peer; known once started. */
+  /** The peer ID of this browser profile. Available once the peer has started. */
   readonly peerId: PeerId
-  /** What this peer joined, without the secret. */
+  /** The join link that this peer used, without the secret. */
   readonly joined: Omit<JoinLink, 'secret'>
-  /** Resolves once at least one member is connected. */
+  /** Resolves once at least one cluster peer is connected. */
   readonly connected: (options?: AbortOptions) => Promise<void>
-  /** Asks the browser not to evict this peer's data; best from a click. */
+  /** Asks the browser not to evict this peer's data. Best called from a click handler. */
   readonly persist: () => Promise<boolean>
   /**
-   * Adds files and pins them. When this ends, they are stored here. The last entry says whether a server of the cluster
-   * has them, too (`durable`). With the option `durable` this ends only then. `client.waitFor(cid, 'pinned', { durable:
-   * true })` waits for the same later.
+   * Adds and pins files. When iteration ends, the files are stored in this browser. The last entry's `durable` field
+   * reports whether a server in the cluster also has them. With the `durable` option, iteration ends only once a server
+   * does. To wait for that later, call `client.waitFor(cid, 'pinned', { durable: true })`.
    */
   readonly add: (
     entries: readonly UploadEntry[],
@@ -97,6 +96,6 @@ export interface WebPeer extends Startable {
     type: K,
     listener: (event: WebPeerEvents[K]) => void
   ) => void
-  /** Stops the peer, forgets identity, secret and pinset, and deletes what this profile stored. */
+  /** Stops the peer and deletes its identity, secret, pinset and stored content from this browser profile. */
   readonly leave: () => Promise<void>
 }

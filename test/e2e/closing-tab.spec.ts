@@ -1,11 +1,11 @@
-/** A tab that closes takes nothing with it: no pin fails for its sake, and it does not go while it has the only copy. */
+/** Closing a tab causes no pin errors, and the browser asks for confirmation while the tab holds the only copy. */
 import { randomBytes } from 'node:crypto'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { ctl, expect, joinTab, statusesOf, test } from './support/fixtures.ts'
 
-test('no pin has failed after a tab was closed, and who waits for one gets it', async ({ browser, cluster, tabs }) => {
+test('reports no pin errors after a tab closes, and add --wait still completes', async ({ browser, cluster, tabs }) => {
   const node = await cluster.peer('node')
   const page = await tabs.open(browser)
   const tab = await joinTab(page, { join: await cluster.link([node]) })
@@ -16,7 +16,7 @@ test('no pin has failed after a tab was closed, and who waits for one gets it', 
     const before = (await ctl(node, 'add', '-Q', file)).trim()
     await expect.poll(async () => (await statusesOf(node, before))[tab]).toBe('pinned')
     await page.close()
-    // Its last ping may be lost, and lives on for a while: nothing changes.
+    // The tab's final ping may be lost, so its previous ping can stay valid for a while. The result must be the same.
     for (let count = 0; count < 5; count++) {
       expect(Object.values(await statusesOf(node, before))).toEqual(expect.not.arrayContaining(['cluster_error']))
       await writeFile(file, randomBytes(1000))
@@ -28,14 +28,14 @@ test('no pin has failed after a tab was closed, and who waits for one gets it', 
   }
 })
 
-test('the browser asks before a page closes that has the only copy', async ({ browser, cluster, tabs }) => {
+test('the browser asks for confirmation before closing a page that holds the only copy', async ({ browser, cluster, tabs }) => {
   const node = await cluster.peer('node')
   const page = await tabs.open(browser)
   await joinTab(page, { join: await cluster.link([node]) })
-  // Browsers ask only those who have used the page.
+  // Browsers show the beforeunload prompt only after a user interaction.
   await page.mouse.click(5, 5)
   await node.stop('SIGKILL')
-  // The server may still count as one that is to have it: then the adding ends by saying so.
+  // The content may still be allocated to the killed Node peer, in which case the add ends with an error.
   const cid = await page.evaluate(async () => {
     let root = ''
     try {
@@ -49,9 +49,9 @@ test('the browser asks before a page closes that has the only copy', async ({ br
     }
     return root.replace(' false', '')
   })
-  const asked = page.waitForEvent('dialog')
+  const prompt = page.waitForEvent('dialog')
   await page.close({ runBeforeUnload: true })
-  const dialog = await asked
+  const dialog = await prompt
   expect(dialog.type()).toBe('beforeunload')
   await dialog.dismiss()
 

@@ -1,11 +1,11 @@
-/** A visitor's tab copies what others pinned only as far as is said, and what its user does goes first. */
+/** A tab replicates other peers' pins only up to `copyMax`. Its own user's content takes priority. */
 import { randomBytes } from 'node:crypto'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { ctl, expect, joinTab, statusesOf, test } from './support/fixtures.ts'
 
-test('copies end where enough is stored; what is added and opened there does not', async ({ browser, cluster, tabs }) => {
+test('stops replicating at copyMax, but still adds and reads content in the tab', async ({ browser, cluster, tabs }) => {
   const node = await cluster.peer('node')
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-spec-'))
   const pins: string[] = []

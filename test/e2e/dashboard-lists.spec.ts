@@ -1,11 +1,11 @@
-/** Lists of CIDs in the dashboard: pasted, chosen, pinned with their names. */
+/** Bulk pinning from pasted or uploaded CID lists in the dashboard. */
 import { testCid } from '../contract/values.ts'
 import { errorsOf, expectAccessible, isLive } from './support/dashboard.ts'
 import { expect, test } from './support/fixtures.ts'
 
 const texts = Array.from({ length: 300 }, (_, number) => testCid(number).toString())
 
-test('a list is pasted or chosen, shown with what is refused, and pinned with its names', async ({ page, cluster }) => {
+test('pins a pasted or uploaded CID list with its names and shows the rejected lines', async ({ page, cluster }) => {
   const errors = errorsOf(page)
   const node = await cluster.peer('node')
   await page.goto(`${node.base}/webui/#/add`)
@@ -52,7 +52,7 @@ test('a list is pasted or chosen, shown with what is refused, and pinned with it
   await page.getByRole('button', { name: 'Pin 2 CIDs' }).click()
   await expect(run).toContainText('2 pinned')
   await page.goto(`${node.base}/webui/#/pins`)
-  // The table draws the rows in sight only, and pins of one second stand in any order.
+  // The table renders only visible rows, and pins created in the same second have no defined order.
   await page.getByLabel('Search pins by name or CID').fill('photo 299')
   await expect(page.getByText('photo 299').first()).toBeVisible()
   expect(errors).toEqual([])

@@ -1,11 +1,11 @@
-/** The dashboard of a Node peer, as people use it: in a browser, over the REST API. */
+/** Browser tests of the dashboard connected to a Node peer over the REST API. */
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { addFile, drop, errorsOf, expectAccessible, goTo, isLive, rowOf, textFile } from './support/dashboard.ts'
 import { ctl, expect, statusesOf, test } from './support/fixtures.ts'
 
-test('from nothing to a pin: add a file, look at it, find it, unpin it and take that back', async ({ page, cluster }) => {
+test('adds a file, previews it, finds it in the list, unpins it and undoes the unpin', async ({ page, cluster }) => {
   const errors = errorsOf(page)
   const node = await cluster.peer('node')
   await page.goto(`${node.base}/webui/`)
@@ -38,7 +38,7 @@ test('from nothing to a pin: add a file, look at it, find it, unpin it and take 
   expect(errors).toEqual([])
 })
 
-test('what others do appears by itself; search, filters and keys', async ({ page, cluster }) => {
+test('shows pins from other clients live, with search, filters and keyboard navigation', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
   await page.goto(`${node.base}/webui/`)
   await isLive(page)
@@ -89,7 +89,7 @@ test('what others do appears by itself; search, filters and keys', async ({ page
   await expect(grid).toHaveAttribute('aria-rowcount', '4')
 })
 
-test('dropped files and a chosen folder, together and alone', async ({ page, cluster }) => {
+test('adds dropped files as one folder, and adds a folder from the file picker', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
   await page.goto(`${node.base}/webui/`)
   await isLive(page)
@@ -121,7 +121,7 @@ test('dropped files and a chosen folder, together and alone', async ({ page, clu
   }
 })
 
-test('pin by CID with options, change them, and take the change back', async ({ page, cluster }) => {
+test('pins a CID with options, edits the options and undoes the edit', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-spec-'))
   await writeFile(join(folder, 'kept'), 'kept elsewhere')
@@ -160,7 +160,7 @@ test('pin by CID with options, change them, and take the change back', async ({ 
   await expect(page.getByText('Peers are trying again')).toBeVisible()
 })
 
-test('the login of a peer that asks who is there', async ({ page, cluster }) => {
+test('shows a login form if the peer requires credentials', async ({ page, cluster }) => {
   const node = await cluster.peer('node', { env: { CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'ada:analytical' } })
   await page.goto(`${node.base}/webui/`)
   await expect(page.getByRole('heading', { name: 'Log in' })).toBeVisible()
@@ -187,7 +187,7 @@ test('the login of a peer that asks who is there', async ({ page, cluster }) => 
   await isLive(page)
 })
 
-test('the peer goes away and comes back', async ({ page, cluster }) => {
+test('keeps the pin list while the peer is down and reconnects after it restarts', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
   await page.goto(`${node.base}/webui/`)
   await addFile(page, textFile('before.txt', 'before'))
@@ -207,7 +207,7 @@ test('the peer goes away and comes back', async ({ page, cluster }) => {
   await expect(rowOf(page, 'after.txt')).toBeVisible()
 })
 
-test('small and dark', async ({ browser, cluster }) => {
+test('fits a small screen and stays accessible in dark mode', async ({ browser, cluster }) => {
   const node = await cluster.peer('node')
   const context = await browser.newContext({ viewport: { width: 360, height: 740 }, colorScheme: 'dark' })
   const page = await context.newPage()

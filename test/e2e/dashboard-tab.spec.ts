@@ -1,4 +1,4 @@
-/** The dashboard with the peer in the browser itself: joining by a link, and everything after. */
+/** Tests the dashboard with a peer running in the tab, starting from a join link. */
 import type { Page } from '@playwright/test'
 import { join } from 'node:path'
 import type { PeerProcess } from '../processes.ts'
@@ -11,13 +11,13 @@ const openLink = async (page: Page, node: PeerProcess, fragment: string): Promis
   await page.goto(`${node.base}/webui/#${fragment}`)
 }
 
-test('join by link, see the pins of others, add, unpin, reload', async ({ page, cluster }) => {
+test('joins by link, adds files, keeps the pins across a reload and unpins', async ({ page, cluster }) => {
   const errors = errorsOf(page)
   const node = await cluster.peer('node')
   const link = await cluster.link([node])
   await openLink(page, node, link)
   await expect(page.getByRole('heading', { name: 'Join ipfs-cluster' })).toBeVisible()
-  // The secret leaves the address, and the history, at once.
+  // The secret is removed from the URL and the browser history immediately.
   expect(page.url()).not.toContain('join=')
   await expect(page.getByText('Member: you may add and remove pins')).toBeVisible()
   await expect(page.getByText('trusted_peers')).toBeVisible()
@@ -51,7 +51,7 @@ test('join by link, see the pins of others, add, unpin, reload', async ({ page, 
   expect(errors).toEqual([])
 })
 
-test('a link without the secret asks for it; what is not kept is asked for again', async ({ page, cluster }) => {
+test('prompts for the secret if the link has none, and again after a reload if it was not saved', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
   const link = await cluster.link([node])
   const fields = JSON.parse(Buffer.from(link.slice('join='.length), 'base64url').toString()) as Record<string, unknown>
@@ -74,7 +74,7 @@ test('a link without the secret asks for it; what is not kept is asked for again
   await isLive(page)
 })
 
-test('a second tab uses the peer of the first, and goes on when that closes', async ({ page, cluster }) => {
+test('a second tab uses the peer of the first tab and keeps working after that tab closes', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
   await openLink(page, node, await cluster.link([node]))
   await page.getByRole('button', { name: 'Join' }).click()
@@ -97,9 +97,9 @@ test('a second tab uses the peer of the first, and goes on when that closes', as
   expect(errors).toEqual([])
 })
 
-test('where browsers do not allow it, the page says what is missing', async ({ cluster, launchOptions, playwright }) => {
+test('lists the missing browser requirements on an insecure origin', async ({ cluster, launchOptions, playwright }) => {
   const node = await cluster.peer('node')
-  // Any name but localhost is no secure context without https.
+  // Without HTTPS, only localhost is a secure context.
   const browser = await playwright.chromium.launch({
     ...launchOptions,
     args: [...launchOptions.args ?? [], '--host-resolver-rules=MAP cluster.test 127.0.0.1']
@@ -115,7 +115,7 @@ test('where browsers do not allow it, the page says what is missing', async ({ c
   }
 })
 
-test('a damaged link says so, and the other ways are offered', async ({ page, cluster }) => {
+test('reports a damaged join link and offers the other ways to connect', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
   await openLink(page, node, 'join=broken')
   await expect(page.getByText('the join link is damaged')).toBeVisible()
@@ -125,7 +125,7 @@ test('a damaged link says so, and the other ways are offered', async ({ page, cl
   await isLive(page)
 })
 
-test('members go away: the tab says so, keeps showing the pinset, and comes back', async ({ page, cluster }) => {
+test('reports unreachable peers, keeps showing the pinset and reconnects', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
   await openLink(page, node, await cluster.link([node]))
   await page.getByRole('button', { name: 'Join' }).click()
@@ -139,12 +139,12 @@ test('members go away: the tab says so, keeps showing the pinset, and comes back
   await isLive(page)
 })
 
-test('a picture that somebody pinned runs no script, whoever serves the page', async ({ page }) => {
+test('does not run scripts in a pinned image when a static server hosts the dashboard', async ({ page }) => {
   const site = await serveFolder(join(root, 'dist/webui'))
   try {
     await page.goto(site.url)
     await expect(page.getByRole('heading', { name: 'Which peer?' })).toBeVisible()
-    // As the menu of a preview opens it in a new tab: a document of this origin, where the secret is kept.
+    // Simulates "Open image in new tab" on a preview. The new document shares the origin that stores the secret.
     const popup = page.waitForEvent('popup')
     await page.evaluate(() => {
       const picture =

@@ -1,4 +1,4 @@
-/** Peers, activity, settings and invitations, as people use them: in both modes, with a tab among the members. */
+/** Browser tests of the Peers, Activity, Settings and Invite views, in both remote and in-tab mode. */
 import type { Locator, Page } from '@playwright/test'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -10,11 +10,11 @@ const panel = (page: Page, title: string): Locator =>
   page.locator('section.panel').filter({ has: page.getByRole('heading', { level: 2, name: title, exact: true }) })
 const memberRow = (page: Page, text: string): Locator =>
   page.getByRole('region', { name: 'Members of the cluster' }).getByRole('row').filter({ hasText: text })
-/** What a list of facts says of a name. */
+/** Returns the value for `name` in a definition list. */
 const fact = (within: Locator, name: string): Locator =>
   within.locator('dl.facts > div').filter({ has: within.page().getByText(name, { exact: true }) }).locator('dd')
 
-/** Reads a drawn QR code as a camera would: from its pixels. */
+/** Decodes a rendered QR code from its pixels, as a camera would. */
 async function readCode (code: Locator): Promise<string> {
   const modules = Number((await code.getAttribute('viewBox'))?.split(' ')[2])
   const path = await code.locator('path').getAttribute('d') ?? ''
@@ -30,7 +30,7 @@ async function readCode (code: Locator): Promise<string> {
   return decodeQR({ width: size, height: size, data })
 }
 
-test('invite a tab by the link, see it among the peers, and see it leave', async ({ page, browser, cluster }) => {
+test('invites a tab by link, lists it as a peer, and lets it leave the cluster', async ({ page, browser, cluster }) => {
   const errors = errorsOf(page)
   const node = await cluster.peer('node')
   await page.goto(`${node.base}/webui/`)
@@ -41,14 +41,15 @@ test('invite a tab by the link, see it among the peers, and see it leave', async
   await page.getByRole('button', { name: 'Invite' }).click()
   const dialog = page.getByRole('dialog', { name: 'Invite to this cluster' })
   const shown = dialog.getByTestId('join-link')
-  // The page alone has the address of a program here, as whoever comes through a proxy.
+  // Without a token, the page's requests look like those of any local program or proxied client, so no secret is
+  // offered.
   await expect(dialog.getByText('pinswarm invite')).toBeVisible()
   await expect(dialog.getByText('pass it on as you would a password')).toBeHidden()
   await expect(dialog.getByLabel('Put the secret into the link')).toBeHidden()
   await expectAccessible(page)
   await page.keyboard.press('Escape')
 
-  // As `npm start` prints it: pasted into the open page, and kept over a reload.
+  // The token URL that `npm start` prints works when pasted into an open page, and survives a reload.
   const token = (await readFile(join(node.folder, 'invite.token'), 'utf8')).trim()
   await page.goto(`${node.base}/webui/#token=${token}`)
   await expect(page).toHaveURL(`${node.base}/webui/#/pins`)
@@ -96,7 +97,7 @@ test('invite a tab by the link, see it among the peers, and see it leave', async
   await expect(fact(panel(tab, 'Storage'), 'Content is in')).toHaveText('this browser')
   await expectAccessible(tab)
 
-  // A tab passes on what it joined through, and never the secret.
+  // An invitation from a tab contains the addresses that the tab joined through, but never the secret.
   await tab.getByRole('button', { name: 'Invite' }).click()
   await expect(tab.getByText('whoever opens it is asked for it')).toBeVisible()
   const passedOn = Buffer.from(
@@ -120,7 +121,7 @@ test('invite a tab by the link, see it among the peers, and see it leave', async
   expect(errors).toEqual([])
 })
 
-test('activity: counts that follow the pinset, and an alert when a peer dies', async ({ page, cluster }) => {
+test('the Activity view updates its counts with the pinset and shows an alert when a peer stops', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
   const { addresses } = await idOf(node)
   const other = await cluster.peer('other', {}, [
@@ -149,22 +150,23 @@ test('activity: counts that follow the pinset, and an alert when a peer dies', a
   await expect(page.getByRole('heading', { name: 'Quiet so far' })).toBeVisible()
 })
 
-test('settings: the theme stays, and logging out asks for the peer again', async ({ page, cluster }) => {
+test('persists the theme and returns to the connect screen after logout', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
   await page.emulateMedia({ colorScheme: 'light' })
   await page.goto(`${node.base}/webui/#/settings`)
   await isLive(page)
-  const ground = async (): Promise<string> => await page.evaluate(() => getComputedStyle(document.body).backgroundColor)
-  const light = await ground()
+  const background = async (): Promise<string> =>
+    await page.evaluate(() => getComputedStyle(document.body).backgroundColor)
+  const light = await background()
   await page.getByText('Dark', { exact: true }).click()
-  await expect.poll(ground).not.toBe(light)
-  const dark = await ground()
+  await expect.poll(background).not.toBe(light)
+  const dark = await background()
   await expectAccessible(page)
   await page.reload()
   await isLive(page)
-  expect(await ground()).toBe(dark)
+  expect(await background()).toBe(dark)
   await page.getByText('Light', { exact: true }).click()
-  await expect.poll(ground).toBe(light)
+  await expect.poll(background).toBe(light)
   await expect(panel(page, 'Peer')).toContainText((await idOf(node)).id.slice(-8))
   await expect(fact(panel(page, 'Storage'), 'Content is in')).toHaveText('the embedded store of this peer')
   await page.getByRole('button', { name: 'Log out' }).click()

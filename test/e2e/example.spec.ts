@@ -1,4 +1,4 @@
-/** The example app beside the README: a photo dropped in one tab is kept by every open tab. */
+/** Tests the shared-photos example app: a photo dropped in one tab is replicated to every open tab. */
 import { expect, test } from './support/fixtures.ts'
 
 // A PNG of one red pixel
@@ -7,7 +7,7 @@ const png = Buffer.from(
   'base64'
 )
 
-test('drop a photo, every open tab keeps it', async ({ browser, cluster, site }) => {
+test('replicates a dropped photo to every open tab', async ({ browser, cluster, site }) => {
   const node = await cluster.peer('node')
   const link = await cluster.link([node])
   const pages = await Promise.all([1, 2].map(async () => await (await browser.newContext()).newPage()))
@@ -22,7 +22,7 @@ test('drop a photo, every open tab keeps it', async ({ browser, cluster, site })
     expect(page.url()).not.toContain('join=')
   }
 
-  // Kept: it is there after everybody else has gone.
+  // The photo is stored locally, so it still loads after all other peers have stopped.
   await node.stop()
   await first?.close()
   await second?.reload()

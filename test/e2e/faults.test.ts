@@ -1,4 +1,4 @@
-/** What ordinary trouble does to a running peer: content that nobody has, a disk that is full. */
+/** Tests a running peer under common faults: unavailable content and a full disk. */
 import { spawnSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
@@ -32,7 +32,7 @@ const text = async (peer: PeerProcess, ...args: string[]): Promise<string> => {
   return output.stdout.toString()
 }
 
-describe('content that nobody has', () => {
+describe('unavailable content', () => {
   let peer: PeerProcess
   beforeAll(async () => {
     peer = await createPeerProcess({
@@ -48,7 +48,7 @@ describe('content that nobody has', () => {
     await peer.remove()
   })
 
-  test('is a pin_error after no progress, harms no other pin, and recovers once somebody has it', async () => {
+  test('reports pin_error after a stall, does not affect other pins, and recovers once the content is available', async () => {
     const file = await fileOf('later', randomBytes(700_000))
     const cid = (await text(peer, 'add', '-Q', '--no-pin', file)).trim()
     await text(peer, 'ipfs', 'gc')
@@ -69,7 +69,7 @@ describe('content that nobody has', () => {
   })
 })
 
-test('a peer whose store lost blocks and its state gets them back from another member', async () => {
+test('a peer that lost CRDT blocks and state restores them from another peer', async () => {
   const secret = randomBytes(32).toString('hex')
   const [one, other] = await Promise.all(
     ['one', 'other'].map(async (name) =>
@@ -107,10 +107,10 @@ test('a peer whose store lost blocks and its state gets them back from another m
 })
 
 describe('a full disk', () => {
-  const place = async (): Promise<string> => await mkdtemp(join(tmpdir(), 'pinswarm-small-disk-'))
+  const tempFolder = async (): Promise<string> => await mkdtemp(join(tmpdir(), 'pinswarm-small-disk-'))
 
-  test('refuses what does not fit, says why, keeps what it acknowledged, and goes on when there is room', async (context) => {
-    const folder = await place()
+  test('rejects content that does not fit, keeps acknowledged pins, and resumes once space is freed', async (context) => {
+    const folder = await tempFolder()
     if (!mountSmall(folder, 32)) {
       await rm(folder, { recursive: true })
       context.skip('this user may not mount a small file system')
@@ -140,8 +140,8 @@ describe('a full disk', () => {
     }
   })
 
-  test('refuses pins while there is no room, answers everything else, and pins again when there is', async (context) => {
-    const folder = await place()
+  test('rejects pins while the disk is full, still serves reads, and accepts pins once space is freed', async (context) => {
+    const folder = await tempFolder()
     if (!mountSmall(folder, 24)) {
       await rm(folder, { recursive: true })
       context.skip('this user may not mount a small file system')
@@ -167,7 +167,7 @@ describe('a full disk', () => {
       }
       expect([await pin(), await pin()]).toEqual(['', ''])
       const ballast = join(folder, 'ballast')
-      // The last bytes of the disk are taken too: a log has some room of its own.
+      // Fills the disk to the last byte, because a log file has some space already allocated.
       spawnSync('dd', ['if=/dev/zero', `of=${ballast}`, 'bs=4096'])
       let refusal = ''
       for (let tries = 0; refusal === '' && tries < 20; tries++) refusal = await pin()

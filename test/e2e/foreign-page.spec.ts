@@ -1,10 +1,13 @@
-/** A page of another site, in a real browser on the machine of a peer without a login: it changes nothing there, by whatever browsers send without asking first. */
+/**
+ * A cross-origin page in a real browser cannot modify a local peer that has no authentication, using any request that
+ * browsers send without a CORS preflight.
+ */
 import { freePort } from '../processes.ts'
 import { ctl, expect, test } from './support/fixtures.ts'
 
 const cid = 'bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky'
 
-test('a page of another site pins and adds nothing, until CORS allows it', async ({ page, cluster, site }) => {
+test('a cross-origin page cannot pin or add unless CORS allows its origin', async ({ page, cluster, site }) => {
   const port = await freePort()
   const closed = await cluster.peer('closed', {
     env: { CLUSTER_IPFSPROXY_LISTENMULTIADDRESS: `/ip4/127.0.0.1/tcp/${port}` }
@@ -23,7 +26,7 @@ test('a page of another site pins and adds nothing, until CORS allows it', async
       for (const url of all) {
         await fetch(url, { method: 'POST', mode: 'no-cors', ...url.includes('/add?') ? { body: upload } : {} })
       }
-      // Without a word of where it comes from.
+      // Image requests, which send neither an Origin nor a Referer header.
       for (const url of all) {
         const image = new Image()
         image.referrerPolicy = 'no-referrer'

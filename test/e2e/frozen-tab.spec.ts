@@ -1,4 +1,4 @@
-/** Phones freeze hidden pages: a frozen tab that runs the peer holds nobody up, and harms nothing when it wakes up. */
+/** Phones freeze hidden pages. A frozen leader tab must not block other tabs or corrupt data when it resumes. */
 import type { Page } from '@playwright/test'
 import { isLive } from './support/dashboard.ts'
 import { ctl, expect, joinTab, test } from './support/fixtures.ts'
@@ -7,7 +7,10 @@ const roleOf = async (page: Page): Promise<string> => await page.evaluate(() => 
 const add = async (page: Page, name: string): Promise<string> =>
   await page.evaluate(async (given) => await lab.addBytes(given, new TextEncoder().encode(given)), name)
 
-/** Chromium freezes no page that holds an IndexedDB transaction for which others wait: this stops the page between two of them. */
+/**
+ * Pauses the page between two IndexedDB transactions, because Chromium never freezes a page whose transaction is
+ * blocking others.
+ */
 const stopBetweenTransactions = `(async () => {
   const { transaction } = IDBDatabase.prototype
   let open = 0
@@ -23,7 +26,10 @@ const stopBetweenTransactions = `(async () => {
   debugger
 })()`
 
-/** Stops a page in the middle of its life: it keeps its locks and connections, and hears nothing. (Pages that Playwright has opened do not freeze by `Page.setWebLifecycleState`.) The function that comes back wakes it up. */
+/**
+ * Pauses a page so that it keeps its locks and connections but receives no events, and returns a function that resumes
+ * it. `Page.setWebLifecycleState` does not freeze pages opened by Playwright.
+ */
 async function freeze (page: Page): Promise<() => Promise<void>> {
   const devtools = await page.context().newCDPSession(page)
   const paused = new Promise((resolve) => {
@@ -37,7 +43,7 @@ async function freeze (page: Page): Promise<() => Promise<void>> {
   }
 }
 
-test('freeze, take over, thaw, both write', async ({ browser, cluster, tabs }) => {
+test('a second tab takes over from a frozen leader, and both can write after it resumes', async ({ browser, cluster, tabs }) => {
   const node = await cluster.peer('node')
   const first = await tabs.open(browser)
   const id = await joinTab(first, { join: await cluster.link([node]) })
@@ -58,13 +64,13 @@ test('freeze, take over, thaw, both write', async ({ browser, cluster, tabs }) =
   }
   await expect.poll(async () => (await ctl(node, 'pin', 'ls')).match(/Qm\w{44}|baf\w{56}/g)?.toSorted()).toEqual(all)
 
-  // What was written stands in the databases, too.
+  // The writes were also persisted to IndexedDB.
   await second.close()
   await expect.poll(async () => await roleOf(first)).toBe('leader')
   expect((await first.evaluate(async () => await lab.pins())).toSorted()).toEqual(all)
 })
 
-test('the dashboard in a second tab waits for no frozen one, and tells nothing false meanwhile', async ({ page, cluster }) => {
+test('the dashboard in a second tab does not wait for a frozen tab or show a false offline warning', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
   await page.goto(`${node.base}/webui/#${await cluster.link([node])}`)
   await page.getByRole('button', { name: 'Join' }).click()

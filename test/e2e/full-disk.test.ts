@@ -1,4 +1,4 @@
-/** A cluster of which one peer's disk is full. */
+/** Tests a cluster in which one peer's disk is full. */
 import { spawnSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
@@ -11,7 +11,7 @@ import { mountSmall } from '../small-file-system.ts'
 
 const wait = { timeout: 60_000, interval: 250 }
 
-test('gives new pins to the others, and an add that must have the full one says so', async (context) => {
+test('allocates new pins to peers with free space, and fails an add that requires the full peer', async (context) => {
   const small = await mkdtemp(join(tmpdir(), 'pinswarm-full-disk-'))
   if (!mountSmall(small, 32)) {
     await rm(small, { recursive: true })
@@ -35,14 +35,14 @@ test('gives new pins to the others, and an add that must have the full one says 
     }
     expect(id).not.toBe('')
     for (const peer of [beta, full]) await peer.start(['--bootstrap', addresses[0] ?? ''])
-    const room = async (): Promise<string> => (await alpha.ctl('health', 'metrics', 'freespace')).stdout.toString()
+    const freeSpace = async (): Promise<string> => (await alpha.ctl('health', 'metrics', 'freespace')).stdout.toString()
     await vi.waitFor(async () => {
-      expect((await room()).trim().split('\n')).toHaveLength(3)
+      expect((await freeSpace()).trim().split('\n')).toHaveLength(3)
     }, wait)
 
     spawnSync('dd', ['if=/dev/zero', `of=${join(small, 'ballast')}`, 'bs=1M', 'count=31'])
     await vi.waitFor(async () => {
-      expect((await room()).trim().split('\n')).toHaveLength(2)
+      expect((await freeSpace()).trim().split('\n')).toHaveLength(2)
     }, wait)
     const fullId = (JSON.parse((await full.ctl('--enc', 'json', 'id')).stdout.toString()) as { readonly id: string }).id
     for (let number = 0; number < 4; number++) {
@@ -53,10 +53,10 @@ test('gives new pins to the others, and an add that must have the full one says 
         .toContain(fullId)
     }
 
-    // The disk fills up after the peer said that there was room.
+    // The disk fills up after the peer has reported free space.
     await rm(join(small, 'ballast'))
     await vi.waitFor(async () => {
-      expect((await room()).trim().split('\n')).toHaveLength(3)
+      expect((await freeSpace()).trim().split('\n')).toHaveLength(3)
     }, wait)
     await writeFile(join(alpha.folder, 'large'), randomBytes(40 * 2 ** 20))
     const added = await alpha.ctl('add', '--allocations', fullId, join(alpha.folder, 'large'))

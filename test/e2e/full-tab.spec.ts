@@ -1,11 +1,14 @@
-/** A browser that promises 10 GiB and takes 24 MB, as Chromium does where its real limit is reached: the tab starts again, and keeps what its user made. */
+/**
+ * The browser reports a 10 GiB quota but accepts only 24 MB, as Chromium does at its real limit. The tab must still
+ * restart and keep the content that its user added.
+ */
 import { randomBytes } from 'node:crypto'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { ctl, expect, joinTab, statusesOf, test } from './support/fixtures.ts'
 
-test('full of copies, it keeps what is added here, and starts again', async ({ browser, cluster, tabs }) => {
+test('a tab whose storage is full of replicas keeps locally added content and can restart', async ({ browser, cluster, tabs }) => {
   test.setTimeout(300_000)
   const node = await cluster.peer('node')
   const page = await tabs.open(browser)
@@ -22,7 +25,7 @@ test('full of copies, it keeps what is added here, and starts again', async ({ b
     others.push((await ctl(node, 'add', '--quieter', file)).trim().split('\n').at(-1) ?? '')
   }
   await rm(folder, { recursive: true })
-  // Not all of them fit.
+  // Only some of the pins fit in the tab's quota.
   await expect.poll(
     async () =>
       (await Promise.all(others.map(async (cid) => (await statusesOf(node, cid))[tab]))).filter((status) =>

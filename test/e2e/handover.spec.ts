@@ -1,8 +1,8 @@
-/** The tab that runs the peer is reloaded: what others do through it goes on. */
+/** Operations started in other tabs continue when the leader tab, which runs the peer, is reloaded. */
 import { createHash, randomBytes } from 'node:crypto'
 import { ctl, expect, joinTab, test } from './support/fixtures.ts'
 
-/** What the second page is at. */
+/** The operations in progress in the second page. */
 interface Work {
   readonly events: string[]
   readonly upload: Promise<string>
@@ -11,7 +11,7 @@ interface Work {
   readonly goOn: () => void
 }
 
-test('an upload, a download and events outlive the tab that ran the peer', async ({ browser, cluster, tabs }) => {
+test('an upload, a download and an event stream survive a reload of the leader tab', async ({ browser, cluster, tabs }) => {
   const node = await cluster.peer('node')
   const first = await tabs.open(browser)
   await joinTab(first, { join: await cluster.link([node]) })

@@ -1,14 +1,17 @@
-/** The dashboard tells who has what: every view, open all the time and opened anew, while guests and servers come and go. */
+/**
+ * Every dashboard view, whether already open or freshly loaded, shows the correct replica counts as tabs and servers
+ * join and leave.
+ */
 import type { Page } from '@playwright/test'
 import { join } from 'node:path'
 import { addFile, goTo, isLive, rowOf, textFile } from './support/dashboard.ts'
 import { ctl, expect, idOf, joinTab, root, test } from './support/fixtures.ts'
 
 interface Expected {
-  /** The row of the pin. */
+  /** Expected text in the pin's table row. */
   readonly row: readonly [status: string, copies: string]
   readonly holders: string
-  /** State of the other server in Peers. */
+  /** Expected state of the other server in the Peers view. */
   readonly other: string | RegExp
 }
 
@@ -34,7 +37,7 @@ async function expectViews (page: Page, cid: string, { row, holders, other }: Ex
 
 test.setTimeout(240_000)
 
-test('guests change nothing, a server that dies takes its copy out of reach, and brings it back', async ({ browser, page, cluster, tabs }) => {
+test('replica counts ignore guest tabs, drop when a server fails and recover when it returns', async ({ browser, page, cluster, tabs }) => {
   const node = await cluster.peer('node')
   const { addresses } = await idOf(node)
   const bootstrap = [
@@ -67,7 +70,7 @@ test('guests change nothing, a server that dies takes its copy out of reach, and
     holders: '1 of 2 durable copies, 1 not reachable',
     other: /silent, last seen/
   }
-  // It hangs: its connections stay open.
+  // Simulates a hung peer, whose connections stay open.
   process.kill(other.pid(), 'SIGSTOP')
   await everywhere(lost)
   process.kill(other.pid(), 'SIGCONT')
@@ -87,7 +90,7 @@ test('guests change nothing, a server that dies takes its copy out of reach, and
   await everywhere(whole)
 })
 
-test('a tab that has just joined tells the same', async ({ browser, cluster, tabs }) => {
+test('a newly joined tab shows the same replica counts as a server', async ({ browser, cluster, tabs }) => {
   const node = await cluster.peer('node')
   const { addresses } = await idOf(node)
   const other = await cluster.peer('other', {}, [
@@ -116,7 +119,7 @@ test('a tab that has just joined tells the same', async ({ browser, cluster, tab
     other: /silent, last seen/
   })
   await phone.reload()
-  // A peer that has just started waits for three pings before it says that somebody is silent.
+  // A peer that has just started waits three ping intervals before it reports another peer as silent.
   await expectViews(phone, cid, { row: ['pinned', '1/2'], holders: '1 of 2 durable copies', other: 'not heard yet' })
   await context.close()
 })

@@ -1,4 +1,4 @@
-/** Who is let in, on every transport and in both directions: only who holds the cluster secret. */
+/** Only holders of the cluster secret can connect, on every transport and in both directions. */
 import { multiaddr } from '@multiformats/multiaddr'
 import type { Page } from '@playwright/test'
 import { spawn } from 'node:child_process'
@@ -14,7 +14,7 @@ const direct = {
   env: { CLUSTER_LISTENMULTIADDRESS: '/ip4/127.0.0.1/tcp/0,/ip4/127.0.0.1/tcp/0/ws,/ip4/127.0.0.1/udp/0/webrtc-direct' }
 }
 
-/** True once the page's peer has a member within the time it gives itself. */
+/** Returns true if the page's peer connects to a cluster peer before the timeout. */
 const connects = async (page: Page): Promise<boolean> =>
   await page.evaluate(async () =>
     await lab.peer.connected({ signal: AbortSignal.timeout(6_000) }).then(() => true, () => false)
@@ -25,7 +25,7 @@ const membersOf = async (peer: PeerProcess): Promise<readonly string[]> => {
 }
 
 for (const [name, only] of transports) {
-  test(`${name}: a member is let in; another secret and none are not`, async ({ browser, cluster, tabs }) => {
+  test(`${name}: accepts a tab with the cluster secret and rejects one with a different secret`, async ({ browser, cluster, tabs }) => {
     const node = await cluster.peer('node', direct)
     const member = await tabs.open(browser)
     const memberId = await joinTab(member, { join: await cluster.link([node], { only }) })
@@ -40,7 +40,7 @@ for (const [name, only] of transports) {
     expect(await wrong.evaluate(async () => await lab.pins())).toEqual([])
   })
 
-  test(`${name}: an unmodified libp2p that knows the address gets no protocol, no pubsub and no peer list`, async ({ browser, cluster, tabs }) => {
+  test(`${name}: a plain libp2p node without the secret gets no protocols, pubsub or peer list`, async ({ browser, cluster, tabs }) => {
     const node = await cluster.peer('node', direct)
     const address = (await idOf(node)).addresses.find((text) => only.test(text))
     const page = await tabs.open(browser)
@@ -84,7 +84,7 @@ for (const [name, only] of transports) {
   })
 }
 
-test('a link without the secret asks for it', async ({ browser, cluster, tabs }) => {
+test('throws SecretNeededError for a join link without the secret', async ({ browser, cluster, tabs }) => {
   const node = await cluster.peer('node')
   const page = await tabs.open(browser)
   const link = await cluster.link([node])
@@ -108,17 +108,17 @@ test('a link without the secret asks for it', async ({ browser, cluster, tabs })
 })
 
 for (const [name, only] of transports) {
-  test(`${name}: a member that dials an evil node tells it nothing and takes it for no member`, async ({ browser, cluster, tabs }) => {
-    const said: Array<Record<string, unknown>> = []
+  test(`${name}: a tab that dials a malicious node reveals nothing and does not list it as a peer`, async ({ browser, cluster, tabs }) => {
+    const reports: Array<Record<string, unknown>> = []
     const evil = spawn(process.execPath, [join(root, 'test/e2e/support/evil-node.ts')], {
       stdio: ['ignore', 'pipe', 'inherit']
     })
     try {
       createInterface({ input: evil.stdout }).on('line', (line) => {
-        said.push(JSON.parse(line) as Record<string, unknown>)
+        reports.push(JSON.parse(line) as Record<string, unknown>)
       })
-      await expect.poll(() => said.length).toBeGreaterThan(0)
-      const addresses = ((said[0]?.['addresses'] ?? []) as string[]).filter((text) => only.test(text))
+      await expect.poll(() => reports.length).toBeGreaterThan(0)
+      const addresses = ((reports[0]?.['addresses'] ?? []) as string[]).filter((text) => only.test(text))
       expect(addresses).toHaveLength(1)
       const page = await tabs.open(browser)
       const link = encodeJoinFragment({
@@ -132,7 +132,7 @@ for (const [name, only] of transports) {
       const id = await page.evaluate(async (options) => await lab.join(options), { join: link })
       expect(await connects(page)).toBe(false)
       expect(await page.evaluate(async () => await lab.members())).toEqual([id])
-      expect(said.slice(1)).toEqual([])
+      expect(reports.slice(1)).toEqual([])
     } finally {
       evil.kill('SIGKILL')
     }

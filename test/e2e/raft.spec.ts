@@ -1,11 +1,11 @@
-/** Raft in a browser: the dashboard of a voter, a tab that wants to join, and the simulator. */
+/** Browser tests for Raft: a voter's dashboard, a tab that tries to join, and the simulator. */
 import { pathToFileURL } from 'node:url'
 import { run } from '../processes.ts'
 import { pagePath } from '../raft/page/build.ts'
 import { errorsOf, expectAccessible, expectInside } from './support/dashboard.ts'
 import { expect, idOf, test } from './support/fixtures.ts'
 
-test('the dashboard shows the voters, and a tab is told that it cannot be one', async ({ page, browser, cluster, tabs }) => {
+test('the dashboard shows the Raft voters, and a tab cannot join a Raft cluster', async ({ page, browser, cluster, tabs }) => {
   const first = await cluster.peer('first', { consensus: 'raft' })
   const second = await cluster.peer('second', { consensus: 'raft' }, [
     '--bootstrap',
@@ -32,7 +32,7 @@ test('the dashboard shows the voters, and a tab is told that it cannot be one', 
   expect(errors).toEqual([])
 })
 
-test('the simulator elects another leader, and none without a majority', async ({ page }) => {
+test('the simulator elects a new leader after a fault, and none without a majority', async ({ page }) => {
   const errors = errorsOf(page)
   await page.goto(pathToFileURL(pagePath).href)
   await page.getByLabel('Speed').selectOption('10 times')

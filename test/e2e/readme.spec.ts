@@ -1,4 +1,4 @@
-/** The ten lines of the README: a member in a web app. */
+/** Tests the README's ten-line example, which runs a peer in a web app. */
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -6,7 +6,7 @@ import { build } from 'vite'
 import { ctl, expect, root, test } from './support/fixtures.ts'
 import { serveFolder } from './support/static-site.ts'
 
-test('the ten lines run as they stand in the README', async ({ browser, cluster }) => {
+test('runs the ten-line README example unmodified', async ({ browser, cluster }) => {
   const readme = await readFile(join(root, 'README.md'), 'utf8')
   const [, example = ''] = /```ts\n(import \{ createWebPeer \}[\s\S]*?)```/.exec(readme) ?? []
   expect(example).toContain("from 'pinswarm/web'")
@@ -29,16 +29,16 @@ test('the ten lines run as they stand in the README', async ({ browser, cluster 
     const site = await serveFolder(join(folder, 'dist'))
     const node = await cluster.peer('node')
     const page = await (await browser.newContext()).newPage()
-    const said: string[] = []
+    const output: string[] = []
     page.on('console', (message) => {
-      said.push(message.text())
+      output.push(message.text())
     })
     page.on('pageerror', (error) => {
-      said.push(String(error))
+      output.push(String(error))
     })
     await page.goto(`${site.url}#${await cluster.link([node])}`)
-    await expect.poll(() => said.join('\n'), { timeout: 60_000 }).toMatch(/^added (\w+)\n\1 $/)
-    const [, cid = ''] = /^added (\w+)/.exec(said[0] ?? '') ?? []
+    await expect.poll(() => output.join('\n'), { timeout: 60_000 }).toMatch(/^added (\w+)\n\1 $/)
+    const [, cid = ''] = /^added (\w+)/.exec(output[0] ?? '') ?? []
     expect(await ctl(node, 'pin', 'ls')).toContain(cid)
     await page.context().close()
     await site.close()

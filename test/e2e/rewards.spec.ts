@@ -1,4 +1,4 @@
-/** Rewards in the dashboards of a payer and of an owner. */
+/** Tests the Rewards view in the dashboards of the payer and of a peer owner. */
 import { readFile } from 'node:fs/promises'
 import { createPeerProcess } from '../processes.ts'
 import { eventually } from '../raft/processes.ts'
@@ -6,7 +6,7 @@ import { addFor, foundPair, rewardsAt } from '../rewards/processes.ts'
 import { errorsOf, expectAccessible, expectInside } from './support/dashboard.ts'
 import { expect, test } from './support/fixtures.ts'
 
-test('the payer admits, and the owner sees his pay and computes it again', async ({ page }) => {
+test('the payer admits a peer, whose owner sees the payout and recomputes it', async ({ page }) => {
   const create = async (name: string) => await createPeerProcess({ name, secret: '18'.repeat(32), ipfs: 'helia' })
   const [payer, owner] = [await create('payer'), await create('attic')]
   try {

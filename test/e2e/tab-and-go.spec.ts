@@ -1,4 +1,4 @@
-/** A tab in an unmodified cluster of two Go peers before kubo. */
+/** Tests a tab in an unmodified cluster of two Go peers backed by kubo. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { createHash, randomBytes } from 'node:crypto'
 import { encodeJoinFragment } from '../../src/join/join-link.ts'
@@ -71,7 +71,7 @@ test.describe(`a tab among two Go peers${missing}`, () => {
       .toSorted()
   }
 
-  test('it appears, answers, pins, adds into kubo, hears of pins, and comes back from a partition', async ({ browser, tabs }) => {
+  test('is listed as a peer, adds content to kubo, receives pins and recovers from a partition', async ({ browser, tabs }) => {
     test.setTimeout(240_000)
     const page = await tabs.open(browser)
     const tab = await joinTab(page, { join: link })
@@ -80,7 +80,7 @@ test.describe(`a tab among two Go peers${missing}`, () => {
       await expect.poll(() => peer.ctl('peers', 'ls')).not.toContain('ERROR')
     }
 
-    // Added by the tab: the bytes are in both kubos
+    // Content added by the tab reaches both kubo nodes.
     const bytes = randomBytes(700_000)
     const added = await page.evaluate(async (given) => await lab.addBytes('from-tab.bin', Uint8Array.from(given)), [
       ...bytes
@@ -95,21 +95,21 @@ test.describe(`a tab among two Go peers${missing}`, () => {
       )
     }
 
-    // Pinned by Go: the tab knows, Go's --wait ends, and the tab says honestly what it has
+    // A Go peer pins: the tab receives the pin, `--wait` completes, and the tab reports its actual status.
     const other = JSON.parse(await addToKubo(kubos[0], 'in kubo only')) as { Hash: string }
     go(1).ctl('pin', 'add', '--wait', '--wait-timeout', '60s', other.Hash)
     await expect.poll(async () => await page.evaluate(async () => await lab.pins())).toContain(other.Hash)
     expect(['tab pinned', 'tab remote']).toContain(statusAtGo(other.Hash).find((line) => line.startsWith('tab')))
 
-    // Unpinned by the tab
+    // The tab unpins.
     await page.evaluate(async (cid) => {
       await lab.peer.client.unpin(cid)
     }, added)
     await expect.poll(() => go(0).ctl('pin', 'ls')).not.toContain(added)
 
-    // A partition: both Go peers gone, a pin on each side meanwhile
+    // Partition: both Go peers are stopped, and each side adds a pin before they reconnect.
     for (const peer of gos) await peer.stop()
-    // It is pinned, although the answer is that there are too few copies.
+    // The content is pinned even though the add fails with too few replicas.
     const answer = await page.evaluate(async () =>
       await lab.addBytes('alone.txt', new Uint8Array([8])).then((cid) => cid, String)
     )
@@ -122,11 +122,11 @@ test.describe(`a tab among two Go peers${missing}`, () => {
       meanwhile.Hash
     )
     await expect.poll(() => go(0).ctl('pin', 'ls'), { timeout: 90_000 }).toContain(alone)
-    // Only the tab has it: their kubos fetch it from there
+    // Only the tab has the content, so the Go peers' kubo nodes fetch it from the tab.
     await expect.poll(() => statusAtGo(alone), { timeout: 60_000 }).toEqual(['go1 pinned', 'go2 pinned', 'tab pinned'])
   })
 
-  test('it has the pinset at once, though Go would not tell of it for minutes', async ({ browser, tabs }) => {
+  test("receives the pinset on joining, without waiting for the Go peer's rebroadcast", async ({ browser, tabs }) => {
     const secret = newSecret()
     const quiet = await createGoPeer({
       name: 'quiet',

@@ -7,7 +7,7 @@ import { ctl, expect, idOf, joinTab, statusesOf, test } from './support/fixtures
 
 const sha256 = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex')
 
-test('a tab and a Node peer: members of each other, pins and content both ways, unpins', async ({ browser, cluster, tabs }) => {
+test('a tab and a Node peer list each other and exchange pins, content and unpins', async ({ browser, cluster, tabs }) => {
   const node = await cluster.peer('node')
   const page = await tabs.open(browser)
   const tab = await joinTab(page, { join: await cluster.link([node]) })
@@ -42,7 +42,7 @@ test('a tab and a Node peer: members of each other, pins and content both ways, 
       sha256(Uint8Array.from({ length: 2_500_000 }, (_, index) => index % 251))
     )
 
-    // Unpinned by either
+    // Each side unpins the other's content.
     await ctl(node, 'pin', 'rm', fromTab)
     await page.evaluate(async (cid) => {
       await lab.peer.client.unpin(cid)
@@ -54,7 +54,7 @@ test('a tab and a Node peer: members of each other, pins and content both ways, 
   }
 })
 
-test('after a reload the tab is the same peer and the pinset is there before any network', async ({ browser, cluster, tabs }) => {
+test('a reloaded tab keeps its peer ID and loads the pinset without a network', async ({ browser, cluster, tabs }) => {
   const node = await cluster.peer('node')
   const page = await tabs.open(browser)
   const link = await cluster.link([node])
@@ -73,7 +73,7 @@ test('after a reload the tab is the same peer and the pinset is there before any
   await expect.poll(async () => (await statusesOf(node, cid))[tab], { timeout: 60_000 }).toBe('pinned')
 })
 
-test('a reader follows and changes nothing', async ({ browser, cluster, tabs }) => {
+test('a tab with the reader role receives pins but cannot unpin', async ({ browser, cluster, tabs }) => {
   const node = await cluster.peer('node')
   const page = await tabs.open(browser)
   await joinTab(page, { join: await cluster.link([node], { role: 'reader' }) })

@@ -1,4 +1,6 @@
-/** Tabs among themselves: WebRTC through a member that relays, which may then die; many tabs on one relay. */
+/**
+ * Tests tab-to-tab WebRTC connections set up through a relay peer, including relay failure and many tabs on one relay.
+ */
 import { createHash, randomBytes } from 'node:crypto'
 import { ctl, expect, idOf, joinTab, statusesOf, test } from './support/fixtures.ts'
 
@@ -27,24 +29,24 @@ test('two tabs connect directly, and keep pubsub, pins and content when the rela
   }, cid)
   await expect.poll(async () => await one.evaluate(async () => await lab.pins())).toEqual([])
 
-  // The relay comes back: the tabs find it by themselves, and it learns what it missed.
+  // After the relay restarts, the tabs reconnect automatically and the relay receives the pins that it missed.
   const late = await other.evaluate(async () => await lab.addBytes('late.txt', new Uint8Array([7])))
   await relay.start()
   await expect.poll(async () => (await statusesOf(relay, late))[otherId], { timeout: 60_000 }).toBe('pinned')
 })
 
-/** Each connects to every other: twenty keep two cores busy for minutes. */
-const crowd = Number(process.env['TABS'] ?? 10)
+/** The number of tabs. They form a full mesh, so twenty keep two cores busy for minutes. */
+const tabCount = Number(process.env['TABS'] ?? 10)
 
-test(`${crowd} tabs on one relay all become members and share the pinset`, async ({ browser, cluster, tabs }) => {
+test(`${tabCount} tabs on one relay all join the cluster and share the pinset`, async ({ browser, cluster, tabs }) => {
   test.setTimeout(480_000)
   const relay = await cluster.peer('relay')
   const link = await cluster.link([relay])
-  const pages = await Promise.all(Array.from({ length: crowd }, async () => await tabs.open(browser)))
+  const pages = await Promise.all(Array.from({ length: tabCount }, async () => await tabs.open(browser)))
   const ids = await Promise.all(pages.map(async (page) => await joinTab(page, { join: link })))
   await expect.poll(async () => (await ctl(relay, 'peers', 'ls')).match(/12D3KooW\w+ \| /g)?.length, {
     timeout: 120_000
-  }).toBe(crowd + 1)
+  }).toBe(tabCount + 1)
   const cid = await pages[0]?.evaluate(async () => await lab.addBytes('for-all.txt', new Uint8Array([1, 2, 3, 4])))
   for (const page of pages) {
     await expect.poll(async () => await page.evaluate(async () => await lab.pins()), { timeout: 180_000 }).toEqual([
@@ -57,5 +59,5 @@ test(`${crowd} tabs on one relay all become members and share the pinset`, async
         ids.includes(id) && status === 'pinned'
       ).length,
     { timeout: 200_000 }
-  ).toBe(crowd)
+  ).toBe(tabCount)
 })

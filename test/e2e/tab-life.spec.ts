@@ -1,11 +1,14 @@
-/** What happens to tabs: closed, offline, starved of storage, their database deleted, their clock wrong. Nothing of it harms the cluster or the pinset. */
+/**
+ * The cluster and the pinset stay intact when a tab closes, goes offline, runs out of storage, loses its database or
+ * has a wrong clock.
+ */
 import type { CDPSession, Page } from '@playwright/test'
 import { ctl, expect, idOf, joinTab, statusesOf, test } from './support/fixtures.ts'
 
 const devtools = async (page: Page): Promise<CDPSession> => await page.context().newCDPSession(page)
 const roleOf = async (page: Page): Promise<string> => await page.evaluate(() => lab.peer.role)
 
-test('one peer per profile: the second tab uses the first and takes over when it closes', async ({ browser, cluster, tabs }) => {
+test('a second tab shares the peer of the first tab and takes over when that tab closes', async ({ browser, cluster, tabs }) => {
   const node = await cluster.peer('node')
   const link = await cluster.link([node])
   const first = await tabs.open(browser)
@@ -23,7 +26,7 @@ test('one peer per profile: the second tab uses the first and takes over when it
   await expect.poll(async () => (await statusesOf(node, cid))[id], { timeout: 60_000 }).toBe('pinned')
 })
 
-test('a tab closed in the middle of writing loses nothing that it acknowledged', async ({ browser, cluster, tabs }) => {
+test('a tab closed during writes loses no acknowledged pins', async ({ browser, cluster, tabs }) => {
   const node = await cluster.peer('node')
   const page = await tabs.open(browser)
   await joinTab(page, { join: await cluster.link([node]) })
@@ -53,7 +56,7 @@ test('a tab closed in the middle of writing loses nothing that it acknowledged',
   )
 })
 
-test('offline and back: it rejoins by itself and learns what it missed', async ({ browser, cluster, tabs }) => {
+test('a tab that was offline reconnects automatically and receives the pins it missed', async ({ browser, cluster, tabs }) => {
   const node = await cluster.peer('node')
   const page = await tabs.open(browser)
   const tab = await joinTab(page, { join: await cluster.link([node]) })
@@ -69,7 +72,7 @@ test('offline and back: it rejoins by itself and learns what it missed', async (
   await expect.poll(async () => (await statusesOf(node, meanwhile))[tab], { timeout: 60_000 }).toBe('pinned')
 })
 
-test('a stalled tab comes back', async ({ browser, cluster, tabs }) => {
+test('a stalled tab rejoins the cluster when it resumes', async ({ browser, cluster, tabs }) => {
   const node = await cluster.peer('node')
   const page = await tabs.open(browser)
   const tab = await joinTab(page, { join: await cluster.link([node]) })
@@ -83,11 +86,11 @@ test('a stalled tab comes back', async ({ browser, cluster, tabs }) => {
   await expect.poll(async () => await ctl(node, 'peers', 'ls'), { timeout: 60_000 }).toContain(tab)
 })
 
-test('no room: what does not fit is refused and named, what is there stays whole', async ({ browser, cluster, tabs }) => {
+test('a tab that exceeds its quota does not store the new file and keeps existing content intact', async ({ browser, cluster, tabs }) => {
   test.setTimeout(240_000)
   const node = await cluster.peer('node')
   const page = await tabs.open(browser)
-  // Before anything is stored: IndexedDB remembers for a while how much room there was.
+  // Sets the quota before anything is stored, because IndexedDB caches the available space for a while.
   const { origin } = new URL(page.url())
   const session = await devtools(page)
   await session.send('Storage.overrideQuotaForOrigin', { origin, quotaSize: 4_000_000 })
@@ -100,7 +103,7 @@ test('no room: what does not fit is refused and named, what is there stays whole
     }
     return await lab.addBytes('too-big.bin', big).then(() => 'added', String)
   })
-  // The other member has room: the file is added, and this tab does not keep it; or the add says why not.
+  // Either the add succeeds on the Node peer without a copy in the tab, or it fails with a reason.
   const pins = await page.evaluate(async () => await lab.pins())
   for (const cid of pins) {
     if (cid === kept) continue
@@ -110,7 +113,8 @@ test('no room: what does not fit is refused and named, what is there stays whole
   expect(await page.evaluate(async (cid) => (await lab.digest(cid)).size, kept)).toBe(200_000)
   await session.send('Storage.overrideQuotaForOrigin', { origin })
   const after = await page.evaluate(async () => await lab.addBytes('after.txt', new Uint8Array([1])))
-  // An unpin makes the tab look for room again; the browser may go on refusing for half a minute after there is some.
+  // An unpin makes the tab check its free space again. The browser may keep rejecting writes for 30 s after space is
+  // freed.
   await expect.poll(async () => {
     await page.evaluate(async () =>
       await lab.peer.client.json.unpin(await lab.addBytes('passing.txt', new Uint8Array([2])))
@@ -119,7 +123,7 @@ test('no room: what does not fit is refused and named, what is there stays whole
   }, { timeout: 120_000, intervals: [1000, 10_000] }).toBe('pinned')
 })
 
-test('its database deleted under it: it says so, and joins afresh', async ({ browser, cluster, tabs }) => {
+test('a tab whose database is deleted emits peer:failed and can join again', async ({ browser, cluster, tabs }) => {
   const node = await cluster.peer('node')
   const page = await tabs.open(browser)
   const link = await cluster.link([node])
@@ -143,7 +147,7 @@ test('its database deleted under it: it says so, and joins afresh', async ({ bro
   await expect.poll(async () => await page.evaluate(async () => await lab.pins())).toEqual([cid])
 })
 
-test('a tab whose clock is an hour ahead is a member like any other', async ({ browser, cluster, tabs }) => {
+test('a tab whose clock is an hour ahead works like any other peer', async ({ browser, cluster, tabs }) => {
   const node = await cluster.peer('node')
   const page = await tabs.open(browser)
   await page.addInitScript(() => {
@@ -159,7 +163,7 @@ test('a tab whose clock is an hour ahead is a member like any other', async ({ b
   await expect.poll(async () => await statusesOf(node, cid)).toEqual({ [id]: 'pinned', [tab]: 'pinned' })
 })
 
-test('the relay restarts: the tab has a place on it again', async ({ browser, cluster, tabs }) => {
+test('a tab renews its relay reservation after the relay restarts', async ({ browser, cluster, tabs }) => {
   const relay = await cluster.peer('relay')
   const page = await tabs.open(browser)
   const tab = await joinTab(page, { join: await cluster.link([relay]) })

@@ -1,4 +1,7 @@
-/** The main job on real files: three peers as processes, each with its embedded store; replicate, lose one, repin, restart, unpin, read every byte back. */
+/**
+ * Runs three peer processes with embedded stores on real files: replicates, kills a peer, repins, restarts, unpins and
+ * verifies every byte.
+ */
 import { createHash, randomBytes } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
@@ -8,7 +11,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import type { PeerProcess } from '../processes.ts'
 import { createPeerProcess } from '../processes.ts'
 
-/** Its blocks lie below two levels of links: one level holds 174 of 256 KiB. */
+/** Large enough for a DAG with two levels of links. One level holds 174 blocks of 256 KiB. */
 const bigSize = 60 * 2 ** 20
 const settings = { timeout: 120_000, interval: 500 }
 const peers: PeerProcess[] = []
@@ -26,7 +29,7 @@ const digestOf = async (path: string): Promise<string> => {
   for await (const chunk of createReadStream(path)) hash.update(chunk as Buffer)
   return hash.digest('hex')
 }
-/** Path below `folder` to digest, for every file. */
+/** Returns the digest of every file in `folder`, keyed by relative path. */
 const digestsBelow = async (folder: string): Promise<Record<string, string>> => {
   const digests: Record<string, string> = {}
   for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {
@@ -43,7 +46,10 @@ const text = async (from: PeerProcess, ...args: string[]): Promise<string> => {
 interface Status {
   readonly peer_map: Record<string, { readonly peername: string, readonly status: string }>
 }
-/** By the API: it is asked again and again, and a program for each look would keep a processor busy. */
+/**
+ * Returns the names of the peers that have pinned the CID. Uses the REST API because spawning the CLI for each poll
+ * would saturate a CPU core.
+ */
 const holders = async (from: PeerProcess, cid: string): Promise<string[]> => {
   const status = await (await fetch(`${from.base}/pins/${cid}`)).json() as Status
   return Object.values(status.peer_map).filter((info) => info.status === 'pinned').map((info) => info.peername)
@@ -107,13 +113,13 @@ test('a tree and a big file are added, replicated twice and read back from every
   expect(await text(peer(2), 'cat', `${treeCid}/d1/file 1.bin`).then((bytes) => bytes.length > 0)).toBe(true)
 })
 
-test('a killed member is replaced as a holder, and what it acknowledged is still there after its restart', async () => {
+test('repins the content of a killed peer, which still has its acknowledged pins after a restart', async () => {
   const names = ['alpha', 'beta', 'gamma']
   const lost = names.indexOf((await holders(peer(0), bigCid)).find((name) => name !== 'alpha') ?? '')
   const late = (await text(peer(lost), 'add', '-Q', '--name', 'late', join(files, 'tree', 'd1', 'file 1.bin'))).trim()
   await peer(lost).stop('SIGKILL')
   const left = names.filter((_, index) => index !== lost).toSorted()
-  // Killed as soon as it has answered: the others may not have fetched the last pin yet, and then hear of it when it is back.
+  // The peer was killed right after responding, so the others may receive its last pin only once it restarts.
   await vi.waitFor(async () => {
     for (const cid of [treeCid, bigCid]) expect(await holders(peer(0), cid)).toEqual(left)
   }, settings)
@@ -138,7 +144,7 @@ test('an unpin on one peer unpins everywhere', async () => {
   }, settings)
 })
 
-test('a clean stop and start of all finds everything', async () => {
+test('keeps all pins and content after a graceful restart of all peers', async () => {
   for (const each of peers) await each.stop()
   for (const each of peers) await each.start()
   await vi.waitFor(async () => {
@@ -148,7 +154,7 @@ test('a clean stop and start of all finds everything', async () => {
   expect(await digestsBelow(join(files, 'tree after restart'))).toEqual(await digestsBelow(join(files, 'tree')))
 })
 
-test('the secret is in no log', async () => {
+test('never logs the cluster secret', async () => {
   const secret =
     (JSON.parse(await readFile(join(peer(0).folder, 'service.json'), 'utf8')) as { cluster: { secret: string } })
       .cluster.secret

@@ -1,4 +1,4 @@
-/** Adding files as people do: with the names they have, on phones, while they look at something else, and while the peer restarts. */
+/** Tests dashboard uploads: file names, small screens, switching views during an upload, and peer restarts. */
 import type { Locator, Page } from '@playwright/test'
 import { addFile, expectAccessible, expectInside, goTo, isLive, rowOf, textFile } from './support/dashboard.ts'
 import { ctl, expect, test } from './support/fixtures.ts'
@@ -6,7 +6,7 @@ import { ctl, expect, test } from './support/fixtures.ts'
 const long = 'Holiday in the mountains, the second week, all photos that Grandma asked for (final version).txt'
 const uploadsOf = (page: Page): Locator => page.getByRole('region', { name: 'Uploads' }).getByRole('listitem')
 
-/** Holds back uploads until the function that comes back is called. */
+/** Blocks upload requests until the returned function is called. */
 async function holdUploads (page: Page): Promise<() => Promise<void>> {
   const { promise, resolve } = Promise.withResolvers<undefined>()
   await page.route('**/add?*', async (route) => {
@@ -58,7 +58,7 @@ test('several files keep their own names', async ({ page, cluster }) => {
   expect([pins.includes('one.txt'), pins.includes('two.txt'), pins.includes('both')]).toEqual([true, true, false])
 })
 
-test('two different files of one name do not go into one folder', async ({ page, cluster }) => {
+test('rejects two different files with the same name in one folder', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
   await page.goto(`${node.base}/webui/#/add`)
   await isLive(page)
@@ -79,7 +79,7 @@ test('two different files of one name do not go into one folder', async ({ page,
   await expect(uploadsOf(page).getByRole('link')).toHaveCount(2)
 })
 
-test('every view shows that an upload runs, and the page asks before it is closed', async ({ page, cluster }) => {
+test('shows a running upload in every view and asks for confirmation before the page closes', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
   await page.goto(`${node.base}/webui/#/add`)
   await isLive(page)
@@ -92,16 +92,16 @@ test('every view shows that an upload runs, and the page asks before it is close
     await expect(mark).toBeAttached()
   }
   await expectAccessible(page)
-  const asked = page.waitForEvent('dialog')
+  const prompt = page.waitForEvent('dialog')
   await page.close({ runBeforeUnload: true })
-  const dialog = await asked
+  const dialog = await prompt
   expect(dialog.type()).toBe('beforeunload')
   await dialog.dismiss()
 
   await release()
   await expect(page.getByText('Added slow.txt')).toBeVisible()
   await expect(mark).toBeHidden()
-  // Nothing is asked any more: the page would not close.
+  // No prompt is expected now. If one appeared, dismissing it would keep the page open.
   page.on('dialog', (question) => {
     void question.dismiss()
   })
@@ -110,7 +110,7 @@ test('every view shows that an upload runs, and the page asks before it is close
   await closed
 })
 
-test('files wait while the peer restarts, and go on', async ({ page, cluster }) => {
+test('pauses uploads while the peer restarts and then resumes them', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
   await page.goto(`${node.base}/webui/`)
   await addFile(page, textFile('before.txt', 'before'))

@@ -1,4 +1,6 @@
-/** What the dashboard offers and says: files that open, content that nobody has, a disk that is full, and no more than a reader may do. */
+/**
+ * Tests the dashboard's messages and actions: opening files, unavailable content, full disks and reader permissions.
+ */
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -23,7 +25,7 @@ async function addFolder (node: PeerProcess, name: string, text: string): Promis
   }
 }
 
-test('a photo that is pinned on its own opens, with its name', async ({ page, cluster }) => {
+test('opens and downloads a directly pinned photo under its pin name', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
   await page.goto(`${node.base}/webui/`)
   await addFile(page, { name: 'Küste (2026)', mimeType: '', buffer: png })
@@ -31,14 +33,14 @@ test('a photo that is pinned on its own opens, with its name', async ({ page, cl
   await page.getByRole('link', { name: 'Open' }).click()
   const photo = await popup
   await expect(photo.locator('img')).toBeVisible()
-  const answer = await page.request.get(photo.url())
-  expect(answer.headers()['content-disposition']).toContain("filename*=UTF-8''K%C3%BCste%20%282026%29.png")
+  const response = await page.request.get(photo.url())
+  expect(response.headers()['content-disposition']).toContain("filename*=UTF-8''K%C3%BCste%20%282026%29.png")
   const download = page.waitForEvent('download')
   await page.getByRole('button', { name: 'Download' }).click()
   expect((await download).suggestedFilename()).toBe('Küste (2026).png')
 })
 
-test('no script that somebody pinned runs with the rights of the dashboard', async ({ page, cluster }) => {
+test('does not run a pinned script in the origin of the dashboard', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
   const folder = await addFolder(node, 'evil.js', "localStorage.setItem('ran', 'yes')")
   await page.goto(`${node.base}/webui/`)
@@ -46,7 +48,7 @@ test('no script that somebody pinned runs with the rights of the dashboard', asy
   for (const path of [`${folder}/evil.js`, `${folder}/evil.js?filename=evil.js`]) {
     const popup = page.waitForEvent('popup')
     const script = page.context().waitForEvent('response', (response) => response.url().includes(folder))
-    // As a picture is opened out of its preview.
+    // Simulates opening a preview image in a new tab.
     await page.evaluate((url) => {
       open(
         URL.createObjectURL(
@@ -64,7 +66,7 @@ test('no script that somebody pinned runs with the rights of the dashboard', asy
   expect(await page.evaluate(() => localStorage.getItem('ran'))).toBeNull()
 })
 
-test('content that nobody has is told as such', async ({ page, cluster }) => {
+test('shows a notice for content that no peer has', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
   const absent = 'bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy'
   await ctl(node, 'pin', 'add', absent)
@@ -74,7 +76,7 @@ test('content that nobody has is told as such', async ({ page, cluster }) => {
   await expectInside(page)
 })
 
-test('a full disk warns on every page, also of another peer', async ({ page, cluster }) => {
+test('shows a full-disk warning in every view, also for the disk of another peer', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
   const { addresses } = await idOf(node)
   const small = await cluster.peer('small', { env: { CLUSTER_HELIA_STORAGEMAX: '1MB' } }, [
@@ -96,7 +98,7 @@ test('a full disk warns on every page, also of another peer', async ({ page, clu
   }
 })
 
-test('a reader is offered nothing that would be refused', async ({ page, cluster }) => {
+test('hides the actions that a reader is not allowed to use', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
   await ctl(node, 'pin', 'add', '--name', 'theirs', await addFolder(node, 'a.txt', 'a'))
   await page.goto(`${node.base}/webui/#${await cluster.link([node], { role: 'reader' })}`)
@@ -113,7 +115,7 @@ test('a reader is offered nothing that would be refused', async ({ page, cluster
   await expectAccessible(page)
 })
 
-test('a member is offered it', async ({ page, cluster }) => {
+test('shows Recover, Edit and Unpin to a tab with the member role', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
   await page.goto(`${node.base}/webui/#${await cluster.link([node])}`)
   await page.getByRole('button', { name: 'Join' }).click()

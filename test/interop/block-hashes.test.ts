@@ -1,4 +1,7 @@
-/** Blocks of every hash function and codec, as a CAR through a peer into a real kubo, and into the embedded store. */
+/**
+ * Imports a CAR with blocks of every hash function and codec through a peer, into a real kubo and into the embedded
+ * store.
+ */
 import { CarWriter } from '@ipld/car'
 import * as dagCbor from '@ipld/dag-cbor'
 import * as dagPb from '@ipld/dag-pb'
@@ -18,7 +21,7 @@ import { createKubo, newSecret } from './programs.ts'
 
 const leafOf = (text: string): Uint8Array => new TextEncoder().encode(text)
 
-/** A block of each function, and one whose digest is cut. */
+/** One block per hash function, plus one with a truncated digest. */
 const leaves = await Promise.all(
   [
     ...hashFunctions.map((hash) => ({ hash, length: hash.length })),
@@ -52,7 +55,7 @@ async function carOf (root: CID, blocks: readonly Block[]): Promise<Blob> {
 
 for (const store of ['kubo', 'helia'] as const) {
   const missing = store === 'kubo' ? needs('kubo') : ''
-  describe.runIf(missing === '')(`a CAR into ${store}${missing}`, () => {
+  describe.runIf(missing === '')(`CAR import into ${store}${missing}`, () => {
     let kubo: Kubo | undefined
     let peer: PeerProcess
     beforeAll(async () => {
@@ -69,13 +72,13 @@ for (const store of ['kubo', 'helia'] as const) {
     })
 
     test.each([['dag-pb', dagPb.code], ['dag-cbor', dagCbor.code]])(
-      'with blocks of all hash functions below a %s root',
+      'pins blocks of all hash functions under a %s root',
       async (_, code) => {
         const root = await rootOf([...leaves.map(({ cid }) => cid), inline], code, code === dagPb.code ? 2 : -1)
         const body = new FormData()
         body.append('file', await carOf(root.cid, [...leaves, { cid: inline, bytes: inline.multihash.digest }, root]))
-        const answer = await fetch(`${peer.base}/add?format=car&stream-channels=false`, { method: 'POST', body })
-        expect([answer.status, await answer.text()]).toEqual([200, expect.stringContaining(root.cid.toString())])
+        const response = await fetch(`${peer.base}/add?format=car&stream-channels=false`, { method: 'POST', body })
+        expect([response.status, await response.text()]).toEqual([200, expect.stringContaining(root.cid.toString())])
         const { code: ended, stdout } = await peer.ctl('status', root.cid.toString())
         expect([ended, stdout.toString()]).toEqual([0, expect.stringContaining(': PINNED')])
         if (kubo !== undefined) expect(await kubo.call(`pin/ls?arg=${root.cid.toString()}`)).toContain('recursive')
@@ -99,15 +102,15 @@ describe.runIf(has('kubo'))(
 
     const put = async (block: Block): Promise<string> => {
       const { body, contentType } = multipartOf([block])
-      const answer = await fetch(`http://127.0.0.1:${kubo.apiPort}/api/v0/${blockPutPath(block)}`, {
+      const response = await fetch(`http://127.0.0.1:${kubo.apiPort}/api/v0/${blockPutPath(block)}`, {
         method: 'POST',
         headers: { 'content-type': contentType },
         body: new Uint8Array(Buffer.concat(body))
       })
-      return await answer.text()
+      return await response.text()
     }
 
-    test('makes the CIDs that it is asked for, of every function and codec', async () => {
+    test('returns the requested CID for every hash function and codec', async () => {
       const [leaf] = leaves
       if (leaf === undefined) throw new Error('no leaf')
       const codecs = [0x51, 0x55, 0x70, 0x71, 0x72, 0x78, 0x85, 0x90, 0x0129, 0x0200].map((code) => ({

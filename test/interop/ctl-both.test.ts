@@ -1,4 +1,7 @@
-/** Go's ctl and ours, run with the same words against the same peer, ours and Go's: they print the same and end the same. */
+/**
+ * Runs the Go and pinswarm ctl with the same arguments against both a Go and a pinswarm peer, and compares output and
+ * exit codes.
+ */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
@@ -21,7 +24,7 @@ const cid = 'QmT78zSuBmuS4z925WZfrqQ1qHaJ56DQaTfyMUF7F8ff5o'
 const none = 'QmZ5YaNnRnYEmU7pxHJ4Z8FJ7fZkr5VN3uZXbnVqJwBkqV'
 const peer = '12D3KooWRWTQEAfTUiRJnXDJ3gH6NP7jqgwFYSzrVmwKLMzV4Cay'
 
-/** Texts of Go's flag library and its help are its own; the rest is compared word by word. */
+/** Commands whose output must match exactly. Help text and messages from the Go flag library are not compared. */
 const lines = [
   'id',
   'version',
@@ -94,13 +97,14 @@ const masked = (shown: string): string =>
       /freespace: .*? \|/g,
       'freespace: N |'
     )
-/** Without the log lines of Go. */
-const talk = (stderr: string): string => stderr.split('\n').filter((line) => !/^\d{4}-\d\d-\d\dT/.test(line)).join('\n')
+/** Removes Go log lines from stderr. */
+const withoutLogs = (stderr: string): string =>
+  stderr.split('\n').filter((line) => !/^\d{4}-\d\d-\d\dT/.test(line)).join('\n')
 
 const present = has('go', 'kubo')
 
 describe.skipIf(!present)(
-  `Go's ctl and ours${needs('go', 'kubo')}`,
+  `the Go and pinswarm ctl${needs('go', 'kubo')}`,
   () => {
     const servers: Record<'ours' | 'go', string> = { ours: '', go: '' }
     const undo: Array<() => Promise<void>> = []
@@ -150,25 +154,25 @@ describe.skipIf(!present)(
         text(child.stderr),
         once(child, 'close') as Promise<[number | null]>
       ])
-      return [code, masked(stdout), talk(stderr)]
+      return [code, masked(stdout), withoutLogs(stderr)]
     }
     const ourRun = async (args: readonly string[]): Promise<readonly [number | null, string, string]> => {
       const { code, stdout, stderr } = await run('ipfs-cluster-ctl', args, { cwd })
-      return [code, masked(stdout.toString()), talk(stderr)]
+      return [code, masked(stdout.toString()), withoutLogs(stderr)]
     }
 
-    test.each(['ours', 'go'] as const)('against the peer of %s', async (server) => {
+    test.each(['ours', 'go'] as const)('print the same output against the "%s" peer', async (server) => {
       const differ: string[] = []
       for (const line of lines) {
         for (const encoding of [[], ['--enc', 'json']]) {
           const args = ['--host', servers[server], ...encoding, ...line.split(' ')]
-          // Members are listed as they answer.
+          // Peers are listed in response order, so the lines are sorted.
           const both = async (): Promise<readonly string[]> =>
             [await goRun(args), await ourRun(args)].map((each) =>
               line === 'peers ls' ? JSON.stringify(each).split('\\n').toSorted().join('\\n') : JSON.stringify(each)
             )
           let [theirs, mine] = await both()
-          // a peer may have moved on between the two
+          // Retries once, because the peer's state may have changed between the two runs.
           if (theirs !== mine) [theirs, mine] = await both()
           if (theirs !== mine) differ.push(`${[...encoding, line].join(' ')}\n  Go: ${theirs}\n  we: ${mine}`)
         }
@@ -179,7 +183,7 @@ describe.skipIf(!present)(
 )
 
 test.runIf(has('go'))(
-  `Go's ctl uses a scoped token, as the user or as the password of anybody${needs('go')}`,
+  `the Go ctl authenticates with a scoped token as the user name or as the password${needs('go')}`,
   async () => {
     const { token, record } = await newToken({ owner: 'ana', scopes: ['read', 'pin'] }, Date.now())
     const login = loginWith({ root: 'password' })

@@ -1,4 +1,7 @@
-/** The table in test/config/empty-variables.ts, against Go's program: what it does with each variable that is set, but empty. */
+/**
+ * Checks the table in test/config/empty-variables.ts against the Go implementation's handling of empty environment
+ * variables.
+ */
 import { spawn } from 'node:child_process'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -22,7 +25,7 @@ async function folderWith (document: JsonObject): Promise<string> {
   return folder
 }
 
-/** What the program writes until it has written this, or ends. */
+/** Runs the Go service and returns its stderr once `isEnough` accepts it or the process exits. */
 async function outputUntil (
   folder: string,
   args: readonly string[],
@@ -48,29 +51,33 @@ const leaves = (value: Json, path: readonly string[] = []): ReadonlyArray<readon
     ? Object.entries(value).flatMap(([key, inner]) => leaves(inner as Json, [...path, key]))
     : [[path.join('.'), value]]
 
-test.skipIf(program === undefined)(`empty variables in Go${needs('go')}`, {
-  timeout: 120_000
-}, async () => {
-  const folder = await folderWith(unusual)
-  for (const variable of [...refused, 'CLUSTER_ID', 'CLUSTER_PRIVATEKEY']) {
-    const told = await outputUntil(
+test.skipIf(program === undefined)(
+  `the Go implementation handles empty environment variables as the table specifies${needs('go')}`,
+  {
+    timeout: 120_000
+  },
+  async () => {
+    const folder = await folderWith(unusual)
+    for (const variable of [...refused, 'CLUSTER_ID', 'CLUSTER_PRIVATEKEY']) {
+      const output = await outputUntil(
+        folder,
+        ['state', 'export', '-f', join(folder, 'pins.json')],
+        [variable],
+        () => false
+      )
+      expect(output, variable).toContain('error loading configurations: ')
+    }
+    const complete = /\tConfiguration:\n(\{\n[^]*?\n\})\n/
+    const log = await outputUntil(
       folder,
-      ['state', 'export', '-f', join(folder, 'pins.json')],
-      [variable],
-      () => false
+      ['--debug', 'daemon'],
+      [...kept, ...Object.keys(emptied)],
+      (text) => complete.test(text)
     )
-    expect(told, variable).toContain('error loading configurations: ')
+    const output = new Map(leaves(JSON.parse(complete.exec(log)?.[1] ?? 'null') as Json))
+    const expected = new Map([...leaves(unusual), ...Object.values(emptied)])
+    for (const [key, value] of expected) {
+      if (output.get(key) !== 'XXX_hidden_XXX') expect([key, output.get(key)]).toEqual([key, value])
+    }
   }
-  const complete = /\tConfiguration:\n(\{\n[^]*?\n\})\n/
-  const log = await outputUntil(
-    folder,
-    ['--debug', 'daemon'],
-    [...kept, ...Object.keys(emptied)],
-    (text) => complete.test(text)
-  )
-  const told = new Map(leaves(JSON.parse(complete.exec(log)?.[1] ?? 'null') as Json))
-  const expected = new Map([...leaves(unusual), ...Object.values(emptied)])
-  for (const [key, value] of expected) {
-    if (told.get(key) !== 'XXX_hidden_XXX') expect([key, told.get(key)]).toEqual([key, value])
-  }
-})
+)

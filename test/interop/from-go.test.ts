@@ -1,4 +1,4 @@
-/** docs/from-go.md, its commands run as they stand there: a cluster of two Go peers becomes one of ours, and one of Go's again. */
+/** Runs the commands of docs/from-go.md verbatim, migrating a cluster of two Go peers to pinswarm and back. */
 import type { ChildProcess } from 'node:child_process'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -13,24 +13,24 @@ import type { Kubo } from './programs.ts'
 import { createKubo, newSecret } from './programs.ts'
 
 vi.setConfig({ testTimeout: 600_000, hookTimeout: 600_000 })
-/** What a Go member pins before it is in the mesh it may say again only after 156 s. */
+/** A Go peer may take 156 s to rebroadcast a pin that it added before joining the pubsub mesh. */
 const wait = { timeout: 200_000, interval: 500 }
 
 const root = join(import.meta.dirname, '../..')
 const page = await readFile(join(root, 'docs/from-go.md'), 'utf8')
-/** Each block of commands on the page, a line each. */
+/** The shell code blocks of the page, each split into lines. */
 const blocks = [...page.matchAll(/^ *```sh\n([\s\S]*?)^ *```$/gm)].map(([, block = '']) =>
   block.split('\n').map((line) => line.trim()).filter((line) => line !== '')
 )
 const [install, look, resync, alone, checks, makeBack, bringBack, runBack] = blocks
 
-/** One member: its folder, its kubo, and whichever program runs there. */
-interface Operated {
+/** One cluster peer: its folder, its kubo, and whichever implementation is currently running. */
+interface Host {
   readonly folder: string
   readonly back: string
   readonly base: string
   readonly kubo: Kubo
-  /** Runs a line of the page in its shell; what it prints. Throws when it fails. */
+  /** Runs a command in this peer's shell and returns its stdout. Throws if the command fails. */
   readonly shell: (line: string) => Promise<string>
   readonly start: (line: string) => Promise<void>
   readonly stop: () => Promise<void>
@@ -44,8 +44,8 @@ const script = async (path: string, command: string): Promise<void> => {
   await writeFile(path, `#!/bin/sh\nexec ${command} "$@"\n`, { mode: 0o755 })
 }
 
-/** A home directory of its own, with its programs; Go's peer in it is made, not started. */
-async function operate (name: string, secret: string): Promise<Operated> {
+/** Creates a home directory with both implementations and initializes a Go peer in it, without starting it. */
+async function createHost (name: string, secret: string): Promise<Host> {
   const place = join(home, name)
   const [folder, back, go, bin] = [
     join(place, '.ipfs-cluster'),
@@ -97,7 +97,7 @@ async function operate (name: string, secret: string): Promise<Operated> {
     if (code !== 0) throw new Error(`${line} ended with ${String(code)}: ${stdout}${stderr}`)
     return stdout
   }
-  // Only here: from now on the file says it all, as an operator has it.
+  // The environment variables apply to `init` only. Later commands use the configuration file, as an operator's would.
   await shell('"$GO"/ipfs-cluster-service init', setUp)
   let daemon: ChildProcess | undefined
   const base = `http://127.0.0.1:${rest}`
@@ -137,15 +137,15 @@ async function operate (name: string, secret: string): Promise<Operated> {
   }
 }
 
-const idOf = async ({ get }: Operated): Promise<string> => (JSON.parse(await get('/id')) as { id: string }).id
-const pinsOf = async ({ get }: Operated): Promise<readonly string[]> =>
+const idOf = async ({ get }: Host): Promise<string> => (JSON.parse(await get('/id')) as { id: string }).id
+const pinsOf = async ({ get }: Host): Promise<readonly string[]> =>
   (await get('/allocations?filter=all')).split('\n').filter((line) => line !== '').map((line) =>
     JSON.stringify(JSON.parse(line))
   ).toSorted()
-const heldBy = async ({ kubo }: Operated): Promise<readonly string[]> =>
+const heldBy = async ({ kubo }: Host): Promise<readonly string[]> =>
   Object.keys((JSON.parse(await kubo.call('pin/ls?type=recursive')) as { Keys: object }).Keys).toSorted()
 
-async function pin (member: Operated, name: string): Promise<string> {
+async function pin (member: Host, name: string): Promise<string> {
   const form = new FormData()
   form.append('file', new Blob([`content of ${name}`]), name)
   const response = await fetch(`${member.base}/add?name=${name}`, { method: 'POST', body: form })
@@ -153,13 +153,13 @@ async function pin (member: Operated, name: string): Promise<string> {
   return cid
 }
 
-const runAll = async (member: Operated, lines: readonly string[] = []): Promise<string> => {
+const runAll = async (member: Host, lines: readonly string[] = []): Promise<string> => {
   let printed = ''
   for (const line of lines) printed += await member.shell(line)
   return printed
 }
 
-test('the page has the commands that are run here', () => {
+test('docs/from-go.md contains the commands that these tests run', () => {
   expect(blocks).toHaveLength(8)
   expect(install?.at(-1)).toMatch(/^npm install --global/)
   expect(look?.join()).toContain('config check')
@@ -173,17 +173,17 @@ test('the page has the commands that are run here', () => {
 })
 
 describe.runIf(has('go', 'kubo'))(
-  `a cluster changes its programs and keeps all else${needs('go', 'kubo')}`,
+  `migration between Go and pinswarm${needs('go', 'kubo')}`,
   () => {
-    let one: Operated, other: Operated
+    let one: Host, other: Host
     let ids: readonly string[] = []
     const cids: string[] = []
 
     beforeAll(async () => {
       home = await mkdtemp(join(tmpdir(), 'pinswarm-from-go-'))
       const secret = newSecret()
-      one = await operate('one', secret)
-      other = await operate('other', secret)
+      one = await createHost('one', secret)
+      other = await createHost('other', secret)
       await one.start('"$GO"/ipfs-cluster-service daemon')
       const { addresses } = JSON.parse(await one.get('/id')) as { addresses: string[] }
       await other.start(
@@ -199,7 +199,10 @@ describe.runIf(has('go', 'kubo'))(
       await rm(home, { recursive: true, force: true })
     })
 
-    /** One more pin from each side; then both have all pins, in the pinset and in their kubos, and see each other under the IDs that they had. */
+    /**
+     * Adds a pin on each peer, then waits until both have all pins in their pinset and kubo, and list each other under
+     * their original IDs.
+     */
     async function agree (): Promise<void> {
       for (const member of [one, other]) cids.push(await pin(member, `pin-${cids.length}`))
       await vi.waitFor(async () => {
@@ -218,7 +221,7 @@ describe.runIf(has('go', 'kubo'))(
       expect([await idOf(one), await idOf(other)]).toEqual(ids)
     }
 
-    const reports = async (member: Operated): Promise<void> => {
+    const reports = async (member: Host): Promise<void> => {
       await vi.waitFor(async () => {
         const printed = await runAll(member, checks)
         for (const cid of cids) expect(printed).toContain(cid)
@@ -226,7 +229,7 @@ describe.runIf(has('go', 'kubo'))(
       }, wait)
     }
 
-    test('over: one with the pinset of the other, the last one with its own', async () => {
+    test('migrates to pinswarm: the first peer resyncs the pinset and the last peer keeps its own', async () => {
       const before = await pinsOf(one)
       await runAll(one, look)
       await one.stop()
@@ -246,7 +249,7 @@ describe.runIf(has('go', 'kubo'))(
       for (const { folder } of [one, other]) await access(join(folder, 'pebble'))
     })
 
-    test('back: one with the pinset of the other, the last one with its own', async () => {
+    test('migrates back to Go: the first peer resyncs the pinset and the last peer keeps its own', async () => {
       await one.stop()
       await runAll(one, makeBack)
       await one.start(runBack?.[0] ?? '')

@@ -1,4 +1,7 @@
-/** One Go 1.1.6 peer and one of ours in one cluster: over TCP and over WebSocket, ours on kubo and ours on Helia. */
+/**
+ * Tests a cluster of one Go 1.1.6 peer and one pinswarm peer, over TCP and WebSocket, with pinswarm on kubo and on
+ * Helia.
+ */
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
@@ -27,7 +30,7 @@ describe.runIf(present).each(
     { transport: 'tcp', ipfs: 'helia' }
   ] as const
 )(
-  `Go cluster peer and ours over $transport, ours on $ipfs${needs('go', 'kubo')}`,
+  `a Go peer and a pinswarm peer over $transport, pinswarm on $ipfs${needs('go', 'kubo')}`,
   ({ transport, ipfs }) => {
     const kubos: Kubo[] = []
     let go: GoPeer
@@ -38,7 +41,7 @@ describe.runIf(present).each(
       return output.stdout.toString()
     }
     const both = { pinned: { go: 'pinned', ours: 'pinned' }, unpinned: { go: 'unpinned', ours: 'unpinned' } }
-    /** Until both sides, each asked by its own ctl, agree that this is the status of the CID on each peer. */
+    /** Waits until both implementations' ctl report the expected per-peer status for the CID. */
     const agree = async (cid: string, expected: Record<string, string>): Promise<void> => {
       await vi.waitFor(async () => {
         expect(statuses(parse(go.ctl('--enc', 'json', 'status', cid)))).toEqual(expected)
@@ -68,7 +71,7 @@ describe.runIf(present).each(
       for (const each of [ours, go, ...kubos]) await each.remove()
     }, 60_000)
 
-    test('peers ls is complete from both', async () => {
+    test('peers ls lists both peers on either side', async () => {
       await vi.waitFor(async () => {
         for (const listing of [go.ctl('peers', 'ls'), await ourCtl('peers', 'ls')]) {
           expect(listing.match(/ \| (go|ours) \| Sees 1 other peers/g)?.toSorted()).toHaveLength(2)
@@ -77,7 +80,7 @@ describe.runIf(present).each(
       }, wait)
     })
 
-    test('what either side adds, both pin and both report; an unpin from the other side removes it', async () => {
+    test('both peers pin and report content added on either side, and an unpin from the other side removes it', async () => {
       for (const side of ['go', 'ours'] as const) {
         const file = join(ours.folder, `${side}.txt`)
         await writeFile(file, `added by ${side} over ${transport} ${Math.random()}`)
@@ -96,7 +99,7 @@ describe.runIf(present).each(
       }
     })
 
-    test('a pin of content that only one side has travels by options, metadata and update too', async () => {
+    test('replicates pin options, metadata and updates for content that only one peer has', async () => {
       const file = join(ours.folder, 'options.txt')
       await writeFile(file, `options ${Math.random()}`)
       const cid = (await ourCtl('add', '-Q', '--local', '--no-pin', file)).trim()
@@ -119,7 +122,7 @@ describe.runIf(present).each(
       }, wait)
     })
 
-    test('health graph, metrics and recover answer from both', async () => {
+    test('health graph, health metrics and recover work on both peers', async () => {
       for (const graph of [go.ctl('health', 'graph'), await ourCtl('health', 'graph')]) {
         expect(graph.match(/^[CT]\d -> [CT]\d/gm)).toHaveLength(2)
       }

@@ -1,4 +1,4 @@
-/** The peer of a tab without any network: what its profile keeps, and who runs it. */
+/** Tests a tab's peer without a network: profile persistence and leader election. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect, it, onTestFinished } from 'vitest'
 import { checkPage, UnsupportedPageError } from '../../web/errors.ts'
@@ -17,7 +17,7 @@ import { deleteDatabase } from '../../web/store/database.ts'
 const newStore = (): string => `test-peer-${crypto.randomUUID()}`
 const secretOf = (digit: string): string => digit.repeat(64)
 const link = (change: Partial<JoinLink> = {}): JoinLink => ({
-  // Nobody listens there.
+  // Nothing listens on this address.
   addresses: [multiaddr('/ip4/127.0.0.1/tcp/1/ws/p2p/12D3KooWPjceQrSwdWXPyLLeABRXmuqt69Rg3sBYbU1Nft9HyQ6X')],
   clusterName: 'ipfs-cluster',
   secret: secretOf('a'),
@@ -50,7 +50,7 @@ const failureOf = async (peer: WebPeer): Promise<Error> =>
 const databases = async (store: string): Promise<readonly string[]> =>
   (await indexedDB.databases()).flatMap(({ name = '' }) => name.startsWith(store) ? [name] : [])
 
-it('keeps who it is, its name and what it joined; the secret only where that is wanted', async () => {
+it('persists its identity, name and join link, and the secret unless keepSecret is false', async () => {
   const store = newStore()
   await expect(createWebPeer({ store })).rejects.toThrow(NotJoinedError)
   await expect(createWebPeer({ store, join: link({ secret: undefined }) })).rejects.toThrow(SecretNeededError)
@@ -88,7 +88,7 @@ it('never mixes the pinsets of two clusters', async () => {
   expect(await pinsOf(back)).toEqual([cid])
 })
 
-it('is one peer in two pages: the second uses the first, and takes over with the same client', async () => {
+it('shares one peer between two pages, and the second takes over without replacing its client', async () => {
   const store = newStore()
   const first = await create({ store, join: link() })
   const second = await create({ store })
@@ -129,7 +129,7 @@ it('is one peer in two pages: the second uses the first, and takes over with the
   expect(await outcome).toMatch(/ended|stopped/)
 })
 
-it('stops while it starts, and leaves the lock to the next', async () => {
+it('can be stopped during startup and releases the leader lock', async () => {
   const store = newStore()
   const peer = await create({ store, join: link() })
   const starting = peer.start().then(() => 'started', String)
@@ -141,7 +141,7 @@ it('stops while it starts, and leaves the lock to the next', async () => {
   expect(next.role).toBe('leader')
 })
 
-it('stops while it finds out that another page runs the peer', async () => {
+it('can be stopped while discovering that another page is the leader', async () => {
   const store = newStore()
   const first = await create({ store, join: link() })
   await first.start()
@@ -152,7 +152,7 @@ it('stops while it finds out that another page runs the peer', async () => {
   expect([first.role, second.role]).toEqual(['leader', 'stopped'])
 })
 
-it('does what was asked of it while no page ran the peer', async () => {
+it('completes a request made while there was no leader', async () => {
   const store = newStore()
   const first = await create({ store, join: link() })
   const second = await create({ store })
@@ -165,7 +165,7 @@ it('does what was asked of it while no page ran the peer', async () => {
   expect(await pinsOf(second)).toEqual([cid])
 })
 
-it('starts again after it was stopped, with what it had', async () => {
+it('restarts after a stop with its pinset intact', async () => {
   const store = newStore()
   const [peer, other] = [await create({ store, join: link() }), await create({ store, join: link() })]
   await peer.start()
@@ -182,7 +182,7 @@ it('starts again after it was stopped, with what it had', async () => {
   await expect(peer.start()).rejects.toThrow(LeftError)
 })
 
-it('waits for a member as long as it is told, and no longer than it lives', async () => {
+it('connected() rejects when its signal aborts or the peer stops', async () => {
   const peer = await create({ store: newStore(), join: link() })
   await peer.start()
   await expect(peer.connected({ signal: AbortSignal.timeout(50) })).rejects.toThrow()
@@ -191,7 +191,7 @@ it('waits for a member as long as it is told, and no longer than it lives', asyn
   await waiting
 })
 
-it('tells what it stores, also in a browser that does not tell how much room there is', async () => {
+it('reports storage usage even if the browser has no storage estimate', async () => {
   Object.defineProperty(navigator, 'storage', { configurable: true, value: undefined })
   onTestFinished(() => {
     Reflect.deleteProperty(navigator, 'storage')
@@ -201,7 +201,7 @@ it('tells what it stores, also in a browser that does not tell how much room the
   expect(await peer.client.storage()).toMatchObject({ kind: 'tab', repoSize: 0n, persisted: false })
 })
 
-it('a page of another cluster does not use this one', async () => {
+it('fails with OtherClusterError if the store is running the peer of another cluster', async () => {
   const store = newStore()
   const one = await create({ store, join: link() })
   await one.start()
@@ -212,7 +212,7 @@ it('a page of another cluster does not use this one', async () => {
   expect([one.role, other.role]).toEqual(['leader', 'stopped'])
 })
 
-it('leaves nothing behind when it leaves, whichever page says so', async () => {
+it('leave() in any page stops all pages and deletes all databases', async () => {
   const store = newStore()
   const one = await create({ store, join: link() })
   const two = await create({ store })
@@ -227,7 +227,7 @@ it('leaves nothing behind when it leaves, whichever page says so', async () => {
   await expect(createWebPeer({ store })).rejects.toThrow(NotJoinedError)
 })
 
-it('leaves no link behind where the secret was not kept', async () => {
+it('leave() removes the join link even if the secret was not saved', async () => {
   const store = newStore()
   const other = await create({ store, join: link({ clusterName: 'other', secret: secretOf('b') }) })
   const peer = await create({ store, join: link(), keepSecret: false })
@@ -236,7 +236,7 @@ it('leaves no link behind where the secret was not kept', async () => {
   await other.leave()
 })
 
-it('ends and says so when a database is deleted under it; then it joins afresh', async () => {
+it('emits peer:failed when a database is deleted, and can start again', async () => {
   const store = newStore()
   const peer = await create({ store, join: link() })
   await peer.start()
@@ -250,7 +250,7 @@ it('ends and says so when a database is deleted under it; then it joins afresh',
   expect(again.role).toBe('leader')
 })
 
-it('names what a page lacks', () => {
+it('checkPage lists the missing browser features', () => {
   checkPage()
   const bare = {
     isSecureContext: false,

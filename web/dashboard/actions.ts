@@ -1,4 +1,4 @@
-/** What the dashboard does to pins, with the way back. */
+/** The dashboard's actions on pins, with undo support. */
 import type { PinRequest } from '../../src/api/client.ts'
 import { mapConcurrently } from '../../src/async/concurrently.ts'
 import type { Pin } from '../../src/pin/pin.ts'
@@ -9,9 +9,9 @@ import type { Session } from './session/session.ts'
 import { confirm } from './ui/dialog.tsx'
 import { toast } from './ui/toast.tsx'
 
-const atOnce = 8
+const concurrency = 8
 
-/** The request that makes this pin again, as it was. */
+/** Returns the request that recreates this pin with the same options. */
 export const requestOf = (pin: Pin): PinRequest => ({
   name: pin.name,
   mode: pin.mode,
@@ -23,7 +23,7 @@ export const requestOf = (pin: Pin): PinRequest => ({
   origins: pin.origins
 })
 
-/** What people call a pin: its name, else the ends of its CID. */
+/** Returns a pin's display name: its name, or else its shortened CID. */
 export const titleOf = (
   { cid, name }: { readonly cid: { readonly toString: () => string }, readonly name: string }
 ): string => name === '' ? shorten(cid.toString()) : `“${name}”`
@@ -33,18 +33,18 @@ interface Outcome<T> {
   readonly failures: readonly unknown[]
 }
 
-/** A few calls at a time; failures are collected. */
+/** Calls a function for each item with limited concurrency, collecting results and failures. */
 async function forAll<A, T> (items: readonly A[], call: (item: A) => Promise<T>): Promise<Outcome<T>> {
   const done: T[] = []
   const failures: unknown[] = []
-  for await (const outcome of mapConcurrently(items, atOnce, call)) {
+  for await (const outcome of mapConcurrently(items, concurrency, call)) {
     if ('error' in outcome) failures.push(outcome.error)
     else done.push(outcome.value)
   }
   return { done, failures }
 }
 
-function tellFailures (what: string, { failures }: Outcome<unknown>): void {
+function reportFailures (what: string, { failures }: Outcome<unknown>): void {
   if (failures.length > 0) {
     toast({
       tone: 'error',
@@ -57,7 +57,7 @@ function tellFailures (what: string, { failures }: Outcome<unknown>): void {
 
 const repin = async (session: Session, pins: readonly Pin[]): Promise<void> => {
   const outcome = await forAll(pins, async (pin) => await session.client.pin(pin.cid, requestOf(pin)))
-  tellFailures('Could not pin again', outcome)
+  reportFailures('Could not pin again', outcome)
   if (outcome.done.length > 0) {
     toast({
       text: pins[0] !== undefined && pins.length === 1
@@ -67,7 +67,10 @@ const repin = async (session: Session, pins: readonly Pin[]): Promise<void> => {
   }
 }
 
-/** Unpins; the note that says so takes it back. Several are asked about first. True when something was unpinned. */
+/**
+ * Unpins and shows a toast with an Undo button. Asks for confirmation if there are several CIDs. Returns true if
+ * anything was unpinned.
+ */
 export async function unpin (session: Session, cids: readonly string[]): Promise<boolean> {
   const many = cids.length > 1
   if (
@@ -81,7 +84,7 @@ export async function unpin (session: Session, cids: readonly string[]): Promise
   ) return false
   const outcome = await forAll(cids, async (cid) => await session.client.unpin(cid))
   const { done } = outcome
-  tellFailures('Could not unpin', outcome)
+  reportFailures('Could not unpin', outcome)
   if (done[0] === undefined) return false
   toast({
     text: many ? `Unpinned ${plural(done.length, 'pin')}` : `Unpinned ${titleOf(done[0])}`,
@@ -92,7 +95,7 @@ export async function unpin (session: Session, cids: readonly string[]): Promise
   return true
 }
 
-/** Asks the peers to try again. Many are asked about first: it makes all of them work. */
+/** Retries failed pins on all peers. Asks for confirmation if there are several CIDs, because this loads every peer. */
 export async function recover (session: Session, cids: readonly string[]): Promise<void> {
   const many = cids.length > 1
   if (
@@ -104,9 +107,9 @@ export async function recover (session: Session, cids: readonly string[]): Promi
     })
   ) return
   const outcome = await forAll(cids, async (cid) => await session.client.recover(cid))
-  // What other peers do now is not announced here.
+  // Status changes on other peers emit no local events, so the cached statuses are invalidated.
   for (const cid of cids) pinListOf(session).feed.forget(cid)
-  tellFailures('Could not recover', outcome)
+  reportFailures('Could not recover', outcome)
   if (outcome.done.length > 0) {
     toast({ text: many ? `Recovering ${plural(outcome.done.length, 'pin')}` : 'Peers are trying again' })
   }

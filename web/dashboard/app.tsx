@@ -1,4 +1,4 @@
-/** From what the page starts with to a session, and the frame around it. */
+/** The root component. Shows the connection screens until a session exists, then the dashboard shell. */
 import type { JSX } from 'preact'
 import { useCallback, useEffect, useState } from 'preact/hooks'
 import type { WebPeer } from '../web-peer.ts'
@@ -45,9 +45,9 @@ export function App ({ link }: { readonly link: TakenLink }): JSX.Element {
     if (next.kind === 'remote') openRemote(next.options)
     else setState(next)
   }, [])
-  /** Ends the session before another one begins. */
+  /** Closes the current session before starting another. */
   const replace = useCallback(async (next: Start) => {
-    // One that does not end cleanly has ended all the same.
+    // A session that fails to close cleanly still counts as closed.
     if (state.kind === 'session') await state.session.close().catch(() => {})
     navigate('pins')
     go(next)
@@ -69,7 +69,7 @@ export function App ({ link }: { readonly link: TakenLink }): JSX.Element {
     }
   }, [])
   useEffect(() => {
-    // A join link, or the address that the peer prints, pasted into the address of the open page.
+    // Handles a join link or token URL pasted into the address bar of an open page.
     const onHash = (): void => {
       takeToken()
       if (location.hash.startsWith('#join=')) {

@@ -1,6 +1,6 @@
 /**
- * Counts the statuses that members report for one pin. Only copies on reachable servers are durable. A guest never
- * makes a pin look bad.
+ * Tallies the statuses that peers report for one pin. Only copies on reachable servers count as durable, and tabs never
+ * count against a pin's health.
  */
 import type { PinInfoShort } from '../../src/pin/pin-info.ts'
 import type { TrackerStatus } from '../../src/pin/status.ts'
@@ -8,13 +8,13 @@ import type { Members } from './session/members.ts'
 import type { Tone } from './ui/status.tsx'
 
 export interface Tally {
-  /** Servers that hold it. */
+  /** Number of servers that hold the pin. */
   readonly durable: number
-  /** Tabs that hold it. */
+  /** Number of tabs that hold the pin. */
   readonly tabs: number
   readonly busy: number
   readonly failed: number
-  /** Servers that are to hold it, and do not answer. */
+  /** Number of allocated servers that are unreachable. */
   readonly away: number
 }
 
@@ -33,7 +33,7 @@ const kinds: Readonly<Partial<Record<TrackerStatus, keyof Tally>>> = {
   cluster_error: 'away'
 }
 
-/** What one member's status counts as; undefined where it says nothing of the pin. */
+/** Returns the tally category for a peer's status, or undefined if the status does not count. */
 export function kindOf (
   status: TrackerStatus,
   member: { readonly isTab: boolean, readonly isSilent: boolean }
@@ -45,28 +45,28 @@ export function kindOf (
 
 type Known = Pick<Members, 'isTab' | 'isSilent' | 'fullCount' | 'silentCount'>
 
-/** How many copies there are to be: -1 stands for all servers. */
+/** Returns the required number of copies, resolving -1 to the number of servers. */
 export const wantedOf = (wanted: number, members: Pick<Known, 'fullCount'>): number =>
   wanted < 0 ? members.fullCount : wanted
 
-/** Silent servers are not asked, so some are known only by what is missing. */
+/** Tallies a pin's statuses. Unreachable servers are not queried, so they are inferred from the missing statuses. */
 export function tallyOf (
   statuses: Iterable<readonly [peer: string, info: Pick<PinInfoShort, 'status'>]>,
   wanted: number,
   members: Known
 ): Tally {
   const tally = { ...nothingKnown }
-  let [told, silent] = [0, members.silentCount]
+  let [reported, silent] = [0, members.silentCount]
   for (const [peer, { status }] of statuses) {
     const kind = kindOf(status, { isTab: members.isTab(peer), isSilent: members.isSilent(peer) })
     if (kind !== undefined) tally[kind]++
-    if (kind !== undefined && kind !== 'tabs') told++
+    if (kind !== undefined && kind !== 'tabs') reported++
     if (members.isSilent(peer)) silent--
   }
-  return { ...tally, away: tally.away + Math.max(0, Math.min(silent, wantedOf(wanted, members) - told)) }
+  return { ...tally, away: tally.away + Math.max(0, Math.min(silent, wantedOf(wanted, members) - reported)) }
 }
 
-/** A colour and a word. */
+/** Returns the color and label that summarize a tally. */
 export function conditionOf ({ durable, tabs, busy, failed, away }: Tally): readonly [Tone, string] {
   if (failed > 0) return ['bad', failed === 1 ? 'error' : `${failed} errors`]
   if (busy > 0) return ['busy', 'in progress']

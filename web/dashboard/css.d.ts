@@ -1,2 +1,2 @@
-/** Styles are imported for their effect: Vite puts them into the page. */
+/** CSS files are imported for their side effect: Vite adds them to the page. */
 declare module '*.css'

@@ -1,4 +1,7 @@
-/** Servers that have no room, or hardly any: pins fail there until somebody acts. Tabs do without, and say so themselves. */
+/**
+ * Finds servers with little or no free space, on which pins will fail. Tabs are excluded because they report their own
+ * storage.
+ */
 import type { StorageState } from '../../src/cluster/types.ts'
 import type { Metric } from '../../src/monitor/metric.ts'
 import { formatBytes } from './format.ts'
@@ -6,14 +9,17 @@ import type { Member } from './session/members.ts'
 
 export interface FullDisk {
   readonly name: string
-  /** Bytes. */
+  /** Free space in bytes. */
   readonly free: number
 }
 
-/** An ordinary file does not fit any more. */
-const little = 100e6
+/** With fewer free bytes than this, a typical file no longer fits. */
+const minFree = 100e6
 
-/** `own`: of the peer that is asked, which knows more of itself than a metric says. */
+/**
+ * Returns the servers that are full. `own` is the connected peer's storage state, which is more detailed than its
+ * metric.
+ */
 export function fullDisks (
   metrics: readonly Metric[],
   members: readonly Member[],
@@ -22,22 +28,22 @@ export function fullDisks (
   const free = new Map(
     metrics.filter(({ value }) => /^\d+$/.test(value)).map(({ peer, value }) => [peer.toString(), Number(value)])
   )
-  // A store that was made small is not full because of that.
-  const enough = new Map([...free].map(([id]) => [id, little]))
+  // The threshold is lowered for a small configured store, so that it does not count as full from the start.
+  const enough = new Map([...free].map(([id]) => [id, minFree]))
   if (own !== undefined) {
     const { repoSize, storageMax } = own.storage
     free.set(own.id, Math.max(0, Number(storageMax - repoSize)))
-    enough.set(own.id, Math.min(little, Number(storageMax) / 20))
+    enough.set(own.id, Math.min(minFree, Number(storageMax) / 20))
   }
   return members.flatMap(({ id, name, isTab, state }) => {
     const room = free.get(id)
-    return isTab || state === 'silent' || room === undefined || room >= (enough.get(id) ?? little)
+    return isTab || state === 'silent' || room === undefined || room >= (enough.get(id) ?? minFree)
       ? []
       : [{ name: name === '' ? `peer …${id.slice(-8)}` : name, free: room }]
   })
 }
 
-/** A sentence for whoever looks at any view, with what helps. */
+/** Returns the full-disk warning shown in every view, including the remedy. */
 export function fullText (disks: readonly FullDisk[]): string {
   const [first, ...others] = disks
   if (first === undefined) return ''

@@ -1,13 +1,13 @@
-/** Numbers, sizes and times as people read them. */
+/** Formats numbers, sizes and times for display. */
 
 const units = ['B', 'kB', 'MB', 'GB', 'TB', 'PB', 'EB'] as const
 const count = new Intl.NumberFormat('en', { maximumFractionDigits: 0 })
 const dateTime = new Intl.DateTimeFormat('en', { dateStyle: 'medium', timeStyle: 'short' })
 
-/** `1,234` */
+/** Formats a count, such as `1,234`. */
 export const formatCount = (value: number | bigint): string => count.format(value)
 
-/** `1.2 MB`: three digits at most, powers of 1000. */
+/** Formats a size in powers of 1000 with at most three digits, such as `1.2 MB`. */
 export function formatBytes (bytes: number | bigint): string {
   let value = Number(bytes)
   let unit = 0
@@ -21,13 +21,13 @@ export function formatBytes (bytes: number | bigint): string {
 
 const steps = [[60, 's'], [60, 'min'], [24, 'h'], [30, 'd'], [12, 'mo'], [Infinity, 'y']] as const
 
-/** `3 min`: how long ago a unix time in ms is. */
+/** Formats the time elapsed since a Unix timestamp in ms, such as `3 min`. */
 export function formatAge (time: number | undefined, now = Date.now()): string {
   if (time === undefined || time <= 0) return '–'
   return formatDuration(Math.max(0, now - time))
 }
 
-/** `3 min`: a span in ms, in its largest unit. */
+/** Formats a duration in ms using its largest unit, such as `3 min`. */
 export function formatDuration (ms: number): string {
   let value = Math.floor(ms / 1000)
   for (const [size, unit] of steps) {
@@ -37,14 +37,14 @@ export function formatDuration (ms: number): string {
   return '–'
 }
 
-/** `Nov 25, 2026, 6:12 AM` */
+/** Formats a timestamp, such as `Nov 25, 2026, 6:12 AM`. */
 export const formatTime = (time: number | undefined): string =>
   time === undefined || time <= 0 ? '–' : dateTime.format(time)
 
-/** Start and end of a long identifier. */
+/** Shortens a long identifier to its start and end. */
 export const shorten = (text: string, head = 8, tail = 6): string =>
   text.length <= head + tail + 1 ? text : `${text.slice(0, head)}…${text.slice(-tail)}`
 
-/** `1 pin`, `2 pins` */
+/** Formats a count with its noun, such as `1 pin` or `2 pins`. */
 export const plural = (value: number, one: string, many = `${one}s`): string =>
   `${formatCount(value)} ${value === 1 ? one : many}`

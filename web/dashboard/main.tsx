@@ -1,4 +1,4 @@
-/** The page. */
+/** The dashboard's entry point. */
 import { render } from 'preact'
 import { App } from './app.tsx'
 import { takeJoinLink, takeToken } from './session/start.ts'

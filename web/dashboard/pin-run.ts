@@ -1,4 +1,4 @@
-/** A list of pins on its way into the pinset: it goes on while other views are shown. */
+/** Bulk-pins a list of CIDs. The run continues while other views are shown. */
 import type { PinRequest } from '../../src/api/client.ts'
 import { absent, outcomes } from '../../src/api/client/many.ts'
 import { listedRequest } from '../../src/input/list/request.ts'
@@ -15,15 +15,15 @@ export interface FailedPin {
 export interface RunState {
   readonly total: number
   readonly pinned: number
-  /** Were pinned before, and stay as they are. */
+  /** Number of CIDs that were already pinned and are left unchanged. */
   readonly before: number
   readonly failed: readonly FailedPin[]
-  /** `stopped`: by the user, or for `reason`; the rest can be gone on with. */
+  /** `stopped` means stopped by the user or because of `reason`. A stopped run can be resumed. */
   readonly kind: 'running' | 'ended' | 'stopped'
   readonly reason: string | undefined
-  /** Ms since it began, or went on. */
+  /** Time in ms since the run started or resumed. */
   readonly elapsed: number
-  /** How many were looked at in that time. */
+  /** Number of CIDs processed during `elapsed`. */
   readonly recent: number
 }
 
@@ -35,7 +35,7 @@ export class PinRun {
   #pins: readonly ListedPin[] = []
   #request: PinRequest = {}
   #abort = new AbortController()
-  #told = 0
+  #notifiedAt = 0
   state: RunState | undefined
 
   constructor (session: Session) {
@@ -49,7 +49,7 @@ export class PinRun {
     }
   }
 
-  /** Names of the list go before the one of the request. */
+  /** Starts a run. A name in the list takes precedence over the name in `request`. */
   async start (pins: readonly ListedPin[], request: PinRequest): Promise<void> {
     this.#pins = pins
     this.#request = request
@@ -64,14 +64,14 @@ export class PinRun {
     this.#set(undefined)
   }
 
-  /** Looks at all of them again: what is pinned by now takes no more than a look. */
+  /** Processes the list from the start. CIDs that are already pinned cost only a lookup. */
   async goOn (): Promise<void> {
     const { client } = this.#session
     const { signal } = this.#abort = new AbortController()
     const began = performance.now()
     let [pinned, before] = [0, 0]
     const failed: FailedPin[] = []
-    const tell = (kind: RunState['kind'], reason?: string): void => {
+    const report = (kind: RunState['kind'], reason?: string): void => {
       this.#set({
         total: this.#pins.length,
         pinned,
@@ -83,7 +83,7 @@ export class PinRun {
         recent: pinned + before + failed.length
       })
     }
-    tell('running')
+    report('running')
     try {
       const pinOne = async ({ cid, name, options }: ListedPin): Promise<boolean> => {
         if (await client.pinGet(cid, { signal }).catch(absent) !== undefined) return false
@@ -95,18 +95,18 @@ export class PinRun {
         if ('error' in outcome) failed.push({ cid: outcome.item.cid, reason: problemText(outcome.error) })
         else if (outcome.value) pinned++
         else before++
-        if (performance.now() - this.#told > interval) tell('running')
+        if (performance.now() - this.#notifiedAt > interval) report('running')
       }
-      tell('ended')
+      report('ended')
     } catch (error) {
-      tell('stopped', signal.aborted ? undefined : problemText(error))
+      report('stopped', signal.aborted ? undefined : problemText(error))
     }
   }
 
   #set (state: RunState | undefined): void {
     this.state = state
     holdPage(this, state?.kind === 'running')
-    this.#told = performance.now()
+    this.#notifiedAt = performance.now()
     for (const listener of this.#listeners) listener()
   }
 }

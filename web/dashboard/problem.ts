@@ -1,21 +1,23 @@
-/** Errors in the words of who uses the page, with the way out. Peers speak to operators: of contexts, blocks and logs. */
+/** Translates the operator-oriented errors of peers into messages for dashboard users, including a remedy. */
 import { errorText } from '../../src/component.ts'
 import { plural } from './format.ts'
 
-/** The HTTP status behind a failed call; 0 where there was no answer. */
+/** Returns the HTTP status of a failed request, or 0 if there was no response. */
 export const answerCode = (error: unknown): number =>
   error instanceof Error && error.name === 'ApiError' && 'code' in error && typeof error.code === 'number'
     ? error.code
     : 0
 
-/** The peer is gone for now, or what stands before it finds it gone. */
+/** Returns true if the peer is temporarily unreachable, either directly or as reported by a proxy. */
 export const isAway = (error: unknown): boolean =>
   [0, 502, 503, 504].includes(answerCode(error)) || errorText(error).includes('the API is stopping')
 
 const away = 'the peer does not answer. Look whether its machine is on, and this device online'
 const noRoom = 'there is no room left for it. Unpin what is not needed, or give the machine more room'
 
-/** Texts of our peers, of Go's and of kubo, and what they mean to people. The first that fits counts. */
+/**
+ * Error patterns from pinswarm, the Go implementation and kubo, with their user-facing messages. The first match wins.
+ */
 const meanings: ReadonlyArray<readonly [RegExp, string | ((...found: readonly string[]) => string)]> = [
   [
     /not enough peers to allocate.*least: (\d+)\..*candidates: (\d+)\./s,
@@ -42,7 +44,7 @@ const meanings: ReadonlyArray<readonly [RegExp, string | ((...found: readonly st
   [/no link named|^\/\S+ was not found/, 'there is nothing under this name']
 ]
 
-/** What a peer says, for people; as it is where nobody has better words. */
+/** Returns the user-facing message for a peer's error text, or the text itself if no pattern matches. */
 export function meaningOf (text: string): string {
   for (const [pattern, meaning] of meanings) {
     const found = pattern.exec(text)
@@ -51,17 +53,17 @@ export function meaningOf (text: string): string {
   return text
 }
 
-/** What went wrong, and what helps. A clause: it stands behind a colon. */
+/** Describes an error and its remedy, as a clause meant to follow a colon. */
 export function problemText (error: unknown): string {
   const code = answerCode(error)
   const text = errorText(error)
   if (code === 413) return 'the server before this peer takes no uploads of this size. Who runs it can raise the limit'
   if (isAway(error) && code > 0) return away
-  // A page of a server in between.
+  // An HTML error page from a proxy.
   if (code > 0 && text.startsWith('<')) return `the server before this peer refused it (${code})`
   if (code > 0 || !(error instanceof Error) || error.name !== 'ApiError' || error.cause === undefined) {
     return meaningOf(text)
   }
-  // All that browsers tell of a network that fails.
+  // Browsers report network failures only as a TypeError.
   return error.cause instanceof TypeError ? away : meaningOf(errorText(error.cause))
 }

@@ -13,22 +13,22 @@ const decoded = (part: string): string => {
   }
 }
 
-/** Reads the fragment of an address. */
+/** Parses a URL fragment into a route. */
 export function parseRoute (hash: string): Route {
   const [path = ''] = hash.replace(/^#\/?/, '').split('?', 1)
   const parts = path.split('/').filter((part) => part !== '').map(decoded)
   return { parts: parts.length === 0 ? ['pins'] : parts }
 }
 
-/** The address of a view. */
+/** Returns the URL fragment for a view. */
 export const hrefOf = (...parts: readonly string[]): string => `#/${parts.map(encodeURIComponent).join('/')}`
 
-/** Goes to a view, as a link to it would. */
+/** Navigates to a view, as clicking a link would. */
 export const navigate = (...parts: readonly string[]): void => {
   location.hash = hrefOf(...parts)
 }
 
-/** The view that the address names, as it changes. */
+/** Returns the current route and re-renders when it changes. */
 export function useRoute (): Route {
   const [route, setRoute] = useState(() => parseRoute(location.hash))
   useEffect(() => {

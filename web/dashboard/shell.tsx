@@ -1,4 +1,4 @@
-/** The frame around every view: head, navigation, the banner when the peer is out of reach. */
+/** The layout around every view: the header, the navigation and the offline banner. */
 import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import type { Route } from './route.ts'
@@ -129,7 +129,7 @@ function Banner ({ session }: { readonly session: Session }): JSX.Element {
   )
 }
 
-/** Everything a session shows. */
+/** Renders the dashboard for a session. */
 export function Shell ({ session }: { readonly session: Session }): JSX.Element {
   const route = useRoute()
   const main = useRef<HTMLElement>(null)
@@ -138,14 +138,14 @@ export function Shell ({ session }: { readonly session: Session }): JSX.Element 
   const state = useLiveState(session.live)
   const offered: Readonly<Record<string, boolean>> = { add: mayChange(session), rewards: useHasRewards(session) }
   const isFirst = useRef(true)
-  // Events are collected from the start, whatever view is shown.
+  // Starts recording events immediately, regardless of the current view.
   useEffect(() => {
     recorderOf(session)
   }, [session])
   useEffect(() => {
     document.title = `${titles.get(place) ?? 'Pin'} · ${session.title} · pinswarm`
-    // A new view gets the focus at its start, unless it names another place. The first view leaves the focus where the
-    // browser put it.
+    // Moves the focus to the start of a new view, unless the view has focused an element itself. The initial view keeps
+    // the browser's default focus.
     if (!isFirst.current && main.current?.contains(document.activeElement) !== true) main.current?.focus()
     isFirst.current = false
   }, [address])

@@ -1,10 +1,10 @@
-/** Light, dark, or as the system has it. */
+/** Selects the light, dark or system theme. */
 import { useState } from 'preact/hooks'
 
 export type Theme = 'system' | 'light' | 'dark'
 const key = 'pinswarm:theme'
 
-/** What was chosen on this device. */
+/** Returns the theme saved on this device. */
 export function storedTheme (): Theme {
   try {
     const value = localStorage.getItem(key)
@@ -14,7 +14,7 @@ export function storedTheme (): Theme {
   }
 }
 
-/** Shows the page in this theme and remembers it. */
+/** Applies the theme to the page and saves it. */
 export function applyTheme (theme: Theme): void {
   if (theme === 'system') delete document.documentElement.dataset['theme']
   else document.documentElement.dataset['theme'] = theme
@@ -22,11 +22,11 @@ export function applyTheme (theme: Theme): void {
     if (theme === 'system') localStorage.removeItem(key)
     else localStorage.setItem(key, theme)
   } catch {
-    // A browser that keeps nothing still shows the theme.
+    // The theme still applies if the browser blocks storage.
   }
 }
 
-/** The theme and the way to change it, for settings. */
+/** Returns the current theme and its setter, for the Settings view. */
 export function useTheme (): readonly [Theme, (theme: Theme) => void] {
   const [theme, setTheme] = useState(storedTheme)
   return [theme, (next) => {

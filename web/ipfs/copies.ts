@@ -1,6 +1,6 @@
 /**
- * Copies of what others pinned make way when the storage of a tab is full, where another member has them. The databases
- * ask for it. They are opened before the peer exists, and until `begin` no copy makes way.
+ * Evicts replicas of other peers' pins when a tab's storage is full, provided that another peer has them. The databases
+ * trigger eviction. They are opened before the peer exists, so nothing is evicted until `begin` is called.
  */
 import type { CID } from 'multiformats/cid'
 import { systemClock } from '../../src/component.ts'
@@ -11,54 +11,54 @@ import type { TabConnector } from './tab-connector.ts'
 
 export interface CopiesComponents {
   readonly connector: TabConnector
-  /** Whether another member has all of it. */
+  /** Returns true if another peer has the complete content. */
   readonly isElsewhere: (cid: CID) => Promise<boolean>
 }
 
-/** Copies that make way before the room is looked at again. */
-const atOnce = 8
+/** Number of replicas to evict before checking the free space again. */
+const batchSize = 8
 
 export class Copies {
-  readonly #room = new MadeRoom()
+  readonly #freed = new MadeRoom()
   #components: CopiesComponents | undefined
-  #making: Promise<boolean> | undefined
+  #evicting: Promise<boolean> | undefined
 
   begin (components: CopiesComponents): void {
     this.#components = components
   }
 
-  /** For a block that found no room, for the first time or again: only what is added here is worth it. */
+  /** Frees space for a block that did not fit, but only during a local upload. Returns true to retry the write. */
   async makeWayForBlock (isFirst: boolean): Promise<boolean> {
     if (this.#components?.connector.isAdding !== true) return false
     if (await this.makeWay()) return true
-    // For a second after a refusal the storage counts as full without asking the browser.
+    // For one second after a rejected write, the storage counts as full without checking the browser's estimate.
     if (isFirst) await systemClock.sleep(1000)
     return isFirst
   }
 
-  /** Lets go of some copies; true where there may be room now. */
+  /** Evicts some replicas. Returns true if space may now be available. */
   async makeWay (): Promise<boolean> {
     if (this.#components === undefined) return false
-    this.#making ??= this.#make(this.#components).finally(() => {
-      this.#making = undefined
+    this.#evicting ??= this.#evictBatch(this.#components).finally(() => {
+      this.#evicting = undefined
     })
-    return await this.#making
+    return await this.#evicting
   }
 
-  async #make ({ connector, isElsewhere }: CopiesComponents): Promise<boolean> {
-    if (await this.#room.comes()) return true
+  async #evictBatch ({ connector, isElsewhere }: CopiesComponents): Promise<boolean> {
+    if (await this.#freed.comes()) return true
     let count = 0
     for await (const { cid } of connector.pins()) {
       if (await connector.isOwn(cid) || !await isElsewhere(cid)) continue
       await connector.unpin(cid)
-      if (++count === atOnce) break
+      if (++count === batchSize) break
     }
     const removed = await tidy(connector, {}).catch((error: unknown) => {
-      // The storage stays full. The connector has logged the pin, whose status shows the problem.
+      // The storage stays full. The connector has logged the unreadable pin, and its status shows the error.
       if (error instanceof UnreadablePinError) return 0
       throw error
     })
-    if (removed > 0) this.#room.made()
+    if (removed > 0) this.#freed.made()
     return removed > 0
   }
 }

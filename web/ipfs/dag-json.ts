@@ -1,6 +1,6 @@
 /**
- * dag-json in tabs, which only follow paths through it. So it reads links and ordinary JSON values. The library also
- * reads bytes and long integers, but takes 4 kB gzipped.
+ * A minimal dag-json decoder for tabs, which only resolve paths. It handles links and plain JSON values. The full
+ * library also handles bytes and big integers, but adds 4 kB gzipped.
  */
 import { CID } from 'multiformats/cid'
 

@@ -1,25 +1,25 @@
 /**
- * Makes copies of what others pinned while the page is idle: block by block, only while the app requests nothing, and
- * up to a limit.
+ * Throttles the replication of other peers' pins: one block at a time, only while the app is idle, and up to a size
+ * limit.
  */
 import type { AbortOptions } from '../../src/component.ts'
 import { systemClock } from '../../src/component.ts'
 import { StorageFullError } from '../../src/ipfs/errors.ts'
 
-/** Bytes that are stored here when no further copies are made. */
+/** By default, replication stops once this many bytes are stored. */
 export const defaultCopyMax = 50_000_000n
 /**
- * `calm`: ms without a request after which the app counts as idle. `longestWait`: most ms that one block waits for
- * that, since some apps send requests all the time.
+ * The app counts as idle after `idleAfter` ms without a request. A block waits at most `maxWait` ms for that, because
+ * some apps are never idle.
  */
-const calm = 250
-const longestWait = 1_000
-/** Average number of bytes fetched in a ms. In between, the page has time to decrypt, check and store them. */
+const idleAfter = 250
+const maxWait = 1_000
+/** Average fetch rate in bytes per ms. It leaves the page time to decrypt, verify and store the blocks. */
 const rate = 2_500
 const longestRest = 1_000
 
 const idle = async (): Promise<void> => {
-  // Not in workers, nor in every browser.
+  // requestIdleCallback is missing in workers and in some browsers.
   if ('requestIdleCallback' in globalThis) {
     await new Promise((resolve) => {
       requestIdleCallback(resolve, { timeout: longestRest })
@@ -30,27 +30,30 @@ const idle = async (): Promise<void> => {
 export class Copying {
   readonly #stored: () => Promise<bigint>
   readonly #max: bigint
-  #askedAt = -Infinity
+  #requestedAt = -Infinity
   #before: bigint | undefined
   #turn: Promise<void> = Promise.resolve()
 
-  /** `stored`: bytes that are stored here, whoever wanted them. */
+  /** `stored` returns the total bytes stored, including locally added content. */
   constructor (stored: () => Promise<bigint>, max = defaultCopyMax) {
     this.#stored = stored
     this.#max = max
   }
 
-  /** The app asks for something. */
+  /** Records that the app made a request. */
   asked (): void {
-    this.#askedAt = performance.now()
+    this.#requestedAt = performance.now()
   }
 
-  /** Bytes that more copies may take. */
+  /** Returns the number of bytes still available for replicas. */
   async room (): Promise<number> {
     return Number(this.#max - await this.#stored())
   }
 
-  /** Resolves when the next block may be fetched, one after another. Throws StorageFullError where enough is stored. */
+  /**
+   * Resolves when the next block may be fetched. Callers are served in order. Throws StorageFullError once the limit is
+   * reached.
+   */
   async pace ({ signal }: AbortOptions = {}): Promise<void> {
     const before = this.#turn
     const { promise, resolve } = Promise.withResolvers<void>()
@@ -62,14 +65,15 @@ export class Copying {
       if (stored >= this.#max) throw new StorageFullError(stored, this.#max)
       const grown = Number(stored - (this.#before ?? stored))
       this.#before = stored
-      // A hidden page need not stay smooth, and its timers take a second, or a minute.
-      const isSeen = typeof document === 'undefined' || document.visibilityState !== 'hidden'
-      if (isSeen) await systemClock.sleep(Math.min(Math.max(0, grown) / rate, longestRest), { signal })
+      // Skips the delay in a hidden page, which need not render smoothly and whose timers are throttled to a second or
+      // a minute.
+      const isVisible = typeof document === 'undefined' || document.visibilityState !== 'hidden'
+      if (isVisible) await systemClock.sleep(Math.min(Math.max(0, grown) / rate, longestRest), { signal })
       for (
         const since = performance.now();
-        performance.now() - this.#askedAt < calm && performance.now() - since < longestWait;
-      ) await systemClock.sleep(calm, { signal })
-      if (isSeen) await idle()
+        performance.now() - this.#requestedAt < idleAfter && performance.now() - since < maxWait;
+      ) await systemClock.sleep(idleAfter, { signal })
+      if (isVisible) await idle()
     } finally {
       resolve()
     }

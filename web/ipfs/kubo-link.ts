@@ -1,4 +1,4 @@
-/** The transports of a tab for the node that speaks with the kubo of members. Loaded when it is first needed. */
+/** Configures the browser transports of the libp2p node that connects to cluster peers' kubo nodes. Loaded lazily. */
 import { webRTCDirect } from '@libp2p/webrtc'
 import { webSockets } from '@libp2p/websockets'
 import type { BitswapLinkComponents } from '../../src/exchange/bitswap-link.ts'

@@ -1,6 +1,6 @@
 /**
- * The IPFS network beyond the cluster, as far as a tab uses it: the kubo of members, where a browser can dial it.
- * Nobody else learns of this tab, or is served by it.
+ * A tab's access to IPFS outside the cluster protocols, limited to cluster peers' kubo nodes that a browser can dial.
+ * No other node learns of the tab or is served by it.
  */
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
@@ -12,24 +12,30 @@ import { SourceNetwork } from '../../src/ipfs/embedded/source-network.ts'
 import { isLoopback } from '../../src/transport/addresses.ts'
 
 export interface KuboNetworkOptions {
-  /** Where members say that their IPFS listens; each ends in /p2p/<id>. */
+  /** Returns the IPFS addresses that cluster peers announce. Each ends in /p2p/<id>. */
   readonly sources: () => readonly Multiaddr[]
   readonly logger: ComponentLogger
-  /** What the kubo of members may fetch from here. @default nothing */
+  /** The blocks that peers' kubo nodes may fetch from this tab. @default no blocks are served */
   readonly blocks?: LocalBlocks | undefined
-  /** The page came over https, so that it may not open unencrypted connections. @default as it is */
+  /**
+   * Whether the page was loaded over HTTPS and so cannot open unencrypted connections.
+   * @default detected from the page
+   */
   readonly secure?: boolean | undefined
-  /** Whether there is WebRTC; workers have none. @default as it is */
+  /** Whether WebRTC is available. Workers lack it. @default detected from the environment */
   readonly webRtc?: boolean | undefined
 }
 
-/** WebSocket, and webrtc-direct with the hash of its certificate; not through relays. */
+/**
+ * Returns true for WebSocket addresses and for webrtc-direct addresses with a certificate hash. Relayed addresses are
+ * excluded.
+ */
 export function isBrowserDialable (
   address: Multiaddr,
   { secure, webRtc }: { readonly secure: boolean, readonly webRtc: boolean }
 ): boolean {
   const names = address.getComponents().map(({ name }) => name)
-  // A name would be looked up at public resolvers.
+  // A /dnsaddr name would be looked up at public resolvers.
   if (names.includes('p2p-circuit') || names.includes('dnsaddr')) return false
   if (names.includes('webrtc-direct')) return webRtc && names.includes('certhash')
   const encrypted = names.includes('wss') || (names.includes('ws') && names.includes('tls'))
@@ -37,8 +43,8 @@ export function isBrowserDialable (
 }
 
 /**
- * Starts when no member has a block, and only where there is an address to dial. The identity lasts as long as the
- * page.
+ * Creates the network. Its node starts only when no cluster peer has a block and there is an address to dial. Its
+ * identity lasts for the lifetime of the page.
  */
 export async function kuboNetwork (
   { sources, logger, blocks = { get: async () => undefined }, ...given }: KuboNetworkOptions

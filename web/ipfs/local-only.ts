@@ -1,44 +1,44 @@
 /**
- * What was added in this page and is not yet on a server of the cluster. It exists only in this browser. It is sent on
- * only while a page of the app is open, and is lost when the user clears the site's data. So the browser asks before
- * the page closes.
+ * Tracks content that was added in this page and has not reached a server in the cluster yet. Such content is shared
+ * only while a page of the app is open and is lost if the user clears the site data, so the browser asks for
+ * confirmation before the page closes.
  */
 import type { Added } from '../../src/adder/adder.ts'
 import type { AddCallOptions, ClusterClient, UploadEntry } from '../../src/api/client.ts'
 import { withTimeout } from '../../src/async/signals.ts'
 import { systemClock } from '../../src/component.ts'
 
-/** One entry that was added. */
+/** An entry added in this browser. */
 export interface AddedHere extends Added {
   /**
-   * Only on the last entry, which is the root of all: whether a server of the cluster has a copy. If false, this
-   * browser may have the only one.
+   * Whether a server in the cluster has a copy. Set only on the last entry, which is the root. If false, this browser
+   * may have the only copy.
    */
   readonly durable?: boolean | undefined
 }
 
 export interface AddHereOptions extends AddCallOptions {
-  /** End only once a server of the cluster has a copy. @default false */
+  /** Whether to wait until a server in the cluster has a copy. @default false */
   readonly durable?: boolean | undefined
 }
 
-/** Ms between two requests for the status, and ms after which it is checked whether the content is still pinned. */
+/** The interval between status requests, and the timeout after which the pin's existence is checked again, in ms. */
 const interval = 500
-const patience = 30_000
+const roundTimeout = 30_000
 
-const ask = (event: Event): void => {
+const confirmClose = (event: Event): void => {
   event.preventDefault()
 }
 
 export class Unshared {
   readonly #client: ClusterClient
-  readonly #asks: boolean
+  readonly #prompts: boolean
   #count = 0
 
-  /** `asks`: whether the browser asks before the page closes. */
-  constructor (client: ClusterClient, asks: boolean) {
+  /** If `prompts` is true, the browser asks for confirmation before the page closes. */
+  constructor (client: ClusterClient, prompts: boolean) {
     this.#client = client
-    this.#asks = asks
+    this.#prompts = prompts
   }
 
   async *add (
@@ -48,8 +48,8 @@ export class Unshared {
     const release = this.#hold()
     let last: Added | undefined
     try {
-      // Holds each entry back until the next one comes. So the last one is passed on only after the pin is made, and a
-      // caller who then stops reading loses nothing.
+      // Yields each entry only when the next one arrives. The last entry is thus yielded after the pin is created, so a
+      // caller that stops reading there loses nothing.
       for await (const added of this.#client.add(entries, options)) {
         if (last !== undefined) yield last
         last = added
@@ -61,42 +61,42 @@ export class Unshared {
       }
       yield { ...last, durable: wanted !== undefined }
     } catch (error) {
-      // An add also fails when too few other peers took the content. It is pinned nevertheless.
+      // An add also fails if too few other peers stored the content, but the pin is still created.
       if (last !== undefined) yield { ...last, durable: false }
       throw error
     } finally {
-      void this.#shared(last?.cid).finally(release)
+      void this.#untilDurable(last?.cid).finally(release)
     }
   }
 
-  /** Resolves once a server has it, it is not pinned (any more) or the peer has stopped; never rejects. */
-  async #shared (cid: Added['cid']): Promise<void> {
+  /** Resolves once a server has the content, the CID is not pinned, or the peer has stopped. Never rejects. */
+  async #untilDurable (cid: Added['cid']): Promise<void> {
     while (cid !== undefined && await this.#client.pinGet(cid).then(() => true, () => false)) {
-      const round = systemClock.sleep(patience)
+      const round = systemClock.sleep(roundTimeout)
       try {
         await withTimeout(
           systemClock,
-          patience,
+          roundTimeout,
           {},
           async (options) => await this.#client.waitFor(cid, 'pinned', { durable: true, interval, ...options })
         )
         return
       } catch {
-        // A server may have failed for now: it is asked again in the next round.
+        // A server's failure may be temporary, so the status is checked again in the next round.
         await round
       }
     }
   }
 
   /**
-   * Makes the browser ask before the page closes, until the returned function is called. It listens only that long,
-   * because browsers do not keep pages that listen for the back button.
+   * Enables the confirmation prompt on page close until the returned function is called. The listener is then removed,
+   * because pages with a beforeunload listener are excluded from the back/forward cache.
    */
   #hold (): () => void {
-    if (!this.#asks) return () => {}
-    if (this.#count++ === 0) globalThis.addEventListener('beforeunload', ask)
+    if (!this.#prompts) return () => {}
+    if (this.#count++ === 0) globalThis.addEventListener('beforeunload', confirmClose)
     return () => {
-      if (--this.#count === 0) globalThis.removeEventListener('beforeunload', ask)
+      if (--this.#count === 0) globalThis.removeEventListener('beforeunload', confirmClose)
     }
   }
 }

@@ -1,4 +1,4 @@
-/** The IPFS of a tab. It knows what was added here, which has priority over copies of what others pinned. */
+/** The IPFS connector of a tab. Tracks locally added content, which has priority over replicas of other peers' pins. */
 import type { CID } from 'multiformats/cid'
 import { LruMap } from '../../src/collections/bounded-map.ts'
 import type { AbortOptions } from '../../src/component.ts'
@@ -9,15 +9,15 @@ import type { Block, PinProgressOptions } from '../../src/ipfs/ipfs.ts'
 import type { Pin } from '../../src/pin/pin.ts'
 import type { Store } from '../../src/store/store.ts'
 
-/** Pins whose content was added here. */
+/** Key prefix for pins whose content was added in this browser. */
 const ownPrefix = 'web/own/'
-/** Keys of blocks that were added lately: a root comes last, and its pin soon after. */
+/** Number of recently added block keys to remember. A root block is added last and is pinned soon afterwards. */
 const maxRecent = 10_000
 
 export class TabConnector extends HeliaConnector {
   readonly #store: Store
   readonly #recent = new LruMap<string, true>(maxRecent)
-  /** Uploads under way. */
+  /** Number of uploads in progress. */
   #adding = 0
 
   constructor (components: HeliaComponents) {
@@ -49,12 +49,12 @@ export class TabConnector extends HeliaConnector {
     if (await this.isOwn(cid)) await this.#store.batch([{ type: 'del', key: ownPrefix + cid.toString() }])
   }
 
-  /** An upload is under way. */
+  /** True while an upload is in progress. */
   get isAdding (): boolean {
     return this.#adding > 0
   }
 
-  /** Its content was added here. */
+  /** Returns true if the pin's content was added in this browser. */
   async isOwn (cid: CID): Promise<boolean> {
     return await this.#store.has(ownPrefix + cid.toString())
   }

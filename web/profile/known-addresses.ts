@@ -1,6 +1,4 @@
-/**
- * Stores the addresses of members, so that a tab finds the cluster again after the member of its join link has gone.
- */
+/** Persists peer addresses, so that a tab can find the cluster even if the peer in its join link is gone. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
 import type { Startable } from '../../src/component.ts'
@@ -8,12 +6,12 @@ import { every, systemClock } from '../../src/component.ts'
 import type { Store } from '../../src/store/store.ts'
 import type { Libp2pTransport } from '../../src/transport/libp2p/libp2p.ts'
 
-/** Outside the namespace of the consensus. */
+/** This key lies outside the consensus namespace. */
 const key = 'web/known-addresses'
 const interval = 15_000
 const maxAddresses = 200
 
-/** What was kept; what cannot be read is left out. */
+/** Returns the saved addresses, skipping any that cannot be parsed. */
 export async function knownAddresses (store: Store): Promise<readonly Multiaddr[]> {
   const kept = await store.get(key)
   if (kept === undefined) return []
@@ -26,7 +24,7 @@ export async function knownAddresses (store: Store): Promise<readonly Multiaddr[
   })
 }
 
-/** Keeps the addresses of members that are connected, as they change. */
+/** Periodically saves the addresses of the connected peers if they have changed. */
 export function keepAddresses (
   store: Store,
   transport: Pick<Libp2pTransport, 'connectedPeers' | 'addressesOf'>
@@ -42,7 +40,7 @@ export function keepAddresses (
     written = text
   }
   return {
-    // If a round fails, the next one writes the same.
+    // Errors are ignored because the next round retries the write.
     start: async () => {
       running = every(systemClock, interval, write, { signal: abort.signal, onError: () => {} })
     },

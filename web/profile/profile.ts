@@ -1,4 +1,4 @@
-/** What this browser stores about its peer: the identity, and the clusters that it joined. */
+/** The peer's profile in browser storage: its identity and the clusters that it has joined. */
 import { generateKeyPair, privateKeyFromProtobuf, privateKeyToProtobuf } from '@libp2p/crypto/keys'
 import type { PrivateKey } from '@libp2p/interface'
 import { sha256 } from '@noble/hashes/sha2.js'
@@ -20,13 +20,13 @@ export type FullLink = JoinLink & { readonly secret: string }
 
 export interface Profile {
   readonly privateKey: PrivateKey
-  /** What to join, secret included. */
+  /** The join link, including the secret. */
   readonly link: FullLink
   /** Name of the store that holds this profile. */
   readonly store: string
-  /** Prefix of the databases of this cluster: two clusters never share a pinset. */
+  /** Prefix of this cluster's databases, so that two clusters never share a pinset. */
   readonly databases: string
-  /** The peer's name that the app gave, now or at an earlier start. */
+  /** The peer name set by the app at this or an earlier start. */
   readonly name: string | undefined
 }
 
@@ -45,8 +45,8 @@ async function isEmpty (profile: Store): Promise<boolean> {
 }
 
 /**
- * Opens the store of a profile for `work`. Tabs that open it at the same time make one identity, not two. An empty
- * profile is deleted afterwards.
+ * Runs `work` with the profile's store open under a lock, so that concurrent tabs create only one identity. Deletes the
+ * database afterwards if it is empty.
  */
 export async function inProfile<T> (store: string, work: (profile: Store) => Promise<T>): Promise<T> {
   return await navigator.locks.request(databaseOf(store), async () => {
@@ -61,7 +61,7 @@ export async function inProfile<T> (store: string, work: (profile: Store) => Pro
   }) as T
 }
 
-/** Reads the profile, or makes it, and stores what was joined. Throws NotJoinedError and SecretNeededError. */
+/** Loads or creates the profile and saves the join link. Throws NotJoinedError or SecretNeededError. */
 export async function loadProfile (store: string, options: ProfileOptions): Promise<Profile> {
   return await inProfile(store, async (profile) => {
     const [key, named] = await profile.getMany([keys.identity, keys.name])
@@ -83,13 +83,13 @@ export async function loadProfile (store: string, options: ProfileOptions): Prom
   })
 }
 
-/** The link that was joined, without the secret where it is not to be kept. */
+/** Encodes a join link for storage, without the secret if `keepSecret` is false. */
 export const linkToKeep = (link: JoinLink, { keepSecret }: Pick<WebPeerOptions, 'keepSecret'>): Uint8Array =>
   encoder.encode(encodeJoinFragment(keepSecret === false ? { ...link, secret: undefined } : link))
 
 /**
- * Writes the entries that have changed. Without `isNeeded` a full store is no error, so that a full browser can still
- * open what it holds.
+ * Writes the entries that have changed. Quota errors are ignored unless `isNeeded` is set, so that a browser with full
+ * storage can still open its existing data.
  */
 export async function keep (
   profile: Store,
@@ -99,27 +99,27 @@ export async function keep (
   const before = await profile.getMany(Object.keys(entries))
   await profile.batch(
     Object.entries(entries).flatMap(([key, value], index) => {
-      const there = before[index]
-      return there !== undefined && equals(there, value) ? [] : [{ type: 'put', key, value } as const]
+      const current = before[index]
+      return current !== undefined && equals(current, value) ? [] : [{ type: 'put', key, value } as const]
     })
   ).catch((error: unknown) => {
     if (isNeeded || !(error instanceof StoreError) || error.reason !== 'full') throw error
   })
 }
 
-/** A link that is kept under this key; by default the one that was joined last. */
+/** Returns the link stored under `key`, by default the most recently joined one. */
 export async function linkOf (profile: Store, key: string = keys.joined): Promise<JoinLink | undefined> {
   const kept = await profile.get(key)
   return kept === undefined ? undefined : decodeJoinLink(decoder.decode(kept))
 }
 
-/** Prefixes of the databases of every cluster that joined with this profile. */
+/** Returns the database prefixes of all clusters joined with this profile. */
 export async function knownDatabases (profile: Store): Promise<readonly string[]> {
   const known = await profile.get(keys.known)
   return known === undefined ? [] : decoder.decode(known).split('\n')
 }
 
-/** Databases of one cluster. */
+/** Returns the names of one cluster's databases. */
 export const databaseNames = (
   prefix: string
 ): { readonly state: string, readonly pins: string, readonly blocks: string } => ({
@@ -128,7 +128,7 @@ export const databaseNames = (
   blocks: `${prefix}-blocks`
 })
 
-/** Deletes what was stored of one cluster, and the identity with the last one. */
+/** Deletes a cluster's stored data. Also deletes the identity if this was the last cluster. */
 export async function deleteCluster ({ store, databases, link }: Profile): Promise<void> {
   for (const name of Object.values(databaseNames(databases))) await deleteDatabase(name)
   await inProfile(store, async (profile) => {
@@ -137,7 +137,7 @@ export async function deleteCluster ({ store, databases, link }: Profile): Promi
     const gone = known.length === 0
       ? Object.values(keys)
       : joined?.clusterName === link.clusterName
-          // Without `keepSecret` the name is all that was kept.
+          // Without `keepSecret`, the stored link can be matched only by cluster name.
           && (joined.secret ?? link.secret).toLowerCase() === link.secret.toLowerCase()
       ? [keys.joined]
       : []
@@ -146,7 +146,7 @@ export async function deleteCluster ({ store, databases, link }: Profile): Promi
   })
 }
 
-/** The join link in `join`; undefined where it holds none, such as any other fragment of an address. */
+/** Decodes the `join` option. Returns undefined if it holds no join link, such as an unrelated URL fragment. */
 export function givenLink (join: WebPeerOptions['join']): JoinLink | undefined {
   if (typeof join !== 'string') return join
   const link = decodeJoinLink(join)
@@ -157,8 +157,8 @@ export function givenLink (join: WebPeerOptions['join']): JoinLink | undefined {
 }
 
 /**
- * The link to join, with its secret. `before` is the link that was joined before. It is the default, and supplies the
- * secret of a cluster with the same name.
+ * Returns the link to join, including its secret. `before`, the previously joined link, is the default and supplies the
+ * secret for a cluster with the same name.
  */
 export function withSecret ({ join, secret }: ProfileOptions, before: JoinLink | undefined): FullLink {
   const link = join ?? before
@@ -172,7 +172,7 @@ export function withSecret ({ join, secret }: ProfileOptions, before: JoinLink |
   return { ...link, secret: found }
 }
 
-/** Identifies a cluster by a hash of its secret that nothing else uses, so the secret stays hidden. */
+/** Derives a cluster identifier from a domain-separated hash, which does not reveal the secret. */
 export const clusterKey = ({ clusterName, secret }: FullLink): string =>
   base32.encode(sha256(encoder.encode(`pinswarm databases/1\n${clusterName}\n${secret.toLowerCase()}`)).subarray(0, 10))
     .slice(1)

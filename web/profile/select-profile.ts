@@ -1,7 +1,7 @@
 /**
- * Chooses the profile of a page that names no store. Each cluster has its own profile, and a page gets that of the
- * cluster which its path joined last. So two apps of one origin share no membership. Clusters that version 0.1.0 joined
- * stay in the one profile that it made.
+ * Selects the profile for a page that specifies no store. Each cluster has its own profile, and a page uses that of the
+ * cluster last joined from its URL path, so two apps on one origin do not share a membership. Clusters joined with
+ * version 0.1.0 stay in that version's single profile.
  */
 import type { JoinLink } from '../../src/join/join-link.ts'
 import { InvalidJoinLinkError, noTabsInRaft } from '../../src/join/join-link.ts'
@@ -25,8 +25,8 @@ import {
 } from './profile.ts'
 
 /**
- * The store of version 0.1.0. Its profile also lists the joined clusters, by the prefix of their databases, and for
- * each folder of the site the cluster that was joined there last.
+ * The store name used by version 0.1.0. Its profile also indexes the joined clusters by database prefix, and records
+ * the cluster last joined from each directory of the site.
  */
 export const firstStore = 'pinswarm'
 const clusterPrefix = 'web/cluster/'
@@ -36,9 +36,9 @@ const encoder = new TextEncoder()
 const decoder = new TextDecoder()
 
 interface Known {
-  /** What this page joined last, or version 0.1.0 did. */
+  /** The link last joined from this page's path, or else by version 0.1.0. */
   readonly before: JoinLink | undefined
-  /** By the prefix of their databases. */
+  /** The joined clusters, keyed by database prefix. */
   readonly clusters: ReadonlyMap<string, JoinLink>
 }
 
@@ -56,12 +56,12 @@ async function readKnown (first: Store): Promise<Known> {
     const link = decodeJoinLink(text)
     if (link !== undefined) clusters.set(databases, link)
   }
-  // In order: the last one is the nearest folder.
+  // Keys are sorted, so the last match is the closest parent directory.
   const here = [...await listed(first, pathPrefix)].findLast(([path]) => location.pathname.startsWith(path))?.[1]
   return { clusters, before: here === undefined ? await linkOf(first) : clusters.get(here) }
 }
 
-/** The store of the profile that these options mean, and the whole link. */
+/** Returns the profile's store name and the complete join link for these options. */
 async function find (options: ProfileOptions): Promise<{ readonly store: string, readonly join: JoinLink }> {
   return await inProfile(firstStore, async (first) => {
     const { before, clusters } = await readKnown(first)
@@ -81,7 +81,7 @@ async function find (options: ProfileOptions): Promise<{ readonly store: string,
   })
 }
 
-/** Opens the profile that these options mean, and joins. */
+/** Opens the profile for these options and records the cluster as joined. */
 export async function openProfile ({ store, join, ...options }: WebPeerOptions): Promise<Profile> {
   const link = givenLink(join)
   if (link?.isRaft === true) throw new InvalidJoinLinkError(noTabsInRaft)
@@ -102,7 +102,7 @@ export async function openProfile ({ store, join, ...options }: WebPeerOptions):
   return profile
 }
 
-/** Deletes what was stored of this cluster. */
+/** Deletes the stored data of this profile's cluster. */
 export async function forget (profile: Profile): Promise<void> {
   await deleteCluster(profile)
   await inProfile(firstStore, async (first) => {
@@ -116,7 +116,7 @@ export async function forget (profile: Profile): Promise<void> {
   })
 }
 
-/** What `createWebPeer` would join without a link, without the secret; undefined where that is nothing. */
+/** Returns the link, without its secret, that `createWebPeer` would use by default, or undefined if there is none. */
 export async function joinedBefore (
   store: string = firstStore
 ): Promise<{ readonly link: Omit<JoinLink, 'secret'>, readonly hasSecret: boolean } | undefined> {

@@ -1,52 +1,52 @@
-/** How many bytes of content may be stored: the limit that was chosen, and never more than the browser still grants. */
+/** Tracks how many bytes of content may be stored: the configured limit, capped by the browser's remaining quota. */
 import { timeSince } from '../../src/component.ts'
 import type { StorageRoom } from './quota.ts'
 
 export interface BudgetOptions {
-  /** Most bytes to use. @default half of the browser's quota */
+  /** Maximum bytes to use. @default half of the browser's quota */
   readonly storageMax?: bigint | undefined
-  /** What the browser grants now; undefined where it does not say. */
+  /** Returns the browser's current quota estimate, or undefined if there is none. */
   readonly room: () => Promise<StorageRoom | undefined>
-  /** Time in ms. */
+  /** Returns the current time in ms. */
   readonly now: () => number
 }
 
-/**
- * Left free for the pinset and what the databases write besides content: a tenth of the quota, at most this many bytes.
- */
+/** A tenth of the quota, up to this many bytes, is left free for the pinset and other non-content data. */
 const maxReserve = 64 * 1024 * 1024
-/** Where the browser does not say what it grants. */
+/** The quota to assume if the browser reports none. */
 const unknownQuota = 2 * 1024 ** 3
-/** Bytes written after which the browser is asked again, and ms that pass between two questions. */
+/**
+ * The estimate is refreshed after `refreshAfter` bytes are written, or every `refreshInterval` ms if space is short.
+ */
 const refreshAfter = 64 * 1024 * 1024
 const refreshInterval = 1000
 
 export class StorageBudget {
   readonly #options: BudgetOptions
   #quota = unknownQuota
-  /** Bytes that the browser granted beyond what was used, when it was last asked, less what was written since. */
+  /** Free bytes according to the last estimate, minus the bytes written since. */
   #free = unknownQuota
   #written = 0
-  #asked = -Infinity
+  #refreshedAt = -Infinity
 
   constructor (options: BudgetOptions) {
     this.#options = options
   }
 
-  /** Bytes that the browser says it grants. */
+  /** The quota reported by the browser, in bytes. */
   get quota (): number {
     return this.#quota
   }
 
-  /** Bytes that may be in use while these are. */
+  /** Returns the maximum total bytes that may be stored, given that `used` bytes are stored now. */
   limit (used: number): number {
     const chosen = Number(this.#options.storageMax ?? BigInt(Math.floor(this.#quota / 2)))
     return Math.min(chosen, used + Math.max(0, this.#free))
   }
 
-  /** Asks the browser. */
+  /** Fetches a new quota estimate from the browser. */
   async refresh (): Promise<void> {
-    this.#asked = this.#options.now()
+    this.#refreshedAt = this.#options.now()
     this.#written = 0
     const room = await this.#options.room()
     this.#quota = room?.quota ?? unknownQuota
@@ -54,24 +54,24 @@ export class StorageBudget {
   }
 
   /**
-   * Asks the browser again where its last answer is old: much was written since, or it grants too little for these
+   * Refreshes the estimate if much has been written since the last one, or if it leaves too little space for `adding`
    * bytes.
    */
   async prepare (used: number, adding: number): Promise<void> {
-    const short = used + adding > this.limit(used) && timeSince(this.#options, this.#asked) >= refreshInterval
+    const short = used + adding > this.limit(used) && timeSince(this.#options, this.#refreshedAt) >= refreshInterval
     if (short || this.#written >= refreshAfter) await this.refresh()
   }
 
-  /** Bytes were written (negative: deleted). */
+  /** Records bytes written, or deleted if negative. */
   wrote (bytes: number): void {
     this.#written += Math.abs(bytes)
-    // Deleted bytes count as free only once the browser says so.
+    // Deleted bytes count as free only once the browser's estimate reflects them.
     this.#free -= Math.max(0, bytes)
   }
 
-  /** The browser refused to write: nothing more until it is asked again. */
+  /** Records that the browser rejected a write. No space is available until the next refresh. */
   exhausted (): void {
     this.#free = 0
-    this.#asked = this.#options.now()
+    this.#refreshedAt = this.#options.now()
   }
 }

@@ -1,6 +1,6 @@
 /**
- * One IndexedDB database. It opens with clear errors, and notices when the browser or another tab takes it away, which
- * can happen at any time.
+ * Wraps one IndexedDB database. Reports open failures clearly, and detects when the browser or another tab closes or
+ * deletes the database, which can happen at any time.
  */
 import { deleteDB, openDB, unwrap } from 'idb'
 import { errorText } from '../../src/component.ts'
@@ -8,40 +8,36 @@ import { StoreError, type StoreErrorReason } from '../../src/store/errors.ts'
 import { committed, results } from './transaction.ts'
 
 /**
- * A step from one version of a database to the next. If it is cut off, the next program that opens the database
- * continues it.
+ * A migration from one database version to the next. An interrupted migration resumes the next time the database is
+ * opened.
  */
 export interface Step {
-  /**
-   * Runs within the version change: all of it happens, or nothing. Object stores that are missing are there already.
-   */
+  /** Runs atomically in the version change transaction, after missing object stores have been created. */
   readonly change?: (transaction: IDBTransaction) => void
   /**
-   * Rewrites what is too much for one transaction, after the version change. Each call has its own transaction, and
-   * begins at the key that the call before returned. The first one begins at ''. The last one returns nothing.
+   * Migrates data too large for one transaction, after the version change. Each call runs in its own transaction and
+   * starts at the key that the previous call returned, or at '' for the first call. Returns undefined when done.
    */
   readonly piece?: (transaction: IDBTransaction, from: string) => Promise<string | undefined>
 }
 
 export interface DatabaseOptions {
-  /**
-   * Called once when the database was deleted or closed from outside; everything fails with this error from then on.
-   */
+  /** Called once if the database is deleted or closed externally. All later operations fail with this error. */
   readonly onClosed?: ((error: StoreError) => void) | undefined
   /** How long to wait, in ms, for a database that another tab is changing. @default 10_000 */
   readonly openTimeout?: number | undefined
-  /** Another tab may still write, and is not to any more. @default false */
+  /** Whether to fence off the previous leader tab, which may still be writing. @default false */
   readonly takeOver?: boolean | undefined
   /**
-   * What leads from version 1 of the database to today's, one step for each version since.
-   * @default those of this program
+   * The migrations from version 1 to the current version, one step per version.
+   * @default the store's built-in migrations
    */
   readonly steps?: readonly Step[]
-  /** A write found no room: makes some. True where it is to be tried again. @default there is nothing to be done */
+  /** Frees space after a write exceeded the quota. Returns true to retry the write. @default the write fails */
   readonly makeRoom?: ((database: Database) => Promise<boolean>) | undefined
 }
 
-/** Another tab has taken over what this one wrote to. */
+/** Thrown when another tab has taken over the database as leader. */
 export class TurnLostError extends StoreError {
   constructor () {
     super('locked', 'another tab runs the peer now')
@@ -49,11 +45,11 @@ export class TurnLostError extends StoreError {
 }
 
 /**
- * Key of a number that every tab raises when it takes over. Each write checks that the number has not changed since the
- * database was opened. In the last object store.
+ * Key of a fencing counter in the last object store. A tab increments it when it takes over, and every write checks
+ * that it has not changed since the database was opened.
  */
 const turnKey = 'web/turn'
-/** Where the next piece of an unfinished step begins. In the last object store. */
+/** Key, in the last object store, of the position at which an unfinished migration resumes. */
 const pieceKey = 'web/piece'
 
 export class Database {
@@ -73,13 +69,13 @@ export class Database {
   }
 
   /**
-   * Opens the database with these object stores. Creates it, or migrates it to the current version. The last store also
-   * holds notes about the database itself, in every version.
+   * Opens the database with these object stores, creating it or migrating it to the current version. In every version,
+   * the last store also holds the database's own metadata.
    */
   static async open (name: string, stores: readonly string[], options: DatabaseOptions = {}): Promise<Database> {
     const database = new Database(name, stores.at(-1) ?? '', options)
     try {
-      await database.#climb(stores, options)
+      await database.#migrate(stores, options)
       await database.#begin(options.takeOver ?? false)
       return database
     } catch (error) {
@@ -88,7 +84,7 @@ export class Database {
     }
   }
 
-  /** Transactions over the same object stores run in the order in which they were made. */
+  /** Starts a transaction. Transactions on the same object stores run in creation order. */
   transaction (
     stores: string | string[],
     mode: 'readonly' | 'readwrite',
@@ -104,8 +100,8 @@ export class Database {
   }
 
   /**
-   * Carries out a write, in the same transaction, if no other tab has taken over. `write` must make all its requests at
-   * once. Earlier requests of the transaction have succeeded by then. The promise of `committed` tells the outcome.
+   * Calls `write` within the transaction unless another tab has taken over. `write` must make all its requests
+   * synchronously. Earlier requests of the transaction have succeeded by then. Use `committed` to get the outcome.
    */
   inTurn (transaction: IDBTransaction, write: () => void): void {
     const turn = transaction.objectStore(this.#turnStore).get(turnKey)
@@ -119,7 +115,7 @@ export class Database {
     }
   }
 
-  /** Writes; again where there was no room, as long as some can be made. */
+  /** Runs a write, and retries it after a quota error as long as space can be freed. */
   async withRoom<T> (write: () => Promise<T>): Promise<T> {
     for (;;) {
       try {
@@ -133,13 +129,13 @@ export class Database {
     }
   }
 
-  /** Throws where nothing can be read or written any more. */
+  /** Throws if the database is closed or lost. */
   check (): void {
     if (this.#gone !== undefined) throw this.#gone
     if (this.#database === undefined) throw new StoreError('closed', 'the store is closed')
   }
 
-  /** What went wrong, in the words of the store. */
+  /** Converts an IndexedDB error to a StoreError. */
   error (error: unknown): Error {
     if (error instanceof StoreError) return error
     if (this.#gone !== undefined) return this.#gone
@@ -155,14 +151,14 @@ export class Database {
     })
   }
 
-  /** Transactions that were made before it end first. */
+  /** Closes the database after its pending transactions finish. */
   close (): void {
     this.#database?.close()
     this.#database = undefined
   }
 
-  /** Opens the database as it is, and again for each step that it lacks. */
-  async #climb (stores: readonly string[], { steps = [], openTimeout = 10_000 }: DatabaseOptions): Promise<void> {
+  /** Opens the database at its stored version, then reopens it once for each pending migration. */
+  async #migrate (stores: readonly string[], { steps = [], openTimeout = 10_000 }: DatabaseOptions): Promise<void> {
     for (let version: number | undefined;;) {
       const opened = this.#database = await this.#connect(stores, steps, openTimeout, version)
       opened.onversionchange = () => {
@@ -183,7 +179,7 @@ export class Database {
       )
       if (missing !== undefined) throw new StoreError('damaged', `the database ${this.name} has no ${missing}`)
       const piece = steps[opened.version - 2]?.piece
-      while (piece !== undefined && await this.withRoom(() => this.#rewrite(piece))) { /* the next one */ }
+      while (piece !== undefined && await this.withRoom(() => this.#rewrite(piece))) { /* migrate the next piece */ }
       if (lacking === 0) return
       version = opened.version + 1
       this.close()
@@ -191,7 +187,8 @@ export class Database {
   }
 
   /**
-   * Without a version: as it is, a new one in version 1. Waits for other tabs to close it where the version changes.
+   * Opens a connection. Without `version`, uses the stored version, or 1 for a new database. A version change waits for
+   * other tabs to close the database.
    */
   async #connect (
     stores: readonly string[],
@@ -202,14 +199,15 @@ export class Database {
     const { promise: late, reject } = Promise.withResolvers<never>()
     const timer = setTimeout(() => {
       reject(new StoreError('locked', `the database ${this.name} is in use by another tab`))
-      // An open that was given up cannot be taken back.
+      // An open request cannot be canceled, so the connection is closed if it arrives late.
       opening.then((opened) => {
         opened.close()
       }, () => {})
     }, timeout)
     const opening = openDB(this.name, version, {
       upgrade: (created, _from, to, wrapped) => {
-        // A version change that fails rejects the opening. idb rejects this promise besides, which nobody else waits for.
+        // A failed upgrade already rejects the open request. idb also rejects `done`, which would otherwise be
+        // unhandled.
         wrapped.done.catch(() => {})
         for (const store of stores) if (!created.objectStoreNames.contains(store)) created.createObjectStore(store)
         const step = steps[(to ?? 0) - 2]
@@ -226,7 +224,7 @@ export class Database {
     }
   }
 
-  /** One piece of the step; false where nothing was left. Tabs that do so at once do each piece once. */
+  /** Migrates one piece and returns false if none was left. Each piece runs only once, even with concurrent tabs. */
   async #rewrite (piece: NonNullable<Step['piece']>): Promise<boolean> {
     const transaction = this.transaction([...this.#database?.objectStoreNames ?? []], 'readwrite')
     const notes = transaction.objectStore(this.#turnStore)
@@ -237,7 +235,7 @@ export class Database {
       if (next === undefined) notes.delete(pieceKey)
       else notes.put(next, pieceKey)
     } catch (error) {
-      // Else half of the piece would be written.
+      // Aborts so that a partly migrated piece is not committed.
       if (transaction.error === null) transaction.abort()
       throw error
     }

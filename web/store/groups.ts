@@ -1,6 +1,6 @@
 /**
- * Group commit: items that come while one transaction runs share the next one. A transaction costs more than its
- * content.
+ * Group commit: items that arrive while a transaction runs share the next one, because the overhead of a transaction
+ * outweighs the cost of its content.
  */
 
 interface Waiting<Item, Result> {
@@ -17,15 +17,15 @@ export class Groups<Item, Result> {
   #working: Promise<void> | undefined
 
   /**
-   * `run` gives one result for each item, in order; `limit` bounds the sizes of one group, whose first item may be
-   * bigger.
+   * `run` returns one result per item, in order. `limit` caps the total size of a group, though a single item may
+   * exceed it.
    */
   constructor (run: (items: readonly Item[]) => Promise<readonly Result[]>, limit: number) {
     this.#run = run
     this.#limit = limit
   }
 
-  /** Items run in the order in which they are added; the size is in the unit of the limit. */
+  /** Queues an item and returns its result. Items run in insertion order. `size` uses the same unit as the limit. */
   async add (item: Item, size: number): Promise<Result> {
     const { promise, resolve, reject } = Promise.withResolvers<Result>()
     this.#waiting.push({ item, size, resolve, reject })
@@ -33,23 +33,23 @@ export class Groups<Item, Result> {
     return await promise
   }
 
-  /** Resolves when nothing waits or runs. */
+  /** Resolves when no items are queued or running. */
   async idle (): Promise<void> {
     await this.#working
   }
 
   async #drain (): Promise<void> {
-    // Waits, so that items added in the same turn of the event loop join the first group.
+    // Yields so that items added in the same tick join the first group.
     await Promise.resolve()
     while (this.#waiting.length > 0) {
       let size = 0
       const end = this.#waiting.findIndex((waiting) => (size += waiting.size) > this.#limit)
       await this.#settle(this.#waiting.splice(0, end < 0 ? this.#waiting.length : Math.max(1, end)))
     }
-    this.#working = undefined // in the same step as the last look at the queue
+    this.#working = undefined // must be synchronous with the last check of the queue
   }
 
-  /** An item that fails must not fail the others of its group. */
+  /** Runs a group. If it fails, retries each item separately so that one bad item does not fail the others. */
   async #settle (group: ReadonlyArray<Waiting<Item, Result>>): Promise<void> {
     try {
       const results = await this.#run(group.map(({ item }) => item))

@@ -1,7 +1,7 @@
 /**
- * Blocks in IndexedDB. Writers share transactions, and so do readers. The count of bytes changes in the same
- * transaction as the blocks. Before `put` resolves, the written bytes are read back and compared. A key is
- * `<blockKey>.<bytes>`, so sizes are known without reading.
+ * Block storage in IndexedDB. Concurrent writes share transactions, as do concurrent reads. The byte count is updated
+ * in the same transaction as the blocks. `put` reads the bytes back and compares them before it resolves. Keys have the
+ * form `<blockKey>.<bytes>`, so sizes are known without reading the blocks.
  */
 import { base32 } from 'multiformats/bases/base32'
 import { equals } from 'multiformats/bytes'
@@ -27,25 +27,25 @@ import type { Change, Outcome } from './write-plan.ts'
 import { sizeOf, WritePlan } from './write-plan.ts'
 
 export interface IdbBlocksOptions extends Omit<DatabaseOptions, 'makeRoom'> {
-  /** Most bytes of blocks; less where the browser grants less. @default half of the browser's quota */
+  /** Maximum bytes of blocks, capped by the browser's quota. @default half of the browser's quota */
   readonly storageMax?: bigint | undefined
-  /** What the browser grants. @default navigator.storage */
+  /** Returns the browser's quota estimate. @default navigator.storage */
   readonly room?: (() => Promise<StorageRoom | undefined>) | undefined
   /**
-   * Called when there is no room for a block, for the first time or again, to make some. True where the write should be
-   * tried again.
-   * @default no room can be made
+   * Frees space when a block does not fit. `isFirst` is true on the block's first attempt. Returns true to retry the
+   * write.
+   * @default the write fails
    */
   readonly makeRoom?: ((isFirst: boolean) => Promise<boolean>) | undefined
   readonly logger?: ComponentLogger | undefined
 }
 
 export interface IdbBlockStorage extends BlockStorage {
-  /** Makes room for what is no content; true where there may be some now. */
+  /** Frees the space reserved for non-content data. Returns true if space may now be available. */
   readonly freeReserve: () => Promise<boolean>
 }
 
-/** Opens, or creates, the storage. Blocks survive the tab, its crash and a reload once `put` resolves. */
+/** Opens or creates the block storage. Once `put` resolves, a block survives a close, crash or reload of the tab. */
 export async function openIdbBlocks (
   name: string,
   { makeRoom, ...options }: IdbBlocksOptions = {}
@@ -77,17 +77,17 @@ export async function openIdbBlocks (
 const blockStore = 'blocks'
 const countStore = 'counts'
 const usedKey = 'bytes'
-/** One for each version after the first: a new format is one entry more. */
+/** Migration steps, one per version after the first. Append a step for each format change. */
 const steps: readonly Step[] = []
-/** Bytes of blocks in one write, blocks in one read, keys in one listing. */
+/** Limits on the bytes per write, blocks per read and keys per listing. */
 const writeLimit = 16 * 1024 * 1024
 const readLimit = 64
 const listLimit = 1000
 
-/** Undefined: there is none. */
+/** The result of reading a block. Undefined if the block does not exist. */
 type Found = Uint8Array | typeof unreadable | undefined
 
-/** The one stored key of a block, whatever its size. */
+/** Returns the key range that matches a block's stored key, regardless of its size suffix. */
 const stored = (key: string): IDBKeyRange => IDBKeyRange.bound(`${key}.`, `${key}/`, false, true)
 
 interface BlocksComponents extends Pick<IdbBlocksOptions, 'makeRoom'> {
@@ -244,14 +244,14 @@ class IdbBlocks implements IdbBlockStorage {
     }
   }
 
-  /** Changes of one group happen together or not at all, and no others run meanwhile. */
+  /** Applies a group of changes atomically. No other changes run concurrently. */
   async #change (changes: readonly Change[]): Promise<readonly Outcome[]> {
     const adding = changes.reduce((sum, change) => sum + (change.type === 'put' ? change.bytes.length : 0), 0)
     if (adding > 0) await this.#budget.prepare(this.#used, adding)
     const broken = await this.#broken(changes)
     const outcomes = await this.#write(changes, broken).catch(async (error: unknown) => {
       if (adding > 0 || !(error instanceof StorageFullError)) throw error
-      // A browser without room refuses every transaction that writes, but accepts one that only deletes.
+      // When storage is full, the browser rejects transactions that write but accepts those that only delete.
       return await this.#write(changes, broken, true)
     })
     const lost = await this.#lost(changes, outcomes)
@@ -264,7 +264,7 @@ class IdbBlocks implements IdbBlockStorage {
     return outcomes
   }
 
-  /** Keys to be checked whose blocks are indeed broken. */
+  /** Returns the keys of the `check` changes whose blocks are actually corrupt. */
   async #broken (changes: readonly Change[]): Promise<ReadonlySet<string>> {
     const checks = changes.filter((change) => change.type === 'check')
     if (checks.length === 0) return new Set()
@@ -277,8 +277,8 @@ class IdbBlocks implements IdbBlockStorage {
   }
 
   /**
-   * One transaction. `broken`: keys whose stored blocks are deleted first. `uncounted`: also removes the count, which
-   * the next change or start makes again.
+   * Applies the changes in one transaction, first deleting the blocks in `broken`. With `uncounted`, deletes the stored
+   * byte count too; the next change or startup restores it.
    */
   async #write (
     changes: readonly Change[],
@@ -292,13 +292,15 @@ class IdbBlocks implements IdbBlockStorage {
     let failure: unknown
     const transaction = this.#database.transaction([blockStore, countStore], 'readwrite')
     const blocks = transaction.objectStore(blockStore)
-    const there = new Map(changes.map(({ key }) => [key, blocks.getKey(stored(key)) as IDBRequest<string | undefined>]))
+    const existing = new Map(
+      changes.map(({ key }) => [key, blocks.getKey(stored(key)) as IDBRequest<string | undefined>])
+    )
     const count = transaction.objectStore(countStore).get(usedKey) as IDBRequest<number | undefined>
     this.#database.inTurn(transaction, () => {
       try {
         const plan = new WritePlan(
           blocks,
-          new Map([...there].map(([key, { result }]) => [key, result])),
+          new Map([...existing].map(([key, { result }]) => [key, result])),
           count.result ?? this.#used,
           limit
         )
@@ -317,12 +319,12 @@ class IdbBlocks implements IdbBlockStorage {
     try {
       await committed(transaction)
     } catch (error) {
-      const told = this.#database.error(failure ?? error)
-      const isFull = told instanceof StoreError && told.reason === 'full'
+      const mapped = this.#database.error(failure ?? error)
+      const isFull = mapped instanceof StoreError && mapped.reason === 'full'
       if (isFull) await this.#reserve.refused(this.#database).catch(() => {})
       const isTight = isFull && reserves && this.#used === 0
       if (isTight && this.#reserve.shrink()) return await this.#write(changes, broken, uncounted)
-      throw this.#refused(told)
+      throw this.#refused(mapped)
     }
     this.#reserve.isThere ||= reserves
     this.#budget.wrote(used - this.#used)
@@ -336,7 +338,7 @@ class IdbBlocks implements IdbBlockStorage {
     return new StorageFullError(BigInt(this.#used), this.storageMax)
   }
 
-  /** Keys that were put and do not read back as they were given. */
+  /** Returns the keys of written blocks that do not read back correctly. */
   async #lost (changes: readonly Change[], outcomes: readonly Outcome[]): Promise<ReadonlySet<string>> {
     const last = new Map<string, Uint8Array>()
     for (const [index, change] of changes.entries()) {

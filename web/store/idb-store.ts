@@ -1,4 +1,4 @@
-/** The store of a browser tab: one IndexedDB object store, one tab at a time. */
+/** The key-value store of a browser tab, backed by one IndexedDB object store and written by one tab at a time. */
 import type { AbortOptions } from '../../src/component.ts'
 import { StoreError } from '../../src/store/errors.ts'
 import type { BatchOptions, Store, StoreOperation, StoreRange } from '../../src/store/store.ts'
@@ -8,12 +8,12 @@ import { Database } from './database.ts'
 import { Groups } from './groups.ts'
 import { committed, results } from './transaction.ts'
 
-/** Items in one chunk of a range read. */
+/** Number of entries per chunk of a range read. */
 const chunkSize = 1000
-/** Operations that batches may share a transaction up to. */
+/** Maximum number of operations when several batches share a transaction. */
 const maxJoined = 10_000
 const objectStore = 'entries'
-/** One for each version after the first: a new format is one entry more. */
+/** Migration steps, one per version after the first. Append a step for each format change. */
 const steps: readonly Step[] = []
 const none = new Uint8Array(0)
 
@@ -24,9 +24,9 @@ interface Batch {
 }
 
 /**
- * Opens or creates the store. A batch resolves once the browser's own process has it (durability `relaxed`). It then
- * survives a reload, and the end or crash of the tab. Only `sync` waits for the disk (`strict`). StoreError says what
- * is wrong with the database.
+ * Opens or creates the store. A batch resolves once the browser process has received it (durability `relaxed`), after
+ * which it survives a reload, close or crash of the tab. Only `sync` batches wait for the disk (`strict`). Database
+ * failures are thrown as StoreError.
  */
 export async function openIdbStore (name: string, options: DatabaseOptions = {}): Promise<Store> {
   return new IdbStore(await Database.open(name, [objectStore], { steps, ...options }))
@@ -34,9 +34,7 @@ export async function openIdbStore (name: string, options: DatabaseOptions = {})
 
 class IdbStore implements Store {
   readonly #database: Database
-  /**
-   * Batches that come while others are being written share the next transaction: in their order, all of it or nothing.
-   */
+  /** Batches that arrive during a write share the next transaction, which applies them atomically and in order. */
   readonly #writes = new Groups<Batch, undefined>((batches) => this.#write(batches), maxJoined)
   #closed = false
 
@@ -122,7 +120,7 @@ class IdbStore implements Store {
           this.#request(transaction, last)
         } catch (error) {
           failure = error
-          // What was asked for before would be written all the same.
+          // Without an abort, the requests made before the error would still be committed.
           transaction.abort()
         }
       })
@@ -179,7 +177,7 @@ class IdbStore implements Store {
   }
 }
 
-/** `null`: everything; undefined: nothing can be in it. */
+/** Converts a range to an IDBKeyRange. Returns `null` for an unbounded range and undefined for an empty one. */
 function keyRange ({ gte, gt, lt }: StoreRange): IDBKeyRange | null | undefined {
   const isOpen = gt !== undefined && (gte === undefined || gt >= gte)
   const lower = isOpen ? gt : gte

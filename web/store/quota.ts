@@ -1,17 +1,17 @@
-/** How much this origin may store, and whether the browser may throw it away. */
+/** Queries the origin's storage quota and whether the browser may evict its data. */
 
-/** In bytes; the browser's own count, which includes what its databases have not compacted yet. */
+/** The browser's storage estimate in bytes. Usage includes data that its databases have not compacted yet. */
 export interface StorageRoom {
   readonly usage: number
   readonly quota: number
-  /** The browser evicts nothing by itself. */
+  /** True if the browser will not evict the data automatically. */
   readonly persisted: boolean
 }
 
-/** `navigator.storage` where there is one: pages outside a secure context have none. */
+/** Returns `navigator.storage`, which is undefined outside a secure context. */
 const manager = (): StorageManager | undefined => (navigator as { readonly storage?: StorageManager }).storage
 
-/** Undefined where the browser does not say. */
+/** Returns the storage estimate, or undefined if the browser provides none. */
 export async function storageRoom (): Promise<StorageRoom | undefined> {
   const storage = manager()
   if (storage === undefined) return undefined
@@ -23,7 +23,7 @@ export async function storageRoom (): Promise<StorageRoom | undefined> {
   }
 }
 
-/** Asks the browser not to evict this origin's data; true where it agreed. Not available in workers. */
+/** Requests persistent storage for this origin and returns true if it is granted. Not available in workers. */
 export async function askPersist (): Promise<boolean> {
   const storage = manager()
   if (storage === undefined || !('persist' in storage)) return false

@@ -1,23 +1,23 @@
 /**
- * Reserves room for the pinset by writing bytes without meaning. Browsers report more room than they grant, so content
- * could take all of it, and only room that was written is certain. Content is stored only while the reserve exists.
- * When the pinset needs room, the reserve is deleted.
+ * Reserves space for the pinset by writing filler bytes. Browsers report more space than they grant, so content could
+ * use all of it, and only space already written is guaranteed. Content is stored only while the reserve exists. The
+ * reserve is deleted when the pinset needs the space.
  */
 import { systemClock, timeSince } from '../../src/component.ts'
 import type { Database } from './database.ts'
 import { committed } from './transaction.ts'
 
 const key = 'reserve'
-/** Bytes; less where a browser grants less than that from the start. */
-const mostBytes = 4 * 1024 * 1024
-const leastBytes = 65_536
-/** Most bytes of random numbers at a time. */
+/** Size of the reserve in bytes. It shrinks if the browser grants less than this from the start. */
+const maxBytes = 4 * 1024 * 1024
+const minBytes = 65_536
+/** Maximum bytes per `crypto.getRandomValues` call. */
 const randomLimit = 65_536
-/** Browsers notice freed room within `seenWithin` ms. Until then a write is tried again every `interval` ms. */
+/** Browsers notice freed space within `seenWithin` ms. Until then, a failed write is retried every `interval` ms. */
 const seenWithin = 40_000
 const interval = 1000
 
-/** Remembers that room was made which the browser may not have noticed yet. */
+/** Tracks recently freed space that the browser may not have noticed yet. */
 export class MadeRoom {
   #madeAt = -Infinity
 
@@ -25,7 +25,7 @@ export class MadeRoom {
     this.#madeAt = Date.now()
   }
 
-  /** True after a moment where it is worth trying again. */
+  /** If space was freed recently, waits briefly and returns true so that the caller retries its write. */
   async comes (): Promise<boolean> {
     if (timeSince(Date, this.#madeAt) > seenWithin) return false
     await systemClock.sleep(interval)
@@ -35,12 +35,12 @@ export class MadeRoom {
 
 export class Reserve {
   readonly #store: string
-  readonly #room = new MadeRoom()
+  readonly #freed = new MadeRoom()
   isThere = false
-  #size = mostBytes
+  #size = maxBytes
   #refusedAt = -Infinity
 
-  /** `store`: the object store that it lies in. */
+  /** `store` is the name of the object store that holds the reserve. */
   constructor (store: string) {
     this.#store = store
   }
@@ -53,8 +53,8 @@ export class Reserve {
   }
 
   /**
-   * Writes the reserve, in the transaction that writes content. It takes a part of `quota`, the bytes that are granted
-   * at most. The bytes are random, because bytes that compress well would reserve nothing.
+   * Writes the reserve in the transaction that writes content. Its size is capped at a fraction of `quota` (in bytes).
+   * The filler is random, because compressible bytes would reserve no space.
    */
   put (transaction: IDBTransaction, quota: number): void {
     const bytes = new Uint8Array(Math.min(this.#size, Math.floor(quota / 20)))
@@ -62,26 +62,27 @@ export class Reserve {
     transaction.objectStore(this.#store).put(bytes, key)
   }
 
-  /** Makes the reserve smaller; false where it is as small as it can be. */
+  /** Reduces the size of the reserve. Returns false if it is already at the minimum. */
   shrink (): boolean {
-    if (this.#size <= leastBytes) return false
+    if (this.#size <= minBytes) return false
     this.#size /= 4
     return true
   }
 
-  /** True where there may be room now. */
+  /** Deletes the reserve. Returns true if space may now be available. */
   async free (database: Database): Promise<boolean> {
-    // It ends after the write of content that runs, whose bytes may be what fills the room.
+    // The removal completes after any running content write, whose bytes may be the reason that storage is full.
     await this.#remove(database, key)
-    if (!this.isThere) return timeSince(Date, this.#refusedAt) < interval || await this.#room.comes()
+    if (!this.isThere) return timeSince(Date, this.#refusedAt) < interval || await this.#freed.comes()
     this.isThere = false
-    this.#room.made()
+    this.#freed.made()
     return true
   }
 
   /**
-   * Content was refused. Chromium counts the bytes of such a write while it runs, and sometimes until the next commit. It
-   * refuses all other writes meanwhile. A removal is always committed, even that of nothing.
+   * Called after the browser rejects a content write. Chromium counts the bytes of such a write while it runs,
+   * sometimes until the next commit, and rejects all other writes meanwhile. A deletion always commits, even for a
+   * missing key.
    */
   async refused (database: Database): Promise<void> {
     this.#refusedAt = Date.now()

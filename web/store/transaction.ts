@@ -1,9 +1,9 @@
 /** Turns the events of IndexedDB transactions into promises. */
 
 /**
- * Resolves when the transaction is as durable as asked for; rejects with the reason why it was aborted. This says
- * nothing about reads. Chromium completes a transaction that was committed early before it has delivered values of more
- * than 64 KiB, which it keeps in files.
+ * Resolves when the transaction commits with the requested durability, or rejects with the abort reason. Do not use it
+ * to wait for reads: Chromium completes an explicitly committed transaction before delivering values over 64 KiB, which
+ * it stores in files.
  */
 export async function committed (transaction: IDBTransaction): Promise<void> {
   const { promise, resolve, reject } = Promise.withResolvers<void>()
@@ -16,7 +16,7 @@ export async function committed (transaction: IDBTransaction): Promise<void> {
   await promise
 }
 
-/** The results of requests that were made, in this order, on one transaction. */
+/** Returns the results of requests that were made in this order on one transaction. */
 export async function results<R extends IDBRequest> (
   transaction: IDBTransaction,
   requests: readonly R[]
@@ -35,10 +35,10 @@ export async function results<R extends IDBRequest> (
   return requests.map(({ result }) => result as R['result'])
 }
 
-/** What the browser could not read: it lost the file, for instance. */
+/** Marks a value that the browser could not read, for example because it lost the backing file. */
 export const unreadable = Symbol('unreadable')
 
-/** Like `results`, where single values may be unreadable. */
+/** Like `results`, but returns `unreadable` for each request that fails. */
 export async function settled<R extends IDBRequest> (
   transaction: IDBTransaction,
   requests: readonly R[]
@@ -53,7 +53,7 @@ export async function settled<R extends IDBRequest> (
       resolve(request.result)
     }
     request.onerror = (event) => {
-      // It would end the transaction, and with it the others.
+      // An unhandled error would abort the transaction and fail the other requests.
       event.preventDefault()
       event.stopPropagation()
       resolve(unreadable)
@@ -63,6 +63,6 @@ export async function settled<R extends IDBRequest> (
   return await Promise.race([Promise.all(each), aborted])
 }
 
-/** The bytes in their own buffer. Cloning a view would copy its whole buffer. */
+/** Returns the bytes in a buffer of exactly their size, because cloning a view copies its whole buffer. */
 export const tight = (bytes: Uint8Array): Uint8Array =>
   bytes.byteLength === bytes.buffer.byteLength ? bytes : bytes.slice()

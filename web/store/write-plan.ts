@@ -1,30 +1,30 @@
-/** What one transaction over the blocks does, decided change by change. */
+/** Applies a list of block changes within one transaction, tracking the bytes used. */
 import type { CID } from 'multiformats/cid'
 import { StorageFullError } from '../../src/ipfs/errors.ts'
 import { tight } from './transaction.ts'
 
-/** `check`: removes the block if it is broken. */
+/** A change to one block. `check` removes the block if it is corrupt. */
 export type Change =
   | { readonly type: 'put', readonly key: string, readonly bytes: Uint8Array }
   | { readonly type: 'delete', readonly key: string }
   | { readonly type: 'check', readonly key: string, readonly cid: CID }
 
-/** What became of a change: true where it did something; an error where there was no room. */
+/** The result of a change: true if it modified the store, or an error if there was no free space. */
 export type Outcome = boolean | StorageFullError
 
-/** Bytes of a block, by the key that it is stored under. */
+/** Returns a block's size in bytes, parsed from its stored key. */
 export const sizeOf = (storedKey: string): number => Number(storedKey.slice(storedKey.indexOf('.') + 1))
 
 export class WritePlan {
   readonly #blocks: IDBObjectStore
-  readonly #there: Map<string, string | undefined>
+  readonly #existing: Map<string, string | undefined>
   readonly #limit: number
   #used: number
 
-  /** `there`: the stored keys of all blocks that will be named; `used` and `limit` in bytes. */
-  constructor (blocks: IDBObjectStore, there: Map<string, string | undefined>, used: number, limit: number) {
+  /** `existing` holds the stored key of every block that the changes refer to. `used` and `limit` are in bytes. */
+  constructor (blocks: IDBObjectStore, existing: Map<string, string | undefined>, used: number, limit: number) {
     this.#blocks = blocks
-    this.#there = there
+    this.#existing = existing
     this.#used = used
     this.#limit = limit
   }
@@ -33,7 +33,7 @@ export class WritePlan {
     return this.#used
   }
 
-  /** In their order; the blocks of `broken` keys make way first. */
+  /** Removes the blocks in `broken`, then applies the changes in order. */
   carryOut (changes: readonly Change[], broken: ReadonlySet<string>): readonly Outcome[] {
     for (const key of broken) this.#remove(key)
     return changes.map((change) => {
@@ -48,24 +48,24 @@ export class WritePlan {
     })
   }
 
-  /** A block that is there already stays as it is. */
+  /** Stores a block unless it already exists. */
   #put (key: string, bytes: Uint8Array): Outcome {
-    if (this.#there.get(key) !== undefined) return false
+    if (this.#existing.get(key) !== undefined) return false
     if (this.#used + bytes.length > this.#limit) {
       return new StorageFullError(BigInt(this.#used), BigInt(Math.floor(this.#limit)))
     }
     const storedKey = `${key}.${bytes.length}`
     this.#blocks.put(tight(bytes), storedKey)
-    this.#there.set(key, storedKey)
+    this.#existing.set(key, storedKey)
     this.#used += bytes.length
     return true
   }
 
   #remove (key: string): boolean {
-    const storedKey = this.#there.get(key)
+    const storedKey = this.#existing.get(key)
     if (storedKey === undefined) return false
     this.#blocks.delete(storedKey)
-    this.#there.set(key, undefined)
+    this.#existing.set(key, undefined)
     this.#used -= sizeOf(storedKey)
     return true
   }

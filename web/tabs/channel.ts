@@ -2,7 +2,7 @@
 import type { TabMessage } from './messages.ts'
 import { decodeTabMessage } from './messages.ts'
 
-/** The part of a BroadcastChannel that is used. */
+/** The subset of BroadcastChannel that this module uses. */
 export type ChannelLike = Pick<BroadcastChannel, 'postMessage' | 'close' | 'onmessage'>
 
 export interface TabChannel {

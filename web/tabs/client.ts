@@ -1,4 +1,4 @@
-/** In every other tab: sends calls to the tab that runs the peer. */
+/** Runs in follower tabs and forwards API requests to the leader tab. */
 import type { ClientRequest, ClientResponse, Transport } from '../../src/api/client/transport.ts'
 import type { HeaderList } from '../../src/api/http/response.ts'
 import { toStream } from '../../src/api/http/response.ts'
@@ -9,44 +9,43 @@ import type { TabMessage } from './messages.ts'
 import { decodeTabMessage, window } from './messages.ts'
 import { beThere } from './presence.ts'
 
-/** Chunks after which the other tab is told that they were read. */
+/** Number of chunks to read before sending an acknowledgement to the leader. */
 const acknowledgeEvery = 8
 
 export interface TabClient {
   readonly transport: Transport
-  /** Whether somebody waits for an answer, or for the rest of one. */
+  /** Returns true if any request is waiting for all or part of its response. */
   readonly isAsked: () => boolean
-  /** Ends the calls that are under way. */
+  /** Fails all pending requests. */
   readonly fail: (error: Error) => void
   /**
-   * Called when there is no other leader any more. Calls that can continue with another leader go to `next`, and the
-   * others fail.
-   * @default all of them fail
+   * Called when no other tab is the leader any more. Requests that can be retried go to `next` and the rest fail.
+   * Without `next`, all pending requests fail.
    */
   readonly close: (next?: Transport) => void
 }
 
 export interface TabClientOptions {
-  /** What the leader is to be a member of. */
+  /** The cluster that the leader must belong to. */
   readonly cluster: string
-  /** @default the browser's */
+  /** @default navigator.locks */
   readonly locks?: Pick<LockManager, 'request'> | undefined
 }
 
-const nobody: Transport = async () => {
+const noLeader: Transport = async () => {
   throw new LeaderGoneError()
 }
 
-/** Requests wait for a leader. A GET without an answer is sent again to the next one. */
+/** Creates a client whose requests wait for a leader. An unanswered GET is resent to the next leader. */
 export function tabClient (channel: TabChannel, { cluster, locks }: TabClientOptions): TabClient {
   const tab = crypto.randomUUID()
   const present = beThere(tab, locks)
-  // Each call hears of it.
+  // Each request awaits this promise and reports its error.
   present.catch(() => {})
   const calls = new Map<string, Call>()
-  /** Calls that are about to be made. */
+  /** Number of requests that are being prepared and are not yet in `calls`. */
   let preparing = 0
-  /** Who is asked since this was closed. */
+  /** The transport that handles requests after `close`. */
   let successor: Transport | undefined
   const stopListening = channel.listen((message) => {
     if (message.kind === 'leader' && message.cluster === cluster) {
@@ -84,7 +83,7 @@ export function tabClient (channel: TabChannel, { cluster, locks }: TabClientOpt
     fail: (error) => {
       for (const call of calls.values()) call.fail(error)
     },
-    close: (next = nobody) => {
+    close: (next = noLeader) => {
       successor = next
       stopListening()
       for (const call of calls.values()) call.handOver(next)
@@ -95,14 +94,16 @@ export function tabClient (channel: TabChannel, { cluster, locks }: TabClientOpt
   }
 }
 
-/** A BroadcastChannel carries texts and Blobs as they are; the browser keeps a large Blob on disk. */
+/**
+ * Converts a request body to a string or Blob, which a BroadcastChannel can carry. Browsers keep large Blobs on disk.
+ */
 export async function plainBody (body: ClientRequest['body']): Promise<string | Blob | undefined> {
   return body === undefined || typeof body === 'string' || body instanceof Blob
     ? body
     : await new Response(toStream(body)).blob()
 }
 
-type Answer = Extract<TabMessage, { kind: 'head' | 'data' | 'end' | 'fail' }>
+type Reply = Extract<TabMessage, { kind: 'head' | 'data' | 'end' | 'fail' }>
 
 interface CallComponents {
   readonly id: string
@@ -118,7 +119,7 @@ class Call {
   readonly #head = Promise.withResolvers<ClientResponse>()
   readonly #trailers = Promise.withResolvers<HeaderList>()
   readonly #chunks: Uint8Array[] = []
-  /** Whom this was sent to, as far as it is known. */
+  /** The leader that the request was sent to, if known. */
   #leader: string | undefined
   #answered = false
   #ended = false
@@ -135,51 +136,51 @@ class Call {
   async response (): Promise<ClientResponse> {
     const { channel, request: { signal } } = this.#components
     const leave = onAbort(signal, (reason) => {
-      this.#give(reason as Error)
+      this.#cancel(reason as Error)
     })
     void this.#trailers.promise.finally(leave).catch(() => {})
-    // The answer to this question makes it be sent.
+    // The request is sent when the leader replies to `who`.
     channel.send({ kind: 'who' })
     return await this.#head.promise
   }
 
   leaderSpeaks (leader: string): void {
     if (this.#ended || this.#leader === leader) return
-    const mayAsk = this.#mayAsk
+    const canSend = this.#canSend
     this.#leader = leader
-    if (mayAsk) this.#ask()
+    if (canSend) this.#send()
     else this.fail(new LeaderGoneError())
   }
 
   handOver (next: Transport): void {
     if (this.#ended) return
-    if (!this.#mayAsk) return this.fail(new LeaderGoneError())
+    if (!this.#canSend) return this.fail(new LeaderGoneError())
     const { request, body } = this.#components
     this.#finish()
     this.#trailers.resolve([])
     next({ ...request, body }).then(this.#head.resolve, this.#head.reject)
   }
 
-  receive (answer: Answer): void {
+  receive (reply: Reply): void {
     if (this.#ended) return
-    if (answer.kind === 'head') {
+    if (reply.kind === 'head') {
       this.#answered = true
       this.#head.resolve({
-        status: answer.status,
+        status: reply.status,
         body: this.#bodyOf(),
         trailers: this.#trailers.promise,
-        header: (name) => answer.headers.find(([known]) => known === name.toLowerCase())?.[1] ?? null
+        header: (name) => reply.headers.find(([known]) => known === name.toLowerCase())?.[1] ?? null
       })
-    } else if (answer.kind === 'data') {
-      // A leader waits when the window is full. Whoever sends more is no leader.
-      if (this.#chunks.length >= window) this.#give(new Error('another tab sent more than was asked for'))
-      else this.#chunks.push(answer.bytes)
+    } else if (reply.kind === 'data') {
+      // A real leader waits while the window is full, so more data is a protocol violation.
+      if (this.#chunks.length >= window) this.#cancel(new Error('another tab sent more than was asked for'))
+      else this.#chunks.push(reply.bytes)
       this.#wake()
-    } else if (answer.kind === 'end') {
+    } else if (reply.kind === 'end') {
       this.#finish()
-      this.#trailers.resolve(answer.trailers ?? [])
+      this.#trailers.resolve(reply.trailers ?? [])
     } else {
-      this.fail(new Error(answer.message))
+      this.fail(new Error(reply.message))
     }
   }
 
@@ -191,24 +192,22 @@ class Call {
     this.#trailers.reject(error)
   }
 
-  /**
-   * Whether a new leader may get this call: it was sent to nobody before, or it changes nothing and has no answer yet.
-   */
-  get #mayAsk (): boolean {
+  /** True if the request can be sent to a new leader: it has not been sent yet, or it is a GET with no response yet. */
+  get #canSend (): boolean {
     return this.#leader === undefined || (this.#components.request.method === 'GET' && !this.#answered)
   }
 
-  #ask (): void {
+  #send (): void {
     const { id, tab, channel, body, request: { method, url, headers } } = this.#components
     const message = { kind: 'request', id, from: tab, to: this.#leader, method, url, headers, body } as const
-    // Nobody would take it, and nobody answer.
+    // The leader would drop an invalid message and never respond.
     if (decodeTabMessage(message) === undefined) {
       this.fail(new Error('this call is too long to be passed on to another tab'))
     } else channel.send(message)
   }
 
-  /** Nobody here wants the rest. */
-  #give (reason: Error): void {
+  /** Cancels the request and notifies the leader. */
+  #cancel (reason: Error): void {
     if (this.#ended) return
     this.#components.channel.send({ kind: 'abort', id: this.#components.id })
     this.fail(reason)
@@ -238,7 +237,7 @@ class Call {
         await promise
       }
     } finally {
-      this.#give(new Error('the answer was not read to its end'))
+      this.#cancel(new Error('the answer was not read to its end'))
     }
   }
 }

@@ -1,28 +1,28 @@
 /**
- * Chooses the tab that runs the peer: the one that holds the lock. When that tab is gone, for whatever reason, the
- * browser gives the lock to another. A tab that exists but does not answer can lose it, since phones freeze hidden
+ * Elects the leader tab, which runs the peer, by means of a Web Lock. When the leader goes away for any reason, the
+ * browser grants the lock to another tab. An unresponsive leader can have its lock stolen, because phones freeze hidden
  * pages.
  *
- * Pages of version 0.1.0 know only one lock, and write without checking whose turn it is. So the tab that runs the peer
- * also holds that lock. It shares it with tabs that check, and never with an older page.
+ * Version 0.1.0 pages use a single legacy lock and write without checking that they are still the leader. The leader
+ * therefore also holds the legacy lock in shared mode, which admits newer tabs but excludes 0.1.0 pages.
  */
 import { TurnLostError } from '../store/database.ts'
 import type { Held, Locks } from './locks.ts'
 import { hold } from './locks.ts'
 
-/** Names of locks. */
+/** The names of the Web Locks used in the election. */
 export interface ElectionLocks {
-  /** Who holds it runs the peer. */
+  /** The leader lock. Its holder runs the peer. */
   readonly turn: string
-  /** The one of version 0.1.0. */
+  /** The legacy lock used by version 0.1.0. */
   readonly older: string
 }
 
-/** The right to run the peer. */
+/** A term of leadership: the right to run the peer. */
 export interface Turn extends Held {
-  /** Another tab had the turn before, and may not know yet that it has lost it. */
+  /** True if the previous leader may not yet know that it has lost the lock. */
   readonly isContested: boolean
-  /** Throws where the turn was lost before this call, even if this tab slept then. */
+  /** Throws if leadership was lost before this call, even if the tab was frozen at the time. */
   readonly confirm: () => Promise<void>
 }
 
@@ -30,37 +30,37 @@ export class Election {
   readonly #names: ElectionLocks
   readonly #locks: Locks
   #queue = new AbortController()
-  #coming: Promise<unknown> = Promise.resolve()
+  #pending: Promise<unknown> = Promise.resolve()
 
   constructor (names: ElectionLocks, locks: Locks = navigator.locks) {
     this.#names = names
     this.#locks = locks
   }
 
-  /** Undefined where another tab has its turn. */
+  /** Tries to become the leader without waiting. Returns undefined if another tab is the leader. */
   async now (): Promise<Turn | undefined> {
     return await this.#enter(await hold(this.#names.turn, { ifAvailable: true }, this.#locks), { ifAvailable: true })
   }
 
-  /** Resolves when it is the turn of this tab. */
+  /** Resolves when this tab becomes the leader. */
   next (signal: AbortSignal): Promise<Turn> {
     const turn = this.#wait(signal)
-    this.#coming = turn
+    this.#pending = turn
     return turn
   }
 
-  /** Makes it the turn of this tab, which waits for the next one; resolves once it is. */
+  /** Steals the leader lock for the pending `next` call, and resolves once this tab is the leader. */
   async takeOver (): Promise<void> {
     this.#queue.abort(new Error('the tab that runs the peer sleeps'))
-    await this.#coming
+    await this.#pending
   }
 
-  /** Whether an older page runs the peer. */
+  /** Returns true if a version 0.1.0 page runs the peer. */
   async isHeldByOlderPage (): Promise<boolean> {
     return this.#isOlderIn((await this.#locks.query()).held)
   }
 
-  /** Whether an older page runs the peer, or will be the next to do so. */
+  /** Returns true if a version 0.1.0 page runs the peer or is queued to run it. */
   async isOlderPageThere (): Promise<boolean> {
     const { held, pending } = await this.#locks.query()
     return this.#isOlderIn(held) || this.#isOlderIn(pending)
@@ -95,7 +95,7 @@ export class Election {
       await turn.release()
       return undefined
     }
-    // The tab that had the turn before shares this lock until its peer has ended.
+    // The previous leader keeps its share of the legacy lock until its peer has stopped.
     const { held = [] } = await this.#locks.query()
     let isLost = false
     void turn.lost.then(() => {
@@ -105,7 +105,7 @@ export class Election {
       isContested: held.filter(({ name }) => name === this.#names.older).length > 1,
       lost: turn.lost,
       confirm: async () => {
-        // The browser answers in order, so everything that happened before this answer is known by then.
+        // The lock manager responds in order, so any earlier loss of the lock is known once this query resolves.
         await this.#locks.query()
         if (isLost) throw new TurnLostError()
       },

@@ -1,6 +1,6 @@
 /**
- * Calls that survive the end of the tab that runs the peer. Uploads, downloads and events continue with the next one
- * where they stopped.
+ * A client transport that survives a change of leader tab. Uploads, downloads and event streams resume with the new
+ * leader.
  */
 import type { ClientRequest, ClientResponse, Transport } from '../../src/api/client/transport.ts'
 import type { HeaderList } from '../../src/api/http/response.ts'
@@ -8,22 +8,24 @@ import { encodeSentEvent } from '../../src/api/http/sse.ts'
 import { LeaderGoneError } from '../errors.ts'
 import { plainBody } from './client.ts'
 
-/** An answer in pieces. */
-interface Pieces {
-  /** What of this may be passed on now. */
+/** A strategy for resuming one kind of streamed response. */
+interface Resumer {
+  /** Returns the part of the chunk that can be forwarded now. */
   readonly take: (chunk: Uint8Array) => Uint8Array | undefined
-  /** What is left at the end. */
+  /** Returns the buffered remainder at the end of the stream. */
   readonly end?: () => Uint8Array | undefined
-  /** Asks for the rest, or for all of it again. */
+  /** Returns the request for the rest of the response. If omitted, the original request is repeated. */
   readonly ask?: (request: ClientRequest) => ClientRequest
-  /** The next answer begins; what comes before it. */
+  /** Called when a resumed response starts. Returns bytes to emit before it. */
   readonly begin: (response: ClientResponse) => Uint8Array | undefined
-  /** The answer ends only with the peer. */
+  /** True if the stream ends only when the peer stops. */
   readonly isEndless?: boolean
 }
 
-/** Content never changes, so the next answer begins where the last one ended, or is read up to there. */
-function content (): Pieces {
+/**
+ * Resumes a download. Content is immutable, so it requests the remaining range, or skips the bytes already received.
+ */
+function content (): Resumer {
   let read = 0
   let skip = 0
   return {
@@ -48,13 +50,13 @@ function content (): Pieces {
 
 const encoder = new TextEncoder()
 
-/** Passes on whole records only, which end with `mark`. */
+/** Forwards only complete records, each terminated by `mark`. */
 function records (
   mark: string,
   begin: () => Uint8Array | undefined,
   isWanted: (record: string) => boolean,
   isEndless = false
-): Pieces {
+): Resumer {
   let decoder = new TextDecoder()
   let rest = ''
   const passed = (text: string): Uint8Array => encoder.encode(text.split(mark).filter(isWanted).join(mark))
@@ -77,24 +79,24 @@ function records (
   }
 }
 
-/** Nobody knows what happened in between. */
-const events = (): Pieces =>
+/** Resumes an event stream with `events:dropped`, because events may have been missed during the handover. */
+const events = (): Resumer =>
   records('\n\n', () => encodeSentEvent({ type: 'events:dropped', data: '0' }), () => true, true)
 
-/** The same files are added again, so lines that were already reported are left out. */
-function added (): Pieces {
-  const told = new Set<string>()
+/** Resumes an upload by adding the same files again and omitting the result lines that were already reported. */
+function added (): Resumer {
+  const reported = new Set<string>()
   let before: ReadonlySet<string> = new Set()
   return records('\n', () => {
-    before = new Set(told)
+    before = new Set(reported)
     return undefined
   }, (line) => {
-    if (line !== '') told.add(line)
+    if (line !== '') reported.add(line)
     return !before.has(line)
   })
 }
 
-function piecesOf ({ method, url }: ClientRequest): Pieces | undefined {
+function resumerFor ({ method, url }: ClientRequest): Resumer | undefined {
   const { pathname } = new URL(url)
   if (method === 'POST') return pathname === '/add' ? added() : undefined
   if (method !== 'GET') return undefined
@@ -103,18 +105,18 @@ function piecesOf ({ method, url }: ClientRequest): Pieces | undefined {
 
 export interface LastingOptions {
   readonly send: Transport
-  /** Whether this tab runs the peer: what it reads from a stream is not collected first, and cannot be sent again. */
+  /** Returns true if this tab runs the peer. Streamed request bodies are then not buffered and cannot be resent. */
   readonly isHere: () => boolean
-  /** There will be no next one. */
+  /** Returns true if the session has ended, so no new leader will follow. */
   readonly isOver: () => boolean
 }
 
 export const lasting = ({ send, isHere, isOver }: LastingOptions): Transport => async (given) => {
-  const pieces = piecesOf(given)
+  const resumer = resumerFor(given)
   const isOnce = typeof given.body === 'object' && !(given.body instanceof Blob)
-  if (pieces === undefined || (isOnce && isHere())) return await send(given)
+  if (resumer === undefined || (isOnce && isHere())) return await send(given)
   const request = { ...given, body: await plainBody(given.body) }
-  const ask = async (wanted: ClientRequest): Promise<ClientResponse> => {
+  const sendWithRetry = async (wanted: ClientRequest): Promise<ClientResponse> => {
     for (;;) {
       try {
         return await send(wanted)
@@ -123,7 +125,7 @@ export const lasting = ({ send, isHere, isOver }: LastingOptions): Transport => 
       }
     }
   }
-  const first = await ask(request)
+  const first = await sendWithRetry(request)
   if (first.status >= 300) return first
   const trailers = Promise.withResolvers<HeaderList>()
   trailers.promise.catch(() => {})
@@ -132,11 +134,11 @@ export const lasting = ({ send, isHere, isOver }: LastingOptions): Transport => 
       for (let response = first;;) {
         try {
           for await (const chunk of response.body) {
-            const part = pieces.take(chunk)
+            const part = resumer.take(chunk)
             if (part !== undefined && part.length > 0) yield part
           }
-          if (pieces.isEndless !== true || isOver() || request.signal.aborted) {
-            const last = pieces.end?.()
+          if (resumer.isEndless !== true || isOver() || request.signal.aborted) {
+            const last = resumer.end?.()
             if (last !== undefined && last.length > 0) yield last
             trailers.resolve(await response.trailers ?? [])
             return
@@ -144,9 +146,9 @@ export const lasting = ({ send, isHere, isOver }: LastingOptions): Transport => 
         } catch (error) {
           if (!(error instanceof LeaderGoneError)) throw error
         }
-        response = await ask(pieces.ask?.(request) ?? request)
+        response = await sendWithRetry(resumer.ask?.(request) ?? request)
         if (response.status >= 300) throw new LeaderGoneError()
-        const before = pieces.begin(response)
+        const before = resumer.begin(response)
         if (before !== undefined) yield before
       }
     } catch (error) {

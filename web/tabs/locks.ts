@@ -1,15 +1,15 @@
-/** A Web Lock as something that is held, and may be lost. */
+/** Wraps a Web Lock in a handle that can be released and that reports when the lock is stolen. */
 
 export type Locks = Pick<LockManager, 'request' | 'query'>
 
 export interface Held {
-  /** Another tab has taken the lock away. */
+  /** Resolves if another tab steals the lock. */
   readonly lost: Promise<void>
-  /** Resolves once others can have it. */
+  /** Releases the lock and resolves once other tabs can acquire it. */
   readonly release: () => Promise<void>
 }
 
-/** Resolves once the lock is held; undefined where it was asked for only if it is free, and is not. */
+/** Acquires a lock. Resolves to undefined if `ifAvailable` is set and the lock is taken. */
 export async function hold (
   name: string,
   options: LockOptions = {},

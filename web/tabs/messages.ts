@@ -1,24 +1,25 @@
 /**
- * Messages between the tabs of one profile, over a BroadcastChannel. All of them are checked when they arrive, because
- * any script of the origin may write there.
+ * Messages exchanged between the tabs of one browser profile over a BroadcastChannel. Every incoming message is
+ * validated, because any script of the origin can post to the channel.
  */
 import type { HeaderList } from '../../src/api/http/response.ts'
 
-/** Most bytes of one chunk, and chunks under way without being read. */
+/** Maximum bytes per chunk, and maximum number of unacknowledged chunks in flight. */
 export const maxChunk = 256 * 1024
 export const window = 32
 
 export type TabMessage =
-  /** The tab that runs the peer says so, and what it is a member of: when it begins, and to who asks. */
+  /** The leader announces itself and its cluster when it starts, and in response to `who`. */
   | { readonly kind: 'leader', readonly leader: string, readonly cluster: string }
   | { readonly kind: 'who' }
-  /** The peer of this tab begins or ends, so this tab or another one answers soon. */
+  /** The sender's peer is starting or stopping, so a leader will respond soon. */
   | { readonly kind: 'soon', readonly cluster: string }
   /**
-   * This browser leaves the cluster, and every tab in it ends its peer. Version 0.1.0 names no cluster, and leaves all.
+   * This browser is leaving the cluster, and all of its tabs in that cluster stop their peer. Version 0.1.0 sends no
+   * `cluster` and leaves all clusters.
    */
   | { readonly kind: 'left', readonly cluster?: string | undefined }
-  /** `from` names the tab that asks (`presence.ts`), `to` the leader; version 0.1.0 names none. */
+  /** `from` is the requesting tab (see `presence.ts`). `to` is the leader, and is omitted by version 0.1.0. */
   | {
     readonly kind: 'request',
     readonly id: string,
@@ -29,9 +30,9 @@ export type TabMessage =
     readonly headers: Readonly<Record<string, string>>,
     readonly body?: string | Blob | undefined
   }
-  /** The client is gone, or reads no further. */
+  /** The client has gone away or stopped reading. */
   | { readonly kind: 'abort', readonly id: string }
-  /** So many chunks of the answer were read. */
+  /** Acknowledges that this many chunks of the response were read. */
   | { readonly kind: 'read', readonly id: string, readonly chunks: number }
   | {
     readonly kind: 'head',
@@ -44,9 +45,9 @@ export type TabMessage =
   | { readonly kind: 'end', readonly id: string, readonly trailers?: HeaderList | undefined }
   | { readonly kind: 'fail', readonly id: string, readonly message: string }
 
-const isText = (value: unknown, most: number): value is string => typeof value === 'string' && value.length <= most
-const isCount = (value: unknown, most: number): value is number =>
-  typeof value === 'number' && Number.isInteger(value) && value >= 0 && value <= most
+const isText = (value: unknown, max: number): value is string => typeof value === 'string' && value.length <= max
+const isCount = (value: unknown, max: number): value is number =>
+  typeof value === 'number' && Number.isInteger(value) && value >= 0 && value <= max
 
 function isHeaders (value: unknown): value is HeaderList {
   return Array.isArray(value) && value.length <= 256
@@ -81,7 +82,7 @@ const hasNoId: ReadonlySet<string> = new Set(
   ['leader', 'who', 'soon', 'left'] satisfies ReadonlyArray<TabMessage['kind']>
 )
 
-/** Undefined for anything that is not a message. */
+/** Validates a message from another tab. Returns undefined if it is invalid. */
 export function decodeTabMessage (value: unknown): TabMessage | undefined {
   if (typeof value !== 'object' || value === null) return undefined
   const fields = value as Fields

@@ -1,6 +1,6 @@
 /**
- * Each tab that sends calls holds its own lock while it lives. So the tab that answers notices when it is gone, for
- * whatever reason.
+ * Each tab that sends requests holds its own lock for its lifetime, so the leader can detect when the tab goes away for
+ * any reason.
  */
 import { hold } from './locks.ts'
 
@@ -8,7 +8,7 @@ type Locks = Pick<LockManager, 'request'>
 
 const lockOf = (tab: string): string => `pinswarm-tab-${tab}`
 
-/** Holds the lock of this tab. The promise resolves once it is held, with the function that releases it. */
+/** Acquires this tab's presence lock and resolves to a function that releases it. */
 export async function beThere (tab: string, locks?: Locks): Promise<() => void> {
   const held = await hold(lockOf(tab), {}, locks)
   return () => {
@@ -16,7 +16,7 @@ export async function beThere (tab: string, locks?: Locks): Promise<() => void> 
   }
 }
 
-/** Resolves once the tab is gone; rejects when the signal fires first. */
+/** Resolves once the tab is gone. Rejects if the signal aborts first. */
 export async function untilGone (tab: string, signal: AbortSignal, locks?: Locks): Promise<void> {
   const gone = await hold(lockOf(tab), { signal, mode: 'shared' }, locks)
   await gone?.release()

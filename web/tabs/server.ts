@@ -1,4 +1,4 @@
-/** In the tab that runs the peer: answers the calls of other tabs. */
+/** Runs in the leader tab and serves API requests from the other tabs. */
 import type { Api } from '../../src/api/api.ts'
 import { localTransport } from '../../src/api/client/transport.ts'
 import { errorText } from '../../src/component.ts'
@@ -9,50 +9,50 @@ import { untilGone } from './presence.ts'
 
 type TabRequest = Extract<TabMessage, { kind: 'request' }>
 
-/** Headers of answers that clients read. */
-const told = ['content-type', 'content-length'] as const
-/** Requests of other tabs at the same time. */
+/** The response headers that are forwarded to clients. */
+const exposedHeaders = ['content-type', 'content-length'] as const
+/** Maximum number of concurrent requests from other tabs. */
 const maxRequests = 256
 
-/** Who leads: this tab, as a member of this cluster. */
+/** Identifies this tab as the leader for a cluster. */
 export interface Leadership {
   readonly leader: string
   readonly cluster: string
   /**
-   * Throws where another tab has taken over while this one slept. Undefined where it cannot have slept.
-   * @default it never sleeps
+   * Rejects if another tab took over while this one was frozen. Returns undefined if no check is needed.
+   * @default leadership is never checked
    */
   readonly confirm?: (() => Promise<void> | undefined) | undefined
-  /** @default the browser's */
+  /** @default navigator.locks */
   readonly locks?: Pick<LockManager, 'request'> | undefined
 }
 
 /** Announces this tab as the leader and serves the others until the returned function is called. */
 export function serveTabs (channel: TabChannel, api: Api, { leader, cluster, confirm, locks }: Leadership): () => void {
-  const running = new Map<string, Answering>()
-  /** Tabs whose end is waited for. */
+  const running = new Map<string, Responder>()
+  /** The tabs that are being watched for closing. */
   const watched = new Set<string>()
   const stop = new AbortController()
   const watch = async (tab: string): Promise<void> => {
     if (watched.has(tab)) return
     watched.add(tab)
-    // Rejects only when this tab serves no longer.
+    // Rejects only when this tab stops serving.
     await untilGone(tab, stop.signal, locks).catch(() => {})
     watched.delete(tab)
-    for (const answering of running.values()) if (answering.tab === tab) answering.abort()
+    for (const responder of running.values()) if (responder.tab === tab) responder.abort()
   }
-  /** A peer of another cluster runs in another tab, so calls that do not name their leader are ignored. */
-  let hasNeighbour = false
+  /** True if another tab leads a different cluster. Requests that name no leader are then ignored. */
+  let hasOtherLeader = false
   const take = (request: TabRequest): void => {
-    if (running.has(request.id) || (request.to === undefined ? hasNeighbour : request.to !== leader)) return
+    if (running.has(request.id) || (request.to === undefined ? hasOtherLeader : request.to !== leader)) return
     if (running.size >= maxRequests) {
       channel.send({ kind: 'fail', id: request.id, message: 'too many calls of other tabs at the same time' })
       return
     }
-    const answering = new Answering(channel, api, leader, request.from)
-    running.set(request.id, answering)
+    const responder = new Responder(channel, api, leader, request.from)
+    running.set(request.id, responder)
     void watch(request.from)
-    void answering.run(request).finally(() => {
+    void responder.run(request).finally(() => {
       running.delete(request.id)
     })
   }
@@ -64,11 +64,12 @@ export function serveTabs (channel: TabChannel, api: Api, { leader, cluster, con
     else if (message.kind === 'abort') running.get(message.id)?.abort()
     else if (message.kind === 'read') running.get(message.id)?.read(message.chunks)
     else if (message.kind === 'request') take(message)
-    else if (message.kind === 'leader' && message.cluster !== cluster) hasNeighbour = true
+    else if (message.kind === 'leader' && message.cluster !== cluster) hasOtherLeader = true
   }
   let confirming: Promise<void> | undefined
   const stopListening = channel.listen((message) => {
-    // What was said while this tab slept is heard by the one that took over, too.
+    // Confirms leadership first, because a tab that took over also received the messages sent while this tab was
+    // frozen.
     confirming ??= confirm?.()?.finally(() => {
       confirming = undefined
     })
@@ -80,17 +81,17 @@ export function serveTabs (channel: TabChannel, api: Api, { leader, cluster, con
     }
   })
   announce()
-  // Neighbours make themselves known.
+  // Prompts the leaders of other clusters to announce themselves.
   channel.send({ kind: 'who' })
   return () => {
     stopListening()
     stop.abort(new Error('this tab serves no longer'))
-    for (const answering of running.values()) answering.abort()
+    for (const responder of running.values()) responder.abort()
   }
 }
 
-class Answering {
-  /** Who asked. */
+class Responder {
+  /** The ID of the requesting tab. */
   readonly tab: string
   readonly #channel: TabChannel
   readonly #api: Api
@@ -116,36 +117,36 @@ class Answering {
     this.#wake()
   }
 
-  /** Never rejects. */
+  /** Handles the request and streams the response to the requesting tab. Never rejects. */
   async run ({ id, method, url, headers, body }: TabRequest): Promise<void> {
     const { signal } = this.#abort
     try {
-      const answer = await localTransport(this.#api)({ method, url, headers, body, signal })
+      const response = await localTransport(this.#api)({ method, url, headers, body, signal })
       this.#channel.send({
         kind: 'head',
         id,
         leader: this.#leader,
-        status: answer.status,
-        headers: told.flatMap((name) => {
-          const value = answer.header(name)
+        status: response.status,
+        headers: exposedHeaders.flatMap((name) => {
+          const value = response.header(name)
           return value === null ? [] : [[name, value] as const]
         })
       })
-      for await (const bytes of answer.body) {
+      for await (const bytes of response.body) {
         for (let from = 0; from < bytes.length; from += maxChunk) {
-          await this.#room()
+          await this.#takeCredit()
           signal.throwIfAborted()
           // Copies the bytes, because cloning a view would copy its whole buffer.
           this.#channel.send({ kind: 'data', id, bytes: bytes.slice(from, from + maxChunk) })
         }
       }
-      this.#channel.send({ kind: 'end', id, trailers: await answer.trailers })
+      this.#channel.send({ kind: 'end', id, trailers: await response.trailers })
     } catch (error) {
       if (!signal.aborted) this.#channel.send({ kind: 'fail', id, message: errorText(error).slice(0, 4096) })
     }
   }
 
-  async #room (): Promise<void> {
+  async #takeCredit (): Promise<void> {
     while (this.#credit === 0 && !this.#abort.signal.aborted) {
       const { promise, resolve } = Promise.withResolvers<void>()
       this.#wake = resolve

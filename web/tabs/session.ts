@@ -1,5 +1,6 @@
 /**
- * One tab between start and stop: it runs the peer when it is its turn, and uses the peer of another tab until then.
+ * A tab's lifecycle from start to stop. The tab runs the peer while it is the leader, and otherwise uses the peer of
+ * the leader tab.
  */
 import type { Api } from '../../src/api/api.ts'
 import type { Transport } from '../../src/api/client/transport.ts'
@@ -16,7 +17,7 @@ import type { Election, Turn } from './election.ts'
 import { hold } from './locks.ts'
 import { serveTabs } from './server.ts'
 
-/** The peer, as far as it is seen here. */
+/** The part of a running peer that a session uses. */
 export interface Running {
   readonly api: Api
   readonly stop: () => Promise<void>
@@ -25,36 +26,36 @@ export interface Running {
 export interface RunOptions {
   readonly turn: Turn
   readonly signal: AbortSignal
-  /** What the peer stands on is gone. */
+  /** Called when the peer loses its databases or its leadership. */
   readonly onLost: (error: Error) => void
 }
 
 export interface SessionComponents<R extends Running> {
   readonly channel: TabChannel
   readonly election: Election
-  /** What the peer is a member of. */
+  /** Identifies the cluster that the peer belongs to. */
   readonly cluster: string
-  /** Name of a lock: one tab at a time takes over. */
+  /** Name of the lock that lets only one tab take over at a time. */
   readonly takeOverLock: string
   readonly run: (options: RunOptions) => Promise<R>
   readonly log: Logger
   readonly onRole: (role: WebPeerRole) => void
-  /** It cannot go on. */
+  /** Called when the session fails permanently. */
   readonly onFailed: (error: unknown) => void
 }
 
-/** Ms within which a tab that runs the peer says so; it is asked twice, and once more before its turn is taken. */
-const patience = 750
-/** Ms between two looks at a tab that still answers something. */
-const lookInterval = 5_000
-/** Ms that are too short for another tab to take over. */
-const short = 500
+/** Time in ms for the leader to answer a probe. It is probed twice, and once more right before a takeover. */
+const probeTimeout = 750
+/** Interval in ms between leader probes while requests are pending. */
+const probeInterval = 5_000
+/** No other tab can take over within this many ms, so a confirmation of leadership stays valid for that long. */
+const confirmTtl = 500
 
-/** A tab's own peer at work. */
+/** The state of this tab while it is the leader. */
 interface Lead<R> {
   readonly turn: Turn
   readonly abort: AbortController
-  /** Set once it answers. */
+  /** Set once the peer has started. */
   running?: R
   stopServing?: (() => void) | undefined
 }
@@ -62,52 +63,52 @@ interface Lead<R> {
 export class TabSession<R extends Running> {
   readonly #components: SessionComponents<R>
   readonly #ended = new AbortController()
-  /** Everything that has to end before the session has. */
+  /** Pending work that `stop` waits for. */
   readonly #work = new Set<Promise<unknown>>()
   #lead: Lead<R> | undefined
-  #others: TabClient | undefined
+  #client: TabClient | undefined
   #confirmedAt = 0
-  /** Resolved once it is known who answers calls, or that nobody will. */
-  readonly #known = Promise.withResolvers<void>()
-  /** Resolved when whoever runs the peer says something. */
-  #sign = Promise.withResolvers<void>()
-  /** Resolved when something new is asked of another tab. */
-  #asked = Promise.withResolvers<void>()
-  #isLooking = false
+  /** Resolves once a leader is known, or once it is clear that no tab will serve requests. */
+  readonly #ready = Promise.withResolvers<void>()
+  /** Resolves when the leader responds to a probe. */
+  #pong = Promise.withResolvers<void>()
+  /** Resolves when a new request is sent to the leader tab. */
+  #requested = Promise.withResolvers<void>()
+  #isWatching = false
 
   constructor (components: SessionComponents<R>) {
     this.#components = components
     this.signal.addEventListener('abort', () => {
-      this.#known.resolve()
+      this.#ready.resolve()
     })
     components.channel.listen((message) => {
-      if (message.kind === 'leader' && message.cluster === components.cluster) this.#known.resolve()
+      if (message.kind === 'leader' && message.cluster === components.cluster) this.#ready.resolve()
       if ((message.kind === 'leader' || message.kind === 'soon') && message.cluster === components.cluster) {
-        this.#sign.resolve()
+        this.#pong.resolve()
       } else if (message.kind === 'who' && this.#lead !== undefined && this.#lead.stopServing === undefined) {
         components.channel.send({ kind: 'soon', cluster: components.cluster })
       }
     })
   }
 
-  /** Fires when the session ends. */
+  /** Aborts when the session ends. */
   get signal (): AbortSignal {
     return this.#ended.signal
   }
-  /** The peer, while it runs here. */
+  /** The peer, if it is running in this tab. */
   get running (): R | undefined {
     return this.#lead?.stopServing === undefined ? undefined : this.#lead.running
   }
 
-  /** Resolves once calls are answered, here or in another tab. */
+  /** Resolves once this tab or another tab serves requests. */
   async start (options?: AbortOptions): Promise<void> {
-    await this.#during(this.#begin(options))
+    await this.#track(this.#begin(options))
   }
 
   async stop (): Promise<void> {
     this.#ended.abort(new Error('the peer of this tab is stopped'))
-    this.#others?.close()
-    this.#others = undefined
+    this.#client?.close()
+    this.#client = undefined
     const ending = this.#lead === undefined ? undefined : this.#end(this.#lead)
     await Promise.allSettled([ending, ...this.#work])
     this.#lead = undefined
@@ -119,18 +120,18 @@ export class TabSession<R extends Running> {
     if (this.running !== undefined) await this.#confirm()?.catch(() => {})
     const { running } = this
     if (running !== undefined) {
-      // Calls that end because another tab took over get an error of their own.
-      const told = (cause: unknown): unknown =>
+      // Requests that fail because another tab took over reject with LeaderGoneError.
+      const mapError = (cause: unknown): unknown =>
         this.running === running || this.signal.aborted ? cause : new LeaderGoneError()
-      const answer = await localTransport(running.api)(request).catch((error: unknown) => {
-        throw told(error)
+      const response = await localTransport(running.api)(request).catch((error: unknown) => {
+        throw mapError(error)
       })
-      return { ...answer, body: failingAs(answer.body, told) }
+      return { ...response, body: failingAs(response.body, mapError) }
     }
     this.signal.throwIfAborted()
-    if (this.#others === undefined) throw new Error('the peer of this tab is not started: call start first')
-    this.#look()
-    return await this.#others.transport(request)
+    if (this.#client === undefined) throw new Error('the peer of this tab is not started: call start first')
+    this.#startWatch()
+    return await this.#client.transport(request)
   }
 
   async #begin ({ signal }: AbortOptions = {}): Promise<void> {
@@ -139,10 +140,10 @@ export class TabSession<R extends Running> {
     this.signal.throwIfAborted()
     if (turn !== undefined) return await this.#run(turn, signal)
     this.#follow()
-    await this.#known.promise
+    await this.#ready.promise
   }
 
-  async #during<T> (work: Promise<T>): Promise<T> {
+  async #track<T> (work: Promise<T>): Promise<T> {
     this.#work.add(work)
     try {
       return await work
@@ -151,25 +152,25 @@ export class TabSession<R extends Running> {
     }
   }
 
-  /** Uses the peer of another tab until it is the turn of this one. */
+  /** Uses the peer of the leader tab until this tab is elected. */
   #follow (): void {
-    this.#others = tabClient(this.#components.channel, this.#components)
+    this.#client = tabClient(this.#components.channel, this.#components)
     this.#components.onRole('follower')
-    void this.#during(
+    void this.#track(
       this.#components.election.next(this.signal).then(async (turn) => {
         await this.#run(turn)
       })
     ).catch((error: unknown) => {
       if (!this.signal.aborted) this.#components.onFailed(error)
     })
-    this.#look()
+    this.#startWatch()
   }
 
   async #run (turn: Turn, signal?: AbortSignal): Promise<void> {
     const lead: Lead<R> = { turn, abort: new AbortController() }
     this.#lead = lead
     const lose = (error: Error): void => {
-      if (error instanceof TurnLostError) void this.#during(this.#yield(lead))
+      if (error instanceof TurnLostError) void this.#track(this.#stepDown(lead))
       else this.#components.onFailed(error)
     }
     void turn.lost.then(() => {
@@ -188,11 +189,11 @@ export class TabSession<R extends Running> {
         cluster: this.#components.cluster,
         confirm: () => this.#confirm()
       })
-      // Calls that the former tab did not answer are finished in this tab, and so are new ones.
-      this.#others?.close(localTransport(running.api))
-      this.#others = undefined
+      // This tab now serves new requests and those that the previous leader did not answer.
+      this.#client?.close(localTransport(running.api))
+      this.#client = undefined
       this.#components.onRole('leader')
-      this.#known.resolve()
+      this.#ready.resolve()
     } catch (error) {
       if (this.#lead === lead) throw error
     } finally {
@@ -200,8 +201,8 @@ export class TabSession<R extends Running> {
     }
   }
 
-  /** Another tab has taken over: this one uses it from now on. */
-  async #yield (lead: Lead<R>): Promise<void> {
+  /** Steps down and becomes a follower after another tab has taken over. */
+  async #stepDown (lead: Lead<R>): Promise<void> {
     if (this.#lead !== lead || this.signal.aborted) return
     this.#components.log.info('another tab took over while this one slept')
     this.#lead = undefined
@@ -219,72 +220,78 @@ export class TabSession<R extends Running> {
     try {
       await lead.running?.stop()
     } finally {
-      // Only now may another tab open the databases.
+      // Releases the lock last, because the next leader opens the databases as soon as it has it.
       await lead.turn.release()
     }
   }
 
-  /** Throws where it is the turn of another tab; undefined where this one cannot have slept for long enough. */
+  /**
+   * Rejects if another tab has become the leader. Returns undefined if no check is needed, such as right after the
+   * previous one.
+   */
   #confirm (): Promise<void> | undefined {
     const lead = this.#lead
     const now = Date.now()
-    if (lead === undefined || timeSince(Date, this.#confirmedAt) < short) return undefined
+    if (lead === undefined || timeSince(Date, this.#confirmedAt) < confirmTtl) return undefined
     return lead.turn.confirm().then(() => {
       this.#confirmedAt = now
     }, async (error: unknown) => {
-      void this.#during(this.#yield(lead))
+      void this.#track(this.#stepDown(lead))
       throw error
     })
   }
 
-  /** Makes sure that somebody answers as long as there are calls. */
-  #look (): void {
-    this.#asked.resolve()
-    if (this.#isLooking) return
-    this.#isLooking = true
+  /** Monitors the leader while requests are pending, and takes over if it stops responding. */
+  #startWatch (): void {
+    this.#requested.resolve()
+    if (this.#isWatching) return
+    this.#isWatching = true
     this.#watch().catch(() => {}).finally(() => {
-      this.#isLooking = false
+      this.#isWatching = false
     })
   }
 
   async #watch (): Promise<void> {
-    const others = this.#others
-    while (others !== undefined && this.#others === others && !this.signal.aborted) {
-      this.#asked = Promise.withResolvers<void>()
-      if (!await this.#answers(2)) await this.#takeOver(others)
-      if (!others.isAsked()) return
-      await Promise.race([this.#asked.promise, systemClock.sleep(lookInterval, { signal: this.signal })])
+    const client = this.#client
+    while (client !== undefined && this.#client === client && !this.signal.aborted) {
+      this.#requested = Promise.withResolvers<void>()
+      if (!await this.#probe(2)) await this.#takeOver(client)
+      if (!client.isAsked()) return
+      await Promise.race([this.#requested.promise, systemClock.sleep(probeInterval, { signal: this.signal })])
     }
   }
 
-  /** Asks up to `times` times. If this page itself slept, the first wait may end before the answer is delivered. */
-  async #answers (times: number): Promise<boolean> {
+  /**
+   * Probes the leader up to `times` times. If this page was frozen itself, the first timeout may fire before the
+   * response is delivered.
+   */
+  async #probe (times: number): Promise<boolean> {
     for (let left = times; left > 0; left--) {
-      const sign = this.#sign = Promise.withResolvers<void>()
+      const pong = this.#pong = Promise.withResolvers<void>()
       this.#components.channel.send({ kind: 'who' })
       if (
         await Promise.race([
-          sign.promise.then(() => true),
-          systemClock.sleep(patience, { signal: this.signal }).then(() => false)
+          pong.promise.then(() => true),
+          systemClock.sleep(probeTimeout, { signal: this.signal }).then(() => false)
         ])
       ) return true
     }
     return false
   }
 
-  async #takeOver (others: TabClient): Promise<void> {
+  async #takeOver (client: TabClient): Promise<void> {
     const { election, takeOverLock, log } = this.#components
     const alone = await hold(takeOverLock, { signal: this.signal })
     try {
-      // Another tab may have done it meanwhile.
-      if (this.#others !== others || await this.#answers(1)) return
+      // Another tab may have taken over while this one waited for the lock.
+      if (this.#client !== client || await this.#probe(1)) return
       if (await election.isOlderPageThere()) {
-        this.#known.resolve()
-        return others.fail(new SleepingTabError())
+        this.#ready.resolve()
+        return client.fail(new SleepingTabError())
       }
       log.info('the tab that runs the peer does not answer: this one takes over')
-      // Then this tab says so to whoever asks.
-      await Promise.race([election.takeOver(), systemClock.sleep(patience)])
+      // Holds the lock until the takeover completes, after which this tab answers the probes of other tabs.
+      await Promise.race([election.takeOver(), systemClock.sleep(probeTimeout)])
     } finally {
       await alone?.release()
     }

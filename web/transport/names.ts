@@ -1,17 +1,17 @@
 /**
- * Looks up `/dnsaddr/<name>`, a name for whole addresses, only at a resolver that the app names. A page has no DNS for
- * it, and libp2p would ask Cloudflare and Google, which must not learn of private clusters. Join links need no names:
- * the peer that makes a join link puts the addresses themselves into it.
+ * Resolves `/dnsaddr/<name>` multiaddrs only through a resolver that the app configures. Pages cannot query DNS
+ * directly, and libp2p would default to Cloudflare and Google, which must not learn about private clusters. Join links
+ * need no resolver, because they contain resolved addresses.
  */
 import type { DNS } from '@multiformats/dns'
 import { dns } from '@multiformats/dns'
 import type { DNSResolver } from '@multiformats/dns/resolvers'
 import { dnsJsonOverHttps } from '@multiformats/dns/resolvers'
 
-const nobody: DNSResolver = async () => {
+const noResolver: DNSResolver = async () => {
   throw new Error('a page has no DNS for names of addresses: set dnsResolver, or use the addresses themselves')
 }
 
-/** Asks the resolver at this URL, which answers in JSON; without one, nobody. */
+/** Returns a DNS client for the JSON DNS-over-HTTPS resolver at this URL. Without a URL, every lookup fails. */
 export const pageNames = (resolver?: string): DNS =>
-  dns({ resolvers: { '.': resolver === undefined ? nobody : dnsJsonOverHttps(resolver) } })
+  dns({ resolvers: { '.': resolver === undefined ? noResolver : dnsJsonOverHttps(resolver) } })

@@ -1,4 +1,4 @@
-/** How a tab reaches others: WebSocket to members that listen, WebRTC to other tabs, webrtc-direct to Node peers. */
+/** The transports of a tab: WebSocket to listening peers, WebRTC to other tabs, and webrtc-direct to Node peers. */
 import { webSockets } from '@libp2p/websockets'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
@@ -6,15 +6,15 @@ import type { Libp2pComponents } from '../../src/transport/libp2p/libp2p.ts'
 import type { WebRtcOptions } from '../../src/transport/webrtc/webrtc.ts'
 import { webRtcTransports } from '../../src/transport/webrtc/webrtc.ts'
 
-/** Workers have no WebRTC: with it configured they would announce addresses that nobody can dial. */
+/** Workers lack WebRTC. Enabling it there would announce addresses that cannot be dialed. */
 const hasWebRtc = typeof RTCPeerConnection !== 'undefined'
 
-/** Where a tab can be reached: through any member that relays, and from there directly. */
+/** A tab listens through any relay peer, and on direct WebRTC connections set up through the relay. */
 export const webListen: readonly Multiaddr[] = ['/p2p-circuit', ...hasWebRtc ? ['/webrtc'] : []].map((text) =>
   multiaddr(text)
 )
 
-/** The parts of a Libp2pTransport that a tab has. */
+/** Returns the Libp2pTransport components for a browser tab. */
 export const webTransports = (options: WebRtcOptions): Pick<Libp2pComponents, 'transports'> => ({
   transports: [webSockets(), ...hasWebRtc ? webRtcTransports(options) : []]
 })

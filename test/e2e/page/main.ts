@@ -1,4 +1,4 @@
-/** What the tests find on the page: the door of the package, and pieces to build strangers from. */
+/** The test page. Exposes the package's web entry point and helpers for creating libp2p nodes outside the cluster. */
 import { circuitRelayTransport } from '@libp2p/circuit-relay-v2'
 import { gossipsub } from '@libp2p/gossipsub'
 import { identify } from '@libp2p/identify'
@@ -31,7 +31,7 @@ const logger: ComponentLogger = {
 
 let peer: WebPeer | undefined
 
-/** A libp2p as everybody has it: no secret, no proof. */
+/** Creates a plain libp2p node with no cluster secret or membership proof. */
 const stranger = async () =>
   await createLibp2p({
     addresses: { listen: [] },
@@ -65,7 +65,7 @@ const lab = {
     await created.start()
     return created.peerId.toString()
   },
-  /** Adds one file of these bytes and returns its CID. */
+  /** Adds the bytes as one file and returns its CID. */
   addBytes: async (name: string, bytes: Uint8Array<ArrayBuffer>): Promise<string> => {
     let root = ''
     for await (const { cid } of lab.peer.add([{ kind: 'file', path: name, content: new Blob([bytes]) }])) {
@@ -73,7 +73,7 @@ const lab = {
     }
     return root
   },
-  /** Reads a file and returns the SHA-256 of its bytes in hex, and their count. */
+  /** Reads a file and returns its hex SHA-256 and its size. */
   digest: async (cid: string): Promise<{ readonly sha256: string, readonly size: number }> => {
     const parts: Uint8Array<ArrayBuffer>[] = []
     for await (const part of lab.peer.client.cat(cid)) parts.push(new Uint8Array(part))
@@ -85,18 +85,18 @@ const lab = {
       ).join('')
     }
   },
-  /** CIDs of the pinset, in order. */
+  /** Returns the CIDs of the pinset, in order. */
   pins: async (): Promise<readonly string[]> => {
     const cids: string[] = []
     for await (const { cid } of lab.peer.client.pins()) cids.push(cid.toString())
     return cids
   },
-  /** Peer ID to status of a CID, as this peer sees the cluster. */
+  /** Returns the status of a CID by peer ID, as seen by this peer. */
   statuses: async (cid: string): Promise<Record<string, string>> => {
     const { peerMap } = await lab.peer.client.status(cid)
     return Object.fromEntries([...peerMap].map(([id, { status }]) => [id, status]))
   },
-  /** Peer IDs of those members that answer. */
+  /** Returns the IDs of the cluster peers that respond. */
   members: async (): Promise<readonly string[]> => {
     const ids: string[] = []
     for await (const { id, error } of lab.peer.client.peers()) if (error === '') ids.push(id.toString())
@@ -111,7 +111,7 @@ declare global {
 }
 
 globalThis.lab = lab
-// For measurements: join before anybody asks, and note when what was there (ms since the navigation).
+// For benchmarks: joins on page load and records the time of each milestone, in ms since navigation.
 if (location.search === '?auto') {
   const link = location.hash.slice(1)
   void (async () => {

@@ -1,4 +1,4 @@
-/** Before all browser tests: the pages they open, built as an app's own bundler would build them. */
+/** Global setup for browser tests: builds the test pages the way an application's bundler would. */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -7,13 +7,13 @@ import { buildWebui } from '../../../node/build/build-webui.ts'
 
 const root = join(import.meta.dirname, '../../..')
 
-/** Folders of sources, by the name under which they are served. */
+/** Source folders, keyed by the name they are served under. */
 const pages = { lab: join(root, 'test/e2e/page'), photos: join(root, 'test/examples/shared-photos') } as const
 
-/** Name of the variable that says where the built pages are. */
+/** The environment variable that holds the path of the built pages. */
 export const pagesVariable = 'PINSWARM_TEST_PAGES'
 
-/** Builds them below a folder. */
+/** Builds the test pages into `folder`. */
 export async function buildInto (folder: string, minify = false): Promise<void> {
   for (const [name, source] of Object.entries(pages)) {
     await build({
@@ -27,11 +27,11 @@ export async function buildInto (folder: string, minify = false): Promise<void> 
   }
 }
 
-/** Builds them into a new folder; the function that comes back removes it. */
+/** Builds the test pages into a temporary folder and returns a function that removes it. */
 export default async function buildPages (): Promise<() => Promise<void>> {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-pages-'))
   await buildInto(folder)
-  // The dashboard lies where peers of this clone serve it from.
+  // Builds the dashboard into the folder that this checkout's peers serve it from.
   await buildWebui()
   process.env[pagesVariable] = folder
   return async () => {

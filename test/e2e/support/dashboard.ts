@@ -1,9 +1,9 @@
-/** The dashboard as tests use it. */
+/** Test helpers for driving the dashboard. */
 import AxeBuilder from '@axe-core/playwright'
 import type { Locator, Page } from '@playwright/test'
 import { expect } from '@playwright/test'
 
-/** No serious or critical finding on what is shown now. */
+/** Asserts that the current page has no serious or critical accessibility violations. */
 export async function expectAccessible (page: Page): Promise<void> {
   const { violations } = await new AxeBuilder({ page }).analyze()
   const serious = violations.filter(({ impact }) => impact === 'serious' || impact === 'critical')
@@ -14,7 +14,7 @@ export async function expectAccessible (page: Page): Promise<void> {
   ).toEqual([])
 }
 
-/** Nothing sticks out of its card or of the page: what is cut or scrolled is cut inside. */
+/** Asserts that no element overflows its card or the page. Content in clipped or scrollable containers is ignored. */
 export async function expectInside (page: Page): Promise<void> {
   const outside = await page.evaluate(() =>
     [...document.querySelectorAll('.panel *, .banner *, .toast *, .dialog *')].flatMap((element) => {
@@ -32,7 +32,7 @@ export async function expectInside (page: Page): Promise<void> {
   expect(await page.evaluate(() => document.documentElement.scrollWidth - innerWidth)).toBeLessThanOrEqual(0)
 }
 
-/** Errors that the page throws or logs; a refused request is not one of them. */
+/** Collects the errors that the page throws or logs, except for failed requests. */
 export function errorsOf (page: Page): readonly string[] {
   const errors: string[] = []
   page.on('pageerror', (error) => {
@@ -44,7 +44,7 @@ export function errorsOf (page: Page): readonly string[] {
   return errors
 }
 
-/** The row of a pin in the list. */
+/** Locates a pin's row in the pin list. */
 export const rowOf = (page: Page, text: string): Locator =>
   page.getByRole('grid', { name: 'Pins' }).getByRole('row').filter({ hasText: text })
 
@@ -52,7 +52,7 @@ export const isLive = async (page: Page): Promise<void> => {
   await expect(page.getByRole('banner').getByText('Live')).toBeVisible()
 }
 
-/** Goes to a view by its link. */
+/** Opens a view by clicking its navigation link. */
 export const goTo = async (page: Page, name: string): Promise<void> => {
   await page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name }).click()
 }
@@ -68,7 +68,7 @@ export const textFile = (name: string, text: string): NamedFile => ({
   buffer: Buffer.from(text)
 })
 
-/** Adds one file on the view that adds, and follows the link to its pin. Returns the CID. */
+/** Adds one file in the Add view, opens its pin page and returns the CID. */
 export async function addFile (page: Page, file: NamedFile): Promise<string> {
   await goTo(page, 'Add')
   await page.getByLabel('Files to add').setInputFiles([file])
@@ -80,7 +80,7 @@ export async function addFile (page: Page, file: NamedFile): Promise<string> {
   return decodeURIComponent(new URL(page.url()).hash.split('/')[2] ?? '')
 }
 
-/** Drops files on the page, as from the desktop. */
+/** Simulates dropping files from the desktop onto the page. */
 export async function drop (page: Page, files: readonly NamedFile[]): Promise<void> {
   const transfer = await page.evaluateHandle((given) => {
     const data = new DataTransfer()

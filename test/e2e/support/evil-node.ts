@@ -1,4 +1,7 @@
-/** A program of its own: an unmodified libp2p that listens for browsers without any secret and says what it got to see, a line of JSON each. */
+/**
+ * A standalone libp2p node that accepts browser connections without a cluster secret and prints everything it observes
+ * as JSON lines.
+ */
 import { gossipsub } from '@libp2p/gossipsub'
 import { identify } from '@libp2p/identify'
 import { noise } from '@libp2p/noise'
@@ -9,7 +12,7 @@ import { yamux } from '@libp2p/yamux'
 import { createLibp2p } from 'libp2p'
 import { freeUdpPort } from '../../node/transport/network.ts'
 
-const say = (line: object): void => {
+const report = (line: object): void => {
   process.stdout.write(`${JSON.stringify(line)}\n`)
 }
 
@@ -24,14 +27,14 @@ for (
   const protocol of ['/ipfscluster/1.0/rpc', '/ipfs/bitswap/1.2.0', '/pinswarm/content/1.0.0', '/pinswarm/sync/1.0.0']
 ) {
   await node.handle(protocol, () => {
-    say({ opened: protocol })
+    report({ opened: protocol })
   })
 }
 node.services.pubsub.subscribe('ipfs-cluster')
 node.services.pubsub.addEventListener('subscription-change', ({ detail }) => {
-  say({ subscribed: detail.subscriptions.map(({ topic }) => topic) })
+  report({ subscribed: detail.subscriptions.map(({ topic }) => topic) })
 })
 node.addEventListener('peer:identify', ({ detail }) => {
-  say({ identified: detail.protocols })
+  report({ identified: detail.protocols })
 })
-say({ addresses: node.getMultiaddrs().map(String) })
+report({ addresses: node.getMultiaddrs().map(String) })

@@ -1,4 +1,4 @@
-/** What browser tests stand on: peers as processes, tabs in profiles of their own, and how one joins the other. */
+/** Playwright fixtures: peer processes, tabs in separate browser profiles, and join links. */
 import { multiaddr } from '@multiformats/multiaddr'
 import type { Browser, Page } from '@playwright/test'
 import { expect, test as base } from '@playwright/test'
@@ -16,25 +16,25 @@ import type {} from '../page/main.ts'
 
 export interface LinkOptions {
   readonly role?: JoinRole | undefined
-  /** @default that of the members */
+  /** @default the secret of the test cluster */
   readonly secret?: string | undefined
-  /** Which addresses of the members it names. @default the WebSocket ones */
+  /** Selects the peer addresses to include in the link. @default WebSocket addresses only */
   readonly only?: RegExp | undefined
   readonly allowLightPeers?: boolean | undefined
 }
 
 export interface Cluster {
   readonly secret: string
-  /** A member in a process of its own, with the embedded store unless told otherwise; removed after the test. */
+  /** Starts a peer process, with the embedded store by default. The peer is removed after the test. */
   readonly peer: (name: string, settings?: Partial<PeerSettings>, args?: readonly string[]) => Promise<PeerProcess>
-  /** The link by which a tab joins through these members. */
+  /** Returns a link with which a tab joins the cluster through these peers. */
   readonly link: (members: readonly PeerProcess[], options?: LinkOptions) => Promise<string>
 }
 
 export interface Tabs {
-  /** A new profile with the lab page open. */
+  /** Opens the test page in a new browser profile. */
   readonly open: (browser: Browser) => Promise<Page>
-  /** The lab page once more, in the same profile. */
+  /** Opens the test page again in the same profile as `page`. */
   readonly another: (page: Page) => Promise<Page>
 }
 
@@ -43,7 +43,7 @@ export const idOf = async (
 ): Promise<{ readonly id: string, readonly addresses: readonly string[] }> =>
   await (await fetch(`${peer.base}/id`)).json() as { id: string, addresses: string[] }
 
-/** Text of the ctl; fails the test when the ctl does. */
+/** Runs ipfs-cluster-ctl and returns its stdout. Fails the test if the command fails. */
 export async function ctl (peer: PeerProcess, ...args: string[]): Promise<string> {
   const output = await peer.ctl(...args)
   expect(output.code, `${args.join(' ')}: ${output.stdout.toString()}${output.stderr}`).toBe(0)
@@ -54,15 +54,18 @@ interface Status {
   readonly peer_map: Record<string, { readonly peername: string, readonly status: string, readonly error: string }>
 }
 
-/** Peer ID to status of a CID, asked of this member: by the API, since a program for each look would keep a processor busy. */
+/**
+ * Returns the status of a CID by peer ID. Uses the REST API because spawning the CLI for each poll would saturate a CPU
+ * core.
+ */
 export const statusesOf = async (peer: PeerProcess, cid: string): Promise<Record<string, string>> => {
-  const answer = await fetch(`${peer.base}/pins/${cid}`)
-  expect(answer.status).toBe(200)
-  const status = await answer.json() as Status
+  const response = await fetch(`${peer.base}/pins/${cid}`)
+  expect(response.status).toBe(200)
+  const status = await response.json() as Status
   return Object.fromEntries(Object.entries(status.peer_map).map(([id, info]) => [id, info.status]))
 }
 
-/** Starts the peer of a tab and waits until it is connected to a member. */
+/** Starts the peer in a tab and waits until it is connected to a cluster peer. */
 export async function joinTab (page: Page, options: WebPeerOptions): Promise<string> {
   const id = await page.evaluate(async (given) => await lab.join(given), options)
   await page.evaluate(async () => {
@@ -127,5 +130,5 @@ export const test = base.extend<{ cluster: Cluster, tabs: Tabs }, { site: Static
 
 export { expect } from '@playwright/test'
 
-/** Where the sources are. */
+/** The repository root. */
 export const root = join(import.meta.dirname, '../../..')

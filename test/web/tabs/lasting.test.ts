@@ -1,4 +1,4 @@
-/** What a caller reads while the tab that runs the peer changes: every byte once, in order. */
+/** Across a change of leader tab, the caller receives every byte exactly once and in order. */
 import { expect, it } from 'vitest'
 import type { ClientRequest, ClientResponse } from '../../../src/api/client/transport.ts'
 import { LeaderGoneError } from '../../../web/errors.ts'
@@ -19,7 +19,10 @@ const call = (method: ClientRequest['method'], path: string, more: Partial<Clien
   ...more
 })
 
-/** Leaders that answer one after the other: what they were asked, and what the caller reads. */
+/**
+ * Sends a request to a sequence of mock leaders. Returns the requests that they received and the text that the caller
+ * read.
+ */
 async function read (
   request: ClientRequest,
   answers: ReadonlyArray<Answer | undefined>
@@ -47,7 +50,7 @@ async function read (
   return { text, asked, trailers: await response.trailers }
 }
 
-it('a download goes on where it broke off, whether or not the next one begins there', async () => {
+it('resumes a download where it stopped, whether or not the new leader honors the range', async () => {
   const whole = await read(call('GET', '/ipfs/x'), [
     { parts: ['abc', 'de'], breaks: true },
     undefined,
@@ -64,7 +67,7 @@ it('a download goes on where it broke off, whether or not the next one begins th
   expect([rest.text, rest.asked[1]?.headers['Range']]).toEqual(['ab', 'bytes=101-'])
 })
 
-it('an upload is sent again, and tells of each file once', async () => {
+it('resends an upload and reports each file once', async () => {
   const { text, asked } = await read(
     call('POST', '/add?name=x', {
       body: (async function* () {
@@ -77,7 +80,7 @@ it('an upload is sent again, and tells of each file once', async () => {
   for (const { body } of asked) expect(await (body as Blob).text()).toBe('file')
 })
 
-it('events go on, and say that some may be missing', async () => {
+it('resumes an event stream and emits events:dropped', async () => {
   const event = (type: string): string => `event: ${type}\ndata: 1\n\n`
   const { text } = await read(call('GET', '/events'), [
     { parts: [event('one'), 'event: half'], breaks: true },
@@ -88,7 +91,7 @@ it('events go on, and say that some may be missing', async () => {
   expect(text).toBe(event('one') + dropped + event('two') + dropped + event('three'))
 })
 
-it('what changes something, or fails for another reason, is not tried again', async () => {
+it('does not retry mutating requests or requests that fail for other reasons', async () => {
   await expect(read(call('POST', '/pins/x'), [undefined, { parts: ['done'] }])).rejects.toThrow(LeaderGoneError)
   expect((await read(call('GET', '/ipfs/x'), [{ status: 404, parts: ['none'] }])).text).toBe('none')
 })

@@ -1,4 +1,4 @@
-/** What tabs say to each other is checked before it is believed. */
+/** Tests the validation of messages between tabs. */
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import type { TabMessage } from '../../../web/tabs/messages.ts'
@@ -35,13 +35,13 @@ const message: fc.Arbitrary<TabMessage> = fc.oneof(
   fc.record({ kind: fc.constant('fail' as const), id, message: fc.string() })
 )
 
-it('knows every message', () => {
+it('decodes every valid message', () => {
   fc.assert(fc.property(message, (sent) => {
     expect(decodeTabMessage(structuredClone(sent))).toEqual(sent)
   }))
 })
 
-it('takes nothing else for one, and never throws', () => {
+it('rejects invalid messages without throwing', () => {
   fc.assert(fc.property(fc.anything(), (value) => {
     expect(decodeTabMessage(value)).toBeUndefined()
   }))
@@ -51,7 +51,7 @@ it('takes nothing else for one, and never throws', () => {
     const field = fields[at % fields.length] ?? 'kind'
     const decoded = decodeTabMessage({ ...sent, [field]: value })
     if (decoded === undefined) return
-    // Where another value is allowed, it is one of the right kind.
+    // If the mutated message is still valid, the field must have the correct type.
     const read = decoded as unknown as Record<string, unknown>
     const expected = {
       chunks: 'number',
@@ -66,7 +66,7 @@ it('takes nothing else for one, and never throws', () => {
   }))
 })
 
-it('has bounds', () => {
+it('rejects oversized fields and unsupported methods', () => {
   const call = { id: 'a', from: 'b', method: 'GET', url: 'http://x/', headers: {} }
   expect(decodeTabMessage({ kind: 'request', ...call })).toBeDefined()
   expect(decodeTabMessage({ kind: 'request', ...call, url: `http://x/${'y'.repeat(70_000)}` })).toBeUndefined()

@@ -1,4 +1,6 @@
-/** Who runs the peer, where tabs fall asleep: real locks and channels, a peer that only says its name. */
+/**
+ * Tests leader election among tabs that may freeze, with real locks and channels and a mock peer that returns its name.
+ */
 import { expect, it, onTestFinished } from 'vitest'
 import type { ClientRequest } from '../../../src/api/client/transport.ts'
 import { ApiResponse } from '../../../src/api/http/response.ts'
@@ -15,12 +17,12 @@ interface Tab {
   readonly session: TabSession<Running>
   readonly roles: string[]
   readonly failures: unknown[]
-  /** Hears nothing and says nothing until it is called again. */
+  /** Freezes or resumes the tab. Incoming messages are queued while it is frozen. */
   readonly sleep: (sleeps: boolean) => void
   readonly stopped: () => number
 }
 
-/** A tab of this store whose peer answers with `name`. */
+/** Opens a tab on this store whose mock peer responds with `name`. */
 function openTab (store: string, name: string): Tab {
   let asleep = false
   const missed: Array<() => void> = []
@@ -38,11 +40,11 @@ function openTab (store: string, name: string): Tab {
       }
     }
     real.onmessage = (event) => {
-      const hear = (): void => {
+      const deliver = (): void => {
         channel.onmessage?.call(real, event)
       }
-      if (asleep) missed.push(hear)
-      else hear()
+      if (asleep) missed.push(deliver)
+      else deliver()
     }
     return channel
   }
@@ -75,7 +77,7 @@ function openTab (store: string, name: string): Tab {
     stopped: () => stops,
     sleep: (sleeps) => {
       asleep = sleeps
-      if (!sleeps) { for (const hear of missed.splice(0)) hear() }
+      if (!sleeps) { for (const deliver of missed.splice(0)) deliver() }
     }
   }
 }
@@ -93,7 +95,7 @@ async function answerOf ({ session }: Tab): Promise<string> {
   return await new Blob(parts).text()
 }
 
-it('hands the peer on when its tab stops', async () => {
+it('hands the peer over to another tab when the leader stops', async () => {
   const store = newStore()
   const [one, two] = [openTab(store, 'one'), openTab(store, 'two')]
   await one.session.start()
@@ -104,14 +106,14 @@ it('hands the peer on when its tab stops', async () => {
   expect([one.roles, two.roles, one.stopped(), two.stopped()]).toEqual([['leader'], ['follower', 'leader'], 1, 0])
 })
 
-it('takes over from a tab that sleeps, which uses the new one when it wakes up', async () => {
+it('takes over from a frozen leader, which becomes a follower when it resumes', async () => {
   const store = newStore()
   const [one, two, three] = [openTab(store, 'one'), openTab(store, 'two'), openTab(store, 'three')]
   await one.session.start()
   one.sleep(true)
   await Promise.all([two.session.start(), three.session.start()])
   const answers = await Promise.all([answerOf(two), answerOf(three)])
-  // Either of them, and one only.
+  // Exactly one of the two waiting tabs becomes the leader.
   expect(new Set(answers).size).toBe(1)
   expect(['two', 'three']).toContain(answers[0])
   one.sleep(false)
@@ -128,7 +130,7 @@ it('takes over from a tab that sleeps, which uses the new one when it wakes up',
   ])
 })
 
-it('asks for help where an older page sleeps, which cannot be told to stop', async () => {
+it('throws SleepingTabError if a frozen version 0.1.0 page holds the lock', async () => {
   const store = newStore()
   const older = await hold(`${store}-peer`)
   const tab = openTab(store, 'new')
@@ -138,7 +140,7 @@ it('asks for help where an older page sleeps, which cannot be told to stop', asy
   expect(await answerOf(tab)).toBe('new')
 })
 
-it('leaves an older page waiting for as long as it runs the peer', async () => {
+it('blocks a version 0.1.0 page while this tab runs the peer', async () => {
   const store = newStore()
   const tab = openTab(store, 'new')
   await tab.session.start()

@@ -1,8 +1,8 @@
-/** Long work in short pieces, so that the page keeps drawing and answering. */
+/** Splits long-running work into time slices, so that the page keeps rendering and stays responsive. */
 
 const budget = 4
 
-/** Resolves in a new task, after the page had its turn. */
+/** Yields to the event loop and resolves in a new task. */
 const nextTask = async (): Promise<void> => {
   const { promise, resolve } = Promise.withResolvers<undefined>()
   const { port1, port2 } = new MessageChannel()
@@ -24,7 +24,7 @@ const nextFrame = async (): Promise<void> => {
   await nextTask()
 }
 
-/** Says when a piece of work has lasted long enough, and waits for the next frame. */
+/** Reports when the current time slice is used up, and pauses until the next frame. */
 export class Pacer {
   #since = performance.now()
 

@@ -1,4 +1,4 @@
-/** The list of pins behind the view: streams the pinset in, keeps it current, and says which rows are shown. */
+/** The model behind the pin list. Streams in the pinset, keeps it up to date and determines which rows are shown. */
 import type { ApiEvent } from '../../../src/api/events.ts'
 import { backoffTime } from '../../../src/async/backoff.ts'
 import type { Pin } from '../../../src/pin/pin.ts'
@@ -20,7 +20,7 @@ export type LoadState = { readonly kind: 'loading' } | { readonly kind: 'loaded'
 }
 
 const refreshEvery = 300
-/** Ms until the pinset is read again after that failed; the wait doubles each time. */
+/** Initial delay in ms before retrying a failed pinset load. The delay doubles with each failure. */
 const firstRetry = 1_000
 const longestRetry = 60_000
 
@@ -29,12 +29,12 @@ export class PinList {
   readonly feed: StatusFeed
   load: LoadState = { kind: 'loading' }
   table = new PinTable()
-  /** Rows of the table, in the order in which they are shown. */
+  /** Row indexes into `table`, in display order. */
   rows: Uint32Array = new Uint32Array(0)
   criteria: Criteria = allPins
-  /** Bytes of pins, where an add or the progress of a pin told them. */
+  /** Pin sizes in bytes, if known from an add or a progress event. */
   readonly sizes = new Map<string, number>()
-  /** Scroll position, active row, and whether the keys were in the list: for coming back. */
+  /** The scroll position, active row and keyboard focus, restored when the user returns to the list. */
   scrollTop = 0
   active = 0
   hadFocus = false
@@ -43,10 +43,10 @@ export class PinList {
   readonly #unsubscribe: Array<() => void> = []
   #loading = new AbortController()
   #retryTimer: ReturnType<typeof setTimeout> | undefined
-  /** In a row. */
+  /** Number of consecutive load failures. */
   #failures = 0
-  /** Pins that came (or went: undefined) while the pinset is read: the listing may be older. */
-  #meanwhile: Map<string, PinRow | undefined> | undefined
+  /** Pins added (or removed, if undefined) during a load. They override the listing, which may be older. */
+  #changesDuringLoad: Map<string, PinRow | undefined> | undefined
   #ordering = new AbortController()
   #isAnnounced = false
   #orderTimer: ReturnType<typeof setTimeout> | undefined
@@ -60,7 +60,7 @@ export class PinList {
     })
     this.#unsubscribe.push(
       session.live.subscribe(['pin:added', 'pin:removed', 'status:changed', 'pin:progressed'], (event) => {
-        this.#hear(event)
+        this.#onEvent(event)
       }),
       session.live.subscribe(['events:dropped'], () => {
         this.feed.interrupted()
@@ -81,16 +81,16 @@ export class PinList {
     }
   }
 
-  /** Tells listeners once per frame, however often it is called. */
+  /** Notifies listeners, at most once per frame. */
   announce (): void {
     if (this.#isAnnounced) return
     this.#isAnnounced = true
-    const tell = (): void => {
+    const notify = (): void => {
       this.#isAnnounced = false
       for (const listener of this.#listeners) listener()
     }
-    if (document.hidden) setTimeout(tell, 200)
-    else requestAnimationFrame(tell)
+    if (document.hidden) setTimeout(notify, 200)
+    else requestAnimationFrame(notify)
   }
 
   show (criteria: Criteria): void {
@@ -98,7 +98,7 @@ export class PinList {
     this.criteria = criteria
     this.announce()
     this.#reorder(0)
-    // What other peers do is not announced here.
+    // Status changes on other peers emit no local events, so they must be fetched.
     if (isNew && criteria.status !== 'any') this.#listUnsettled()
   }
 
@@ -108,14 +108,14 @@ export class PinList {
     }, () => {})
   }
 
-  /** Reads the pinset anew; what is shown stays until the new one is whole. */
+  /** Reloads the pinset. The current rows stay visible until the new listing is complete. */
   readonly reload = (): void => {
     clearTimeout(this.#retryTimer)
     this.#loading.abort()
     this.#loading = new AbortController()
     const { signal } = this.#loading
-    this.#meanwhile = new Map()
-    // What was never read to its end is not the pinset.
+    this.#changesDuringLoad = new Map()
+    // A partially loaded listing does not count as a known pinset.
     const isKnown = this.load.kind === 'loaded'
     if (!isKnown) this.load = { kind: 'loading' }
     this.announce()
@@ -128,7 +128,7 @@ export class PinList {
       (error: unknown) => {
         if (signal.aborted) return
         this.#loaded(isKnown ? { kind: 'loaded' } : { kind: 'failed', error })
-        // What is shown may be old, and looks as if it were not.
+        // Retries automatically, because the rows shown may be stale without any visible error.
         if (isKnown) {
           this.#retryTimer = setTimeout(this.reload, backoffTime(++this.#failures, firstRetry, longestRetry))
         }
@@ -147,7 +147,7 @@ export class PinList {
 
   #loaded (load: LoadState): void {
     this.load = load
-    this.#meanwhile = undefined
+    this.#changesDuringLoad = undefined
     this.#reorder(0)
     this.announce()
     this.feed.look()
@@ -170,14 +170,14 @@ export class PinList {
       await pacer.pause()
     }
     signal.throwIfAborted()
-    for (const [cid, pin] of this.#meanwhile ?? []) {
+    for (const [cid, pin] of this.#changesDuringLoad ?? []) {
       if (pin === undefined) table.remove(cid)
       else table.put(pin)
     }
     if (!isFirst) this.#carryOver(table)
   }
 
-  /** The new table takes the place of the old one, with its selection and what is known of statuses. */
+  /** Replaces the old table with the new one, carrying over the selection and the known statuses. */
   #carryOver (table: PinTable): void {
     const old = this.table
     for (let row = 0; row < old.length; row++) {
@@ -189,11 +189,11 @@ export class PinList {
       table.expire(now)
     }
     this.table = table
-    // Until they are put in order anew: a list that is empty for a moment loses its place.
+    // Remaps the rows until the next sort, because a briefly empty list would lose its scroll position.
     this.rows = Uint32Array.from([...this.rows].flatMap((row) => table.row(old.cids[row] ?? '') ?? []))
   }
 
-  #hear (event: ApiEvent): void {
+  #onEvent (event: ApiEvent): void {
     switch (event.type) {
       case 'pin:added':
         return this.#added(event.data)
@@ -237,22 +237,22 @@ export class PinList {
       isMine: everywhere || pin.allocations.some((peer) => peer.toString() === this.members.self)
     }
     this.table.put(row)
-    this.#meanwhile?.set(cid, row)
+    this.#changesDuringLoad?.set(cid, row)
     this.feed.forget(cid)
     this.#reorder(50)
   }
 
   #removed (cid: string): void {
     if (this.table.remove(cid)) this.#reorder(50)
-    this.#meanwhile?.set(cid, undefined)
+    this.#changesDuringLoad?.set(cid, undefined)
     this.feed.progress.delete(cid)
   }
 
-  /** Puts the rows in order soon; calls that come before share one run. */
+  /** Schedules filtering and sorting of the rows. Calls made before it runs are coalesced. */
   #reorder (wait: number): void {
     if (this.#orderTimer !== undefined && wait > 0) return
     clearTimeout(this.#orderTimer)
-    // While thousands of pins arrive, ordering takes a third of the time at most.
+    // While thousands of pins arrive, sorting uses at most a third of the time.
     this.#orderTimer = setTimeout(() => {
       this.#orderTimer = undefined
       this.#ordering.abort()
@@ -266,7 +266,7 @@ export class PinList {
         this.rows = rows
         this.announce()
       }, () => {
-        // Cut off by the next one, which may take as long: it gets more time.
+        // The sort was aborted by a newer one, which may take just as long, so the delay is increased.
         this.#orderTook = Math.max(this.#orderTook, performance.now() - begin)
       })
     }, wait === 0 ? 0 : Math.max(wait, 2 * this.#orderTook))
@@ -275,14 +275,14 @@ export class PinList {
 
 const lists = new WeakMap<Session, PinList>()
 
-/** The list of a session: it stays while other views are shown. */
+/** Returns the session's pin list, which persists while other views are shown. */
 export function pinListOf (session: Session): PinList {
   const list = lists.get(session) ?? new PinList(session)
   lists.set(session, list)
   return list
 }
 
-/** The session has ended: nothing is asked of its peer any more. */
+/** Stops the pin list of a closed session, so that it sends no more requests. */
 export const endPinList = (session: Session): void => {
   lists.get(session)?.stop()
 }

@@ -1,4 +1,4 @@
-/** Which pins are shown, and in which order. */
+/** Filters and sorts the pin list. */
 import { folded } from '../../../src/pin/names.ts'
 import { pinTypes } from '../../../src/pin/pin.ts'
 import { Pacer } from './pacer.ts'
@@ -9,11 +9,11 @@ export type TypeChoice = 'any' | 'pin' | 'meta-pin' | 'clusterdag-pin' | 'shard-
 export type SortKey = 'name' | 'cid' | 'created'
 
 export interface Criteria {
-  /** Part of the name or the CID. */
+  /** A substring of the name or CID. */
   readonly search: string
   readonly status: StatusChoice
   readonly type: TypeChoice
-  /** Only what the peer that is asked is to hold. */
+  /** Shows only pins allocated to the connected peer. */
   readonly mine: boolean
   readonly sort: SortKey
   readonly descending: boolean
@@ -31,7 +31,7 @@ export const allPins: Criteria = {
 export const isNarrowed = ({ search, status, type, mine }: Criteria): boolean =>
   search.trim() !== '' || status !== 'any' || type !== 'any' || mine
 
-/** Whether a row is to be shown. */
+/** Returns a predicate that tests whether a row matches the criteria. */
 export function matcherOf (table: PinTable, { search, status, type, mine }: Criteria): (row: number) => boolean {
   const wanted = folded(search.trim())
   const typeIndex = type === 'any' ? -1 : pinTypes.indexOf(type)
@@ -62,12 +62,12 @@ function compareOf (table: PinTable, { sort, descending }: Criteria): Compare {
 }
 
 export interface OrderOptions {
-  /** Keep the order of arrival: the listing is still coming. */
+  /** Keeps the arrival order. Used while the listing is still loading. */
   readonly unsorted: boolean
   readonly signal: AbortSignal
 }
 
-/** The rows that match, in order. Works in pieces of a few ms. */
+/** Returns the matching rows in sorted order, working in time slices of a few ms. */
 export async function orderOf (
   table: PinTable,
   criteria: Criteria,
@@ -90,7 +90,7 @@ export async function orderOf (
 
 const run = 1024
 
-/** Merge sort with pauses. */
+/** A merge sort that periodically yields to the event loop. */
 async function sorted (
   rows: Uint32Array<ArrayBuffer>,
   compare: Compare,

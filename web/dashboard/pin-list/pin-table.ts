@@ -1,30 +1,33 @@
-/** The pinset as columns: a hundred thousand pins are a few arrays, not a hundred thousand objects. */
+/** Stores the pinset in columns, so that 100,000 pins take a few arrays instead of 100,000 objects. */
 import { pinTypes } from '../../../src/pin/pin.ts'
 import type { Tally } from '../copies.ts'
 
-/** A pin as listings print it, as far as the table keeps it. */
+/** The fields of a listed pin that the table stores. */
 export interface PinRow {
   readonly cid: string
   readonly name: string
-  /** Unix ms; 0 where the pin has none. */
+  /** Unix time in ms, or 0 if the pin has no timestamp. */
   readonly created: number
   /** Index in `pinTypes`. */
   readonly type: number
-  /** How many peers are to hold it; -1 = all of them. */
+  /** Number of allocated peers, or -1 for all peers. */
   readonly wanted: number
-  /** The peer that is asked is one of them. */
+  /** True if the pin is allocated to the connected peer. */
   readonly isMine: boolean
 }
 
-/** `listed`: only that some peer works on it or failed is known; `asked`: the tally is whole; `stale`: it was. */
+/**
+ * How much of a pin's tally is known. `listed`: only the busy and failed counts. `asked`: the full tally. `stale`: a
+ * full but outdated tally.
+ */
 export type Knowledge = 'none' | 'listed' | 'stale' | 'asked'
 const knowledges: readonly Knowledge[] = ['none', 'listed', 'stale', 'asked']
 
 const goZeroTime = '0001-'
 
 /**
- * Reads one line of a listing; undefined where it is not a pin. Values are not decoded further: a hundred thousand of
- * them come at once.
+ * Parses one line of a pin listing, or returns undefined if it is not a pin. Values are not fully decoded, because
+ * 100,000 lines may arrive at once.
  */
 export function rowOf (line: Readonly<Record<string, unknown>>, self: string): PinRow | undefined {
   const { cid, name, timestamp, type, allocations, replication_factor_min: min, replication_factor_max: max } = line
@@ -45,7 +48,7 @@ const mineBit = 1
 const selectedBit = 2
 const goneBit = 4
 
-/** Columns and an index by CID. Rows keep their number; removed ones are marked. */
+/** Pin columns with an index by CID. Row numbers are stable; removed rows are only flagged. */
 export class PinTable {
   readonly cids: string[] = []
   readonly names: string[] = []
@@ -63,11 +66,11 @@ export class PinTable {
   #selected = 0
   #size = 0
 
-  /** Rows, removed ones included. */
+  /** Number of rows, including removed ones. */
   get length (): number {
     return this.cids.length
   }
-  /** Pins. */
+  /** Number of pins, excluding removed rows. */
   get size (): number {
     return this.#size
   }
@@ -79,7 +82,7 @@ export class PinTable {
     return this.#rows.get(cid)
   }
 
-  /** Adds a pin, or changes the one with its CID. Returns its row. */
+  /** Adds a pin or updates the one with the same CID, and returns its row. */
   put (pin: PinRow): number {
     const known = this.#rows.get(pin.cid)
     const row = known ?? this.cids.length
@@ -134,7 +137,7 @@ export class PinTable {
     return knowledges[this.#known[row] ?? 0] ?? 'none'
   }
 
-  /** Its tally is to be asked for anew; until then the old one is shown. */
+  /** Marks a row's tally as stale. The old tally is shown until it is refetched. */
   expire (row: number): void {
     if (this.knowledge(row) === 'asked') this.#known[row] = knowledges.indexOf('stale')
   }

@@ -1,4 +1,4 @@
-/** Keeps the statuses of pins current. It lists busy and failed pins, asks for the visible ones, and follows events. */
+/** Keeps pin statuses up to date by listing busy and failed pins, querying the visible ones and following events. */
 import type { PinInfoShort } from '../../../src/pin/pin-info.ts'
 import { parseStatusFilter } from '../../../src/pin/status.ts'
 import type { PinProgress } from '../../../src/tracker/tracker.ts'
@@ -8,10 +8,13 @@ import type { Session } from '../session/session.ts'
 import type { PinTable } from './pin-table.ts'
 
 const unsettled = parseStatusFilter('error,queued,pinning,unpinning,unexpectedly_unpinned')
-const perQuestion = 60
-/** Other peers' work is not announced here: what is in sight and unsettled is asked for again, ever more rarely. */
-const againAfter: readonly number[] = [1_000, 2_000, 4_000, 8_000]
-const rarely = 15_000
+const cidsPerQuery = 60
+/**
+ * Backoff delays in ms for polling visible, unsettled pins. Polling is needed because work on other peers emits no
+ * local events.
+ */
+const pollDelays: readonly number[] = [1_000, 2_000, 4_000, 8_000]
+const slowPoll = 15_000
 
 export class StatusFeed {
   readonly progress = new Map<string, PinProgress>()
@@ -21,8 +24,8 @@ export class StatusFeed {
   readonly #changed: () => void
   readonly #abort = new AbortController()
   #calls = new AbortController()
-  #sight: readonly string[] = []
-  #asking: Promise<void> | undefined
+  #visible: readonly string[] = []
+  #polling: Promise<void> | undefined
   #timer: ReturnType<typeof setTimeout> | undefined
   #round = 0
   #listings = 0
@@ -40,13 +43,13 @@ export class StatusFeed {
     clearTimeout(this.#timer)
   }
 
-  /** Nobody may answer what was asked until now. */
+  /** Aborts pending requests, which may never be answered after an interruption. */
   interrupted (): void {
     this.#calls.abort()
     this.#calls = new AbortController()
   }
 
-  /** Marks every pin that somebody works on or failed, and no other. */
+  /** Marks exactly those pins that are in progress or failed on some peer. */
   async listUnsettled (): Promise<void> {
     const { signal } = this.#calls
     const listing = ++this.#listings
@@ -55,7 +58,7 @@ export class StatusFeed {
       before.delete(cid.toString())
       this.#mark(cid.toString(), peerMap)
     }
-    // A later listing knows better.
+    // A newer listing supersedes this one.
     if (listing !== this.#listings) return
     for (const cid of before) this.#mark(cid, new Map())
   }
@@ -76,31 +79,31 @@ export class StatusFeed {
     this.#count(row, peerMap, 'listed')
     const now = table.tally(row)
     if (now.busy === busy && now.failed === failed) return
-    // Its copies have changed, too.
+    // The pin's replica count has changed too.
     this.forget(cid)
     this.#changed()
   }
 
-  /** These rows are in sight now. @default those that were */
-  look (cids: readonly string[] = this.#sight): void {
-    this.#sight = cids
+  /** Sets the visible rows and schedules a status query. Defaults to the previously visible rows. */
+  look (cids: readonly string[] = this.#visible): void {
+    this.#visible = cids
     this.#round = 0
     this.#schedule(120)
   }
 
-  /** A peer says something new of this pin. */
+  /** Invalidates a pin's cached status, and refetches it if the pin is visible. */
   forget (cid: string): void {
     const table = this.#table()
     const row = table.row(cid)
     if (row === undefined) return
     table.expire(row)
-    if (this.#sight.includes(cid)) {
+    if (this.#visible.includes(cid)) {
       this.#round = 0
       this.#schedule(120)
     }
   }
 
-  /** Other members are there, or none of them: which copies count is to be seen anew. */
+  /** Invalidates all tallies, because a change in the peerset affects which copies count. */
   recount (): void {
     const table = this.#table()
     for (let row = 0; row < table.length; row++) table.expire(row)
@@ -118,41 +121,41 @@ export class StatusFeed {
   }
 
   #run (): void {
-    if (this.#asking !== undefined) return this.#schedule(100)
-    this.#asking = this.#ask().catch(() => {
-      this.#schedule(rarely)
+    if (this.#polling !== undefined) return this.#schedule(100)
+    this.#polling = this.#poll().catch(() => {
+      this.#schedule(slowPoll)
     }).finally(() => {
-      this.#asking = undefined
+      this.#polling = undefined
     })
   }
 
-  async #ask (): Promise<void> {
+  async #poll (): Promise<void> {
     const table = this.#table()
     const isOpen = (cid: string, row: number): boolean => {
       return table.knowledge(row) !== 'asked' || this.progress.has(cid) || (this.#round > 0 && this.#isUnsettled(row))
     }
-    const open = this.#sight.filter((cid) => {
+    const open = this.#visible.filter((cid) => {
       const row = table.row(cid)
       return row !== undefined && isOpen(cid, row)
-    }).slice(0, perQuestion)
-    if (open.length > 0 && this.#session.live.state !== 'offline') await this.#askFor(open)
-    const wait = document.hidden ? rarely : againAfter[this.#round++] ?? rarely
-    const left = this.#sight.some((cid) => {
+    }).slice(0, cidsPerQuery)
+    if (open.length > 0 && this.#session.live.state !== 'offline') await this.#query(open)
+    const wait = document.hidden ? slowPoll : pollDelays[this.#round++] ?? slowPoll
+    const left = this.#visible.some((cid) => {
       const row = table.row(cid)
       return row !== undefined && (table.knowledge(row) !== 'asked' || this.#isUnsettled(row))
     })
     if (left) this.#schedule(wait)
   }
 
-  /** Somebody works on it, or some of those who are to hold it have not heard of it yet. */
+  /** Returns true if the pin is in progress, or if some allocated peers have not received it yet. */
   #isUnsettled (row: number): boolean {
     const table = this.#table()
     const { durable, busy, failed, away } = table.tally(row)
     return busy > 0 || (failed === 0 && durable + away < wantedOf(table.wanted[row] ?? 0, this.#members))
   }
 
-  async #askFor (cids: readonly string[]): Promise<void> {
-    // Who is a tab decides which copies count.
+  async #query (cids: readonly string[]): Promise<void> {
+    // The tally depends on which peers are tabs, so the peer list must be loaded first.
     await this.#members.known()
     for await (const { cid, peerMap } of this.#session.client.statusAll({ cids, signal: this.#calls.signal })) {
       const row = this.#table().row(cid.toString())
@@ -167,7 +170,7 @@ export class StatusFeed {
     const tally = tallyOf(peerMap, table.wanted[row] ?? 0, this.#members)
     if (knowledge === 'asked') table.setTally(row, tally, knowledge)
     else {
-      // What else is known of it stays.
+      // Updates only the busy and failed counts.
       const known = table.knowledge(row)
       table.setTally(
         row,

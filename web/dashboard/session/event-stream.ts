@@ -1,4 +1,4 @@
-/** Keeps one stream of events open for the whole page, and opens it again when it breaks. */
+/** Keeps one event stream open for the whole page and reconnects when it breaks. */
 import type { ApiEvent } from '../../../src/api/events.ts'
 import { backoffTime } from '../../../src/async/backoff.ts'
 import { onAbort, pauseFor, withTimeout } from '../../../src/async/signals.ts'
@@ -8,31 +8,31 @@ import type { EventType, Live, LiveState } from './session.ts'
 
 export interface LiveSource {
   readonly events: (options: AbortOptions) => AsyncIterable<ApiEvent>
-  /** Resolves when the peer answers at all. */
+  /** Resolves if the peer responds. */
   readonly probe: (options: AbortOptions) => Promise<unknown>
   /**
-   * How long `probe` may wait for a member, in ms, before the page counts as offline. It is called again after a member
-   * has left.
-   * @default not asked
+   * Time in ms that `probe` may wait for a connected cluster peer before the page counts as offline. If set, `probe` is
+   * called again whenever a peer disconnects.
+   * @default disconnects trigger no probe
    */
   readonly recheckAfter?: number | undefined
 }
 
 export interface LiveOptions {
-  /** First wait before trying again, in ms; it doubles up to 15 s. @default 500 */
+  /** Initial retry delay in ms. It doubles up to 15 s. @default 500 */
   readonly retryAfter?: number | undefined
   /** @default systemClock */
   readonly clock?: Clock | undefined
 }
 
-/** Why a peer without any member counts as offline. */
+/** The failure reason when no cluster peer is reachable. */
 export const noMember = 'no member is in reach'
 const noAnswer = 'no answer'
 
-const longestWait = 15_000
-const answersWithin = 5_000
+const maxDelay = 15_000
+const probeTimeout = 5_000
 
-/** A `Live` over a client's event stream; runs until `stop`. */
+/** Implements `Live` on top of a client's event stream. Runs until `stop` is called. */
 export class LiveStream implements Live {
   state: LiveState = 'connecting'
   failure: string | undefined
@@ -66,13 +66,13 @@ export class LiveStream implements Live {
       this.#set('offline')
       await pauseFor(
         this.#clock,
-        backoffTime(++failures, this.#firstWait, longestWait),
+        backoffTime(++failures, this.#firstWait, maxDelay),
         AbortSignal.any([this.#abort.signal, this.#wake.signal])
       )
     }
   }
 
-  /** Tries again now; a peer that ended in this page starts with the page. */
+  /** Retries immediately. If the peer in this page has failed permanently, reloads the page to restart it. */
   readonly retry = (): void => {
     if (this.#hasEnded) location.reload()
     else this.#wake.abort()
@@ -82,7 +82,7 @@ export class LiveStream implements Live {
     this.#abort.abort()
   }
 
-  /** The peer is gone for good, for this reason. */
+  /** Marks the peer as permanently stopped for the given reason. */
   end (reason: string): void {
     this.#hasEnded = true
     this.stop()
@@ -105,20 +105,20 @@ export class LiveStream implements Live {
     }
   }
 
-  /** One stream, from its start to its break. */
+  /** Runs one stream until it breaks. */
   async #once (): Promise<void> {
     const broken = new AbortController()
     const signal = AbortSignal.any([this.#abort.signal, this.#wake.signal, broken.signal])
     const reading = this.#read(signal)
-    // Where a member is waited for, it may be for ever; who does not answer is asked anew.
+    // An in-tab peer may wait indefinitely for a cluster peer, whereas an unresponsive remote peer is retried.
     const { recheckAfter } = this.#source
     const alone = setTimeout(() => {
       if (recheckAfter === undefined) return broken.abort(new Error(noAnswer))
       this.failure = noMember
       this.#set('offline')
-    }, recheckAfter ?? longestWait)
+    }, recheckAfter ?? maxDelay)
     try {
-      // The stream says nothing until something happens: that the peer answers tells that it is open.
+      // The stream is silent until an event occurs, so a successful probe is taken to mean that it is open.
       await Promise.race([
         this.#source.probe({ signal }),
         reading.then(() => {
@@ -139,14 +139,14 @@ export class LiveStream implements Live {
   }
 
   /**
-   * Rejects once the peer stops answering. This is needed because a broken network ends no stream, and a member that
-   * leaves may have been the last.
+   * Rejects once the peer stops responding. Needed because a network failure does not end the stream, and a
+   * disconnecting peer may have been the last one.
    */
   async #lost (signal: AbortSignal): Promise<never> {
     const { recheckAfter, probe } = this.#source
     const { promise, reject } = Promise.withResolvers<never>()
     const check = (): void => {
-      withTimeout(this.#clock, recheckAfter ?? answersWithin, { signal }, probe).catch(() => {
+      withTimeout(this.#clock, recheckAfter ?? probeTimeout, { signal }, probe).catch(() => {
         reject(new Error(recheckAfter === undefined ? noAnswer : noMember))
       })
     }
@@ -162,17 +162,17 @@ export class LiveStream implements Live {
   }
 
   async #read (signal: AbortSignal): Promise<void> {
-    for await (const event of this.#source.events({ signal })) this.#tell(event)
+    for await (const event of this.#source.events({ signal })) this.#emit(event)
   }
 
   #opened (): void {
     this.failure = undefined
     this.#set('live')
-    if (this.#wasInterrupted) this.#tell({ type: 'events:dropped', data: 0 })
+    if (this.#wasInterrupted) this.#emit({ type: 'events:dropped', data: 0 })
     this.#wasInterrupted = false
   }
 
-  #tell (event: ApiEvent): void {
+  #emit (event: ApiEvent): void {
     for (const { types, listener } of this.#listeners) if (types.includes(event.type)) listener(event)
   }
 

@@ -1,5 +1,5 @@
 /**
- * The members that the peer knows: which are reachable, which are silent, and which are tabs. They are loaded once for
+ * Tracks the known cluster peers: which are reachable, which are silent and which are tabs. The list is loaded once for
  * all views.
  */
 import type { Member as ClusterMember } from '../../../src/cluster/types.ts'
@@ -10,9 +10,9 @@ export interface Member {
   readonly id: string
   readonly name: string
   readonly isTab: boolean
-  /** `awaited`: the peer that is asked has just started, and has not heard it yet. */
+  /** `awaited` means that the connected peer has just started and has not received a ping from this peer yet. */
   readonly state: 'present' | 'awaited' | 'silent'
-  /** Unix ms; undefined where it was never heard. */
+  /** Unix time in ms, or undefined if the peer has never been seen. */
   readonly lastSeen?: number | undefined
 }
 
@@ -29,10 +29,10 @@ export class Members {
   readonly #session: Session
   readonly #listeners = new Set<() => void>()
   #byId: ReadonlyMap<string, Member> = new Map()
-  #asking: Promise<void> | undefined
+  #fetching: Promise<void> | undefined
   #isStale = false
   #calls = new AbortController()
-  /** A peer of Go, or an older one of ours: it only knows who answers. */
+  /** True for a Go peer or an older pinswarm peer, which can only list the peers that respond. */
   #isOld = false
 
   constructor (session: Session) {
@@ -43,12 +43,12 @@ export class Members {
     session.live.subscribe(['peer:connected', 'peer:disconnected', 'alert:raised'], () => {
       if (this.#isOld) this.refresh()
     })
-    // Who came before the stream was open was not told.
+    // Peers that joined before the stream opened produced no event.
     session.live.onState(() => {
-      if (session.live.state === 'live' && (this.#byId.size > 0 || this.#asking !== undefined)) this.refresh()
+      if (session.live.state === 'live' && (this.#byId.size > 0 || this.#fetching !== undefined)) this.refresh()
     })
     session.live.subscribe(['events:dropped'], () => {
-      // After an interruption nobody may answer what was asked before it.
+      // Requests made before an interruption may never be answered.
       this.#calls.abort()
       this.#calls = new AbortController()
       this.refresh()
@@ -58,7 +58,7 @@ export class Members {
   get all (): readonly Member[] {
     return [...this.#byId.values()]
   }
-  /** Members that are no tabs. */
+  /** Number of peers that are not tabs. */
   get fullCount (): number {
     return this.all.filter(({ isTab }) => !isTab).length
   }
@@ -85,51 +85,51 @@ export class Members {
     }
   }
 
-  /** Resolves once it is known who is asked. */
+  /** Resolves once the ID of the connected peer is known. */
   async selfKnown (): Promise<void> {
     if (this.self === '') this.self = (await this.#session.client.id({ signal: this.#calls.signal })).id.toString()
   }
 
-  /** Resolves once the members were asked for. */
+  /** Resolves once the peer list has been fetched, or the attempt has failed. */
   async known (): Promise<void> {
     if (this.#byId.size > 0) return
     this.refresh()
-    await this.#asking
+    await this.#fetching
   }
 
-  /** Asks again; calls that come while one is under way become one more. */
+  /** Refetches the peer list. Calls made during a fetch are coalesced into one more fetch. */
   readonly refresh = (): void => {
-    if (this.#asking !== undefined) {
+    if (this.#fetching !== undefined) {
       this.#isStale = true
       return
     }
     this.#isStale = false
-    this.#asking = this.#ask().catch(() => {}).finally(() => {
-      this.#asking = undefined
+    this.#fetching = this.#fetch().catch(() => {}).finally(() => {
+      this.#fetching = undefined
       if (this.#isStale) this.refresh()
     })
   }
 
   #changed (member: ClusterMember): void {
-    // One alone is not the list.
+    // A single update is not enough if the full list has not been loaded.
     if (this.#byId.size === 0) return this.refresh()
     const members = new Map(this.#byId)
     if (member.state === 'gone') members.delete(member.id.toString())
     else members.set(member.id.toString(), memberOf(member, member.state))
     this.#byId = members
-    // What is on its way may be older.
-    if (this.#asking !== undefined) this.#isStale = true
-    this.#tell()
+    // A response that is in flight may be older than this event.
+    if (this.#fetching !== undefined) this.#isStale = true
+    this.#notify()
   }
 
-  #tell (): void {
+  #notify (): void {
     for (const listener of this.#listeners) listener()
   }
 
-  async #ask (): Promise<void> {
+  async #fetch (): Promise<void> {
     const [members] = await Promise.all([this.#list(), this.selfKnown()])
     this.#byId = new Map(members.map((member) => [member.id, member]))
-    this.#tell()
+    this.#notify()
   }
 
   async #list (): Promise<readonly Member[]> {
@@ -145,7 +145,7 @@ export class Members {
     }
     const found: Member[] = []
     for await (const { id, peerName, light, error } of client.peers({ signal })) {
-      // A peer that does not answer tells nothing about itself: what it said before stands.
+      // An unreachable peer reports no details, so its previous ones are kept.
       const before = this.#byId.get(id.toString())
       const isSilent = error !== ''
       found.push({
@@ -161,7 +161,7 @@ export class Members {
 
 const known = new WeakMap<Session, Members>()
 
-/** The members of a session's cluster. */
+/** Returns the peer list of a session's cluster. */
 export function membersOf (session: Session): Members {
   const members = known.get(session) ?? new Members(session)
   known.set(session, members)

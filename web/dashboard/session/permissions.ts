@@ -1,5 +1,8 @@
-/** What this page may do in the cluster: what would be refused is not offered. */
+/** Determines what this page may do in the cluster, so that forbidden actions can be hidden. */
 import type { Session } from './session.ts'
 
-/** Readers follow the pinset and change nothing. A remote peer does not tell whether it follows. */
+/**
+ * Returns false for readers, which cannot change the pinset. A remote peer does not report whether it is in follower
+ * mode.
+ */
 export const mayChange = ({ peer }: Session): boolean => peer?.joined.role !== 'reader'

@@ -1,4 +1,4 @@
-/** A session with a peer elsewhere: its REST API, over HTTP. */
+/** A session with a remote peer, using its REST API over HTTP. */
 import type { ClientOptions } from '../../../src/api/client.ts'
 import { ClusterClient, webTransport } from '../../../src/api/client.ts'
 import type { AbortOptions } from '../../../src/component.ts'
@@ -8,30 +8,30 @@ import { forgetLogin, forgetPlace, type Login, rememberedToken } from './saved-s
 import type { Session } from './session.ts'
 import { uploadTransport } from './xhr.ts'
 
-/** Whether the API wants to know who asks. */
+/** Returns true if the error means that the API requires credentials. */
 export const isUnauthorized = (error: unknown): boolean => answerCode(error) === 401
 
 export interface RemoteOptions {
-  /** Where the API is: `http://127.0.0.1:9094`. */
+  /** The API's base URL, such as `http://127.0.0.1:9094`. */
   readonly url: string
   readonly login?: Login | undefined
 }
 
-// `omit`: a refusal is ours to show; the browser's own login box would come before the page hears of it.
+// `omit` suppresses the browser's own login prompt on a 401, so that the page can handle the error.
 const fetchWithoutPrompt: typeof fetch = async (input, init) => await fetch(input, { ...init, credentials: 'omit' })
 
-/** A client of this API. */
+/** Creates a client for a remote API. */
 export const remoteClient = ({ url, login }: RemoteOptions): ClusterClient =>
   new ClusterClient({ url, credentials: login, transport: webTransport(fetchWithoutPrompt) })
 
 export interface RemoteHooks {
-  /** The user has left the session. */
+  /** Called when the user leaves the session. */
   readonly onLeft: () => void
-  /** The peer wants a login, or another one. */
+  /** Called when the peer requires credentials or rejects the current ones. */
   readonly onRefused: () => void
 }
 
-/** Opens the session; the API has answered before. */
+/** Opens a session with an API that has already responded once. */
 export function remoteSession (options: RemoteOptions, { onLeft, onRefused }: RemoteHooks): Session {
   const client = remoteClient(options)
   const probe = async (given: AbortOptions): Promise<void> => {

@@ -1,6 +1,6 @@
 /**
- * What the page remembers on this device: which peer it showed last, the peer of this browser, a login where the user
- * asked for it, and the token of the address that it was opened by. Never the secret.
+ * Settings saved on this device: the last peer shown, this browser's own peer, credentials if the user opted in, and
+ * the token from the URL that opened the page. The cluster secret is never saved here.
  */
 
 export interface Login {
@@ -12,7 +12,7 @@ export type Place =
   | { readonly mode: 'tab', readonly name: string, readonly keepSecret: boolean }
   | { readonly mode: 'remote', readonly url: string }
 
-/** The peer of this browser: a member, whichever peer is shown. */
+/** This browser's own peer, which stays in its cluster regardless of which peer is shown. */
 export type TabPlace = Extract<Place, { readonly mode: 'tab' }>
 
 const placeKey = 'pinswarm:place'
@@ -34,7 +34,7 @@ function write (storage: () => Storage, key: string, value: unknown): void {
     if (value === undefined) storage().removeItem(key)
     else storage().setItem(key, JSON.stringify(value))
   } catch {
-    // A browser that keeps nothing asks again next time.
+    // If the browser blocks storage, the user is prompted again next time.
   }
 }
 
@@ -46,7 +46,7 @@ const tabPlaceIn = (value: Readonly<Record<string, unknown>> | undefined): TabPl
     ? { mode: 'tab', name: value['name'], keepSecret: value['keepSecret'] !== false }
     : undefined
 
-/** Which peer was shown last. */
+/** Returns the peer that was shown last. */
 export function rememberedPlace (): Place | undefined {
   const value = read(device, placeKey)
   const tab = tabPlaceIn(value)
@@ -57,26 +57,26 @@ export function rememberedPlace (): Place | undefined {
   return undefined
 }
 
-/** The peer of this browser, also while another one is shown. */
+/** Returns this browser's own peer, even while another peer is shown. */
 export const rememberedTab = (): TabPlace | undefined =>
-  // Older versions of this page knew one place only.
+  // Older dashboard versions stored only `placeKey`.
   tabPlaceIn(read(device, tabKey)) ?? tabPlaceIn(read(device, placeKey))
 
 export const rememberPlace = (place: Place): void => {
   write(device, tabKey, place.mode === 'tab' ? place : rememberedTab())
   write(device, placeKey, place)
 }
-/** The peer of this browser stays known. */
+/** Forgets the last peer shown, but not this browser's own peer. */
 export const forgetPlace = (): void => {
   write(device, placeKey, undefined)
 }
-/** This browser is no peer any more. */
+/** Forgets this browser's own peer after it leaves the cluster. */
 export const forgetTab = (): void => {
   write(device, tabKey, undefined)
   forgetPlace()
 }
 
-/** A login kept for this visit: until the browser tab closes. */
+/** Returns the credentials saved until the browser tab closes. */
 export function rememberedLogin (url: string): Login | undefined {
   const value = read(visit, loginKey(url))
   return typeof value?.['user'] === 'string' && typeof value['password'] === 'string'
@@ -88,7 +88,7 @@ export const rememberLogin = (url: string, login: Login): void => {
   write(visit, loginKey(url), login)
 }
 
-/** The token by which this API puts the secret into join links, kept for this visit. */
+/** Returns the token that lets this API include the secret in join links. It is saved until the browser tab closes. */
 export function rememberedToken (url: string): string | undefined {
   const value = read(visit, tokenKey(url))
   return typeof value?.['token'] === 'string' ? value['token'] : undefined
@@ -98,7 +98,7 @@ export const rememberToken = (url: string, token: string): void => {
   write(visit, tokenKey(url), { token })
 }
 
-/** Forgets the token, too. */
+/** Forgets both the credentials and the token. */
 export const forgetLogin = (url: string): void => {
   for (const key of [loginKey(url), tokenKey(url)]) write(visit, key, undefined)
 }

@@ -1,42 +1,50 @@
-/** What every view of the dashboard stands on: a peer, spoken to through the client of its API, and its stream of facts. */
+/** The interface that all dashboard views build on: an API client for a peer, and the peer's event stream. */
 import type { Added } from '../../../src/adder/adder.ts'
 import type { AddCallOptions, ClusterClient, UploadEntry } from '../../../src/api/client.ts'
 import type { ApiEvent } from '../../../src/api/events.ts'
 import type { WebPeer } from '../../web-peer.ts'
 
-/** `connecting`: the first try is under way; `offline`: the stream broke or never came, and is tried again by itself. */
+/**
+ * `connecting`: the first attempt is in progress. `offline`: the stream broke or never opened, and is retried
+ * automatically.
+ */
 export type LiveState = 'connecting' | 'live' | 'offline'
 export type EventType = ApiEvent['type']
 
-/** Facts as they happen. After an interruption subscribers of `events:dropped` hear one: what they hold may be old. */
+/**
+ * The peer's live events. After an interruption, `events:dropped` is emitted to signal that cached data may be stale.
+ */
 export interface Live {
   readonly state: LiveState
-  /** Why it is offline. */
+  /** The reason for the `offline` state. */
   readonly failure: string | undefined
-  /** Called after `state` changed; returns the way to stop listening. */
+  /** Registers a listener for changes of `state` and returns an unsubscribe function. */
   readonly onState: (listener: () => void) => () => void
   readonly subscribe: (types: readonly EventType[], listener: (event: ApiEvent) => void) => () => void
-  /** Tries again now instead of waiting. */
+  /** Reconnects immediately, skipping the backoff delay. */
   readonly retry: () => void
 }
 
-/** Which peer the page shows, and how it reaches it: over HTTP, or in this browser. */
+/** A connection to the peer that the page shows, either over HTTP or within this browser. */
 export interface Session {
   readonly mode: 'remote' | 'tab'
   readonly client: ClusterClient
-  /** The client by which join links are made: the secret may need another token than the rest. @default client */
+  /**
+   * Returns the client for creating join links, as including the secret may require a separate token.
+   * @default client
+   */
   readonly inviter?: (() => ClusterClient) | undefined
   readonly live: Live
-  /** The peer of this profile, in tab mode. */
+  /** This browser's own peer. Set only in tab mode. */
   readonly peer?: WebPeer | undefined
   /** Name of the cluster or host, for headings. */
   readonly title: string
-  /** Adds with a count of the bytes sent, in a way that every browser can. */
+  /** Adds files and reports the bytes sent, using a method that works in every browser. */
   readonly add: (entries: readonly UploadEntry[], options: AddCallOptions) => AsyncIterable<Added>
-  /** Address of content that the browser may open by itself; undefined where only the client can read it. */
+  /** Returns a URL from which the browser can load content directly. Undefined if only the client can read content. */
   readonly contentUrl?: ((path: string) => string) | undefined
-  /** Ends it and forgets nothing: it can be opened again. */
+  /** Closes the session but keeps its saved state, so that it can be reopened. */
   readonly close: () => Promise<void>
-  /** Ends the session: forgets the login, or leaves the cluster and deletes what this profile stored. */
+  /** Ends the session and forgets the credentials. In tab mode, leaves the cluster and deletes the stored data. */
   readonly leave: () => Promise<void>
 }

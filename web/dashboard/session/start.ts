@@ -1,4 +1,7 @@
-/** What the page shows first: a join link in its address, the peer it showed last, the API that served it, or the choice. */
+/**
+ * Chooses the first screen. In order of priority: a join link in the URL, the last peer shown, the API that served the
+ * page, or the connect screen.
+ */
 import { withTimeout } from '../../../src/async/signals.ts'
 import { errorText, systemClock } from '../../../src/component.ts'
 import type { JoinLink } from '../../../src/join/join-link.ts'
@@ -17,7 +20,7 @@ export type Start =
   | { readonly kind: 'login', readonly url: string }
   | { readonly kind: 'connect', readonly problem?: string | undefined }
 
-/** Where the API is that served this page: what stands before `/webui`. */
+/** Returns the base URL of the API that served this page, which is the part before `/webui`. */
 export function servedBy ({ origin, pathname }: Pick<Location, 'origin' | 'pathname'>): string {
   const at = pathname.indexOf('/webui')
   return at < 0 ? origin : `${origin}${pathname.slice(0, at)}`
@@ -29,8 +32,8 @@ export interface TakenLink {
 }
 
 /**
- * The fragment of the URL, if it has this name and a value. It is removed from the address bar and the history at once.
- * Mail and chat programs may have encoded the `=`.
+ * Returns the URL fragment if it has the form `#name=…`, and immediately removes it from the address bar and history.
+ * Mail and chat programs may have percent-encoded the `=`.
  */
 function takeFragment (name: string): string | undefined {
   const { hash } = location
@@ -40,13 +43,13 @@ function takeFragment (name: string): string | undefined {
   return hash
 }
 
-/** Keeps the token of the address that a peer prints for its own dashboard. */
+/** Saves the token from the dashboard URL that a peer prints. */
 export function takeToken (): void {
   const token = takeFragment('token')?.replace(/^#token(=|%3D)/i, '')
   if (token !== undefined) rememberToken(servedBy(location), token)
 }
 
-/** The join link of the address. */
+/** Removes the join link from the URL and decodes it. */
 export function takeJoinLink (): TakenLink {
   const hash = takeFragment('join')
   if (hash === undefined) return {}
@@ -57,7 +60,7 @@ export function takeJoinLink (): TakenLink {
   }
 }
 
-/** Asks the API: does it answer, and does it want a login? */
+/** Checks whether the API responds and whether it requires credentials. */
 export async function askApi (
   url: string,
   login: Login | undefined,
@@ -72,22 +75,22 @@ export async function askApi (
   }
 }
 
-/** Ms: a machine that is off may never answer, and the page shows nothing until then. */
-const answersWithin = 10_000
+/** Probe timeout in ms. A machine that is off may never respond, and the page shows nothing while it waits. */
+const probeTimeout = 10_000
 
 async function remoteStart (url: string, outer: AbortSignal): Promise<Start | undefined> {
   const login = rememberedLogin(url)
-  const answer = await withTimeout(
+  const result = await withTimeout(
     systemClock,
-    answersWithin,
+    probeTimeout,
     { signal: outer },
     async ({ signal }) => await askApi(url, login, signal)
   )
-  if (answer === 'open') return { kind: 'remote', options: { url, login } }
-  return answer === 'login' ? { kind: 'login', url } : undefined
+  if (result === 'open') return { kind: 'remote', options: { url, login } }
+  return result === 'login' ? { kind: 'login', url } : undefined
 }
 
-/** Decides. */
+/** Chooses the first screen to show. */
 export async function decideStart ({ link, problem }: TakenLink, signal: AbortSignal): Promise<Start> {
   if (link?.isRaft === true) return { kind: 'connect', problem: noTabsInRaft }
   if (link !== undefined) return { kind: 'join', link }
@@ -95,7 +98,7 @@ export async function decideStart ({ link, problem }: TakenLink, signal: AbortSi
   const place: Place | undefined = rememberedPlace()
   if (place?.mode === 'tab') return { kind: 'resume', name: place.name, keepSecret: place.keepSecret }
   const own = servedBy(location)
-  // A peer that was chosen by hand is shown even when it does not answer now: it may come back.
+  // A manually chosen peer still takes priority if it does not respond, because it may come back.
   if (place?.mode === 'remote' && place.url !== own) {
     return await remoteStart(place.url, signal) ?? { kind: 'connect', problem: `${place.url} does not answer` }
   }

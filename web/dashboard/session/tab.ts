@@ -1,11 +1,14 @@
-/** A session with the peer of this browser: the same API, in the same process or in the tab that runs it. */
+/**
+ * A session with this browser's own peer. It uses the same API as a remote session, served in this tab or by the leader
+ * tab.
+ */
 import { errorText } from '../../../src/component.ts'
 import type { WebPeer, WebPeerOptions } from '../../web-peer.ts'
 import { LiveStream } from './event-stream.ts'
 import { forgetTab, rememberPlace } from './saved-settings.ts'
 import type { Session } from './session.ts'
 
-/** What a browser must offer to be a member, as the page words it; empty where nothing is missing. */
+/** Returns user-facing names of the features that this browser lacks to run a peer. */
 export function missingFeatures (): readonly string[] {
   const scope = globalThis as Partial<Pick<typeof globalThis, 'indexedDB' | 'isSecureContext' | 'BroadcastChannel'>> & {
     readonly navigator: { readonly locks?: unknown },
@@ -21,7 +24,7 @@ export function missingFeatures (): readonly string[] {
   return needs.filter(([, has]) => !has).map(([name]) => name)
 }
 
-/** Starts the peer, or finds the tab in which it runs. The code of the peer is loaded here and not before. */
+/** Starts the peer or connects to the tab that runs it. The peer's code is loaded lazily here. */
 export async function startTabPeer (options: WebPeerOptions): Promise<WebPeer> {
   const { createWebPeer } = await import('../../index.ts')
   const peer = await createWebPeer(options)
@@ -29,7 +32,8 @@ export async function startTabPeer (options: WebPeerOptions): Promise<WebPeer> {
   peer.addEventListener('peer:failed', ({ detail }) => {
     reject(detail)
   })
-  // A peer that fails while it waits for that of another tab has started all the same.
+  // `start` still resolves if the peer fails while waiting for the leader tab, so the failure event is raced against
+  // it.
   await Promise.race([peer.start(), failed])
   return peer
 }
@@ -43,7 +47,7 @@ export function tabSession (
   const { client } = peer
   const live = new LiveStream({
     events: (given) => client.events(given),
-    // The peer itself always answers; what counts is whether it reaches a member.
+    // The local peer always responds, so the probe checks that it is connected to a cluster peer.
     probe: async (given) => {
       await peer.connected(given)
     },

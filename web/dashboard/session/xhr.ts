@@ -1,9 +1,12 @@
-/** Uploads whose bytes are counted: `fetch` cannot tell them over HTTP/1.1, `XMLHttpRequest` can. */
+/** Uploads with progress reporting. `XMLHttpRequest` can report the bytes sent over HTTP/1.1, but `fetch` cannot. */
 import type { ClientRequest, ClientResponse, Transport } from '../../../src/api/client.ts'
 import { webTransport } from '../../../src/api/client.ts'
 import { onAbort } from '../../../src/async/signals.ts'
 
-/** Sends Blobs by XMLHttpRequest and reads the answer as it comes; everything else by fetch. */
+/**
+ * Returns a transport that sends Blob bodies with XMLHttpRequest, streaming the response, and everything else with
+ * fetch.
+ */
 export function uploadTransport (onUpload: ((bytes: number) => void) | undefined): Transport {
   const plain = webTransport()
   return async (request) => request.body instanceof Blob ? await send(request, onUpload) : await plain(request)
@@ -16,8 +19,8 @@ async function send (
   const request = new XMLHttpRequest()
   request.open(method, url)
   for (const [name, value] of Object.entries(headers)) request.setRequestHeader(name, value)
-  const answer = new TransformStream<Uint8Array, Uint8Array>(undefined, undefined, { highWaterMark: Infinity })
-  const writer = answer.writable.getWriter()
+  const response = new TransformStream<Uint8Array, Uint8Array>(undefined, undefined, { highWaterMark: Infinity })
+  const writer = response.writable.getWriter()
   const encoder = new TextEncoder()
   const { promise: opened, resolve, reject } = Promise.withResolvers<undefined>()
   let read = 0
@@ -56,6 +59,6 @@ async function send (
   return {
     status: request.status,
     header: (name) => request.getResponseHeader(name),
-    body: answer.readable as unknown as AsyncIterable<Uint8Array>
+    body: response.readable as unknown as AsyncIterable<Uint8Array>
   }
 }

@@ -1,4 +1,4 @@
-/** Buttons and links that look like them. */
+/** Buttons, and links styled as buttons. */
 import type { ComponentChildren, JSX } from 'preact'
 import type { IconName } from './icons.tsx'
 import { Icon } from './icons.tsx'
@@ -6,14 +6,14 @@ import { Icon } from './icons.tsx'
 export interface ButtonProps {
   readonly children?: ComponentChildren
   readonly icon?: IconName | undefined
-  /** `primary` once per view; `danger` for what takes something away. @default 'plain' */
+  /** Use `primary` at most once per view, and `danger` for destructive actions. @default 'plain' */
   readonly tone?: 'plain' | 'primary' | 'danger' | 'quiet' | undefined
-  /** For buttons with only an icon. */
+  /** The accessible name for a button that shows only an icon. */
   readonly label?: string | undefined
   readonly onClick?: ((event: MouseEvent) => void) | undefined
   readonly type?: 'button' | 'submit' | undefined
   readonly disabled?: boolean | undefined
-  /** Work is under way: pressing again does nothing. */
+  /** Shows a spinner and ignores clicks while an action is in progress. */
   readonly busy?: boolean | undefined
   readonly pressed?: boolean | undefined
   readonly autofocus?: boolean | undefined
@@ -36,7 +36,7 @@ export function Button (
   }: ButtonProps
 ): JSX.Element {
   const act = (event: MouseEvent): void => {
-    // A form would be sent once more.
+    // Prevents a form from being submitted twice.
     if (busy) event.preventDefault()
     else onClick?.(event)
   }

@@ -1,10 +1,10 @@
-/** Identifiers: cut in the middle to the room there is, copied whole. */
+/** Displays identifiers truncated in the middle to fit, and copies them in full. */
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { Button } from './button.tsx'
 import { toastError } from './toast.tsx'
 
-/** A long identifier that gives way in its middle; screen readers and copying see all of it. */
+/** A long identifier truncated in the middle. Screen readers and copying get the full text. */
 export function MiddleText ({ text, tail = 8 }: { readonly text: string, readonly tail?: number }): JSX.Element {
   if (text.length <= tail * 2) return <span class="mono">{text}</span>
   return (

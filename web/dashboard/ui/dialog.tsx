@@ -1,4 +1,4 @@
-/** Modal dialogs: the browser's own `<dialog>`, which keeps the focus inside and closes with Esc. */
+/** Modal dialogs based on the native `<dialog>` element, which traps the focus and closes on Esc. */
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useId, useRef, useState } from 'preact/hooks'
 import { Button } from './button.tsx'
@@ -12,11 +12,13 @@ export interface DialogProps {
   readonly wide?: boolean | undefined
 }
 
-/** Shown as long as it is rendered. */
+/** A modal dialog that stays open while it is rendered. */
 export function Dialog ({ title, children, onClose, actions, wide = false }: DialogProps): JSX.Element {
   const ref = useRef<HTMLDialogElement>(null)
   const heading = useId()
-  /** A text that is selected to beyond the edge ends in a click out there, too. */
+  /**
+   * The target of the last pointerdown. Dragging a text selection out of the dialog also fires a click on the backdrop.
+   */
   const began = useRef<EventTarget>(null)
   useEffect(() => {
     const dialog = ref.current
@@ -56,21 +58,21 @@ export function Dialog ({ title, children, onClose, actions, wide = false }: Dia
 export interface Question {
   readonly title: string
   readonly text: string
-  /** Text of the button that says yes. */
+  /** Label of the confirm button. */
   readonly action: string
   readonly danger?: boolean | undefined
 }
 
 let show: ((question: Question, answer: (yes: boolean) => void) => void) | undefined
 
-/** Asks before something that cannot be undone. */
+/** Asks the user to confirm an irreversible action. */
 export const confirm = async (question: Question): Promise<boolean> =>
   await new Promise((resolve) => {
     if (show === undefined) resolve(false)
     else show(question, resolve)
   })
 
-/** Where questions appear; the shell has one. */
+/** Renders the dialogs opened by `confirm`. The shell contains one instance. */
 export function ConfirmHost (): JSX.Element | null {
   const [asked, setAsked] = useState<{ readonly question: Question, readonly answer: (yes: boolean) => void }>()
   useEffect(() => {

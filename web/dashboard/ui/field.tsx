@@ -35,7 +35,8 @@ export function Field (
 ): JSX.Element {
   const id = useId()
   const note = error ?? hint
-  // The types of inputs are a union that one element cannot be of: all of these take the same attributes.
+  // Input props are a union keyed by `type`, which a variable type cannot satisfy. All types used here take the same
+  // attributes.
   const kind = { type } as { readonly type: 'text' }
   return (
     <div class={error === undefined ? 'field' : 'field invalid'}>
@@ -69,7 +70,7 @@ export interface SelectProps<T extends string> {
   readonly value: T
   readonly options: ReadonlyArray<readonly [T, string]>
   readonly onChange: (value: T) => void
-  /** The label is for screen readers only. @default false */
+  /** Whether to show the label only to screen readers. @default false */
   readonly quiet?: boolean | undefined
 }
 
@@ -126,7 +127,7 @@ export function Checkbox (
   )
 }
 
-/** One choice of a few, side by side. */
+/** A horizontal group of radio buttons. */
 export function Choice<T extends string> ({ label, value, options, onChange }: SelectProps<T>): JSX.Element {
   const name = useId()
   return (

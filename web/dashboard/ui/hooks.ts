@@ -1,10 +1,10 @@
-/** Hooks that views share. */
+/** Hooks shared by the views. */
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
 import type { Members } from '../session/members.ts'
 import { membersOf } from '../session/members.ts'
 import type { EventType, Live, LiveState, Session } from '../session/session.ts'
 
-/** The state of the stream, as it changes. */
+/** Returns the state of the event stream and re-renders when it changes. */
 export function useLiveState (live: Live): LiveState {
   const [state, setState] = useState(live.state)
   useEffect(() => {
@@ -16,7 +16,7 @@ export function useLiveState (live: Live): LiveState {
   return state
 }
 
-/** Who is in the cluster, as it becomes known. */
+/** Returns the cluster's peer list and re-renders when it changes. */
 export function useMembers (session: Session): Members {
   const members = membersOf(session)
   const [, setRound] = useState(0)
@@ -35,29 +35,29 @@ export type Loaded<T> =
   | { readonly kind: 'loaded', readonly value: T }
 
 /**
- * Loads the answer of a call, which `key` identifies. It loads again after an interruption, after these events, and
- * when the returned function is called. The old value stays until the new one is there. Events do not abort a running
- * call. One more call follows it.
+ * Loads the result of `call`, identified by `key`. Reloads after a stream interruption, on the events in `reloadOn`,
+ * and when the returned function is called. The old value is kept until the new one arrives. An event during a call
+ * does not abort it but queues one more call.
  */
 export function useLoaded<T> (
   session: Session,
   key: string,
   call: (signal: AbortSignal) => Promise<T>,
-  again: readonly EventType[] = []
+  reloadOn: readonly EventType[] = []
 ): readonly [Loaded<T>, () => void] {
   const [loaded, setLoaded] = useState<{ readonly key: string, readonly state: Loaded<T> }>({
     key,
     state: { kind: 'loading' }
   })
   const [round, setRound] = useState(0)
-  const asking = useRef<'no' | 'yes' | 'again'>('no')
+  const inFlight = useRef<'no' | 'yes' | 'again'>('no')
   const reload = useCallback(() => {
-    if (asking.current === 'no') setRound((last) => last + 1)
-    else asking.current = 'again'
+    if (inFlight.current === 'no') setRound((last) => last + 1)
+    else inFlight.current = 'again'
   }, [])
   useEffect(() => {
     const abort = new AbortController()
-    asking.current = 'yes'
+    inFlight.current = 'yes'
     call(abort.signal).then(
       (value) => {
         if (!abort.signal.aborted) setLoaded({ key, state: { kind: 'loaded', value } })
@@ -71,16 +71,16 @@ export function useLoaded<T> (
       }
     ).finally(() => {
       if (abort.signal.aborted) return
-      if (asking.current === 'again') setRound((last) => last + 1)
-      asking.current = 'no'
+      if (inFlight.current === 'again') setRound((last) => last + 1)
+      inFlight.current = 'no'
     })
     return () => {
       abort.abort()
     }
   }, [session, key, round])
-  const types = again.join(',')
-  useEffect(() => session.live.subscribe(again, reload), [session, types])
-  // After an interruption nobody may answer what was asked before it.
+  const types = reloadOn.join(',')
+  useEffect(() => session.live.subscribe(reloadOn, reload), [session, types])
+  // Starts a new call at once, because requests made before an interruption may never be answered.
   useEffect(() =>
     session.live.subscribe(['events:dropped'], () => {
       setRound((last) => last + 1)

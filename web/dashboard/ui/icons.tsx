@@ -1,4 +1,4 @@
-/** Icons: strokes on a 20 by 20 grid, in the colour of the text. They decorate; names stand beside them. */
+/** Stroke icons on a 20×20 grid, drawn in the text color. They are decorative and always accompanied by a label. */
 import type { JSX } from 'preact'
 
 const paths = {

@@ -1,4 +1,4 @@
-/** Everything views are made of. */
+/** Re-exports the UI components, hooks and formatters that the views use. */
 export { Button, LinkButton } from './button.tsx'
 export { CopyButton, CopyText, MiddleText } from './copy-text.tsx'
 export { confirm, ConfirmHost, Dialog } from './dialog.tsx'

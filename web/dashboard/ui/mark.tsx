@@ -1,4 +1,4 @@
-/** The mark of the project. */
+/** The pinswarm logo. */
 import type { JSX } from 'preact'
 
 export function Mark ({ size = 20 }: { readonly size?: number }): JSX.Element {

@@ -3,7 +3,7 @@ import type { JSX } from 'preact'
 
 export interface ProgressProps {
   readonly label: string
-  /** What is done, 0 to 1; undefined where nobody knows the total. */
+  /** The completed fraction from 0 to 1, or undefined if the total is unknown. */
   readonly value?: number | undefined
   /** Text beside the bar. */
   readonly text?: string | undefined
@@ -19,7 +19,7 @@ export function Progress ({ label, value, text }: ProgressProps): JSX.Element {
   )
 }
 
-/** Used and total, as a quiet bar. */
+/** A bar that shows the used share of a capacity. */
 export function Meter (
   { label, value, text }: { readonly label: string, readonly value: number, readonly text?: string | undefined }
 ): JSX.Element {

@@ -1,4 +1,4 @@
-/** What a view shows when it has nothing to show: empty, loading, failed. */
+/** Placeholders for the empty, loading and error states of a view. */
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useRef } from 'preact/hooks'
 import { errorText } from '../../../src/component.ts'
@@ -72,11 +72,13 @@ export function Notice (
   )
 }
 
-/** What could not be done, and why; where too few peers can hold a pin, what keeps each from it. */
+/**
+ * Shows the failed action and its cause. For an allocation failure, also lists why each peer could not take the pin.
+ */
 export function Failure ({ what, error }: { readonly what: string, readonly error: unknown }): JSX.Element {
   const candidates = candidatesIn(error)
   const end = useRef<HTMLSpanElement>(null)
-  // It stands at the end of a form, which may be out of sight.
+  // The notice is at the end of a form, which may be scrolled out of view.
   useEffect(() => {
     end.current?.scrollIntoView({ block: 'center' })
   }, [error])

@@ -1,4 +1,4 @@
-/** Statuses as a dot and a word: the colour never says it alone. */
+/** Status badges with a colored dot and a label, so that color is never the only indicator. */
 import type { ComponentChildren, JSX } from 'preact'
 import type { TrackerStatus } from '../../../src/pin/status.ts'
 
@@ -44,7 +44,7 @@ export function StatusBadge (
   return <Badge tone={toneOf(status)} title={title}>{wordOf(status)}</Badge>
 }
 
-/** A small label without state: a type, a role. */
+/** A small neutral label, such as a type or role. */
 export function Tag ({ children }: { readonly children: ComponentChildren }): JSX.Element {
   return <span class="tag">{children}</span>
 }

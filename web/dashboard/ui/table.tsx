@@ -1,18 +1,18 @@
-/** Small tables and lists of facts. Long listings have their own virtual rows. */
+/** Small tables and definition lists. Long listings use virtualized rows instead. */
 import type { ComponentChildren, JSX } from 'preact'
 
 export interface Column<T> {
   readonly key: string
   readonly title: string
   readonly cell: (row: T) => ComponentChildren
-  /** Numbers stand right, with figures of one width. */
+  /** Right-aligns the column and uses tabular digits. */
   readonly numeric?: boolean | undefined
-  /** Left out on narrow screens. */
+  /** Hides the column on narrow screens. */
   readonly wideOnly?: boolean | undefined
 }
 
 export interface TableProps<T> {
-  /** What the table holds, for screen readers. */
+  /** A description of the table for screen readers. */
   readonly caption: string
   readonly columns: ReadonlyArray<Column<T>>
   readonly rows: readonly T[]
@@ -45,7 +45,7 @@ export function Table<T> ({ caption, columns, rows, keyOf }: TableProps<T>): JSX
   )
 }
 
-/** Names and values, one pair a line. */
+/** A definition list with one name and value per line. */
 export function Facts (
   { items }: { readonly items: ReadonlyArray<readonly [string, ComponentChildren]> }
 ): JSX.Element {
@@ -61,7 +61,7 @@ export function Facts (
   )
 }
 
-/** A titled part of a view. */
+/** A titled section of a view. */
 export function Panel (
   { title, children, aside }: {
     readonly title: string,
@@ -80,7 +80,7 @@ export function Panel (
   )
 }
 
-/** Head of a view: its one h1 and what can be done there. */
+/** The header of a view, with its only h1 and its actions. */
 export function ViewHead (
   { title, note, children }: {
     readonly title: string,

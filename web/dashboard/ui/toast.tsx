@@ -1,4 +1,4 @@
-/** Short notes at the edge of the page, with a way back where there is one. */
+/** Toast notifications with an optional Undo button. */
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { problemText } from '../problem.ts'
@@ -6,7 +6,7 @@ import { Button } from './button.tsx'
 
 export interface ToastOptions {
   readonly text: string
-  /** Takes back what was done. */
+  /** Reverts the action that the toast reports. */
   readonly undo?: (() => Promise<void>) | undefined
   /** @default 'note' */
   readonly tone?: 'note' | 'error' | undefined
@@ -28,7 +28,7 @@ const dismiss = (id: number): void => {
   set(shown.filter((toast) => toast.id !== id))
 }
 
-/** Shows a note; those that can be undone stay longer, errors until they are closed. */
+/** Shows a toast. Undoable toasts stay longer, and errors stay until dismissed. */
 export function toast (options: ToastOptions): void {
   const id = nextId++
   set([...shown.slice(-2), { ...options, id }])
@@ -39,12 +39,12 @@ export function toast (options: ToastOptions): void {
   }
 }
 
-/** Shows why something failed. */
+/** Shows an error toast with the reason for a failure. */
 export const toastError = (what: string, error: unknown): void => {
   toast({ text: `${what}: ${problemText(error)}`, tone: 'error' })
 }
 
-/** Where notes appear; the shell has one. */
+/** Renders the active toasts. The shell contains one instance. */
 export function Toasts (): JSX.Element {
   const [toasts, setToasts] = useState(shown)
   useEffect(() => {
@@ -56,7 +56,7 @@ export function Toasts (): JSX.Element {
       listeners.delete(onChange)
     }
   }, [])
-  const takeBack = ({ id, undo }: Shown): void => {
+  const runUndo = ({ id, undo }: Shown): void => {
     dismiss(id)
     undo?.().catch((error: unknown) => {
       toastError('Could not undo', error)
@@ -72,7 +72,7 @@ export function Toasts (): JSX.Element {
               tone="quiet"
               class="undo"
               onClick={() => {
-                takeBack(item)
+                runUndo(item)
               }}
             >
               Undo

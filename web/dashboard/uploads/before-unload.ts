@@ -1,15 +1,15 @@
-/** Asks before the page closes as long as something is under way that would end with it. */
+/** Asks for confirmation before the page closes while work that would be lost is in progress. */
 
-const ask = (event: Event): void => {
+const confirmClose = (event: Event): void => {
   event.preventDefault()
 }
 const holders = new Set<object>()
 
-/** Whether this holds the page now. */
+/** Sets whether `holder` currently requires confirmation before the page closes. */
 export function holdPage (holder: object, isBusy: boolean): void {
   if (isBusy) holders.add(holder)
   else holders.delete(holder)
-  // Only while it is needed: browsers keep no page for "back" that listens to this.
-  if (holders.size > 0) addEventListener('beforeunload', ask)
-  else removeEventListener('beforeunload', ask)
+  // Listens only while needed, because a beforeunload listener excludes the page from the back/forward cache.
+  if (holders.size > 0) addEventListener('beforeunload', confirmClose)
+  else removeEventListener('beforeunload', confirmClose)
 }

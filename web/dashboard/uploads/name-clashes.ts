@@ -1,4 +1,4 @@
-/** Things of one name that go into one folder: of two different ones, one would be lost. */
+/** Detects different files with the same name in one folder, one of which would be lost. */
 import type { UploadEntry } from '../../../src/api/client.ts'
 import { formatBytes, formatTime } from '../format.ts'
 
@@ -15,11 +15,11 @@ async function isSame (one: Blob, other: Blob): Promise<boolean> {
   return true
 }
 
-/** Browsers do not tell where a file was. */
-const told = (file: Blob): string =>
+/** Describes a file by size and date, because browsers do not expose its original path. */
+const describe = (file: Blob): string =>
   `one of ${formatBytes(file.size)}${file instanceof File ? `, changed ${formatTime(file.lastModified)}` : ''}`
 
-/** What is wrong, for people; undefined where each path is one file. */
+/** Returns a user-facing description of the first name clash, or undefined if there is none. */
 export async function clashIn (entries: readonly UploadEntry[]): Promise<string | undefined> {
   const files = new Map<string, Blob>()
   for (const entry of entries) {
@@ -27,8 +27,8 @@ export async function clashIn (entries: readonly UploadEntry[]): Promise<string 
     const other = files.get(entry.path)
     if (other === undefined) files.set(entry.path, entry.content)
     else if (!await isSame(other, entry.content)) {
-      return `Two different files are named ${entry.path}: ${told(other)}, and ${
-        told(entry.content)
+      return `Two different files are named ${entry.path}: ${describe(other)}, and ${
+        describe(entry.content)
       }. One folder can hold only one of them.`
     }
   }

@@ -1,4 +1,4 @@
-/** Uploads under way: they go on while other views are shown, and after a peer that restarts is back. */
+/** The upload queue. Uploads continue while other views are shown and resume after a peer restart. */
 import type { PinRequest, UploadEntry } from '../../../src/api/client.ts'
 import { pauseFor, withTimeout } from '../../../src/async/signals.ts'
 import { systemClock } from '../../../src/component.ts'
@@ -7,13 +7,13 @@ import { isAway, problemText } from '../problem.ts'
 import type { Session } from '../session/session.ts'
 import { holdPage } from './before-unload.ts'
 
-/** `held`: it was cut off, and is sent again once the peer answers. */
+/** `held` means that the upload was interrupted and is resent once the peer responds. */
 export type UploadState =
   | { readonly kind: 'waiting' | 'sending' | 'held' | 'cancelled' }
   | { readonly kind: 'done', readonly cid: string }
   | { readonly kind: 'failed', readonly error: string }
 
-/** One pin to be: a file, a folder, or several together. */
+/** An upload that results in one pin: a file, a folder, or several items combined. */
 export interface Upload {
   readonly id: number
   readonly title: string
@@ -25,7 +25,7 @@ export interface Upload {
   readonly state: UploadState
 }
 
-/** What was dropped or chosen. */
+/** A file or folder that was dropped or selected. */
 export interface UploadItem {
   readonly title: string
   readonly isFolder: boolean
@@ -33,23 +33,23 @@ export interface UploadItem {
   readonly entries: readonly UploadEntry[]
 }
 
-/** Whether it is still to be sent, or being sent. */
+/** Returns true if the upload is queued, in progress or waiting to be resent. */
 export const isUnderWay = ({ state: { kind } }: Upload): boolean =>
   kind === 'waiting' || kind === 'sending' || kind === 'held'
 
-/** A peer that answers and yet breaks the connection so often in a row does not take it. */
-const mostTries = 4
-/** Ms between questions whether a peer is back. */
-const askEvery = 1_000
-const answersWithin = 5_000
+/** An upload fails after a responsive peer has dropped its connection this many times in a row. */
+const maxTries = 4
+/** Interval in ms between checks whether the peer is back. */
+const pollInterval = 1_000
+const probeTimeout = 5_000
 
-/** What is read only once cannot be sent again. */
-const isLasting = ({ entries }: UploadItem): boolean =>
+/** Returns true if the item can be sent again, which is not the case for streamed content. */
+const isReplayable = ({ entries }: UploadItem): boolean =>
   entries.every((entry) =>
     entry.kind !== 'file' || entry.content instanceof Blob || entry.content instanceof Uint8Array
   )
 
-/** Browsers tell of a file that they cannot read as of a connection that broke. Undefined where all can be read. */
+/** Returns the path of an unreadable file, if there is one. Browsers report such files as connection errors. */
 async function unreadableIn ({ entries }: UploadItem): Promise<string | undefined> {
   for (const entry of entries) {
     if (entry.kind !== 'file' || !(entry.content instanceof Blob)) continue
@@ -75,7 +75,7 @@ export class Uploads {
   #next = 1
   #isRunning = false
   #isAnnounced = false
-  /** ID of the first one since nothing was under way. */
+  /** ID of the first upload since the queue was last idle. */
   #first = 0
 
   constructor (session: Session) {
@@ -85,7 +85,7 @@ export class Uploads {
   get all (): readonly Upload[] {
     return this.#tasks
   }
-  /** Those since nothing was under way. */
+  /** The uploads started since the queue was last idle. */
   get latest (): readonly Upload[] {
     return this.#tasks.filter(({ id, state }) => id >= this.#first && state.kind !== 'cancelled')
   }
@@ -100,7 +100,7 @@ export class Uploads {
     }
   }
 
-  /** Queues one pin; they go one after the other. */
+  /** Queues an upload. Uploads run sequentially. */
   add (item: UploadItem, request: Task['request']): void {
     const id = this.#next++
     if (!this.isBusy) this.#first = id
@@ -138,7 +138,7 @@ export class Uploads {
     for (const { id } of this.#tasks.filter(isUnderWay)) this.cancel(id)
   }
 
-  /** Takes those that ended off the list. */
+  /** Removes finished uploads from the list. */
   clear (): void {
     this.#tasks = this.#tasks.filter(isUnderWay)
     this.#announce()
@@ -167,22 +167,22 @@ export class Uploads {
         if (lost !== undefined) {
           return this.#fail(id, `${lost} cannot be read any more: it was changed or removed. Choose it again`)
         }
-        if (!isAway(error) || !isLasting(item) || tries === mostTries) return this.#fail(id, problemText(error))
+        if (!isAway(error) || !isReplayable(item) || tries === maxTries) return this.#fail(id, problemText(error))
         this.#set(id, { state: { kind: 'held' } })
-        // Who was away starts with a clean sheet.
-        if (await this.#back(signal)) tries = 0
+        // Resets the attempt count if the peer was actually down.
+        if (await this.#waitForPeer(signal)) tries = 0
       }
     }
   }
 
-  /** Resolves once the peer answers; true where it did not at first. */
-  async #back (signal: AbortSignal): Promise<boolean> {
+  /** Resolves once the peer responds. Returns true if at least one check failed first. */
+  async #waitForPeer (signal: AbortSignal): Promise<boolean> {
     for (let hasMissed = false; !signal.aborted; hasMissed = true) {
-      await pauseFor(systemClock, askEvery, signal)
+      await pauseFor(systemClock, pollInterval, signal)
       try {
         await withTimeout(
           systemClock,
-          answersWithin,
+          probeTimeout,
           { signal },
           async (options) => await this.#session.client.version(options)
         )
@@ -242,7 +242,7 @@ export function uploadsOf (session: Session): Uploads {
   return uploads
 }
 
-/** Ends what the session of this browser's own peer was sending: nobody takes it any more. */
+/** Cancels the uploads of a closed tab session, because its peer has stopped. */
 export function endUploads (session: Session): void {
   if (session.mode === 'tab') known.get(session)?.end()
 }

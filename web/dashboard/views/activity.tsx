@@ -1,4 +1,4 @@
-/** What the peer is doing: how far its pinset is, what it fetches, what went wrong, what happened. */
+/** The Activity view: pinset sync progress, transfers, alerts and recent events. */
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import '../styles/activity.css'
@@ -32,21 +32,21 @@ import type { Transfer } from './activity/use-log.ts'
 import { useLog } from './activity/use-log.ts'
 import { StoragePanel } from './storage.tsx'
 
-/** The state as it was asked for, and then as events tell it. */
+/** Fetches the sync state once and then updates it from events. */
 function useSync (session: Session): readonly [SyncState | undefined, unknown, () => void] {
   const [loaded, reload] = useLoaded(session, 'sync', async (signal) => await session.client.sync({ signal }), [
     'peer:connected'
   ])
-  const [told, setTold] = useState<SyncState>()
+  const [pushed, setPushed] = useState<SyncState>()
   useEffect(() => {
-    setTold(undefined)
+    setPushed(undefined)
   }, [loaded])
   useEffect(() =>
     session.live.subscribe(['sync:progressed'], (event) => {
-      if (event.type === 'sync:progressed') setTold(event.data)
+      if (event.type === 'sync:progressed') setPushed(event.data)
     }), [session])
   return [
-    told ?? (loaded.kind === 'loaded' ? loaded.value : undefined),
+    pushed ?? (loaded.kind === 'loaded' ? loaded.value : undefined),
     loaded.kind === 'failed' ? loaded.error : undefined,
     reload
   ]
@@ -142,7 +142,7 @@ function AlertsPanel ({ session }: { readonly session: Session }): JSX.Element {
   const [loaded, reload] = useLoaded(session, 'alerts', async (signal) => await session.client.alerts({ signal }), [
     'alert:raised'
   ])
-  /** Alerts up to this time were seen; in the time of the peer. */
+  /** Alerts up to this timestamp, by the peer's clock, have been marked as seen. */
   const [seen, setSeen] = useState(0)
   if (loaded.kind === 'loading') {
     return (

@@ -1,4 +1,4 @@
-/** The warning of a full disk, on every page. */
+/** The full-disk warning shown in every view. */
 import type { JSX } from 'preact'
 import { useEffect } from 'preact/hooks'
 import type { FullDisk } from '../disks.ts'
@@ -8,34 +8,36 @@ import { membersOf } from '../session/members.ts'
 import type { Session } from '../session/session.ts'
 import { Icon, LinkButton, useLoaded } from '../ui/index.ts'
 
-/** Room is a metric, which has no event, in ms. */
-const askEvery = 30_000
-/** After pins have come or gone, which they do in crowds. */
-const askAfter = 3_000
+/** Polling interval in ms. Free space is a metric and emits no events. */
+const pollInterval = 30_000
+/** Delay in ms before refreshing after a pin change, because changes tend to come in bursts. */
+const refreshDelay = 3_000
 
-async function ask (session: Session, signal: AbortSignal): Promise<readonly FullDisk[]> {
+async function loadDisks (session: Session, signal: AbortSignal): Promise<readonly FullDisk[]> {
   const members = membersOf(session)
   await Promise.all([members.known(), members.selfKnown()])
   const [metrics, storage] = await Promise.all([
     session.client.metrics('freespace', { signal }),
-    // Go's peers have no such answer.
+    // Go peers have no storage endpoint.
     session.mode === 'tab' ? undefined : session.client.storage({ signal }).catch(() => undefined)
   ])
   return fullDisks(metrics, members.all, storage === undefined ? undefined : { id: members.self, storage })
 }
 
 export function FullDisks ({ session }: { readonly session: Session }): JSX.Element | null {
-  const [disks, reload] = useLoaded(session, 'disks', async (signal) => await ask(session, signal), ['member:changed'])
+  const [disks, reload] = useLoaded(session, 'disks', async (signal) => await loadDisks(session, signal), [
+    'member:changed'
+  ])
   useEffect(() => {
     const timer = setInterval(() => {
       if (document.visibilityState === 'visible') reload()
-    }, askEvery)
+    }, pollInterval)
     let soon: ReturnType<typeof setTimeout> | undefined
     const unsubscribe = session.live.subscribe(['status:changed', 'pin:removed'], () => {
       soon ??= setTimeout(() => {
         soon = undefined
         reload()
-      }, askAfter)
+      }, refreshDelay)
     })
     return () => {
       clearInterval(timer)

@@ -1,4 +1,4 @@
-/** A join link, as text and as a QR code. */
+/** Shows a join link as text and as a QR code. */
 import type { JSX } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
 import encodeQR from 'qr'
@@ -21,12 +21,12 @@ import {
 interface Offer {
   readonly url: string
   readonly hasSecret: boolean
-  /** Only a browser on the same machine reaches these addresses. */
+  /** True if only a browser on the same machine can reach the link's addresses. */
   readonly isLocal: boolean
 }
 
 const isLoopback = (address: string): boolean => /^\/(ip4\/127\.|ip6\/::1\/|dns[46]?\/localhost\/)/.test(address)
-/** The page itself, without what follows `#`: newcomers open the same dashboard. */
+/** Returns the page URL without its fragment, so that invitees open the same dashboard. */
 const pageUrl = (): string => location.href.replace(/#.*$/, '')
 
 async function offer (session: Session, role: JoinRole, secret: boolean, signal: AbortSignal): Promise<Offer> {
@@ -40,7 +40,7 @@ async function offer (session: Session, role: JoinRole, secret: boolean, signal:
     isLocal: addresses.length > 0 && addresses.every((address) => isLoopback(address.toString()))
   })
   if (session.peer !== undefined) {
-    // A tab passes on what it joined through; the secret stays where it is.
+    // A tab shares the link that it joined with, minus the secret.
     const { joined } = session.peer
     return of(encodeJoinFragment({ ...joined, role, secret: undefined }), false, joined.addresses)
   }
@@ -52,7 +52,7 @@ async function offer (session: Session, role: JoinRole, secret: boolean, signal:
   return of(fragment, hasSecret, addresses)
 }
 
-/** Undefined for a text that no QR code can hold: a link may name many trusted peers. */
+/** Returns the QR code matrix, or undefined if the text is too long, as a link with many trusted peers can be. */
 function rowsOf (text: string): boolean[][] | undefined {
   try {
     return encodeQR(text, 'raw', { ecc: 'low', border: 4 })
@@ -126,7 +126,9 @@ export function InviteDialog (
   const [role, setRole] = useState<JoinRole>('member')
   const [secret, setSecret] = useState(true)
   const isTab = session.mode === 'tab'
-  /** The peer tells the secret to who has a login or its token. */
+  /**
+   * True if the peer withheld the secret. It shares the secret only with clients that have credentials or its token.
+   */
   const [isRefused, setRefused] = useState(false)
   const [loaded, reload] = useLoaded(session, `invite ${role} ${String(secret)}`, async (signal) => {
     const made = await offer(session, role, secret, signal)

@@ -1,4 +1,4 @@
-/** The members: who they are, how they are connected, what room and work they have. */
+/** The Peers view: the cluster's peers with their connections, free space and queue lengths. */
 import type { JSX } from 'preact'
 import { useCallback, useEffect, useState } from 'preact/hooks'
 import type { PeerInfo } from '../../../src/rpc/methods.ts'
@@ -38,12 +38,12 @@ import { NetworkGraph } from './network/graph.tsx'
 import type { PeerRow } from './network/peer-rows.ts'
 import { loadInfos, loadMetrics, rowsOf } from './network/peer-rows.ts'
 
-/** Room and queues are metrics, which have no event: asked again as often as peers publish them, in ms. */
+/** Polling interval in ms, matching how often peers publish metrics. Free space and queue lengths emit no events. */
 const metricsInterval = 15_000
 
 const nameOf = ({ id, name }: PeerRow): string => name === '' ? shorten(id, 0, 8) : name
 
-/** Silence of a server is known before it fails to answer. */
+/** Shows a peer's state. A silent server is known from missing pings before a request to it fails. */
 function State ({ state, seen, error, version, ipfs }: PeerRow): JSX.Element {
   if (state === 'awaited') {
     return <Badge tone="idle" title="The peer that is asked has just started">not heard yet</Badge>
@@ -206,10 +206,15 @@ export function PeersView ({ session }: { readonly session: Session }): JSX.Elem
   const members = useMembers(session)
   const raft = useRaft(session)
   const [infos, setInfos] = useState<readonly PeerInfo[]>([])
-  const [answers, askAgain] = useLoaded(session, 'peers', async (signal) =>
-    await loadInfos(session, signal, (some) => {
-      setInfos((last) => some.length > last.length ? some : last)
-    }), ['member:changed'])
+  const [responses, readPeers] = useLoaded(
+    session,
+    'peers',
+    async (signal) =>
+      await loadInfos(session, signal, (some) => {
+        setInfos((last) => some.length > last.length ? some : last)
+      }),
+    ['member:changed']
+  )
   const [metrics, readMetrics] = useLoaded(session, 'metrics', async (signal) => await loadMetrics(session, signal), [
     'member:changed'
   ])
@@ -220,10 +225,10 @@ export function PeersView ({ session }: { readonly session: Session }): JSX.Elem
   ])
   const [open, setOpen] = useState<string>()
   const reload = useCallback(() => {
-    askAgain()
+    readPeers()
     readMetrics()
     readLinks()
-  }, [askAgain, readMetrics, readLinks])
+  }, [readPeers, readMetrics, readLinks])
   useEffect(() => {
     const timer = setInterval(() => {
       if (document.visibilityState === 'visible') reload()
@@ -232,11 +237,11 @@ export function PeersView ({ session }: { readonly session: Session }): JSX.Elem
       clearInterval(timer)
     }
   }, [reload])
-  if (answers.kind === 'failed') {
+  if (responses.kind === 'failed') {
     return (
       <div class="view">
         <ViewHead title="Peers" />
-        <ErrorState title="The peers could not be listed" error={answers.error} onRetry={reload} />
+        <ErrorState title="The peers could not be listed" error={responses.error} onRetry={reload} />
       </div>
     )
   }
@@ -252,7 +257,7 @@ export function PeersView ({ session }: { readonly session: Session }): JSX.Elem
   const rows = rowsOf({
     self: members.self,
     members: members.all,
-    infos: answers.kind === 'loaded' ? answers.value : infos,
+    infos: responses.kind === 'loaded' ? responses.value : infos,
     metrics: metrics.kind === 'loaded' ? metrics.value : { freespace: [], pinqueue: [] },
     graph
   })

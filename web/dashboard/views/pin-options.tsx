@@ -1,4 +1,4 @@
-/** The options of a pin as a form: name, replication, expiry, metadata. */
+/** The form for pin options: name, replication, expiry and metadata. */
 import type { JSX } from 'preact'
 import { useId } from 'preact/hooks'
 import type { PinRequest } from '../../../src/api/client.ts'
@@ -7,15 +7,15 @@ import { Choice, Field } from '../ui/field.tsx'
 
 export type Replication = 'default' | 'everywhere' | 'copies'
 
-/** What stands in the form. */
+/** The raw values of the form fields. */
 export interface OptionsDraft {
   readonly name: string
   readonly replication: Replication
   readonly min: string
   readonly max: string
-  /** Local time, as `datetime-local` writes it. */
+  /** Local time in the format of a `datetime-local` input. */
   readonly expires: string
-  /** One `key=value` a line. */
+  /** One `key=value` pair per line. */
   readonly metadata: string
 }
 
@@ -35,7 +35,7 @@ const localTime = (time: number): string => {
   return date.toISOString().slice(0, 16)
 }
 
-/** The form of a pin that exists. */
+/** Returns the form values for an existing pin. */
 export function draftOf (pin: PinOptions): OptionsDraft {
   const { replicationFactorMin: min, replicationFactorMax: max } = pin
   const replication = min < 0 && max < 0 ? 'everywhere' : min === 0 && max === 0 ? 'default' : 'copies'
@@ -75,8 +75,8 @@ function metadataOf (text: string): Part<Readonly<Record<string, string>>> {
 }
 
 /**
- * The request that the form makes, or what is wrong with it. The form shows some values inexactly: seconds, and
- * metadata with line breaks or equals signs in keys. If the user has not touched them, they stay as in `before`.
+ * Returns the pin request for the form values, or a validation error. The form cannot represent seconds, line breaks in
+ * metadata or equals signs in keys, so fields that the user has not edited keep their values from `before`.
  */
 export function requestFrom (
   draft: OptionsDraft,
@@ -112,10 +112,10 @@ interface Props {
   readonly draft: OptionsDraft
   readonly onChange: (draft: OptionsDraft) => void
   readonly error?: OptionsError | undefined
-  /** Expiry and metadata are shown at once. @default false */
+  /** Whether the expiry and metadata section starts expanded. @default false */
   readonly open?: boolean | undefined
   readonly namePlaceholder?: string | undefined
-  /** Without it the names are those of the files. @default true */
+  /** Whether to show the name field. If hidden, pins are named after their files. @default true */
   readonly hasName?: boolean | undefined
 }
 

@@ -1,4 +1,4 @@
-/** The life of one pin: who holds it, how far they are, what it was asked to be, and what is in it. */
+/** The detail view of a pin: its holders, their progress, its options and its content. */
 import { CID } from 'multiformats/cid'
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'

@@ -1,4 +1,4 @@
-/** The pinset: search, filters, and a list that stays quick with a hundred thousand pins. */
+/** The Pins view: search, filters and a list that stays fast with 100,000 pins. */
 import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { recover, unpin } from '../actions.ts'
@@ -13,7 +13,7 @@ import { PinFilters } from './pins/filters.tsx'
 import { PinGrid } from './pins/grid.tsx'
 import '../styles/pins.css'
 
-/** Draws again when the list says so. */
+/** Re-renders when the list changes. */
 function useList (list: PinList): void {
   const [, setRound] = useState(0)
   useEffect(() =>
@@ -22,7 +22,7 @@ function useList (list: PinList): void {
     }), [list])
 }
 
-/** How many pins there are, and how many are shown. */
+/** Returns a label with the total and the filtered pin count. */
 function countText (list: PinList): string {
   const total = plural(list.table.size, 'pin')
   if (list.load.kind === 'loading') {

@@ -1,4 +1,4 @@
-/** Rewards: what storage earns, what this peer has earned, and the whole community. */
+/** The Rewards view: the payment terms, this peer's earnings and the community totals. */
 import type { JSX } from 'preact'
 import '../styles/rewards.css'
 import { rewardsCalls } from '../../../src/api/client/rewards-calls.ts'

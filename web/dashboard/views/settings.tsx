@@ -1,4 +1,4 @@
-/** The theme, where this page is connected, and the way out. */
+/** The Settings view: theme, connection details, and logging out or leaving the cluster. */
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { WebPeer } from '../../web-peer.ts'

@@ -1,4 +1,4 @@
-/** Where the content of this peer lies, and what room it has. */
+/** Shows where the peer stores its content and how much space is free. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { StorageState } from '../../../src/cluster/types.ts'
@@ -33,7 +33,7 @@ export function StoragePanel ({ session }: { readonly session: Session }): JSX.E
   }
   const { kind, repoSize, storageMax, persisted } = loaded.value
   const { peer } = session
-  const ask = async (): Promise<void> => {
+  const requestPersist = async (): Promise<void> => {
     setAsking(true)
     const granted = await peer?.persist() === true
     setAsking(false)
@@ -73,7 +73,7 @@ export function StoragePanel ({ session }: { readonly session: Session }): JSX.E
           <Button
             busy={asking}
             onClick={() => {
-              void ask()
+              void requestPersist()
             }}
           >
             Ask the browser to keep it

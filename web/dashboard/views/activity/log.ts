@@ -1,4 +1,4 @@
-/** What happened lately, as lines that people read. */
+/** Formats recent events as human-readable log lines. */
 import type { ApiEvent } from '../../../../src/api/events.ts'
 import type { Member } from '../../../../src/cluster/types.ts'
 import type { Alert } from '../../../../src/monitor/metric.ts'
@@ -10,18 +10,18 @@ import { wordOf } from '../../ui/status.tsx'
 
 export interface LogLine {
   readonly key: number
-  /** Unix ms, of this browser. */
+  /** Unix time in ms, by this browser's clock. */
   readonly time: number
   readonly tone: Tone
   readonly text: string
-  /** Of the pin it is about. */
+  /** The CID of the pin that the line refers to. */
   readonly cid?: string | undefined
 }
 
-/** Lines kept; the oldest go first. */
+/** Maximum number of lines to keep. The oldest are dropped first. */
 export const maxLines = 500
 
-type Told = Pick<LogLine, 'tone' | 'text' | 'cid'>
+type LineContent = Pick<LogLine, 'tone' | 'text' | 'cid'>
 
 const pinText = (cid: string, name: string): string => name === '' ? shorten(cid) : `“${name}”`
 
@@ -33,11 +33,11 @@ const sentences: Readonly<Record<string, string>> = {
 
 type Expired = Pick<Alert, 'name' | 'value'>
 
-/** What an alert says of a peer. */
+/** Returns the display text of an alert about a peer. */
 export const alertText = ({ name, value }: Expired, peer: string): string =>
   troubles.has(name) ? `${peer}: ${value}` : `${peer} ${sentences[name] ?? `no longer tells its ${name}`}`
 
-/** A ping that has expired still says whose it was. */
+/** Extracts the peer's name and kind from an expired ping metric. */
 function pingOf ({ name, value }: Expired): { readonly name: string, readonly isTab: boolean } {
   try {
     const ping = JSON.parse(name === 'ping' ? value : '{}') as {
@@ -50,7 +50,10 @@ function pingOf ({ name, value }: Expired): { readonly name: string, readonly is
   }
 }
 
-/** Alerts that concern somebody: guests come and go, and who does not answer tells nothing else either. Newest first. */
+/**
+ * Returns the relevant alerts, newest first. Omits alerts about tabs, and the other expired metrics of a peer whose
+ * ping has expired.
+ */
 export function shownAlerts (
   alerts: readonly Alert[],
   nameOf: (peer: string) => string,
@@ -70,7 +73,7 @@ export function shownAlerts (
   }).toSorted((one, other) => other.triggeredAt - one.triggeredAt)
 }
 
-function memberText ({ kind, state }: Member, name: string): Told {
+function memberText ({ kind, state }: Member, name: string): LineContent {
   if (kind === 'tab') {
     return { tone: 'idle', text: state === 'gone' ? `${name} has left` : `${name} is here, in a browser` }
   }
@@ -86,8 +89,8 @@ function memberText ({ kind, state }: Member, name: string): Told {
   }
 }
 
-/** Undefined for what is shown elsewhere: progress. */
-export function lineOf (event: ApiEvent, nameOf: (peer: string) => string): Told | undefined {
+/** Returns the log line for an event, or undefined for progress events, which are shown elsewhere. */
+export function lineOf (event: ApiEvent, nameOf: (peer: string) => string): LineContent | undefined {
   const peer = (id: string): string => nameOf(id) === '' ? `peer ${shorten(id, 0, 8)}` : nameOf(id)
   switch (event.type) {
     case 'pin:added': {
@@ -120,18 +123,21 @@ export function lineOf (event: ApiEvent, nameOf: (peer: string) => string): Told
   }
 }
 
-/** Adding is cheap, as a sync brings many thousand; lines are made into a list only to be shown. */
+/**
+ * A bounded event log. Appending is cheap because a sync emits thousands of events; the display list is built only on
+ * demand.
+ */
 export class EventLog {
   #kept: LogLine[] = []
   #next = 0
 
-  /** Newest first. */
+  /** The most recent lines, newest first. */
   get lines (): readonly LogLine[] {
     return this.#kept.slice(-maxLines).reverse()
   }
 
-  add (told: Told, time: number): void {
-    this.#kept.push({ ...told, key: this.#next++, time })
+  add (content: LineContent, time: number): void {
+    this.#kept.push({ ...content, key: this.#next++, time })
     if (this.#kept.length >= 2 * maxLines) this.#kept = this.#kept.slice(-maxLines)
   }
 

@@ -1,4 +1,4 @@
-/** The log of this visit: it fills while the page is open, whatever view is shown. */
+/** Records events for as long as the page is open, regardless of the current view. */
 import { useEffect, useState } from 'preact/hooks'
 import type { PinProgress } from '../../../../src/tracker/tracker.ts'
 import { membersOf } from '../../session/members.ts'
@@ -6,8 +6,8 @@ import type { Session } from '../../session/session.ts'
 import type { LogLine } from './log.ts'
 import { EventLog, lineOf } from './log.ts'
 
-/** Transfers that made no progress for so long are over, in ms. */
-const quiet = 30_000
+/** A transfer with no progress for this many ms is considered finished. */
+const transferTimeout = 30_000
 const maxTransfers = 100
 
 export interface Transfer extends PinProgress {
@@ -55,11 +55,11 @@ class Recorder {
     this.transfers.delete(cid)
     this.transfers.set(cid, { ...progress, time: Date.now() })
     for (const [key, { time }] of this.transfers) {
-      if (this.transfers.size > maxTransfers || Date.now() - time > quiet) this.transfers.delete(key)
+      if (this.transfers.size > maxTransfers || Date.now() - time > transferTimeout) this.transfers.delete(key)
     }
   }
 
-  /** Once a frame at most, however many events come. */
+  /** Notifies listeners, at most once per frame. */
   #changed (): void {
     if (this.#drawing) return
     this.#drawing = true
@@ -72,7 +72,7 @@ class Recorder {
 
 const recorders = new WeakMap<Session, Recorder>()
 
-/** Starts to record with the first call; the shell makes it. */
+/** Returns the session's recorder. Recording starts with the first call, which the shell makes. */
 export function recorderOf (session: Session): Recorder {
   const recorder = recorders.get(session) ?? new Recorder(session)
   recorders.set(session, recorder)

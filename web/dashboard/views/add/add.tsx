@@ -1,4 +1,4 @@
-/** Adding content: files and folders, or what the network has under a CID. */
+/** The Add view: uploads files and folders, or pins existing content by CID. */
 import type { JSX } from 'preact'
 import { useRef, useState } from 'preact/hooks'
 import type { Session } from '../../session/session.ts'
@@ -107,7 +107,7 @@ function FilesForm ({ session }: { readonly session: Session }): JSX.Element {
   const [error, setError] = useState<OptionsError>()
   const [clash, setClash] = useState<string>()
   const isFolder = items.length > 1 && grouping === 'together'
-  // One name for several pins would tell nobody which is which.
+  // A name applies only to a single pin, because several pins with one name would be indistinguishable.
   const hasName = items.length === 1 || isFolder
   const add = async (event: Event): Promise<void> => {
     event.preventDefault()

@@ -1,4 +1,4 @@
-/** Files and folders can be dropped on every view; they wait on the one that adds. */
+/** Handles files and folders dropped on any view, and stages them in the Add view. */
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { navigate } from '../../route.ts'
@@ -10,7 +10,7 @@ import { itemsOfDrop } from './items.ts'
 let staged: readonly UploadItem[] = []
 const listeners = new Set<() => void>()
 
-/** What waits to be added, and the way to change it. */
+/** Returns the staged items and their setter. */
 export function useStaged (): readonly [readonly UploadItem[], (items: readonly UploadItem[]) => void] {
   const [items, setItems] = useState(staged)
   useEffect(() => {
@@ -44,7 +44,7 @@ async function take (transfer: DataTransfer): Promise<void> {
   }
 }
 
-/** The veil that shows where a drop goes. */
+/** Handles drops on the page and shows an overlay while files are dragged over it. */
 export function AddDrop (): JSX.Element | null {
   const [isOver, setIsOver] = useState(false)
   useEffect(() => {
@@ -59,7 +59,7 @@ export function AddDrop (): JSX.Element | null {
     addEventListener('dragleave', (event) => {
       if (event.relatedTarget === null) setIsOver(false)
     }, { signal })
-    // Before a form that keeps the drop for itself.
+    // Uses the capture phase, because a form may stop the drop event from propagating.
     addEventListener('drop', () => {
       setIsOver(false)
     }, { signal, capture: true })

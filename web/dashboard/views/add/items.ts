@@ -1,4 +1,4 @@
-/** What was dropped or chosen, as entries to upload: files, folders with all that is in them. */
+/** Converts dropped or selected files and folders into upload entries, recursively. */
 import type { UploadEntry } from '../../../../src/api/client.ts'
 import type { UploadItem } from '../../uploads/uploads.ts'
 
@@ -8,7 +8,7 @@ const bytesOf = (entries: readonly UploadEntry[]): number =>
     0
   )
 
-/** Siblings in order of their names, folders before what is in them: the order does not depend on the disk. */
+/** Sorts siblings by name and folders before their contents, so that the order does not depend on the file system. */
 const inOrder = (entries: readonly UploadEntry[]): readonly UploadEntry[] =>
   entries.map((entry) => ({ entry, names: entry.path.split('/') })).sort(({ names: x }, { names: y }) => {
     for (let at = 0; at < Math.min(x.length, y.length); at++) {
@@ -25,7 +25,7 @@ const itemOf = (title: string, isFolder: boolean, entries: readonly UploadEntry[
   entries: inOrder(entries)
 })
 
-/** Chosen files; those of a chosen folder carry their paths. */
+/** Converts files from a file input into items. Files of a selected folder are grouped by their relative paths. */
 export function itemsOfFiles (files: readonly File[]): readonly UploadItem[] {
   const folders = new Map<string, UploadEntry[]>()
   const items: UploadItem[] = []
@@ -50,7 +50,7 @@ async function childrenOf (folder: FileSystemDirectoryEntry): Promise<readonly F
   const reader = folder.createReader()
   const all: FileSystemEntry[] = []
   for (;;) {
-    // Browsers hand out a hundred at a time, and an empty list at the end.
+    // Browsers return at most 100 entries per call, and an empty list at the end.
     const some = await new Promise<FileSystemEntry[]>((resolve, reject) => {
       reader.readEntries(resolve, reject)
     })
@@ -68,7 +68,10 @@ async function collect (entry: FileSystemEntry, path: string, into: UploadEntry[
   }
 }
 
-/** Dropped files and folders. Call it within the event: browsers take the list away after it. */
+/**
+ * Converts dropped files and folders into items. Must be called within the drop event, because browsers clear the list
+ * afterwards.
+ */
 export async function itemsOfDrop ({ items, files }: DataTransfer): Promise<readonly UploadItem[]> {
   const entries = [...items].flatMap((item) => item.kind === 'file' ? [item.webkitGetAsEntry()] : []).filter((entry) =>
     entry !== null
@@ -81,6 +84,6 @@ export async function itemsOfDrop ({ items, files }: DataTransfer): Promise<read
   }))
 }
 
-/** Several things as one folder. */
+/** Combines several items into one folder item. */
 export const together = (items: readonly UploadItem[], title: string): UploadItem =>
   itemOf(title, true, items.flatMap(({ entries }) => entries))

@@ -1,4 +1,4 @@
-/** A list of CIDs that was pasted, dropped or chosen, and how far it is on its way into the pinset. */
+/** Shows a pasted, dropped or selected list of CIDs and the progress of pinning it. */
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { PinList } from '../../../../src/input/pin-list.ts'
@@ -12,27 +12,27 @@ export interface NamedList {
   readonly list: PinList
   /** The fields with CIDs that the user can choose from. */
   readonly choices: readonly string[]
-  /** Reads the same list again, with these fields. */
+  /** Parses the list again using these fields. */
   readonly choose: (fields: readonly string[]) => NamedList
 }
 
-/** Rows of a list of faults: more tell nobody more. */
-const mostRows = 50
+/** Maximum number of problem rows to show. */
+const maxRows = 50
 const sampleRows = 3
 const maxChoices = 8
 
-/** Bytes: a page stands still while it reads a list, with so much for some seconds. */
-const longest = 8 * 2 ** 20
+/** Maximum list size in bytes. Parsing blocks the page, for a few seconds at this size. */
+const maxListBytes = 8 * 2 ** 20
 
-/** The reader of lists is loaded with the first one. */
+/** Parses a list of CIDs. The parser is loaded lazily on first use. */
 export async function readList (title: string, content: string | Blob): Promise<NamedList> {
   const [{ readPinList }, { decodeText }] = await Promise.all([
     import('../../../../src/input/pin-list.ts'),
     import('../../../../src/input/text.ts')
   ])
-  if ((typeof content === 'string' ? content.length : content.size) > longest) {
+  if ((typeof content === 'string' ? content.length : content.size) > maxListBytes) {
     throw new Error(
-      `${title} has more than ${longest / 2 ** 20} MiB. \`ipfs-cluster-ctl pin add --from\` takes longer lists`
+      `${title} has more than ${maxListBytes / 2 ** 20} MiB. \`ipfs-cluster-ctl pin add --from\` takes longer lists`
     )
   }
   const text = typeof content === 'string' ? content : decodeText(new Uint8Array(await content.arrayBuffer()), title)
@@ -54,14 +54,14 @@ function Rows ({ title, rows }: { readonly title: string, readonly rows: readonl
     <details class="more" open={rows.length <= 5}>
       <summary>{title}</summary>
       <ul class="list-rows">
-        {rows.slice(0, mostRows).map((row, index) => <li key={index}>{row}</li>)}
-        {rows.length > mostRows && <li>And {formatCount(rows.length - mostRows)} more</li>}
+        {rows.slice(0, maxRows).map((row, index) => <li key={index}>{row}</li>)}
+        {rows.length > maxRows && <li>And {formatCount(rows.length - maxRows)} more</li>}
       </ul>
     </details>
   )
 }
 
-/** What a list holds, before anything is done with it. */
+/** Summarizes a parsed list before it is pinned. */
 export function ListSummary (
   { named: { title, list, choices, choose }, onChange }: {
     readonly named: NamedList,
@@ -143,7 +143,7 @@ const timeLeft = ({ total, recent, elapsed }: RunState): string => {
   return seconds < 90 ? `${Math.ceil(seconds)} s left` : `${Math.round(seconds / 60)} min left`
 }
 
-/** How far the last list is. */
+/** Shows the progress of the latest bulk pin. */
 export function RunProgress ({ session }: { readonly session: Session }): JSX.Element | null {
   const run = usePinRun(session)
   const { state } = run

@@ -1,4 +1,4 @@
-/** Pinning what the network has already. */
+/** The form for pinning content that already exists on the network. */
 import type { JSX } from 'preact'
 import { useRef, useState } from 'preact/hooks'
 import { errorText } from '../../../../src/component.ts'
@@ -12,7 +12,7 @@ import { emptyOptions, OptionsFields, requestFrom } from '../pin-options.tsx'
 import type { NamedList } from './list.tsx'
 import { ListSummary, readList, RunProgress, usePinRun } from './list.tsx'
 
-/** The path that a text names; undefined where it names none. */
+/** Returns the content path in the text, or undefined if it contains none. */
 export function targetOf (text: string): string | undefined {
   try {
     return contentPathOf(readContentName(text))
@@ -69,7 +69,7 @@ export function PinForm ({ session }: { readonly session: Session }): JSX.Elemen
   }
   const onPaste = (event: ClipboardEvent): void => {
     const text = event.clipboardData?.getData('text') ?? ''
-    // A field takes one line: it would put all of them into one word.
+    // Treats multi-line text as a list, because a single-line input would join the lines.
     if (!text.trim().includes('\n') || !(event.target instanceof HTMLInputElement) || event.target.type !== 'text') {
       return
     }

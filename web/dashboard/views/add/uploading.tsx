@@ -1,4 +1,4 @@
-/** That uploads run, for those who look at something else. */
+/** An upload progress indicator that stays visible in other views. */
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { Session } from '../../session/session.ts'
@@ -6,7 +6,7 @@ import { plural, toast } from '../../ui/index.ts'
 import type { Upload, Uploads } from '../../uploads/uploads.ts'
 import { isUnderWay, uploadsOf } from '../../uploads/uploads.ts'
 
-/** The uploads of a session, as they go on. */
+/** Returns the session's uploads and re-renders when they change. */
 export function useUploads (session: Session): Uploads {
   const uploads = uploadsOf(session)
   const [, setRound] = useState(0)
@@ -17,9 +17,9 @@ export function useUploads (session: Session): Uploads {
   return uploads
 }
 
-/** What is sent of all, in percent; 99 until the last one is added. */
+/** Returns the overall upload progress in percent, capped at 99 until the last upload is added. */
 export function percentOf (latest: readonly Upload[]): number {
-  // An empty file is a step, too.
+  // An empty file counts as one byte, so that it still advances the progress.
   const [total, sent] = latest.reduce(([all, gone], { totalBytes, sentBytes, state }) => {
     const bytes = Math.max(1, totalBytes)
     return [all + bytes, gone + (state.kind === 'done' || state.kind === 'failed' ? bytes : Math.min(sentBytes, bytes))]
@@ -27,7 +27,7 @@ export function percentOf (latest: readonly Upload[]): number {
   return total === 0 ? 0 : Math.min(99, Math.floor(100 * sent / total))
 }
 
-/** How the latest ones ended. */
+/** Returns a toast that summarizes the outcome of the latest uploads. */
 export function endText (
   latest: readonly Upload[]
 ): { readonly text: string, readonly tone: 'note' | 'error' } | undefined {
@@ -45,7 +45,7 @@ export function endText (
   return { text: latest.length === 1 ? `Added ${only.title}` : `Added ${plural(latest.length, 'pin')}`, tone: 'note' }
 }
 
-/** A mark at the way to the uploads. `isShown`: they are in sight themselves. */
+/** A progress badge on the Add link. `isShown` is true if the upload list itself is visible. */
 export function Uploading (
   { session, isShown }: { readonly session: Session, readonly isShown: boolean }
 ): JSX.Element | null {

@@ -1,4 +1,4 @@
-/** Uploads with their progress. */
+/** The list of uploads and their progress. */
 import type { JSX } from 'preact'
 import { hrefOf } from '../../route.ts'
 import type { Session } from '../../session/session.ts'
@@ -52,10 +52,10 @@ function Outcome ({ upload, uploads }: { readonly upload: Upload, readonly uploa
   }
 }
 
-/** Rows of a list of files; thousands would hold up the page, and with it the uploads. */
+/** Maximum rows in a file list. Thousands of rows would slow down the page and its uploads. */
 export const mostRows = 100
 
-/** Newest first; of many those that go on or failed, and then the newest. */
+/** Returns the uploads to show, newest first. If there are too many, active and failed ones take priority. */
 function listed (all: readonly Upload[]): readonly Upload[] {
   const newest = all.toReversed()
   if (all.length <= mostRows) return newest

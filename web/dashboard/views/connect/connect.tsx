@@ -1,4 +1,4 @@
-/** The first choice: become a peer by a join link, or show a peer that runs elsewhere. */
+/** The connect screen: join a cluster by link, or connect to a remote peer. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { errorText } from '../../../../src/component.ts'
@@ -16,11 +16,11 @@ import { MissingFeatures } from './join.tsx'
 interface Props {
   readonly onStart: (start: Start) => void
   readonly problem?: string | undefined
-  /** The session that is open. */
+  /** The currently open session, if any. */
   readonly current?: Pick<Session, 'mode' | 'title'> | undefined
 }
 
-/** What was typed as the address of an API; undefined where it cannot be one. */
+/** Normalizes user input to an API base URL. Returns undefined if it is not a valid URL. */
 export function apiAddress (text: string): string | undefined {
   const trimmed = text.trim()
   const address = /^https?:\/\//i.test(trimmed) ? trimmed : `http://${trimmed}`
@@ -84,15 +84,15 @@ function RemoteForm ({ onStart }: Pick<Props, 'onStart'>): JSX.Element {
     if (url === undefined) return setError('This is not an address.')
     setBusy(true)
     const login = rememberedLogin(url)
-    const answer = await askApi(url, login, AbortSignal.timeout(15_000))
+    const result = await askApi(url, login, AbortSignal.timeout(15_000))
     setBusy(false)
-    if (typeof answer === 'object') {
+    if (typeof result === 'object') {
       return setError(
-        `It could not be opened: ${answer.problem}. A peer that did not serve this page must also allow it to ask (cors_allowed_origins).`
+        `It could not be opened: ${result.problem}. A peer that did not serve this page must also allow it to ask (cors_allowed_origins).`
       )
     }
     rememberPlace({ mode: 'remote', url })
-    onStart(answer === 'login' ? { kind: 'login', url } : { kind: 'remote', options: { url, login } })
+    onStart(result === 'login' ? { kind: 'login', url } : { kind: 'remote', options: { url, login } })
   }
   return (
     <Panel title="Show a remote peer">

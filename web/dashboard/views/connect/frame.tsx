@@ -1,4 +1,4 @@
-/** The frame of the pages before there is a session. */
+/** The layout of the screens shown before a session exists. */
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect } from 'preact/hooks'
 import { Mark } from '../../ui/mark.tsx'

@@ -1,4 +1,4 @@
-/** What a join link says, and joining by it. */
+/** The join screen: shows the contents of a join link and joins the cluster. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { JoinLink } from '../../../../src/join/join-link.ts'
@@ -11,7 +11,7 @@ import { ConnectFrame } from './frame.tsx'
 
 export const isSecret = (text: string): boolean => /^[0-9a-f]{64}$/i.test(text.trim())
 
-/** What is missing to be a peer here. */
+/** Lists the features that this page lacks to run a peer. */
 export function MissingFeatures ({ missing }: { readonly missing: readonly string[] }): JSX.Element {
   return (
     <Notice tone="warning">

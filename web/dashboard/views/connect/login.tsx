@@ -1,4 +1,4 @@
-/** The login of a peer whose API asks who is there. */
+/** The login screen for a peer whose API requires credentials. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { RemoteOptions } from '../../session/remote.ts'
@@ -19,14 +19,14 @@ export function LoginPage ({ url, onOpen, onCancel }: Props): JSX.Element {
   const [keep, setKeep] = useState(false)
   const [busy, setBusy] = useState(false)
   const [error, setError] = useState<string>()
-  const isBare = url.startsWith('http:') && !['127.0.0.1', 'localhost', '[::1]'].includes(new URL(url).hostname)
+  const isUnencrypted = url.startsWith('http:') && !['127.0.0.1', 'localhost', '[::1]'].includes(new URL(url).hostname)
   const login = async (): Promise<void> => {
     setBusy(true)
     setError(undefined)
-    const answer = await askApi(url, { user, password }, AbortSignal.timeout(15_000))
+    const result = await askApi(url, { user, password }, AbortSignal.timeout(15_000))
     setBusy(false)
-    if (answer === 'login') return setError('This name and password are not accepted.')
-    if (answer !== 'open') return setError(`Could not log in: ${answer.problem}`)
+    if (result === 'login') return setError('This name and password are not accepted.')
+    if (result !== 'open') return setError(`Could not log in: ${result.problem}`)
     if (keep) rememberLogin(url, { user, password })
     onOpen({ url, login: { user, password } })
   }
@@ -46,7 +46,9 @@ export function LoginPage ({ url, onOpen, onCancel }: Props): JSX.Element {
           void login()
         }}
       >
-        {isBare && <Notice tone="warning">This address is not encrypted: the password can be read on the way.</Notice>}
+        {isUnencrypted && (
+          <Notice tone="warning">This address is not encrypted: the password can be read on the way.</Notice>
+        )}
         <Field label="User" value={user} onInput={setUser} autocomplete="username" autofocus required />
         <Field
           label="Password"

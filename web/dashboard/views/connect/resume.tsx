@@ -1,4 +1,4 @@
-/** The peer of this browser starts again. */
+/** The screen that restarts this browser's own peer. */
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { WebPeer } from '../../../web-peer.ts'

@@ -1,4 +1,4 @@
-/** The cluster as a picture, with the same in words for who cannot see it. */
+/** Draws the cluster's connection graph, with a text equivalent for screen readers. */
 import type { JSX } from 'preact'
 import { useMemo } from 'preact/hooks'
 import type { ConnectGraph } from '../../../../src/cluster/types.ts'
@@ -14,7 +14,7 @@ const frame = { width: 720, height: 340 } as const
 const labelOf = ({ id, name }: NetworkNode): string =>
   name === '' ? shorten(id, 0, 8) : name.length > 16 ? `${name.slice(0, 15)}…` : name
 
-/** Who a node is connected to, in words. */
+/** Describes a node's connections as text. */
 function wordsOf (node: NetworkNode, { nodes, links }: Network, rows: Rows): string {
   const names = links.flatMap(({ from, to }) => from === node.id ? [to] : to === node.id ? [from] : [])
     .map((id) => {
@@ -37,7 +37,7 @@ export function NetworkGraph (
   }
 ): JSX.Element {
   const network = useMemo(() => networkOf(graph), [graph])
-  // The peers are asked every few seconds, and mostly say the same.
+  // Keyed by content, because the graph is polled every few seconds and rarely changes.
   const placed = useMemo(() => place(network, frame), [JSON.stringify(network)])
   const byId: Rows = new Map(rows.map((row) => [row.id, row]))
   const at = new Map(placed.map((node) => [node.id, node]))

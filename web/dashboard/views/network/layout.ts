@@ -1,4 +1,4 @@
-/** Where the peers of the drawn network stand: forces run to rest before anything is shown. */
+/** Lays out the network graph with a force simulation that runs to completion before rendering. */
 import type { SimulationLinkDatum, SimulationNodeDatum } from 'd3-force'
 import { forceCenter, forceCollide, forceLink, forceManyBody, forceSimulation, forceX, forceY } from 'd3-force'
 import type { ConnectGraph } from '../../../../src/cluster/types.ts'
@@ -7,7 +7,7 @@ export interface NetworkNode {
   readonly id: string
   readonly name: string
 }
-/** `both`: each end says that it is connected to the other. */
+/** A connection between two peers. `both` is true if both ends report it. */
 export interface NetworkLink {
   readonly from: string
   readonly to: string
@@ -23,7 +23,7 @@ export interface Placed extends NetworkNode {
   readonly y: number
 }
 
-/** Peers and the connections between them, each once. */
+/** Returns the deduplicated peers and connections of a connect graph. */
 export function networkOf (
   { clusterLinks, idToPeerName }: Pick<ConnectGraph, 'clusterLinks' | 'idToPeerName'>
 ): Network {
@@ -46,15 +46,15 @@ export function networkOf (
 
 type Body = SimulationNodeDatum & { readonly id: string }
 
-/** Ticks after which forces have come to rest; fewer where each takes long, for the page waits for them. */
+/** Returns the number of simulation ticks. Large graphs get fewer, because the simulation blocks the page. */
 const ticksFor = (parts: number): number => Math.max(24, Math.min(240, Math.floor(240_000 / parts)))
 
-/** Places all nodes inside the frame. The same network gives the same picture. */
+/** Positions all nodes inside the frame. The layout is deterministic. */
 export function place (
   { nodes, links }: Network,
   { width, height }: { readonly width: number, readonly height: number }
 ): readonly Placed[] {
-  // Few peers stand far apart: their names need the room.
+  // Small clusters are spread out to leave space for the labels.
   const distance = Math.max(90, Math.min(240, width / nodes.length))
   const bodies: Body[] = nodes.map(({ id }, index) => ({
     id,

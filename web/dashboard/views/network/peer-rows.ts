@@ -1,4 +1,4 @@
-/** What is known of every member: that it is there, what it answered, its metrics, and the graph. */
+/** Builds the rows of the peer table from the peer list, each peer's response, the metrics and the connect graph. */
 import type { ConnectGraph } from '../../../../src/cluster/types.ts'
 import type { Metric } from '../../../../src/monitor/metric.ts'
 import type { PeerInfo } from '../../../../src/rpc/methods.ts'
@@ -11,18 +11,18 @@ export interface PeerRow {
   readonly isTab: boolean
   readonly isSelf: boolean
   readonly state: Member['state']
-  /** Why it does not answer; empty where it does, or has not answered yet. */
+  /** The error if the peer failed to respond. Empty if it responded or the request is pending. */
   readonly error: string
-  /** Empty until it has answered. */
+  /** Empty until the peer has responded. */
   readonly version: string
   readonly addresses: readonly string[]
   readonly links: readonly string[]
   readonly ipfs: { readonly id: string, readonly error: string } | undefined
-  /** Bytes; undefined where it publishes none. */
+  /** Free space in bytes, or undefined if the peer does not publish it. */
   readonly free: number | undefined
-  /** Pins waiting. */
+  /** Number of queued pins. */
   readonly queue: number | undefined
-  /** Unix ms of its last ping. */
+  /** Unix time in ms of the peer's last ping. */
   readonly seen: number | undefined
 }
 
@@ -31,7 +31,7 @@ export interface PeerMetrics {
   readonly pinqueue: readonly Metric[]
 }
 
-/** A metric's value as a number; undefined where there is none. */
+/** Returns the numeric metric values by peer ID, omitting empty or invalid values. */
 function numberOf (metrics: readonly Metric[]): ReadonlyMap<string, number> {
   const numbers = metrics.filter(({ value }) => value !== '').map(({ peer, value }) =>
     [peer.toString(), Number(value)] as const
@@ -42,23 +42,23 @@ function numberOf (metrics: readonly Metric[]): ReadonlyMap<string, number> {
 export interface RowsComponents {
   readonly self: string
   readonly members: readonly Member[]
-  /** Those that have answered, or could not. */
+  /** The peers that have responded or failed so far. */
   readonly infos: readonly PeerInfo[]
   readonly metrics: PeerMetrics
   readonly graph: Pick<ConnectGraph, 'clusterLinks'>
 }
 
-/** A row for each member, servers first. Pure. */
+/** Returns one row per peer, servers first. Has no side effects. */
 export function rowsOf ({ self, members, infos, metrics, graph }: RowsComponents): readonly PeerRow[] {
-  const answers = new Map(infos.map((info) => [info.id.toString(), info]))
+  const infoById = new Map(infos.map((info) => [info.id.toString(), info]))
   const [free, queue] = [numberOf(metrics.freespace), numberOf(metrics.pinqueue)]
-  // A peer that is alone is also told of those that refuse it.
+  // An isolated peer also lists the peers that reject its connections.
   const refused = infos.filter(({ id, error }) =>
     error !== '' && !members.some((member) => member.id === id.toString())
   ).map(({ id }): Member => ({ id: id.toString(), name: '', isTab: false, state: 'silent' }))
   return [...members, ...refused].map((member): PeerRow => {
     const { id, name, isTab, state, lastSeen } = member
-    const info = answers.get(id)
+    const info = infoById.get(id)
     return {
       id,
       name: info === undefined || info.peerName === '' ? name : info.peerName,
@@ -80,7 +80,10 @@ export function rowsOf ({ self, members, infos, metrics, graph }: RowsComponents
   )
 }
 
-/** What members answer, each as soon as it does: one that hangs holds up nobody. */
+/**
+ * Loads the info of all peers and reports each response as it arrives, so that a hanging peer does not delay the
+ * others.
+ */
 export async function loadInfos (
   { client }: Session,
   signal: AbortSignal,

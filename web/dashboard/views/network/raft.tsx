@@ -1,4 +1,4 @@
-/** Leader, term, and the log of each voter. Nothing where the cluster has no Raft. */
+/** Shows the Raft leader, the term and each voter's log position. Not shown if the cluster does not use Raft. */
 import type { JSX } from 'preact'
 import { useEffect } from 'preact/hooks'
 import { type RaftJson, raftSummary, type RaftVoterJson } from '../../../../src/api/json/raft.ts'
@@ -7,10 +7,10 @@ import type { Session } from '../../session/session.ts'
 import type { Column } from '../../ui/index.ts'
 import { Badge, formatCount, Notice, Panel, shorten, Table, useLiveState, useLoaded } from '../../ui/index.ts'
 
-/** Ms between two looks: positions have no event. */
+/** Polling interval in ms. Log positions emit no events. */
 const interval = 2000
 
-/** Undefined while it is not known, and with CRDT consensus. */
+/** Returns the Raft status, or undefined while it is unknown or if the cluster uses CRDT consensus. */
 export function useRaft (session: Session): RaftJson | undefined {
   const [loaded, reload] = useLoaded(
     session,

@@ -1,4 +1,4 @@
-/** What is behind the CID: a folder to walk through, or a file to look at and take along. */
+/** Shows a pin's content: a browsable folder, or a file to preview and download. */
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { DirectoryEntry, RemoteNode } from '../../../../src/api/client.ts'
@@ -12,7 +12,7 @@ import { FileContent } from './file.tsx'
 import { tallyOfPin } from './holders.tsx'
 import type { Statuses } from './life.ts'
 
-const mostEntries = 2_000
+const maxEntries = 2_000
 
 export type Shown =
   | { readonly kind: 'directory', readonly entries: readonly DirectoryEntry[], readonly isCut: boolean }
@@ -22,19 +22,19 @@ export type Shown =
 async function entriesOf (entries: AsyncIterable<DirectoryEntry>): Promise<Shown> {
   const found: DirectoryEntry[] = []
   for await (const entry of entries) {
-    if (found.length === mostEntries) return { kind: 'directory', entries: found, isCut: true }
+    if (found.length === maxEntries) return { kind: 'directory', entries: found, isCut: true }
     found.push(entry)
   }
   return { kind: 'directory', entries: found, isCut: false }
 }
 
-/** The first bytes of a file; reading ends there. */
+/** Reads only the first bytes of a file. */
 async function headOf (content: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
   for await (const chunk of content) if (chunk.length > 0) return chunk.slice(0, 4096)
   return new Uint8Array(0)
 }
 
-async function look (node: RemoteNode): Promise<Shown> {
+async function inspect (node: RemoteNode): Promise<Shown> {
   switch (node.kind) {
     case 'directory':
       return await entriesOf(node.entries)
@@ -78,7 +78,7 @@ function Folder (
           </li>
         ))}
       </ul>
-      {isCut && <p class="muted">Only the first {plural(mostEntries, 'entry', 'entries')} are shown.</p>}
+      {isCut && <p class="muted">Only the first {plural(maxEntries, 'entry', 'entries')} are shown.</p>}
     </>
   )
 }
@@ -113,10 +113,10 @@ function Crumbs (
   )
 }
 
-/** Ms of silence after which people wonder. */
-const patience = 5_000
+/** Time in ms without content after which an explanation is shown. */
+const hintDelay = 5_000
 
-/** Why nothing comes, and what helps. */
+/** Explains why the content is not arriving and what the user can do. */
 export function missingText ({ durable, tabs, away }: Tally): readonly [title: string, text: string] {
   if (durable + tabs > 0) return ['The content is slow to come', 'Who has it is busy, or hard to reach from here.']
   return away > 0
@@ -124,13 +124,16 @@ export function missingText ({ durable, tabs, away }: Tally): readonly [title: s
     : ['No machine of this cluster has this content', 'Add the file again from a device that has it.']
 }
 
-/** Peers are asked until one gives it: there is no answer that it is nowhere. */
+/**
+ * Shown while content is being fetched. The search has no "not found" result; it continues until a peer provides the
+ * content.
+ */
 function Searching ({ tally }: { readonly tally: Tally | undefined }): JSX.Element {
   const [isLate, setIsLate] = useState(false)
   useEffect(() => {
     const timer = setTimeout(() => {
       setIsLate(true)
-    }, patience)
+    }, hintDelay)
     return () => {
       clearTimeout(timer)
     }
@@ -157,7 +160,7 @@ export function PinContent ({ session, pin, statuses }: PinContentProps): JSX.El
     session,
     isOpen ? target : '',
     async (signal): Promise<Shown | undefined> =>
-      isOpen ? await look(await session.client.get(target, { signal, timeout: 0 })) : undefined
+      isOpen ? await inspect(await session.client.get(target, { signal, timeout: 0 })) : undefined
   )
   const title = path.at(-1) ?? (name === '' ? cid.slice(-12) : name)
   return (

@@ -1,4 +1,4 @@
-/** A file: a look at it, and the way to take it along. */
+/** Previews and downloads a file. */
 import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { problemText } from '../../problem.ts'
@@ -9,16 +9,16 @@ import { fileNameOf, mediaOf, previewLimit, previewsByItself } from './media.ts'
 
 interface ReadOptions {
   readonly type: string
-  /** Bytes after which reading ends. */
+  /** Maximum number of bytes to read. */
   readonly limit?: number | undefined
   readonly signal: AbortSignal
   readonly onBytes: (bytes: number) => void
 }
 
-/** Chunks, of mostly 64 to 256 KiB. */
+/** Maximum number of chunks, typically 64 to 256 KiB each, to buffer before moving them into a Blob. */
 const partsInMemory = 256
 
-/** Reads a file into a Blob, which browsers keep out of memory when it is large. */
+/** Reads a file into a Blob, which browsers keep on disk if it is large. */
 async function readBlob (
   session: Session,
   target: string,
@@ -28,7 +28,7 @@ async function readBlob (
   let bytes = 0
   for await (const chunk of session.client.cat(target, { signal, timeout: 0 })) {
     parts.push(chunk.slice())
-    // Bytes stay in the memory of the page until they are in a Blob.
+    // Chunks occupy the page's memory until they are moved into a Blob.
     if (parts.length >= partsInMemory) parts = [new Blob(parts)]
     bytes += chunk.length
     onBytes(bytes)
@@ -104,7 +104,7 @@ function usePreview ({ session, target, size }: FileProps, media: Media | undefi
   }]
 }
 
-function Look (
+function PreviewBody (
   { preview, media, title, size }: {
     readonly preview: Preview,
     readonly media: Media,
@@ -148,7 +148,7 @@ function Download ({ session, target, title, size, head }: FileProps): JSX.Eleme
   const [bytes, setBytes] = useState<number>()
   const abort = useRef<AbortController>(undefined)
   const fileName = fileNameOf(title, head)
-  // Texts have endings of their own, or none: “Makefile”.
+  // Text files keep their name, because their extension varies or is absent, as in "Makefile".
   const savedName = mediaOf(head)?.kind === 'text' ? title : fileName
   const download = async (): Promise<void> => {
     const controller = new AbortController()
@@ -229,7 +229,7 @@ export function FileContent (props: FileProps): JSX.Element {
           <Button onClick={read}>Preview</Button>
         </div>
       )}
-      {media !== undefined && <Look preview={preview} media={media} title={title} size={size} />}
+      {media !== undefined && <PreviewBody preview={preview} media={media} title={title} size={size} />}
       {isTooLarge && <p class="muted">Too large for a preview.</p>}
     </div>
   )

@@ -1,4 +1,4 @@
-/** Who holds the pin, and how far the others are. */
+/** Shows which peers hold a pin and the status of the others. */
 import type { JSX } from 'preact'
 import type { PinInfoShort } from '../../../../src/pin/pin-info.ts'
 import type { Pin } from '../../../../src/pin/pin.ts'
@@ -29,7 +29,7 @@ import {
 } from '../../ui/index.ts'
 import type { Statuses } from './life.ts'
 
-/** `info` is undefined where nobody asked it: a silent server. */
+/** One peer's row. `info` is undefined for a silent server, which was not queried. */
 interface Row {
   readonly peer: string
   readonly name: string
@@ -92,7 +92,10 @@ function placeOf ({ info, isTab, isAway }: Row): number {
   return kind === undefined ? order.length : order.indexOf(kind)
 }
 
-/** Everybody who was asked, and silent servers that are to hold it. A guest that left says nothing. */
+/**
+ * Returns rows for all queried peers and for silent servers that the pin is allocated to. Tabs that have left are
+ * omitted.
+ */
 function rowsOf (pin: Pin, statuses: Statuses, members: Members): readonly Row[] {
   const rowOf = (peer: string, info: PinInfoShort | undefined): Row => {
     const member = members.get(peer)
@@ -133,7 +136,7 @@ function ProgressLine ({ progress }: { readonly progress: PinProgress }): JSX.El
 
 const copiesWanted = (pin: Pin): number => isEverywhere(pin) ? -1 : pin.allocations.length
 
-/** Who has it, in numbers. */
+/** Counts a pin's copies by status. */
 export const tallyOfPin = (pin: Pin, statuses: Statuses, members: Members): Tally =>
   tallyOf(statuses, copiesWanted(pin), members)
 

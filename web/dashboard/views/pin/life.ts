@@ -1,4 +1,4 @@
-/** One pin as it lives: its options, what every peer says of it, and the progress here. */
+/** Tracks the live state of one pin: its options, its status on every peer, and the connected peer's progress. */
 import { useEffect, useState } from 'preact/hooks'
 import type { PinInfoShort } from '../../../../src/pin/pin-info.ts'
 import type { Pin } from '../../../../src/pin/pin.ts'
@@ -16,15 +16,20 @@ export interface PinLife {
   readonly pin: Loaded<Pin>
   readonly isGone: boolean
   readonly statuses: Loaded<Statuses>
-  /** Of the peer that is asked. */
+  /** The pinning progress of the connected peer. */
   readonly progress: PinProgress | undefined
   readonly reload: () => void
 }
 
-/** What other peers do is not announced here: they are asked again while something is unsettled, ever more rarely. */
-const againAfter = [700, 1_500, 3_000, 6_000, 12_000] as const
+/**
+ * Backoff delays in ms for polling an unsettled status. Polling is needed because work on other peers emits no local
+ * events.
+ */
+const pollDelays = [700, 1_500, 3_000, 6_000, 12_000] as const
 
-/** Somebody works on it, or has not heard of it yet: `unpinned` of a pin that is there. */
+/**
+ * Returns true if a peer is still working on the pin, or reports `unpinned` because it has not received the pin yet.
+ */
 const isUnsettled = (statuses: Statuses): boolean =>
   [...statuses.values()].some(({ status }) => toneOf(status) === 'busy' || status === 'unpinned')
 
@@ -37,7 +42,7 @@ export function usePinLife (session: Session, cid: string): PinLife {
       setIsGone(false)
       return found
     } catch (error) {
-      // It was unpinned while the stream of events was broken, perhaps.
+      // The CID may have been unpinned while the event stream was down.
       if (answerCode(error) === 404) setIsGone(true)
       throw error
     }
@@ -61,7 +66,7 @@ export function usePinLife (session: Session, cid: string): PinLife {
       case 'pin:removed':
         if (event.data !== cid) return undefined
         setIsGone(true)
-        // An answer that is on its way may be older.
+        // Reloads, because a response in flight may predate the removal.
         return reloadPin()
       case 'pin:progressed':
         return event.data.cid.toString() === cid ? setProgress(event.data) : undefined
@@ -74,7 +79,7 @@ export function usePinLife (session: Session, cid: string): PinLife {
       }
     }
   }), [session, cid])
-  // Who is there decides who is asked.
+  // Reloads the statuses when the peerset changes, because it determines which peers are queried.
   useEffect(() => membersOf(session).onChange(reloadStatuses), [session, reloadStatuses])
   useEffect(() => {
     setChanged(new Map())
@@ -82,17 +87,17 @@ export function usePinLife (session: Session, cid: string): PinLife {
   const merged: Loaded<Statuses> = statuses.kind === 'loaded'
     ? { kind: 'loaded', value: new Map([...statuses.value, ...changed]) }
     : statuses
-  const goesOn = merged.kind === 'loaded' && isUnsettled(merged.value)
+  const shouldPoll = merged.kind === 'loaded' && isUnsettled(merged.value)
   useEffect(() => {
-    if (!goesOn) return undefined
+    if (!shouldPoll) return undefined
     const timer = setTimeout(() => {
       setRound(round + 1)
       reloadStatuses()
-    }, againAfter[Math.min(round, againAfter.length - 1)])
+    }, pollDelays[Math.min(round, pollDelays.length - 1)])
     return () => {
       clearTimeout(timer)
     }
-  }, [goesOn, round, statuses])
+  }, [shouldPoll, round, statuses])
   return {
     pin,
     isGone,

@@ -1,4 +1,4 @@
-/** What a file is, by its first bytes and its name: for a preview, and for a name that says it. */
+/** Detects a file's type from its first bytes and name, to choose a preview and a file extension. */
 import { contentTypeOf } from '../../../../src/api/http/media-types.ts'
 
 export interface Media {
@@ -22,10 +22,10 @@ const signatures: ReadonlyArray<readonly [RegExp, Media['kind'], string]> = [
   [/^\s*(?:<\?xml[^>]*>\s*)?(?:<!--[\s\S]*?-->\s*)?<svg[\s>]/, 'image', 'image/svg+xml']
 ]
 
-/** Whether the bytes are text: valid UTF-8 (the last character may be cut), without control characters. */
+/** Returns true if the bytes are valid UTF-8 without control characters. The last character may be truncated. */
 function isText (bytes: Uint8Array): boolean {
   try {
-    // oxlint-disable-next-line no-control-regex -- control characters are what tells bytes from text
+    // oxlint-disable-next-line no-control-regex -- control characters distinguish binary data from text
     return !/[\0-\x08\x0e-\x1a\x1c-\x1f]/.test(
       new TextDecoder('utf-8', { fatal: true }).decode(bytes, { stream: true })
     )
@@ -34,22 +34,22 @@ function isText (bytes: Uint8Array): boolean {
   }
 }
 
-/** Undefined where there is nothing to show. */
+/** Returns the media type for a preview, or undefined if the file cannot be previewed. */
 export function mediaOf (head: Uint8Array): Media | undefined {
-  // Byte by byte: `latin1` of browsers is windows-1252.
+  // Decodes byte by byte, because browsers treat `latin1` as windows-1252.
   const start = String.fromCharCode(...head.subarray(0, 512))
   const found = signatures.find(([pattern]) => pattern.test(start))
   if (found !== undefined) return { kind: found[1], type: found[2] }
   return isText(head) ? { kind: 'text', type: 'text/plain' } : undefined
 }
 
-/** Of files without a preview. */
-const endings: ReadonlyArray<readonly [start: string, ending: string]> = [
+/** Signatures and extensions of file types that have no preview. */
+const extensions: ReadonlyArray<readonly [start: string, ending: string]> = [
   ['%PDF-', 'pdf'],
   ['PK\x03\x04', 'zip'],
   ['\x1f\x8b', 'gz']
 ]
-const endingOfType: Readonly<Record<string, string>> = {
+const extensionOfType: Readonly<Record<string, string>> = {
   'image/jpeg': 'jpg',
   'image/svg+xml': 'svg',
   'audio/mpeg': 'mp3',
@@ -57,21 +57,24 @@ const endingOfType: Readonly<Record<string, string>> = {
   'text/plain': 'txt'
 }
 
-function endingOf (head: Uint8Array): string | undefined {
+function extensionOf (head: Uint8Array): string | undefined {
   const start = String.fromCharCode(...head.subarray(0, 8))
   const type = mediaOf(head)?.type
-  return endings.find(([known]) => start.startsWith(known))?.[1]
-    ?? (type === undefined ? undefined : endingOfType[type] ?? type.split('/')[1])
+  return extensions.find(([known]) => start.startsWith(known))?.[1]
+    ?? (type === undefined ? undefined : extensionOfType[type] ?? type.split('/')[1])
 }
 
-/** Pins are named as people like: programs, and browsers that open it, go by the end of a name. */
+/**
+ * Appends an extension if the pin name lacks a known one. Pin names are arbitrary, but programs and browsers rely on
+ * the extension.
+ */
 export function fileNameOf (title: string, head: Uint8Array): string {
-  const ending = contentTypeOf(title) === contentTypeOf('') ? endingOf(head) : undefined
+  const ending = contentTypeOf(title) === contentTypeOf('') ? extensionOf(head) : undefined
   return ending === undefined ? title : `${title}.${ending}`
 }
 
-/** Most bytes that a preview reads. */
+/** Returns the maximum number of bytes that a preview reads. */
 export const previewLimit = (kind: Media['kind']): number =>
   kind === 'text' ? 256 * 1024 : kind === 'image' ? 32 * 2 ** 20 : 256 * 2 ** 20
-/** Larger media is previewed only when asked for. */
+/** Media larger than this many bytes is previewed only on request. */
 export const previewsByItself = 8 * 2 ** 20

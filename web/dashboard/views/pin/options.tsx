@@ -1,4 +1,4 @@
-/** What the pin was asked to be, and changing it. */
+/** Displays and edits a pin's options. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { Pin } from '../../../../src/pin/pin.ts'
@@ -99,7 +99,7 @@ export function EditDialog (
     setFailure(undefined)
     try {
       const { request } = made
-      // Allocations are chosen anew only where the factors change.
+      // Keeps the current allocations unless the replication factors change.
       const keeps = request.replicationFactorMin === pin.replicationFactorMin
         && request.replicationFactorMax === pin.replicationFactorMax
       await session.client.pin(pin.cid, {

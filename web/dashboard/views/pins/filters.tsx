@@ -1,4 +1,4 @@
-/** Search and filters above the list. */
+/** The search box and filters above the pin list. */
 import type { RefObject } from 'preact'
 import type { JSX } from 'preact'
 import type { PinList } from '../../pin-list/pin-list.ts'

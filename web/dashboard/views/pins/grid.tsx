@@ -1,4 +1,4 @@
-/** The grid of pins: the frame, the head and the keys; its rows are drawn by `RowPool`. */
+/** The pin grid's container, header and keyboard handling. `RowPool` renders the rows. */
 import type { JSX } from 'preact'
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks'
 import type { PinList } from '../../pin-list/pin-list.ts'
@@ -37,7 +37,7 @@ function Head (
   )
 }
 
-/** Selects rows of the list from one index to another. */
+/** Selects or deselects the rows between two indexes, inclusive. */
 function selectRange (list: PinList, from: number, to: number, selected: boolean): void {
   for (let index = Math.min(from, to); index <= Math.max(from, to); index++) {
     list.table.select(list.rows[index] ?? 0, selected)
@@ -50,7 +50,7 @@ function open (list: PinList, index: number): void {
   if (cid !== undefined) navigate('pins', cid)
 }
 
-/** Where a key moves the active row; undefined for other keys. */
+/** Returns the new active row for a navigation key, or undefined for any other key. */
 function moved (key: string, pool: RowPool, count: number): number | undefined {
   switch (key) {
     case 'ArrowDown':
@@ -102,7 +102,7 @@ class Keys {
   readonly onClick = (event: MouseEvent): void => {
     const target = event.target as HTMLElement
     const row = target.closest<HTMLElement>('.pin-rows .pin-row')
-    // Rows that moved a moment ago do not know their places yet.
+    // Rows that were just recycled still carry their old index.
     this.#pool.settle()
     if (row === null || event.ctrlKey || event.metaKey) return
     const index = Number(row.dataset['index'])
@@ -167,7 +167,7 @@ export function PinGrid ({ list }: { readonly list: PinList }): JSX.Element {
     `${criteria.search}|${criteria.status}|${criteria.type}|${criteria.mine}|${criteria.sort}|${criteria.descending}`
   const lastKey = useRef(key)
   useEffect(() => {
-    // Another question is answered from its first row.
+    // Scrolls back to the first row when the filter or sort order changes.
     if (lastKey.current === key || grid.current === null) return
     lastKey.current = key
     grid.current.scrollTop = 0

@@ -1,23 +1,24 @@
 /**
- * Virtual rows: a few elements are moved and reused. They use the DOM directly, because scrolling must not drop frames.
+ * Virtualizes the pin list by moving and reusing a few row elements. Uses the DOM directly so that scrolling does not
+ * drop frames.
  */
 import type { PinList } from '../../pin-list/pin-list.ts'
 import { RowSlot } from './row-slot.ts'
 import { rowText } from './row-text.ts'
 
 const overscan = 2
-/** Browsers cut elements higher than about 33 million pixels. */
-const tallest = 30_000_000
-/** The list stands still when nothing moved for so many ms. */
+/** Browsers clip elements taller than about 33 million pixels. */
+const maxHeight = 30_000_000
+/** Scrolling counts as finished after this many ms without movement. */
 const stillAfter = 100
 
 export interface RowPoolOptions {
   readonly scroller: HTMLElement
   readonly body: HTMLElement
   readonly list: PinList
-  /** Prefix of the IDs of rows, for `aria-activedescendant`. */
+  /** Prefix of the row element IDs, for `aria-activedescendant`. */
   readonly prefix: string
-  /** CIDs in sight, once the list stands still. */
+  /** Called with the visible CIDs once scrolling has stopped. */
   readonly onSight: (cids: readonly string[]) => void
 }
 
@@ -32,10 +33,10 @@ export class RowPool {
   #scrollTop = 0
   #cidLength = 20
   #paintedTop = 0
-  #isFlying = false
+  #isFast = false
   #frame: number | undefined
   #still: ReturnType<typeof setTimeout> | undefined
-  #sight = ''
+  #visibleKey = ''
 
   constructor (options: RowPoolOptions) {
     this.#options = options
@@ -56,9 +57,9 @@ export class RowPool {
   get pageRows (): number {
     return Math.max(1, Math.floor((this.#viewport - this.#headHeight) / this.#rowHeight) - 1)
   }
-  /** How many rows are shown: as many as fit into one element; searches narrow down what is beyond. */
+  /** Number of rows shown, limited by the maximum element height. Further rows can be reached by searching. */
   get count (): number {
-    return Math.min(this.#options.list.rows.length, Math.floor(tallest / this.#rowHeight))
+    return Math.min(this.#options.list.rows.length, Math.floor(maxHeight / this.#rowHeight))
   }
 
   stop (): void {
@@ -69,7 +70,7 @@ export class RowPool {
     this.#options.body.replaceChildren()
   }
 
-  /** Draws what is in sight. */
+  /** Renders the visible rows. */
   readonly paint = (): void => {
     this.#frame = undefined
     const { list, body } = this.#options
@@ -80,7 +81,7 @@ export class RowPool {
     }
     const first = Math.max(0, Math.floor(this.#scrollTop / this.#rowHeight) - overscan)
     this.#grow()
-    this.#fly(Math.abs(this.#scrollTop - this.#paintedTop) > this.#viewport / 3)
+    this.#setFast(Math.abs(this.#scrollTop - this.#paintedTop) > this.#viewport / 3)
     const now = Date.now()
     for (let index = first; index < first + this.#slots.length; index++) {
       const slot = this.#slots[index % this.#slots.length]
@@ -90,19 +91,22 @@ export class RowPool {
         continue
       }
       slot.place(index, index * this.#rowHeight)
-      slot.fill(rowText(list, list.rows[index] ?? 0, this.#cidLength, now), index === this.active, this.#isFlying)
+      slot.fill(rowText(list, list.rows[index] ?? 0, this.#cidLength, now), index === this.active, this.#isFast)
     }
     this.#paintedTop = this.#scrollTop
     clearTimeout(this.#still)
     this.#still = setTimeout(this.settle, stillAfter)
   }
 
-  /** Rows that fly by, a third of a screen and more a frame, show their names only: nobody can read more. */
-  #fly (isFlying: boolean): void {
-    if (this.#isFlying !== isFlying) this.#options.body.classList.toggle('flying', this.#isFlying = isFlying)
+  /**
+   * Toggles fast-scroll mode. Above a third of a screen per frame, rows show only their name, since no more is
+   * readable.
+   */
+  #setFast (isFast: boolean): void {
+    if (this.#isFast !== isFast) this.#options.body.classList.toggle('flying', this.#isFast = isFast)
   }
 
-  /** Moves the active row and brings it into sight. */
+  /** Sets the active row and scrolls it into view. */
   activate (index: number): void {
     this.active = Math.max(0, Math.min(this.count - 1, index))
     const { scroller } = this.#options
@@ -143,22 +147,25 @@ export class RowPool {
     }
   }
 
-  /** Completes what is in sight: links, places, and what is asked about it. */
+  /**
+   * Finishes the visible rows after scrolling: updates their links and indexes, and reports their CIDs for a status
+   * query.
+   */
   readonly settle = (): void => {
-    if (this.#isFlying) this.paint()
+    if (this.#isFast) this.paint()
     for (const slot of this.#slots) slot.settle(this.#options.prefix)
     const { list, onSight } = this.#options
     const from = Math.floor(this.#scrollTop / this.#rowHeight)
     const cids = [...list.rows.subarray(from, Math.min(this.count, from + Math.ceil(this.#viewport / this.#rowHeight)))]
       .map((row) => list.table.cids[row] ?? '')
     const key = cids.join()
-    if (key === this.#sight) return
-    this.#sight = key
+    if (key === this.#visibleKey) return
+    this.#visibleKey = key
     onSight(cids)
   }
 }
 
-/** How many letters of a CID its column has room for: the font has letters of one width. */
+/** Returns how many characters of a CID fit in its column, which uses a monospace font. */
 function lettersIn (body: HTMLElement): number {
   const probe = new RowSlot()
   probe.element.style.visibility = 'hidden'

@@ -1,4 +1,4 @@
-/** One element of the virtual list: made once, then changed only where it differs. */
+/** A reusable row element of the virtual list. It is created once and updated only where values differ. */
 import type { RowText } from './row-text.ts'
 
 const child = (parent: HTMLElement, tag: string, name: string): HTMLElement => {
@@ -13,13 +13,13 @@ const cell = (row: HTMLElement, name: string): HTMLElement => {
 }
 const text = (parent: HTMLElement): Text => parent.appendChild(document.createTextNode(''))
 
-/** Columns that are filled while the list flies by; the others are blank then. */
+/** Number of columns filled during fast scrolling. The others are blank. */
 const quickColumns = 1
 const columns = ['name', 'shortCid', 'status', 'copies', 'tabs', 'size', 'age'] as const
 
 export class RowSlot {
   readonly element = document.createElement('div')
-  /** Place in the list; -1 where it shows nothing. */
+  /** Index in the list, or -1 if the slot is unused. */
   index = -1
   cid = ''
   readonly #tick: HTMLElement
@@ -54,7 +54,7 @@ export class RowSlot {
     })
   }
 
-  /** Moves it to a place in the list. */
+  /** Moves the row to a position in the list. */
   place (index: number, top: number): void {
     if (this.index === index) return
     if (this.index < 0) this.element.hidden = false
@@ -68,7 +68,7 @@ export class RowSlot {
     this.element.hidden = true
   }
 
-  /** `isQuick`: only what tells pins apart. */
+  /** Updates the row's content. With `isQuick`, writes only the name. */
   fill (next: RowText, isActive: boolean, isQuick: boolean): void {
     const shown = this.#shown
     this.cid = next.cid
@@ -91,7 +91,7 @@ export class RowSlot {
     }
   }
 
-  /** What only matters once the list stands still: the link, and the place as assistive technology counts it. */
+  /** Sets the link and the ARIA row index, which matter only once scrolling has stopped. */
   settle (prefix: string): void {
     if (this.index < 0) return
     const linked = `${this.index} ${this.cid}`

@@ -1,4 +1,4 @@
-/** What a row says. */
+/** Computes the display text of a pin row. */
 import type { Tally } from '../../copies.ts'
 import { conditionOf, wantedOf } from '../../copies.ts'
 import { formatAge, formatBytes, shorten } from '../../format.ts'
@@ -7,7 +7,7 @@ import type { Tone } from '../../ui/status.tsx'
 
 export interface RowText {
   readonly cid: string
-  /** The CID, without its middle. */
+  /** The CID, truncated in the middle. */
   readonly shortCid: string
   readonly name: string
   readonly isNamed: boolean
@@ -26,7 +26,7 @@ function statusOf (tally: Tally, isAsked: boolean, percent: string): readonly [T
   return isAsked || tally.failed > 0 ? [tone, word] : ['idle', '…']
 }
 
-/** The text of the pin in this row of the table; its CID has room for so many letters. */
+/** Returns the display text for a table row, with the CID shortened to `letters` characters. */
 export function rowText (list: PinList, row: number, letters: number, now: number): RowText {
   const { table, feed, members } = list
   const cid = table.cids[row] ?? ''

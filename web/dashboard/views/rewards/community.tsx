@@ -1,4 +1,4 @@
-/** All epochs and all owners. The payer admits here. */
+/** Lists all epochs and peer owners. The payer admits new owners here. */
 import type { JSX } from 'preact'
 import { rewardsCalls } from '../../../../src/api/client/rewards-calls.ts'
 import { money, type OverviewJson, type OwnerJson } from '../../../../src/rewards/views.ts'

@@ -1,4 +1,4 @@
-/** One closed epoch, which this tab can compute again from the signed records. */
+/** Shows one closed epoch, whose report the tab can recompute from the signed records. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { rewardsCalls } from '../../../../src/api/client/rewards-calls.ts'

@@ -1,4 +1,4 @@
-/** One peer: what it earned and why, and its audits. */
+/** Shows one peer's earnings, the reasons for them, and its audits. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { rewardsCalls } from '../../../../src/api/client/rewards-calls.ts'

@@ -1,4 +1,4 @@
-/** What the pages of rewards share. */
+/** Components and hooks shared by the rewards pages. */
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { type EpochHeadJson, type LineJson, money, type OverviewJson } from '../../../../src/rewards/views.ts'
@@ -13,7 +13,7 @@ export interface RewardsProps {
   readonly reload: () => void
 }
 
-/** Ms between two looks: the ledger has no events. */
+/** Polling interval in ms. The ledger emits no events. */
 const interval = 10_000
 const epochsInChart = 30
 
@@ -43,7 +43,7 @@ export function nameIn ({ owners }: OverviewJson): (peer: string) => string {
 export const Sentences = ({ all }: { readonly all: readonly string[] }): JSX.Element =>
   <ul class="sentences">{all.map((each) => <li key={each}>{each}</li>)}</ul>
 
-/** A button that is busy while its work runs, and tells a failure. */
+/** A button that shows a spinner while its action runs and a toast if it fails. */
 export function Action ({ title, run }: { readonly title: string, readonly run: () => Promise<void> }): JSX.Element {
   const [isBusy, setBusy] = useState(false)
   const onClick = (): void => {
@@ -72,7 +72,9 @@ export const lineColumns: ReadonlyArray<Column<LineJson & { readonly unit: strin
   { key: 'why', title: 'Why', cell: ({ why }) => why }
 ]
 
-/** The newest comes first. An epoch that was never closed is a gap. */
+/**
+ * Charts the bytes held per epoch. `epochs` is sorted newest first. An epoch that was never closed appears as a gap.
+ */
 export function HeldChart (
   { epochs }: { readonly epochs: ReadonlyArray<EpochHeadJson & { readonly bytes: number }> }
 ): JSX.Element {
