@@ -20,7 +20,7 @@ const stopBetweenTransactions = `(async () => {
     for (const end of ['complete', 'abort']) begun.addEventListener(end, () => { open-- })
     return begun
   }
-  // Those that are open now are not counted.
+  // Lets the transactions that are already open finish, because they are not counted.
   await new Promise((resolve) => { setTimeout(resolve, 500) })
   while (open > 0) await new Promise((resolve) => { setTimeout(resolve, 1) })
   debugger

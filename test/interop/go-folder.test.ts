@@ -1,4 +1,4 @@
-/** Configuration folders cross over between Go's service program and ours, in both directions. */
+/** Migrates configuration folders between the Go and pinswarm service programs, in both directions. */
 import { spawnSync } from 'node:child_process'
 import { copyFile, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -54,10 +54,10 @@ const namesIn = (text: string): readonly string[] =>
   text.trim().split('\n').map((line) => (JSON.parse(line) as { name: string }).name).toSorted()
 
 describe.skipIf(program === undefined)(
-  `folders of Go and ours${needs('go')}`,
+  `Go and pinswarm configuration folders${needs('go')}`,
   () => {
     test.each(['pebble', 'badger3', 'badger', 'leveldb'])(
-      'a peer of Go on %s is taken over by state export and import, and refused before',
+      'refuses a Go folder on %s until it is migrated with state export and import',
       async (engine) => {
         go('a', 'init', '--datastore', engine)
         await writeFile(join(home, 'in.json'), pins)
@@ -74,7 +74,7 @@ describe.skipIf(program === undefined)(
       }
     )
 
-    test('a peer of ours becomes one of Go by config export, state export and import', async () => {
+    test('migrates a pinswarm peer to Go with config export, state export and state import', async () => {
       await done('a', 'init')
       await writeFile(join(home, 'in.json'), pins)
       await done('a', 'state', 'import', '-f', join(home, 'in.json'))
@@ -88,7 +88,7 @@ describe.skipIf(program === undefined)(
   }
 )
 
-test('a configuration with the embedded IPFS does not become one of Go', async () => {
+test('refuses to export a configuration with the embedded IPFS store for Go', async () => {
   await done('a', 'init', '--ipfs', 'helia')
   const refused = await ours('a', 'config', 'export')
   expect([refused.code, refused.stdout.toString(), refused.stderr]).toEqual([

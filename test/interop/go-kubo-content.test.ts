@@ -1,4 +1,4 @@
-/** Content that only a member with the embedded store has, pinned by CID on a Go member: its kubo fetches it from there. */
+/** A Go peer's kubo fetches pinned content that exists only in the embedded store of a pinswarm peer. */
 import { randomBytes } from 'node:crypto'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { has, needs } from '../prerequisites.ts'
@@ -9,13 +9,13 @@ import type { Kubo } from './programs.ts'
 const both = { ours: 'pinned', go: 'pinned' }
 
 describe.runIf(has('go', 'kubo'))(
-  `an embedded store and the kubo of a Go member${needs('go', 'kubo')}`,
+  `content transfer from the embedded store to the kubo of a Go peer${needs('go', 'kubo')}`,
   () => {
     let cluster: MixedCluster
     let ours: Member
     let kubo: Kubo
 
-    /** Adds files to ours alone; nothing is pinned. */
+    /** Adds files to the pinswarm peer only, without pinning them. */
     const addHere = async (count: number, size: number): Promise<string[]> => {
       const body = new FormData()
       for (let i = 0; i < count; i++) body.append('file', new Blob([randomBytes(size)]), `${i}`)
@@ -25,7 +25,7 @@ describe.runIf(has('go', 'kubo'))(
       })
       return (await response.json() as Array<{ cid: string }>).map(({ cid }) => cid)
     }
-    /** On both members. */
+    /** Pins the CID on both peers. */
     const pin = async (cid: string): Promise<void> => {
       const response = await fetch(`${ours.base}/pins/${cid}?replication-min=2&replication-max=2`, { method: 'POST' })
       expect(response.status, await response.text()).toBe(200)
@@ -50,7 +50,7 @@ describe.runIf(has('go', 'kubo'))(
       await cluster.close()
     })
 
-    test('a pin by CID, and fifty at once: all of it goes over one connection', async () => {
+    test('transfers one pin, then fifty concurrent pins, over a single connection', async () => {
       const [first = ''] = await addHere(1, 3 * 2 ** 20)
       await vi.waitFor(async () => {
         await pin(first)
@@ -63,7 +63,7 @@ describe.runIf(has('go', 'kubo'))(
       expect((JSON.parse(await kubo.call('swarm/peers')) as { Peers: unknown[] }).Peers).toHaveLength(1)
     }, 2 * wait.timeout)
 
-    test('a kubo that was away when the pin came, and announces loopback addresses alone', async () => {
+    test('recovers a pin on a kubo that was down when it arrived and announces only loopback addresses', async () => {
       await kubo.call('config?arg=Addresses.AppendAnnounce&arg=[]&json=true')
       await kubo.stop()
       const [cid = ''] = await addHere(1, 300_000)

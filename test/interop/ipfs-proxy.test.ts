@@ -1,4 +1,4 @@
-/** The `ipfs` program of a real kubo with `--api` at our IPFS proxy, with either store behind it. */
+/** Runs kubo's `ipfs` CLI with `--api` pointing at pinswarm's IPFS proxy, backed by kubo or the embedded store. */
 import { once } from 'node:events'
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import type { AddressInfo } from 'node:net'
@@ -15,7 +15,7 @@ import { createPeerProcess, freePort } from '../processes.ts'
 import type { IpfsOutput, Kubo } from './programs.ts'
 import { createKubo, newSecret, runIpfs } from './programs.ts'
 
-/** TLS before a port of this machine, and a file with the certificate. */
+/** Starts a TLS terminator in front of a local port, and writes its certificate to a file. */
 async function behindTls (
   port: number
 ): Promise<{ readonly port: number, readonly file: string, readonly stop: () => Promise<void> }> {
@@ -45,7 +45,7 @@ async function behindTls (
 }
 
 describe.runIf(has('kubo')).each(['helia', 'kubo', 'kubo behind TLS'] as const)(
-  `ipfs --api at the proxy of a peer with %s${needs('kubo')}`,
+  `ipfs --api against the proxy of a peer backed by %s${needs('kubo')}`,
   (store) => {
     let behind: Kubo | undefined
     let secured: Awaited<ReturnType<typeof behindTls>> | undefined
@@ -88,7 +88,7 @@ describe.runIf(has('kubo')).each(['helia', 'kubo', 'kubo behind TLS'] as const)(
       await peer.remove()
     })
 
-    test('the daemon says where it is and what is behind it', () => {
+    test('logs the proxy address and its upstream', () => {
       expect(peer.log()).toContain(`IPFS Proxy: ${api} -> ${behind === undefined ? 'the embedded store' : node}`)
     })
 
@@ -107,7 +107,7 @@ describe.runIf(has('kubo')).each(['helia', 'kubo', 'kubo behind TLS'] as const)(
       })
     })
 
-    test('pins are listed by type and name, and several at once', async () => {
+    test('lists pins by type, by name and by several CIDs', async () => {
       const [first, second] = [
         await works(['add', '-Q', '--pin-name=the first'], '1'),
         await works(['add', '-Q', '--pin=false'], '2')
@@ -137,7 +137,7 @@ describe.runIf(has('kubo')).each(['helia', 'kubo', 'kubo behind TLS'] as const)(
       await works(['pin', 'rm', first, second])
     })
 
-    test('a list on the standard input is pinned and unpinned whole', async () => {
+    test('pins and unpins every CID of a list on stdin', async () => {
       const folder = join(peer.folder, 'many')
       await mkdir(folder)
       for (let i = 0; i < 70; i++) await writeFile(join(folder, `${i}`), `file ${i}`)
@@ -149,7 +149,7 @@ describe.runIf(has('kubo')).each(['helia', 'kubo', 'kubo behind TLS'] as const)(
       expect(await works(['pin', 'ls'])).toBe('')
     })
 
-    test('options of add are honoured, or refused where the CID would be another one', async () => {
+    test('honors add options, and rejects unsupported ones that would change the CID', async () => {
       const folder = join(peer.folder, 'to-add')
       await mkdir(join(folder, 'a', 'empty'), { recursive: true })
       await mkdir(join(folder, 'empty'))
@@ -196,14 +196,14 @@ describe.runIf(has('kubo')).each(['helia', 'kubo', 'kubo behind TLS'] as const)(
       expect(await works(['repo', 'stat', '--size-only'])).toMatch(/RepoSize: +[1-9]/)
     })
 
-    test('what the embedded store cannot do is said; a kubo does it', async () => {
+    test('reports commands that the embedded store does not support, and forwards them if there is a kubo', async () => {
       const { code, stderr } = await ipfs(['files', 'ls', '/'])
       expect([code, stderr.trim()]).toEqual(
         store !== 'helia' ? [0, ''] : [1, 'Error: command "files/ls" is not supported: this peer has no kubo behind it']
       )
     })
 
-    test('pages may as little as at a kubo, programs notice nothing', async () => {
+    test('rejects the same browser requests as kubo and accepts non-browser clients', async () => {
       const port = Number(api.split('/').at(-1))
       const firefox = { 'user-agent': 'Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0' }
       const evil = 'http://evil.example'

@@ -1,6 +1,6 @@
 /**
- * An operator's kubo behind a peer of ours keeps what is pinned there, whatever the cluster goes through, while collections run. The operator gave each pin
- * a name in kubo: a pin that was made anew would have lost it.
+ * The kubo behind a pinswarm peer keeps its existing pins through cluster changes while garbage collection runs. Each
+ * pin has a name in kubo, which would be lost if the pin were removed and recreated.
  */
 import { randomBytes } from 'node:crypto'
 import { mkdir, rm, writeFile } from 'node:fs/promises'
@@ -18,10 +18,10 @@ vi.setConfig({ testTimeout: 300_000, hookTimeout: 240_000 })
 
 const given = 'named by the operator'
 const small = 200
-/** Blocks of the large file: kubo walks them for seconds. */
+/** Number of blocks in the large file, enough that kubo needs seconds to traverse them. */
 const large = 20_000
 
-/** Adds files and pins them by name, as an operator does; their CIDs. */
+/** Adds files to kubo and pins them under a name, as an operator would. Returns their CIDs. */
 async function addFiles ({ apiPort, call }: Kubo, files: readonly Buffer[], query: string): Promise<readonly string[]> {
   const form = new FormData()
   for (const [index, bytes] of files.entries()) form.append('file', new Blob([new Uint8Array(bytes)]), `file-${index}`)
@@ -35,7 +35,7 @@ async function addFiles ({ apiPort, call }: Kubo, files: readonly Buffer[], quer
 }
 
 describe.runIf(has('kubo'))(
-  `what is pinned in a kubo${needs('kubo')}`,
+  `existing kubo pins${needs('kubo')}`,
   () => {
     let kubo: Kubo
     let peer: PeerProcess
@@ -54,10 +54,10 @@ describe.runIf(has('kubo'))(
     const addressOf = async (one: PeerProcess): Promise<string> =>
       (await idOf(one)).addresses.find((address) => /\/127\.0\.0\.1\/tcp\/\d+\/p2p\//.test(address)) ?? ''
 
-    /** Gives all pins this name in the cluster, at once. */
+    /** Pins all CIDs in the cluster concurrently under this name. */
     async function pinAll (name: string): Promise<void> {
       const allocations = [(await idOf(peer)).id, (await idOf(holder)).id].join(',')
-      const answers = await Promise.all(
+      const responses = await Promise.all(
         cids.map((cid) =>
           fetch(
             `${peer.base}/pins/${cid}?name=${name}&replication-min=2&replication-max=2&user-allocations=${allocations}`,
@@ -65,7 +65,7 @@ describe.runIf(has('kubo'))(
           )
         )
       )
-      for (const answer of answers) expect(answer.status, await answer.text()).toBe(200)
+      for (const response of responses) expect(response.status, await response.text()).toBe(200)
     }
 
     async function settled (): Promise<void> {
@@ -91,10 +91,10 @@ describe.runIf(has('kubo'))(
       }
       kubo = await createKubo()
       await kubo.start()
-      const standIns = [await startStandIn(), await startStandIn()] as const
+      const mocks = [await startStandIn(), await startStandIn()] as const
       peer = await createPeerProcess({ name: 'operator', secret, ipfs: kubo.apiPort, env })
-      holder = await createPeerProcess({ name: 'holder', secret, ipfs: standIns[0].port, env })
-      spare = await createPeerProcess({ name: 'spare', secret, ipfs: standIns[1].port, env })
+      holder = await createPeerProcess({ name: 'holder', secret, ipfs: mocks[0].port, env })
+      spare = await createPeerProcess({ name: 'spare', secret, ipfs: mocks[1].port, env })
       await holder.start()
       peer.env['CLUSTER_PEERADDRESSES'] = await addressOf(holder)
       await peer.start()
@@ -109,11 +109,11 @@ describe.runIf(has('kubo'))(
         for (const one of [peer, holder, spare]) await one.stop()
         await kubo.stop()
         for (const one of [peer, holder, spare, kubo]) await one.remove()
-        for (const standIn of standIns) await standIn.stop()
+        for (const mock of mocks) await mock.stop()
       }
     })
 
-    /** Collects, then looks at every block. */
+    /** Runs garbage collection, then verifies every block. */
     afterEach(async () => {
       await kubo.call('repo/gc')
       const { Keys: pins } = JSON.parse(await kubo.call('pin/ls?type=recursive&names=true')) as {
@@ -123,7 +123,7 @@ describe.runIf(has('kubo'))(
       expect(await kubo.call('pin/verify')).toBe('')
     })
 
-    test('stays while all get another name at once', async () => {
+    test('survive renaming all cluster pins at once', async () => {
       await pinAll('second')
       await kubo.call('repo/gc')
       await settled()
@@ -134,7 +134,7 @@ describe.runIf(has('kubo'))(
       }, wait)
     })
 
-    test('stays when the peer is ended in the middle of that', async () => {
+    test('survive a peer shutdown during a bulk rename', async () => {
       await pinAll('third')
       await peer.stop()
       await kubo.call('repo/gc')
@@ -142,7 +142,7 @@ describe.runIf(has('kubo'))(
       await settled()
     })
 
-    test('stays when the peer begins with an empty pinset, in the folder of a Go peer', async () => {
+    test('survive a start with an empty pinset in the folder of a Go peer', async () => {
       await peer.stop()
       await rm(join(peer.folder, 'leveldb'), { recursive: true })
       await mkdir(join(peer.folder, 'pebble'))
@@ -153,8 +153,8 @@ describe.runIf(has('kubo'))(
       await collecting
     })
 
-    test('stays when another member that held the same dies', async () => {
-      // Only now: there is nobody else to take the pins while this peer is down.
+    test('survive the death of another peer that held the same pins', async () => {
+      // The spare peer starts only now, so that no peer could take over the pins during the earlier restarts.
       await spare.start()
       const { id } = await idOf(spare)
       await vi.waitFor(async () => {

@@ -1,4 +1,4 @@
-/** A peer and its IPFS proxy before a real kubo that listens on a Unix socket, and before ones that ask for a login. */
+/** Tests a peer and its IPFS proxy against a real kubo that listens on a Unix socket or requires credentials. */
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { request } from 'node:http'
 import { tmpdir } from 'node:os'
@@ -23,8 +23,8 @@ async function started (settings: KuboSettings): Promise<Kubo> {
   return kubo
 }
 
-/** A peer whose connector and proxy have these settings, and the proxy's address. */
-async function peerBefore (
+/** Creates a peer with these connector and proxy settings, and returns it with the proxy's address. */
+async function peerWith (
   env: Readonly<Record<string, string>>
 ): Promise<{ readonly peer: PeerProcess, readonly proxy: string }> {
   const proxy = `/ip4/127.0.0.1/tcp/${await freePort()}`
@@ -52,23 +52,23 @@ async function addsAndPins (peer: PeerProcess): Promise<string> {
 
 const socketAnswers = async (socketPath: string): Promise<boolean> =>
   await new Promise((resolve) => {
-    request({ socketPath, path: '/api/v0/id', method: 'POST', headers: { Host: 'localhost' } }, (answer) => {
-      answer.resume()
-      resolve(answer.statusCode === 200)
+    request({ socketPath, path: '/api/v0/id', method: 'POST', headers: { Host: 'localhost' } }, (response) => {
+      response.resume()
+      resolve(response.statusCode === 200)
     }).on('error', () => {
       resolve(false)
     }).end()
   })
 
-describe.runIf(usable)(`a kubo${needs('kubo')}`, () => {
-  test('on a Unix socket', async () => {
+describe.runIf(usable)(`connecting to kubo${needs('kubo')}`, () => {
+  test('works over a Unix socket', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'socket '))
     onTestFinished(async () => {
       await rm(folder, { recursive: true, force: true })
     })
     const socket = join(folder, 'kubo.sock')
     await started({ config: [['Addresses.API', `/unix${socket}`]], isReady: async () => await socketAnswers(socket) })
-    const { peer, proxy } = await peerBefore({
+    const { peer, proxy } = await peerWith({
       CLUSTER_IPFSHTTP_NODEMULTIADDRESS: `/unix${socket}`,
       CLUSTER_IPFSPROXY_NODEMULTIADDRESS: `/unix${socket}`
     })
@@ -85,7 +85,7 @@ describe.runIf(usable)(`a kubo${needs('kubo')}`, () => {
   test.each([
     ['basic', 'basic:ana:topsecret', 'topsecret|YW5hOnRvcHNlY3JldA'],
     ['bearer', 'bearer:topsecret', 'topsecret']
-  ])('that asks for a %s login', async (_type, secret, shown) => {
+  ])('works with %s authentication and keeps the credentials out of the log', async (_type, secret, shown) => {
     const authorizations = {
       peer: { AuthSecret: secret, AllowedPaths: ['/api/v0'] },
       reader: { AuthSecret: 'bearer:readonly', AllowedPaths: ['/api/v0/cat'] }
@@ -96,7 +96,7 @@ describe.runIf(usable)(`a kubo${needs('kubo')}`, () => {
       isReady: async (call) => await call('id').then(() => false, refuses)
     })
     const node = `/ip4/127.0.0.1/tcp/${kubo.apiPort}`
-    const { peer, proxy } = await peerBefore({
+    const { peer, proxy } = await peerWith({
       CLUSTER_IPFSHTTP_NODEMULTIADDRESS: node,
       CLUSTER_IPFSPROXY_NODEMULTIADDRESS: node,
       CLUSTER_IPFSHTTP_NODEAUTHORIZATION: secret,
@@ -104,12 +104,13 @@ describe.runIf(usable)(`a kubo${needs('kubo')}`, () => {
     })
     await peer.start()
     const cid = await addsAndPins(peer)
-    // The cluster answers by the peer's login; what goes on to kubo has the proxy's, or its own.
+    // Cluster-handled commands use the connector's credentials. Forwarded requests use the proxy's, unless they carry
+    // their own.
     expect((await runIpfs(proxy, ['pin', 'ls'], '', peer.folder)).stdout).toContain(cid)
     expect((await runIpfs(proxy, ['cat', cid], '', peer.folder)).stdout).toContain('private_key')
     expect((await runIpfs(proxy, ['refs', 'local'], '', peer.folder)).stderr).toContain('Access Denied')
     expect((await runIpfs(proxy, ['--api-auth', secret, 'refs', 'local'], '', peer.folder)).code).toBe(0)
-    // The line is written once the connection has all of the answer.
+    // The log line is written only after the whole response has been sent.
     await vi.waitFor(() => {
       expect(peer.log()).toContain('api-auth=hidden')
     })

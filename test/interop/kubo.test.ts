@@ -1,4 +1,4 @@
-/** Our peer before a real kubo: pin, unpin, add, recover, and a kubo that goes away and comes back. */
+/** Tests a pinswarm peer backed by a real kubo: pin, unpin, add, recover, and kubo restarts. */
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
@@ -11,7 +11,7 @@ import { createKubo, newSecret } from './programs.ts'
 const wait = { timeout: 60_000, interval: 250 }
 
 describe.runIf(has('kubo'))(
-  `a peer before a real kubo${needs('kubo')}`,
+  `a peer backed by a real kubo${needs('kubo')}`,
   () => {
     let kubo: Kubo
     let peer: PeerProcess
@@ -53,7 +53,7 @@ describe.runIf(has('kubo'))(
       }
     })
 
-    test('a pin lost behind our back shows, and recover mends it', async () => {
+    test('reports a pin that was removed directly in kubo, and recover restores it', async () => {
       const cid = await add('lost')
       await ctl('pin', 'add', '--wait', cid)
       await kubo.call(`pin/rm?arg=${cid}`)
@@ -64,7 +64,7 @@ describe.runIf(has('kubo'))(
       }, wait)
     })
 
-    test('kubo stops: status says so, new pins fail and are recovered once it is back', async () => {
+    test('reports errors while kubo is down and recovers the pins after it restarts', async () => {
       const kept = await add('kept')
       const late = await add('late', '--no-pin')
       await kubo.stop()
@@ -82,7 +82,7 @@ describe.runIf(has('kubo'))(
       }, wait)
     })
 
-    test('kubo dies in the middle of a pin: a pin_error that recovers', async () => {
+    test('reports pin_error if kubo dies during a pin, and recovers afterwards', async () => {
       const file = join(peer.folder, 'missing.txt')
       await writeFile(file, `missing ${Math.random()}`)
       const missing = (await ctl('add', '-Q', '--no-pin', file)).trim()

@@ -1,4 +1,7 @@
-/** The APIs over libp2p between both sides: Go's ctl asks our peer, our ctl asks Go's, with and without a private network; our client asks both for their Pinning Service. */
+/**
+ * Tests the HTTP APIs over libp2p across implementations: each ctl against the other's peer, with and without a private
+ * network, and the pinswarm client against both Pinning Service APIs.
+ */
 import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { parseHosts, urlOf } from '../../node/commands/ctl/endpoints.ts'
@@ -10,7 +13,7 @@ import { createPeerProcess, freePort, run } from '../processes.ts'
 import type { GoPeer, Kubo } from './programs.ts'
 import { createGoPeer, createKubo, goCtl, newSecret } from './programs.ts'
 
-/** Settings of a host for the API, and where to ask it. */
+/** Returns the environment for a libp2p API host and the address to reach it at. */
 async function apiHost (
   section: 'RESTAPI' | 'PINSVCAPI'
 ): Promise<{ readonly env: NodeJS.ProcessEnv, readonly host: string }> {
@@ -70,7 +73,7 @@ describe.runIf(has('go', 'kubo'))(
       for (const each of [ours, go, raft, kubo]) await each.remove()
     }, 60_000)
 
-    test('each ctl on each peer: the same answers, uploads too', async () => {
+    test('both ctl programs print the same output against both peers, including uploads', async () => {
       for (const host of [hosts.ours, hosts.go]) {
         for (const args of [
           ['version'],
@@ -93,7 +96,7 @@ describe.runIf(has('go', 'kubo'))(
       ).toBe(2)
     })
 
-    test('the Pinning Service of each', async () => {
+    test('queries the Pinning Service API of both peers', async () => {
       const closing: Array<() => Promise<void>> = []
       onTestFinished(async () => {
         await Promise.all(closing.map(async (close) => {
@@ -108,16 +111,16 @@ describe.runIf(has('go', 'kubo'))(
             closing.push(close)
           }
         })
-        const ask = nodeTransport({ endpoints })
+        const send = nodeTransport({ endpoints })
         await vi.waitFor(async () => {
-          const answer = await ask({
+          const response = await send({
             method: 'GET',
             url: `${urlOf(endpoints[0])}/pins?name=over%20libp2p`,
             headers: {},
             body: undefined,
             signal: AbortSignal.timeout(10_000)
           })
-          expect([answer.status, JSON.parse(await text(answer.body))]).toEqual([
+          expect([response.status, JSON.parse(await text(response.body))]).toEqual([
             200,
             expect.objectContaining({ count: 1, results: [expect.objectContaining({ requestid: content })] })
           ])
@@ -125,7 +128,7 @@ describe.runIf(has('go', 'kubo'))(
       }
     })
 
-    test('a peer whose API is part of its private network: only with its secret', async () => {
+    test('requires the cluster secret for an API inside the private network', async () => {
       const host = raft.addresses.tcp
       expect(await ourCtl(host, '--secret', secret, 'version')).toBe(await goCtl(host, '--secret', secret, 'version'))
       expect((await run('ipfs-cluster-ctl', ['--host', host, '--secret', newSecret(), 'version'])).code).toBe(1)

@@ -1,4 +1,7 @@
-/** A Go member and one of ours under load: what either accepts, the other has soon after, though Go handles heads one by one. */
+/**
+ * Under load, a Go peer and a pinswarm peer each receive the other's pins promptly, even though Go processes heads
+ * sequentially.
+ */
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { call, pinRun } from '../bench/load.ts'
 import { startStandIn } from '../bench/stand-in-process.ts'
@@ -13,28 +16,28 @@ const pins = 1500
 const pinsOf = async (base: string): Promise<number> => (await call(base, 'GET', '/allocations?filter=all')).lines
 
 describe.runIf(has('go'))(
-  `Go cluster peer and ours under load${needs('go')}`,
+  `a Go peer and a pinswarm peer under load${needs('go')}`,
   () => {
-    const standIns: Array<{ readonly port: number, readonly stop: () => Promise<void> }> = []
+    const mocks: Array<{ readonly port: number, readonly stop: () => Promise<void> }> = []
     let go: GoPeer
     let ours: PeerProcess
 
     beforeAll(async () => {
       const secret = newSecret()
-      for (let i = 0; i < 2; i++) standIns.push(await startStandIn())
-      go = await createGoPeer({ name: 'go', secret, kuboApiPort: standIns[0]?.port ?? 0 })
+      for (let i = 0; i < 2; i++) mocks.push(await startStandIn())
+      go = await createGoPeer({ name: 'go', secret, kuboApiPort: mocks[0]?.port ?? 0 })
       await go.start()
-      ours = await createPeerProcess({ name: 'ours', secret, ipfs: standIns[1]?.port ?? 0 })
+      ours = await createPeerProcess({ name: 'ours', secret, ipfs: mocks[1]?.port ?? 0 })
       await ours.start(['--bootstrap', go.addresses.tcp])
     })
     afterAll(async () => {
       await ours.stop()
       await go.stop()
-      for (const standIn of standIns) await standIn.stop()
+      for (const mock of mocks) await mock.stop()
       for (const each of [ours, go]) await each.remove()
     })
 
-    test('each has what the other accepted', async () => {
+    test('each peer receives the pins that the other accepted', async () => {
       await pinRun(go.base, pins, 32)
       await vi.waitFor(async () => {
         expect(await pinsOf(ours.base)).toBe(pins)
@@ -45,7 +48,7 @@ describe.runIf(has('go'))(
       }, wait)
     }, 180_000)
 
-    test('after a kill ours has all of it, and is back in the cluster without being told where it is', async () => {
+    test('a killed pinswarm peer keeps all pins and rejoins without a bootstrap address', async () => {
       await ours.stop('SIGKILL')
       await ours.start()
       expect(await pinsOf(ours.base)).toBe(2 * pins)

@@ -1,4 +1,7 @@
-/** Members of a mixed cluster, Go's and ours, behind one face: each with its own IPFS, and asked by either program. */
+/**
+ * Starts mixed clusters of Go and pinswarm peers behind a common interface. Each peer has its own IPFS and can be
+ * queried with either ctl.
+ */
 import { privateKeyToProtobuf } from '@libp2p/crypto/keys'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { base64pad } from 'multiformats/bases/base64'
@@ -10,23 +13,23 @@ import { createPeerProcess, run } from '../processes.ts'
 import type { Kubo } from './programs.ts'
 import { createGoPeer, createKubo, goCtl, newSecret } from './programs.ts'
 
-/** Whose program: Go's or the project's. */
+/** The implementation: `go` is the Go implementation and `ours` is pinswarm. */
 export type Side = 'go' | 'ours'
 export const sides: readonly Side[] = ['go', 'ours']
 
-/** For facts that four members must come to agree on. */
+/** Polling options for state that four peers must converge on. */
 export const wait = { timeout: 120_000, interval: 500 }
 
 export interface MemberSettings {
   readonly name: string
   readonly side: Side
-  /** `stand-in` answers kubo's calls from memory. */
+  /** `stand-in` is an in-memory mock of the kubo API. */
   readonly ipfs: 'kubo' | 'helia' | 'stand-in'
-  /** What its kubo may hold. */
+  /** The storage limit of the peer's IPFS. */
   readonly storageMax?: string
-  /** Of a Go peer. @default 'pebble' */
+  /** The datastore engine. Go peers only. @default 'pebble' */
   readonly datastore?: string
-  /** More `CLUSTER_*` settings; given the IDs of all members. */
+  /** Returns additional `CLUSTER_*` settings, given the IDs of all peers by name. */
   readonly env?: (ids: Readonly<Record<string, string>>) => NodeJS.ProcessEnv
 }
 
@@ -42,18 +45,18 @@ export interface Member {
   readonly log: () => string
   readonly start: (args?: readonly string[]) => Promise<void>
   readonly stop: (signal?: NodeJS.Signals) => Promise<void>
-  /** The text of GET on its REST API. Throws at a failure. */
+  /** Sends a GET to the peer's REST API and returns the body. Throws on failure. */
   readonly get: (path: string) => Promise<string>
-  /** Its own side's ctl against it; stdout. Throws when that fails. */
+  /** Runs the ctl of the peer's own implementation against it and returns stdout. Throws on failure. */
   readonly ctl: (...args: string[]) => Promise<string>
-  /** Its own side's service program on its folder; stdout. Throws when that fails. */
+  /** Runs the service program of the peer's own implementation on its folder and returns stdout. Throws on failure. */
   readonly service: (...args: string[]) => Promise<string>
 }
 
 export interface MixedCluster {
   readonly members: readonly Member[]
   readonly member: (name: string) => Member
-  /** A REST API's view as the other side's ctl, or its own, prints it. */
+  /** Runs the ctl of the given implementation against a peer and returns stdout. */
   readonly ask: (side: Side, member: Member, ...args: string[]) => Promise<string>
   readonly close: () => Promise<void>
 }
@@ -72,7 +75,7 @@ const pause = async (): Promise<void> => {
   await new Promise((resolve) => setTimeout(resolve, wait.interval))
 }
 
-/** Faster than the defaults: a lost member is noticed after some ten seconds, expired pins within two. */
+/** Shorter intervals than the defaults: a lost peer is detected in about ten seconds, and expired pins within two. */
 const common: NodeJS.ProcessEnv = {
   CLUSTER_MONITORPINGINTERVAL: '3s',
   CLUSTER_PUBSUBMON_CHECKINTERVAL: '1s',
@@ -84,7 +87,9 @@ const common: NodeJS.ProcessEnv = {
   CLUSTER_DISABLEREPINNING: 'false'
 }
 
-/** Makes and starts them, each joining through all before it; resolves when everybody counts everybody. */
+/**
+ * Creates and starts the peers, each bootstrapping from all earlier ones. Resolves once every peer sees all the others.
+ */
 export async function startMixed (
   settings: readonly MemberSettings[],
   { transport = 'tcp', trust = true }: { readonly transport?: 'tcp' | 'ws', readonly trust?: boolean } = {}
@@ -144,7 +149,7 @@ const ctlOf: Readonly<Record<Side, (host: string, ...args: string[]) => Promise<
   ours: async (host, ...args) => await output('ipfs-cluster-ctl', ['--host', host, ...args])
 }
 
-/** Peer name to status, as this member tells of the CID. */
+/** Returns the status of a CID by peer name, as reported by this peer. */
 export async function statusOf (member: Pick<Member, 'get'>, cid: string): Promise<Record<string, string>> {
   const { peer_map: peers } = JSON.parse(await member.get(`/pins/${cid}`)) as {
     peer_map: Record<string, { peername: string, status: string }>
@@ -152,14 +157,14 @@ export async function statusOf (member: Pick<Member, 'get'>, cid: string): Promi
   return Object.fromEntries(Object.values(peers).map(({ peername, status }) => [peername, status]))
 }
 
-/** CIDs of the pinset as this member has it, sorted. */
+/** Returns the sorted CIDs of this peer's pinset. */
 export async function pinnedAt (member: Pick<Member, 'get'>): Promise<string[]> {
   return (await member.get('/allocations?filter=all')).split('\n').flatMap((line) =>
     line === '' ? [] : (JSON.parse(line) as { cid: string }).cid
   ).toSorted()
 }
 
-/** Who must act on the CID. */
+/** Returns the peer responsible for the CID, which is the closest one. */
 export function closestOf (cid: string, members: readonly Member[]): Member {
   const closest = members.find((one) =>
     closestAmong(peerIdFromString(one.id), members.flatMap(({ id }) => id === one.id ? [] : [peerIdFromString(id)]))(
@@ -195,7 +200,7 @@ async function ipfsOf (
   return { kubo, port: kubo.apiPort }
 }
 
-interface Making {
+interface CreateOptions {
   readonly secret: string
   readonly env: NodeJS.ProcessEnv
   readonly transport: 'tcp' | 'ws'
@@ -204,7 +209,7 @@ interface Making {
 
 async function createMember (
   settings: MemberSettings,
-  { secret, env, transport, undo }: Making
+  { secret, env, transport, undo }: CreateOptions
 ): Promise<{ readonly member: Member, readonly address: () => Promise<string> }> {
   const { name, side, ipfs, storageMax } = settings
   const { kubo, port } = await ipfsOf(settings, undo)

@@ -1,4 +1,4 @@
-/** The endpoint of a Go peer beside ours: what a dashboard made for Go finds here. */
+/** Compares the Prometheus endpoints of a Go peer and a pinswarm peer, so that dashboards built for Go keep working. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { Family } from '../node/observations/metrics-text.ts'
 import { clusterValues, scrape } from '../node/observations/metrics-text.ts'
@@ -12,9 +12,9 @@ interface Served {
 }
 
 describe.runIf(has('go', 'kubo'))(
-  `figures${needs('go', 'kubo')}`,
+  `Prometheus metrics${needs('go', 'kubo')}`,
   () => {
-    test('names, types and texts are those of a Go peer, and so are the values after the same work', async () => {
+    test('match the names, types and help texts of a Go peer, and its values after the same operations', async () => {
       const opened: Array<{ readonly stop: () => Promise<void>, readonly remove: () => Promise<void> }> = []
       onTestFinished(async () => {
         for (const part of opened.toReversed()) {
@@ -62,7 +62,7 @@ describe.runIf(has('go', 'kubo'))(
         await vi.waitFor(async () => {
           expect(clusterValues(await families())).toMatchObject({ pins: 1, pins_pin_add: 1, pins_pinning: 0 })
         }, { timeout: 45_000, interval: 200 })
-        await goCtl(host, 'status') // lists the IPFS
+        await goCtl(host, 'status') // makes the peer list its IPFS pins
         const values = clusterValues(await families())
         return Object.fromEntries(comparable.map((name) => [name, values[name]]))
       }

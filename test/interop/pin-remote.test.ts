@@ -1,4 +1,7 @@
-/** The `ipfs pin remote` commands of a real kubo against our Pinning Service API, with either store behind it. */
+/**
+ * Runs a real kubo's `ipfs pin remote` commands against pinswarm's Pinning Service API, backed by kubo or the embedded
+ * store.
+ */
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { sha256 } from 'multiformats/hashes/sha2'
@@ -13,7 +16,7 @@ const wait = { timeout: 60_000, interval: 250 }
 const everything = '--status=queued,pinning,pinned,failed'
 
 describe.runIf(has('kubo')).each(['helia', 'kubo'] as const)(
-  `ipfs pin remote, to a peer with %s${needs('kubo')}`,
+  `ipfs pin remote against a peer backed by %s${needs('kubo')}`,
   (store) => {
     let client: Kubo
     let behind: Kubo | undefined
@@ -52,11 +55,11 @@ describe.runIf(has('kubo')).each(['helia', 'kubo'] as const)(
         }
       })
       await peer.start()
-      const answer = await fetch(`${url}/token`, {
+      const response = await fetch(`${url}/token`, {
         method: 'POST',
         headers: { authorization: `Basic ${btoa('ada:analytical')}` }
       })
-      token = (await answer.json() as { token: string }).token
+      token = (await response.json() as { token: string }).token
       await works(['pin', 'remote', 'service', 'add', 'ours', url, token])
     }, 120_000)
     afterAll(async () => {
@@ -68,11 +71,11 @@ describe.runIf(has('kubo')).each(['helia', 'kubo'] as const)(
       await peer.remove()
     })
 
-    test('the daemon says where the API is', () => {
+    test('logs the address of the Pinning Service API', () => {
       expect(peer.log()).toContain(`PINSVCAPI (HTTP - authenticated): /ip4/127.0.0.1/tcp/${new URL(url).port}`)
     })
 
-    test('a service is added, looked at, and refuses a wrong token', async () => {
+    test('adds and lists a service, and rejects a wrong token', async () => {
       expect((await works(['pin', 'remote', 'service', 'ls', '--stat'])).split(/\s+/)).toEqual(['ours', url, '0/0/0/0'])
       await works(['pin', 'remote', 'service', 'add', 'stranger', url, `${token}x`])
       const refused = await ipfs(['pin', 'remote', 'ls', '--service=stranger'])
@@ -81,7 +84,7 @@ describe.runIf(has('kubo')).each(['helia', 'kubo'] as const)(
       await works(['pin', 'remote', 'service', 'rm', 'stranger'])
     })
 
-    test('content is pinned from the kubo that asks, shown and removed', async () => {
+    test('pins content from the requesting kubo, lists it and removes it', async () => {
       const cid = await add('for all')
       expect(await remote('add', '--name=for all', cid)).toMatch(/Status:\s+pinned/)
       const { peer_map: peers } = await (await fetch(`${peer.base}/pins/${cid}`)).json() as {
@@ -94,7 +97,7 @@ describe.runIf(has('kubo')).each(['helia', 'kubo'] as const)(
       expect(await remote('ls', everything)).toBe('')
     })
 
-    test('a hundred pins are listed page by page, each once, and removed together', async () => {
+    test('lists 100 pins across pages without duplicates and removes them together', async () => {
       const cids = await Promise.all(Array.from({ length: 4 }, async (_, index) => await add(`many ${index}`)))
       for (const cid of cids) await remote('add', '--background', '--name=many', cid)
       const absent = await Promise.all(
@@ -104,12 +107,12 @@ describe.runIf(has('kubo')).each(['helia', 'kubo'] as const)(
         )
       )
       for (const cid of absent) {
-        const answer = await fetch(`${url}/pins`, {
+        const response = await fetch(`${url}/pins`, {
           method: 'POST',
           headers: { authorization: `Bearer ${token}` },
           body: JSON.stringify({ cid, name: 'many' })
         })
-        expect(answer.status).toBe(202)
+        expect(response.status).toBe(202)
       }
       const listed = (await remote('ls', everything, '--name=many')).split('\n').map((line) =>
         line.split('\t')[0] ?? ''

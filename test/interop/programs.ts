@@ -1,4 +1,7 @@
-/** The real counterparts, where they are installed: `ipfs` (kubo) on PATH, Go's IPFS Cluster programs in the folder named by GO_CLUSTER_BIN. */
+/**
+ * Runs the real reference programs, if installed: `ipfs` (kubo) from PATH, and the Go IPFS Cluster programs from
+ * GO_CLUSTER_BIN.
+ */
 import type { ChildProcess } from 'node:child_process'
 import { spawn, spawnSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
@@ -19,7 +22,7 @@ const pause = async (): Promise<void> => {
 export interface Counterpart {
   readonly stop: (signal?: NodeJS.Signals) => Promise<void>
   readonly start: (args?: readonly string[]) => Promise<void>
-  /** Of the running program, else of the last one. */
+  /** Returns the PID of the running process, or else of the most recent one. */
   readonly pid: () => number
   readonly remove: () => Promise<void>
   readonly log: () => string
@@ -74,36 +77,36 @@ function must (program: string, args: readonly string[], env: NodeJS.ProcessEnv)
 
 export interface Kubo extends Counterpart {
   readonly apiPort: number
-  /** POST /api/v0/<call>; the answer's text. Throws on any other status than 200. */
+  /** Sends POST /api/v0/<call> and returns the response body. Throws unless the status is 200. */
   readonly call: (call: string) => Promise<string>
-  /** The bytes of a file that is here whole; undefined when it is not. Nobody is asked. */
+  /** Reads a file offline. Returns undefined unless this kubo has all of it. */
   readonly cat: (cid: string) => Promise<Uint8Array | undefined>
 }
 
 export interface KuboSettings {
   readonly storageMax?: string
   readonly config?: KuboConfig
-  /** Whether it answers. @default whether a call works */
+  /** Returns true once kubo is ready. @default an `id` call succeeds */
   readonly isReady?: (call: Kubo['call']) => Promise<boolean>
 }
 
-/** A kubo of its own on loopback, without any public network. */
+/** Creates an isolated kubo on loopback, with no public network. */
 export async function createKubo (options: KuboSettings = {}): Promise<Kubo> {
   const folder = await mkdtemp(join(tmpdir(), 'kubo-'))
   const [apiPort, swarm] = [await freePort(), await freePort()]
   await initKubo(folder, [
     ['Addresses.API', `/ip4/127.0.0.1/tcp/${apiPort}`],
     ['Addresses.Swarm', [`/ip4/127.0.0.1/tcp/${swarm}`]],
-    // Pings announce names, never loopback addresses.
+    // Cluster pings include DNS addresses but never loopback addresses.
     ['Addresses.AppendAnnounce', [`/dns4/localhost/tcp/${swarm}`]],
     ['Datastore.StorageMax', options.storageMax ?? '10GB'],
     ...options.config ?? []
   ])
   const call = async (path: string): Promise<string> => {
     const response = await fetch(`http://127.0.0.1:${apiPort}/api/v0/${path}`, { method: 'POST' })
-    const answer = await response.text()
-    if (response.status !== 200) throw new Error(`kubo ${path}: ${response.status} ${answer}`)
-    return answer
+    const body = await response.text()
+    if (response.status !== 200) throw new Error(`kubo ${path}: ${response.status} ${body}`)
+    return body
   }
   const cat = async (cid: string): Promise<Uint8Array | undefined> => {
     const response = await fetch(`http://127.0.0.1:${apiPort}/api/v0/cat?arg=${cid}&offline=true`, { method: 'POST' })
@@ -124,19 +127,19 @@ export async function createKubo (options: KuboSettings = {}): Promise<Kubo> {
   }
 }
 
-/** How the `ipfs` program ended, and what it said. */
+/** The exit code and output of the `ipfs` program. */
 export interface IpfsOutput {
   readonly code: number | null
   readonly stdout: string
   readonly stderr: string
 }
 
-/** Runs the `ipfs` program with `--api` at this address; `folder` is its repository, where it needs none of its own. */
+/** Runs `ipfs` with `--api` set to this address. `folder` is used as IPFS_PATH and need not contain a repository. */
 export async function runIpfs (api: string, args: readonly string[], input = '', folder?: string): Promise<IpfsOutput> {
   const child = spawn('ipfs', ['--api', api, ...args], {
     env: { ...process.env, IPFS_TELEMETRY: 'off', ...folder === undefined ? {} : { IPFS_PATH: folder } }
   })
-  // It may end before it has read what it does not need.
+  // Ignores write errors, because the program may exit without reading all of its input.
   child.stdin.on('error', () => {})
   child.stdin.end(input)
   const [stdout, stderr, [code]] = await Promise.all([
@@ -153,9 +156,9 @@ export interface GoPeer extends Counterpart {
   /** Multiaddr of the REST API, for `ctl --host`. */
   readonly host: string
   readonly addresses: { readonly tcp: string, readonly ws: string }
-  /** Go's ctl against this peer; its stdout. Throws when it fails. */
+  /** Runs the Go ctl against this peer and returns stdout. Throws on failure. */
   readonly ctl: (...args: string[]) => string
-  /** Go's service program on this peer's folder; its stdout. */
+  /** Runs the Go service program on this peer's folder and returns stdout. */
   readonly service: (...args: string[]) => string
 }
 
@@ -165,7 +168,7 @@ const ctlProgram = (): string => {
   return program
 }
 
-/** Go's ctl against any REST API; its stdout. Throws when it fails. */
+/** Runs the Go ctl against any REST API and returns stdout. Throws on failure. */
 export async function goCtl (host: string, ...args: string[]): Promise<string> {
   const child = spawn(ctlProgram(), ['--host', host, ...args], { stdio: ['ignore', 'pipe', 'pipe'] })
   const [stdout, stderr, [code]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')])
@@ -173,7 +176,7 @@ export async function goCtl (host: string, ...args: string[]): Promise<string> {
   return stdout
 }
 
-/** A peer of the Go cluster, CRDT on Pebble by default, before the kubo with this API port. */
+/** Creates a Go cluster peer backed by the kubo at this API port. Defaults to CRDT consensus on Pebble. */
 export async function createGoPeer (
   options: {
     readonly name: string,
@@ -228,7 +231,7 @@ export async function createGoPeer (
     start: async (args) => {
       const from = peer.log().length
       await peer.start(args).catch(async (error: unknown) => {
-        // Go's API listens a moment before it can answer, and a request in that moment ends the process.
+        // The Go API listens briefly before it is ready, and a request in that window crashes the process.
         if (!peer.log().includes('(*Client).makeCall(0x0', from)) throw error
         await peer.start(args)
       })

@@ -1,4 +1,7 @@
-/** A Go member that has nothing to write: who joins it, or comes back to it, has the pinset at once, and nothing changes there. */
+/**
+ * A peer that joins or reconnects to an idle Go peer receives the pinset promptly, and the Go peer's pinset stays
+ * unchanged.
+ */
 import { beforeAll, describe, expect, test, vi } from 'vitest'
 import { call, freshCid } from '../bench/load.ts'
 import { startStandIn } from '../bench/stand-in-process.ts'
@@ -12,9 +15,9 @@ import { createGoPeer, newSecret } from './programs.ts'
 
 vi.setConfig({ testTimeout: 240_000, hookTimeout: 240_000 })
 
-/** They reach each other by the link only. */
+/** An unreachable address to announce, so that the peers can connect only through the test link. */
 const nowhere = '/ip4/127.0.0.1/tcp/1'
-/** By default Go would say nothing by itself before 42 s; here not before 7 min. */
+/** An idle Go peer first rebroadcasts after 42 s by default, and after 7 min in this test. */
 const soon = { timeout: 35_000, interval: 100 }
 
 const pinsAt = async ({ base }: { readonly base: string }): Promise<string[]> =>
@@ -23,7 +26,7 @@ const pingsAt = async ({ base }: { readonly base: string }): Promise<unknown> =>
   JSON.parse((await call(base, 'GET', '/monitor/metrics/ping')).body)
 
 describe.runIf(has('go'))(
-  `a Go member that says nothing${needs('go')}`,
+  `syncing from an idle Go peer${needs('go')}`,
   () => {
     let go: GoPeer
     let ours: PeerProcess
@@ -82,7 +85,7 @@ describe.runIf(has('go'))(
       }
     })
 
-    test('a newcomer has all pins within seconds', async () => {
+    test('a joining peer receives all pins within seconds', async () => {
       await pinAtGo(100)
       await ours.start()
       await vi.waitFor(async () => {
@@ -91,7 +94,7 @@ describe.runIf(has('go'))(
       await goIsAsBefore()
     })
 
-    test('so has who was cut off meanwhile, soon after it is back', async () => {
+    test('a partitioned peer receives the missed pins soon after it reconnects', async () => {
       link.state = 'cut'
       await vi.waitFor(async () => {
         expect(await pingsAt(ours)).toHaveLength(1)

@@ -1,4 +1,4 @@
-/** A peer behind real proxies, configured as docs/reverse-proxy.md says. */
+/** Tests a peer behind real reverse proxies, configured as in docs/reverse-proxy.md. */
 import type { ChildProcess } from 'node:child_process'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -17,7 +17,7 @@ import { createPeerProcess, end, freePort, run } from '../processes.ts'
 const [hasNginx, hasCaddy] = [has('nginx'), has('caddy')]
 const login = 'ana:a long password'
 
-/** A quarter of it would fit into no buffer on the way. */
+/** The upload size. Even a quarter of it exceeds every buffer along the path. */
 const size = 50_000_000
 
 let peer: PeerProcess
@@ -48,7 +48,7 @@ afterAll(async () => {
   await rm(home, { recursive: true, force: true })
 })
 
-/** The block of the page in this language, with the peer and files of this test in it. */
+/** Returns the documentation's code block in this language, with this test's peer address and files substituted. */
 async function documented (
   language: string,
   changes: ReadonlyArray<readonly [from: string | RegExp, to: string]>
@@ -90,7 +90,7 @@ async function nginx (server: string, port: number): Promise<void> {
   )
 }
 
-/** What operators do through a proxy. */
+/** Checks typical ctl operations through the proxy. */
 async function works (port: number, tls: readonly string[] = []): Promise<void> {
   const ctl = async (...args: string[]) =>
     await run('ipfs-cluster-ctl', ['--host', `/ip4/127.0.0.1/tcp/${port}`, ...tls, '--basic-auth', login, ...args])
@@ -112,7 +112,7 @@ async function works (port: number, tls: readonly string[] = []): Promise<void> 
 }
 
 describe.skipIf(!hasNginx)(`behind nginx${needs('nginx')}`, () => {
-  test('as the page says', async () => {
+  test('works with the documented configuration', async () => {
     const port = await freePort()
     await nginx(
       await documented('nginx', [
@@ -125,7 +125,7 @@ describe.skipIf(!hasNginx)(`behind nginx${needs('nginx')}`, () => {
     await works(port, ['--https', '--no-check-certificate'])
   }, 120_000)
 
-  test('with its defaults', async () => {
+  test('works with the default proxy settings', async () => {
     const port = await freePort()
     await nginx(
       `server { listen 127.0.0.1:${port}; client_max_body_size 0; location / { proxy_pass ${peer.base}; } }`,
@@ -135,7 +135,7 @@ describe.skipIf(!hasNginx)(`behind nginx${needs('nginx')}`, () => {
   }, 120_000)
 })
 
-/** Starts Caddy with the page's configuration, and returns its port. */
+/** Starts Caddy with the documented configuration and returns its port. */
 async function caddy (changes: ReadonlyArray<readonly [from: string, to: string]> = []): Promise<number> {
   const port = await freePort()
   const file = join(home, 'Caddyfile')
@@ -152,11 +152,11 @@ async function caddy (changes: ReadonlyArray<readonly [from: string, to: string]
 }
 
 describe.skipIf(!hasCaddy)(`behind Caddy${needs('caddy')}`, () => {
-  test('as the page says', async () => {
+  test('works with the documented configuration', async () => {
     await works(await caddy(), ['--force-http'])
   }, 120_000)
 
-  test('a stream arrives line by line, and its request ends when the client leaves', async () => {
+  test('forwards a stream line by line and closes the upstream request when the client disconnects', async () => {
     const upstreamPort = await freePort()
     const responses: ServerResponse[] = []
     const upstream = createServer((_, response) => {

@@ -1,4 +1,7 @@
-/** While the secret changes: a Go member that has the old one, a Go member that has the new one, and ours with both between them. */
+/**
+ * During a secret rotation, a pinswarm peer with both secrets bridges a Go peer with the old secret and a Go peer with
+ * the new one.
+ */
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { freshCid } from '../bench/load.ts'
 import { startStandIn } from '../bench/stand-in-process.ts'
@@ -11,15 +14,15 @@ const wait = { timeout: 90_000, interval: 500 }
 
 const textOf = async (base: string, path: string, method = 'GET'): Promise<string> => {
   const response = await fetch(`${base}${path}`, { method })
-  const answer = await response.text()
-  if (!response.ok) throw new Error(`${method} ${path}: ${response.status} ${answer}`)
-  return answer
+  const body = await response.text()
+  if (!response.ok) throw new Error(`${method} ${path}: ${response.status} ${body}`)
+  return body
 }
 
 describe.runIf(has('go'))(
-  `a change of the secret with Go's members${needs('go')}`,
+  `secret rotation with Go peers${needs('go')}`,
   () => {
-    test('ours brings pins from either half to the other; the halves cannot ask each other', async () => {
+    test('a pinswarm peer relays pins between Go peers that cannot query each other', async () => {
       const [old, next] = [newSecret(), newSecret()]
       const ipfs = await Promise.all([startStandIn(), startStandIn(), startStandIn()])
       onTestFinished(async () => {
@@ -33,7 +36,7 @@ describe.runIf(has('go'))(
         ipfs: one.port,
         env: { CLUSTER_PREVIOUSSECRETS: old }
       })
-      // What a Go member pins before it is in the mesh it says again every second time only.
+      // A Go peer re-announces pins made before it joined the pubsub mesh only on every second rebroadcast.
       const env = { CLUSTER_CRDT_REBROADCASTINTERVAL: '5s' }
       const before = await createGoPeer({ name: 'before', secret: old, kuboApiPort: other.port, env })
       const after = await createGoPeer({ name: 'after', secret: next, kuboApiPort: third.port, env })

@@ -1,4 +1,4 @@
-/** The judge of the soak: what it must hold against a pinset, and what not. */
+/** Tests which pinset differences the soak test's ledger counts as failures. */
 import { expect, test } from 'vitest'
 import { SoakLedger } from './soak/ledger.ts'
 
@@ -13,7 +13,7 @@ const judge = (
   return { lost: lost.length, lostByGo, unknown: unknown.length }
 }
 
-test('acknowledged pins must be there, acknowledged unpins must have removed them', () => {
+test('requires acknowledged pins to be present and acknowledged unpins to be applied', () => {
   const write = (ledger: SoakLedger): void => {
     ledger.pinned('kept', ours, 1000)
     ledger.pinned('gone', go, 1000)
@@ -25,7 +25,7 @@ test('acknowledged pins must be there, acknowledged unpins must have removed the
   expect(judge(write, 'kept', 'other')).toEqual({ lost: 0, lostByGo: 0, unknown: 1 })
 })
 
-test('what got no answer may be there or not', () => {
+test('accepts either outcome for a request that got no response', () => {
   const write = (ledger: SoakLedger): void => {
     ledger.pinDoubtful('doubtful')
     ledger.pinned('perhaps', ours, 1000)
@@ -36,7 +36,7 @@ test('what got no answer may be there or not', () => {
   }
 })
 
-test('a killed Go peer may lose what it acknowledged just before, one of ours nothing', () => {
+test('tolerates the loss of writes acknowledged just before a kill for Go peers only', () => {
   const write = (ledger: SoakLedger): void => {
     for (const writer of [go, ours]) {
       ledger.pinned(`early ${writer.name}`, writer, 1000)

@@ -1,7 +1,10 @@
 /**
- * npm run test:soak -- [--minutes 30] [--rate 80] [--go-datastore pebble] [--json FILE]: two Go peers and two of ours under load, one of each killed and restarted every minute.
- * Ends with 0 when, after the load, all four pinsets are equal and hold what was acknowledged. What a Go peer acknowledged just before its own kill -9
- * and lost is counted apart; a Go peer that does not catch up by itself is mended, and that is said. One line of figures a minute; `--json` keeps them as lines of JSON, too.
+ * Usage: npm run test:soak -- [--minutes 30] [--rate 80] [--go-datastore pebble] [--json FILE]
+ *
+ * Runs two Go and two pinswarm peers under load, killing and restarting one of each every minute. Exits with 0 if all
+ * four pinsets end up equal and contain every acknowledged write. Writes that a Go peer acknowledged just before a kill
+ * -9 and then lost are counted separately. A Go peer that does not catch up on its own is repaired, and the repair is
+ * reported. Prints one line of metrics per minute; `--json` also saves them as JSON lines.
  */
 import { createHash } from 'node:crypto'
 import { appendFile, mkdir, readFile, writeFile } from 'node:fs/promises'
@@ -23,12 +26,12 @@ const { values } = parseArgs({
     json: { type: 'string' }
   }
 })
-/** How long nothing may change before pinsets that differ count as different. */
-const patience = 150_000
-/** Once interrupted nothing is started any more. */
+/** Time in ms without any change after which unequal pinsets count as diverged. */
+const settleTimeout = 150_000
+/** Set on interruption, after which no peer is restarted. */
 let ending = false
 
-const say = (text: string): void => {
+const print = (text: string): void => {
   process.stdout.write(`${new Date().toISOString().slice(11, 19)} ${text}\n`)
 }
 const sleep = async (ms: number): Promise<void> => {
@@ -43,7 +46,7 @@ async function residentMib (pid: number): Promise<number> {
 const sizeAt = async (member: Member): Promise<number> =>
   await pinnedAt(member).then((pins) => pins.length, () => Number.NaN)
 
-/** Kills this Go peer and this one of ours, and has them back some seconds later. */
+/** Stops these peers with the signal and restarts them a few seconds later. */
 async function restart (
   writers: readonly SoakWriter[],
   signal: 'SIGKILL' | 'SIGTERM',
@@ -59,7 +62,9 @@ async function restart (
     if (ending) return
     const begin = performance.now()
     await member.start()
-    say(`${member.name} is back, ${((performance.now() - begin) / 1000).toFixed(1)} s after it was started (${signal})`)
+    print(
+      `${member.name} is back, ${((performance.now() - begin) / 1000).toFixed(1)} s after it was started (${signal})`
+    )
     writer.resume()
   }))
 }
@@ -70,9 +75,9 @@ async function report (minute: number, writers: readonly SoakWriter[]): Promise<
     return { name: member.name, ...writer.take(), pins: await sizeAt(member), rss: await residentMib(member.pid()) }
   }))
   for (const { name } of rows.filter(({ rss }) => rss === 0)) {
-    say(`${name} is not running, and was not stopped from here`)
+    print(`${name} is not running, and was not stopped from here`)
   }
-  say(
+  print(
     `minute ${minute}: ${rows.reduce((sum, row) => sum + row.acknowledged, 0)} acknowledged | `
       + rows.map(({ name, acknowledged, failed, p99, pins, rss }) =>
         `${name}: ${acknowledged} ops, ${failed} unanswered, p99 ${Math.round(p99)} ms, ${pins} pins, ${rss} MiB`
@@ -87,22 +92,22 @@ interface Settled {
   readonly equal: boolean
 }
 
-/** Until all pinsets are equal, or until none has changed for a while. */
+/** Waits until all pinsets are equal or have stopped changing. */
 async function settle (members: readonly Member[]): Promise<Settled> {
   const begin = performance.now()
-  let [told, changed, last] = [begin, begin, '']
+  let [reportedAt, changed, last] = [begin, begin, '']
   for (;; await sleep(1000)) {
     const lists = await Promise.all(members.map(async (member) => await pinnedAt(member).catch(() => [])))
     const digests = lists.map((list) => createHash('sha256').update(list.join('\n')).digest('hex'))
     const now = performance.now()
     if (digests.join() !== last) [changed, last] = [now, digests.join()]
     const equal = new Set(digests).size === 1
-    if (equal || now - changed > patience) {
+    if (equal || now - changed > settleTimeout) {
       return { after: (now - begin) / 1000, pinsets: lists.map((list) => new Set(list)), equal }
     }
-    if (now - told > 15_000) {
-      told = now
-      say(`not yet equal: ${members.map(({ name }, i) => `${name} ${lists[i]?.length ?? 0}`).join(', ')}`)
+    if (now - reportedAt > 15_000) {
+      reportedAt = now
+      print(`not yet equal: ${members.map(({ name }, i) => `${name} ${lists[i]?.length ?? 0}`).join(', ')}`)
     }
   }
 }
@@ -111,12 +116,18 @@ const differences = (one: ReadonlySet<string>, other: ReadonlySet<string>): numb
   [...one].filter((cid) => !other.has(cid)).length + [...other].filter((cid) => !one.has(cid)).length
 
 /**
- * A Go peer that is killed while it walks the DAG has marked what it has merged and never walks what lies below (go-ds-crdt: a node is marked before its children are
- * queued, and the root becomes a head at the end only). Marked dirty it walks again from its heads: a new pin of ours brings it one that leads to all. On Pebble, Go's
- * default, `state crdt mark-dirty` of 1.1.6 says so and leaves no mark (written without a sync, never closed); what remains is to begin anew. And a pin that it had merged,
- * but neither linked from a head nor announced or acknowledged when it was killed, is seen by itself alone: unpinned there.
+ * Repairs Go peers that diverged after a kill. A Go peer killed during a DAG walk never visits the children of the
+ * nodes that it already merged: go-ds-crdt marks a node before queuing its children, and makes the root a head only at
+ * the end. Once marked dirty, the peer walks again from its heads, and a new pinswarm pin gives it a head that leads to
+ * all nodes.
+ *
+ * On Pebble, the Go default, `state crdt mark-dirty` in 1.1.6 reports success but leaves no mark (the write is not
+ * synced and the store is never closed), so the state has to be deleted instead.
+ *
+ * A pin that the peer had merged, but not linked from a head, announced or acknowledged before the kill, exists only on
+ * that peer and is unpinned there.
  */
-async function mendGo (members: readonly Member[], { pinsets }: Settled, ledger: SoakLedger): Promise<void> {
+async function repairGo (members: readonly Member[], { pinsets }: Settled, ledger: SoakLedger): Promise<void> {
   const writer = members.find(({ side }) => side === 'ours')
   if (writer === undefined) return
   const right = pinsets[members.indexOf(writer)] ?? new Set()
@@ -128,7 +139,7 @@ async function mendGo (members: readonly Member[], { pinsets }: Settled, ledger:
     if (member.side !== 'go') continue
     const alone = [...pinset].filter((one) => !right.has(one) && ledger.isDoubtful(one))
     if (alone.length > 0) {
-      say(`${member.name} alone has ${alone.length} pins that it had not acknowledged when it was killed: unpinned`)
+      print(`${member.name} alone has ${alone.length} pins that it had not acknowledged when it was killed: unpinned`)
     }
     for (const one of alone) await member.ctl('pin', 'rm', '--no-status', one)
     const count = differences(right, pinset) - alone.length
@@ -138,7 +149,7 @@ async function mendGo (members: readonly Member[], { pinsets }: Settled, ledger:
     await member.service('state', 'crdt', 'mark-dirty')
     const marked = (await member.service('state', 'crdt', 'info')).includes('Dirty: true')
     if (!marked) await member.service('state', 'cleanup', '-f')
-    say(
+    print(
       `${member.name} differs in ${count} pins after its kills and does nothing about it: ${
         marked ? 'marked dirty' : 'its state is removed'
       }, started again`
@@ -191,7 +202,7 @@ async function soak ({ members }: MixedCluster, minutes: number, rate: number): 
     rate
   )
   const ours = await settle(members.filter(({ side }) => side === 'ours'))
-  say(
+  print(
     ours.equal
       ? `the pinsets of ours are equal ${ours.after.toFixed(1)} s after the load, ${
         (sinceRestart + ours.after).toFixed(1)
@@ -200,15 +211,15 @@ async function soak ({ members }: MixedCluster, minutes: number, rate: number): 
   )
   let all = await settle(members)
   if (all.equal) {
-    say(
+    print(
       `all four pinsets are equal: ${all.pinsets[0]?.size ?? 0} pins, ${
         (ours.after + all.after).toFixed(1)
       } s after the load, ${(sinceRestart + ours.after + all.after).toFixed(1)} s after the last restart`
     )
   } else {
-    await mendGo(members, all, ledger)
+    await repairGo(members, all, ledger)
     all = await settle(members)
-    say(
+    print(
       all.equal
         ? `all four pinsets are equal: ${all.pinsets[0]?.size ?? 0} pins, ${all.after.toFixed(1)} s later`
         : `the pinsets did not become equal: ${all.pinsets.map(({ size }) => size).join(', ')}`
@@ -217,23 +228,23 @@ async function soak ({ members }: MixedCluster, minutes: number, rate: number): 
   let good = ours.equal && all.equal
   for (const [i, pinset] of all.pinsets.entries()) {
     const { lost, lostByGo, unknown } = ledger.judge(pinset)
-    say(
+    print(
       `${
         members[i]?.name ?? ''
       }: ${lost.length} acknowledged operations lost, ${lostByGo} that a killed Go peer had acknowledged just before, ${unknown.length} pins nobody asked for`
     )
-    for (const text of [...lost, ...unknown].slice(0, 20)) say(`  ${text}`)
+    for (const text of [...lost, ...unknown].slice(0, 20)) print(`  ${text}`)
     if (lost.length + unknown.length > 0) good = false
   }
   return good
 }
 
-/** Where the logs of a soak that failed go. */
+/** Saves the peers' logs after a failed soak test. */
 async function keepLogs (members: readonly Member[]): Promise<void> {
   const folder = join(import.meta.dirname, '../../test-results/soak')
   await mkdir(folder, { recursive: true })
   for (const { name, log } of members) await writeFile(join(folder, `${name}.log`), log())
-  say(`logs: ${folder}`)
+  print(`logs: ${folder}`)
 }
 
 async function main (): Promise<number> {
@@ -262,16 +273,17 @@ async function main (): Promise<number> {
   try {
     const verdict = await Promise.race([soak(cluster, minutes, rate), interrupted])
     if (verdict === 'interrupted') {
-      say('interrupted: the members are stopped')
+      print('interrupted: the members are stopped')
       return 130
     }
     if (!verdict) await keepLogs(cluster.members)
-    say(verdict ? 'passed' : 'FAILED')
+    print(verdict ? 'passed' : 'FAILED')
     return verdict ? 0 : 1
   } finally {
     await cluster.close()
   }
 }
 
-// Writers and sleeps of an interrupted run are left behind; all that it had started is stopped by now.
+// Exits explicitly, because an interrupted run leaves writers and timers behind. All of its processes have stopped by
+// now.
 process.exit(await main())

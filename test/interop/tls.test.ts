@@ -1,4 +1,7 @@
-/** The REST API over TLS between both sides: each ctl, with `--https` and `--no-check-certificate`, at the daemon of each. */
+/**
+ * Tests the REST API over TLS across implementations: each ctl against each daemon, with `--https` and
+ * `--no-check-certificate`.
+ */
 import type { ChildProcess } from 'node:child_process'
 import { spawn, spawnSync } from 'node:child_process'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
@@ -56,7 +59,7 @@ describe('TLS', () => {
         CLUSTER_RESTAPI_SSLCERTFILE: join(folder, 'cert.pem'),
         CLUSTER_RESTAPI_SSLKEYFILE: join(folder, 'key.pem'),
         CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'ana:secret',
-        // Go's default is the address of the developer's own kubo.
+        // Overrides the Go default, which would point at the developer's own kubo.
         CLUSTER_IPFSHTTP_NODEMULTIADDRESS: `/ip4/127.0.0.1/tcp/${await freePort()}`,
         CLUSTER_IPFSPROXY_LISTENMULTIADDRESS: '/ip4/127.0.0.1/tcp/0',
         CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS: '/ip4/127.0.0.1/tcp/0'
@@ -97,12 +100,12 @@ describe('TLS', () => {
     expect(ctl(side, at, '--force-http', ...login, 'version').code).not.toBe(0)
   }
 
-  test('the ctl of ours at the daemon of ours', () => {
+  test('the pinswarm ctl connects to the pinswarm daemon over TLS', () => {
     checkTls('ours', 'ours')
   })
 
   test.runIf(has('go')).each([['ours', 'go'], ['go', 'ours'], ['go', 'go']] as const)(
-    `the ctl of %s at the daemon of %s${needs('go')}`,
+    `the "%s" ctl connects to the "%s" daemon over TLS${needs('go')}`,
     checkTls
   )
 })

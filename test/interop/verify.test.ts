@@ -1,4 +1,7 @@
-/** A real kubo that lost pins, blocks, and blocks beneath pins; another one still has some of it. */
+/**
+ * Verifies a real kubo that has lost pins, whole DAGs and single blocks of pinned DAGs, while a second kubo still has
+ * some of the content.
+ */
 import { multiaddr } from '@multiformats/multiaddr'
 import { CID } from 'multiformats/cid'
 import { rm } from 'node:fs/promises'
@@ -39,7 +42,7 @@ async function startKubo (): Promise<
 }
 
 describe.runIf(usable)(`ipfs verify${needs('kubo')}`, () => {
-  test('finds what a kubo lost, mends what another one has, and leaves every other pin alone', async () => {
+  test('detects lost content, repairs it from another kubo if possible, and leaves other pins untouched', async () => {
     const [ours, other] = await Promise.all([startKubo(), startKubo()])
     const names = ['whole', 'unpinned', 'collected', 'hollow', 'lost']
     const cids = new Map<string, CID>()
@@ -118,7 +121,7 @@ describe.runIf(usable)(`ipfs verify${needs('kubo')}`, () => {
         name === 'lost' ? undefined : new TextEncoder().encode(`${name} `.repeat(3000))
       )
     }
-    // A pin that was made anew would have lost the name that its owner gave it.
+    // A recreated pin would have lost the name that its owner gave it.
     const held = JSON.parse(await ours.call('pin/ls?type=recursive&names=true')) as {
       readonly Keys: Readonly<Record<string, { readonly Name?: string }>>
     }

@@ -1,4 +1,4 @@
-/** Block storage on a real IndexedDB: what it survives, and what it refuses. */
+/** Tests block storage on a real IndexedDB: the faults that it survives and the writes that it rejects. */
 import { openDB } from 'idb'
 import type { CID } from 'multiformats/cid'
 import { expect, it, onTestFinished, vi } from 'vitest'
@@ -21,7 +21,7 @@ async function open (name = newName(), options: IdbBlocksOptions = {}): Promise<
   return storage
 }
 
-/** Gives every value to be stored to `change` first, until the test ends or `restore` is called. */
+/** Passes every stored value through `change`, until the test ends or `restore` is called. */
 function changeValues (change: (value: Uint8Array) => Uint8Array): { readonly restore: () => void } {
   const put = Reflect.get(IDBObjectStore.prototype, 'put') as (
     this: IDBObjectStore,
@@ -40,8 +40,8 @@ function changeValues (change: (value: Uint8Array) => Uint8Array): { readonly re
   return { restore }
 }
 
-/** Changes the database behind the storage's back. */
-async function meddle (
+/** Modifies a block directly in the database, bypassing the storage. */
+async function tamper (
   name: string,
   change: (key: string, value: Uint8Array) => Uint8Array | undefined,
   cid: CID
@@ -57,26 +57,26 @@ async function meddle (
 
 blockStorageContract('IndexedDB', async (storageMax) => await openIdbBlocks(newName(), { storageMax }))
 
-it('finds blocks and their size again', async () => {
+it('keeps blocks and the total size when reopened', async () => {
   const name = newName()
   const blocks = await Promise.all(Array.from({ length: 50 }, (_, number) => numberedBlock(number, 100 + number)))
   const before = await open(name)
   await Promise.all(blocks.map((block) => before.put(block)))
   const size = await before.size()
-  // Not closed: what a tab that crashed leaves.
+  // Reopens without closing, as after a tab crash.
   const after = await open(name)
   expect(await after.size()).toBe(size)
   for (const { cid, bytes } of blocks) expect(await after.get(cid)).toEqual(bytes)
 })
 
-it('keeps two storages apart', async () => {
+it('isolates two storages from each other', async () => {
   const [one, two] = [await open(), await open()]
   const block = await numberedBlock(1)
   await one.put(block)
   expect([await two.get(block.cid), await two.size(), await one.size()]).toEqual([undefined, 0n, 100n])
 })
 
-it('does what was asked in the order in which it was asked', async () => {
+it('applies concurrent operations in call order', async () => {
   const storage = await open()
   const block = await numberedBlock(1)
   expect(
@@ -91,29 +91,29 @@ it('does what was asked in the order in which it was asked', async () => {
   expect([await storage.has(block.cid), await storage.size()]).toEqual([false, 0n])
 })
 
-it('takes a broken block for a missing one, removes it, and takes it anew', async () => {
+it('treats a corrupt block as missing, removes it and accepts it again', async () => {
   const name = newName()
   const storage = await open(name)
   const [broken, intact] = [await numberedBlock(1), await numberedBlock(2)]
   for (const block of [broken, intact]) await storage.put(block)
-  await meddle(name, (_key, value) => value.with(50, 255), broken.cid)
+  await tamper(name, (_key, value) => value.with(50, 255), broken.cid)
   expect(await Promise.all([storage.get(broken.cid), storage.get(intact.cid)])).toEqual([undefined, intact.bytes])
   expect([await storage.has(broken.cid), await storage.size()]).toEqual([false, 100n])
   await storage.put(broken)
   expect([await storage.get(broken.cid), await storage.size()]).toEqual([broken.bytes, 200n])
 })
 
-it('replaces a broken block when it is put again, unread', async () => {
+it('replaces a corrupt block on put, even if it was never read', async () => {
   const name = newName()
   const storage = await open(name)
   const block = await numberedBlock(1)
   await storage.put(block)
-  await meddle(name, (_key, value) => value.subarray(0, 10), block.cid)
+  await tamper(name, (_key, value) => value.subarray(0, 10), block.cid)
   await storage.put(block)
   expect([await storage.get(block.cid), await storage.size()]).toEqual([block.bytes, 100n])
 })
 
-it('says so when what was written does not read back', async () => {
+it('rejects a put whose bytes do not read back correctly', async () => {
   const storage = await open()
   const block = await numberedBlock(1)
   const { restore } = changeValues((value) => new Uint8Array(value.length))
@@ -123,7 +123,7 @@ it('says so when what was written does not read back', async () => {
   expect(await storage.get(block.cid)).toEqual(block.bytes)
 })
 
-it('writes again what did not read back once', async () => {
+it('rewrites a block whose first write did not read back correctly', async () => {
   const storage = await open()
   const [lost, kept] = [await numberedBlock(1), await numberedBlock(2)]
   let lose = 1
@@ -143,7 +143,7 @@ const granting = (room: Partial<StorageRoom>): () => Promise<StorageRoom> => asy
   ...room
 })
 
-it('uses half of what the browser grants, and no more than it leaves', async () => {
+it('defaults to half of the browser quota, capped by the remaining free space', async () => {
   expect((await open(newName(), { room: granting({}) })).storageMax).toBe(500n)
   expect((await open(newName(), { room: granting({ usage: 600 }) })).storageMax).toBe(300n) // a tenth stays free
   expect((await open(newName(), { room: granting({ usage: 2000 }) })).storageMax).toBe(0n)
@@ -152,7 +152,7 @@ it('uses half of what the browser grants, and no more than it leaves', async () 
   expect((await open(newName(), { room: async () => undefined })).storageMax).toBe(1024n ** 3n)
 })
 
-it('is full before the browser is, and takes more when the browser grants more', async () => {
+it('reports full before the quota is reached, and accepts more once space is available', async () => {
   let usage = 600
   const storage = await open(newName(), { room: async () => ({ usage, quota: 1000, persisted: true }) })
   const blocks = await Promise.all([1, 2, 3, 4].map((number) => numberedBlock(number)))
@@ -165,7 +165,7 @@ it('is full before the browser is, and takes more when the browser grants more',
   expect(await storage.size()).toBe(400n)
 })
 
-it('takes more when there is room again, although the clock was put back', async () => {
+it('accepts blocks once space is available, even if the clock was set back', async () => {
   let usage = 1000
   const storage = await open(newName(), { room: async () => ({ usage, quota: 1000, persisted: true }) })
   const block = await numberedBlock(1)
@@ -178,7 +178,7 @@ it('takes more when there is room again, although the clock was put back', async
   await storage.put(block)
 })
 
-it('refuses as full when the browser itself has no room, and goes on afterwards', async () => {
+it('throws StorageFullError on a quota error and recovers afterwards', async () => {
   const storage = await open()
   const [first, second] = [await numberedBlock(1), await numberedBlock(2)]
   await storage.put(first)
@@ -196,7 +196,7 @@ it('refuses as full when the browser itself has no room, and goes on afterwards'
   expect(await storage.size()).toBe(200n)
 })
 
-it('fails clearly, and says it once, when its database is deleted', async () => {
+it('rejects all operations and calls onClosed once when its database is deleted', async () => {
   const name = newName()
   const lost: StoreError[] = []
   const storage = await open(name, {
@@ -221,7 +221,7 @@ it('fails clearly, and says it once, when its database is deleted', async () => 
   expect([await anew.get(block.cid), await anew.size()]).toEqual([undefined, 0n])
 })
 
-it('refuses once it is closed, and ends what was begun', async () => {
+it('completes pending writes on close and rejects later operations', async () => {
   const name = newName()
   const storage = await open(name)
   const block = await numberedBlock(1)
@@ -233,7 +233,7 @@ it('refuses once it is closed, and ends what was begun', async () => {
   expect(await (await open(name)).get(block.cid)).toEqual(block.bytes)
 })
 
-it('writes nothing more once another tab has taken over', async () => {
+it('rejects writes after another tab has taken over', async () => {
   const name = newName()
   const [before, after, late] = await Promise.all([1, 2, 3].map((number) => numberedBlock(number)))
   if (before === undefined || after === undefined || late === undefined) throw new Error('no blocks')
@@ -251,7 +251,9 @@ it('writes nothing more once another tab has taken over', async () => {
   ])
 })
 
-/** A browser that refuses whatever writes anything, until `restore`; what is written before counts against nothing. */
+/**
+ * Makes every IndexedDB put fail with a quota error until `restore` is called, regardless of what was written before.
+ */
 function refuseWrites (): { readonly restore: () => void } {
   const spy = vi.spyOn(IDBObjectStore.prototype, 'put').mockImplementation(() => {
     throw new DOMException('no room', 'QuotaExceededError')
@@ -263,7 +265,7 @@ function refuseWrites (): { readonly restore: () => void } {
   return { restore }
 }
 
-it('opens and removes where the browser takes nothing more, and counts right afterwards', async () => {
+it('opens and deletes blocks when the quota is exhausted, and keeps the size correct', async () => {
   const name = newName()
   const [one, two, three] = [await numberedBlock(1), await numberedBlock(2), await numberedBlock(3)]
   const before = await open(name)
@@ -278,7 +280,7 @@ it('opens and removes where the browser takes nothing more, and counts right aft
   expect([await full.size(), await (await open(name)).size()]).toEqual([200n, 200n])
 })
 
-it('keeps a reserve that was really written, and lets go of it for others', async () => {
+it('writes a space reserve along with content and frees it on request', async () => {
   const name = newName()
   const storage = await openIdbBlocks(name)
   onTestFinished(() => storage.close())
@@ -288,7 +290,7 @@ it('keeps a reserve that was really written, and lets go of it for others', asyn
     database.close()
     return bytes?.length
   }
-  // Who only opens the storage writes nothing.
+  // Opening the storage alone writes nothing.
   expect([await storage.freeReserve(), await reserve()]).toEqual([false, undefined])
   await storage.put(await numberedBlock(1))
   expect(await reserve()).toBe(4 * 1024 * 1024)
@@ -297,7 +299,7 @@ it('keeps a reserve that was really written, and lets go of it for others', asyn
   expect([await reserve(), await storage.size()]).toEqual([4 * 1024 * 1024, 200n])
 })
 
-it('has others try again after content was refused, whose bytes the browser counts for a moment', async () => {
+it('lets other writers retry briefly after a rejected content write, which the browser still counts', async () => {
   const storage = await openIdbBlocks(newName())
   onTestFinished(() => storage.close())
   const now = vi.spyOn(Date, 'now').mockReturnValue(1_000_000)
@@ -311,14 +313,14 @@ it('has others try again after content was refused, whose bytes the browser coun
   expect(await storage.freeReserve()).toBe(false)
 })
 
-it('tries again what found no room, as long as some is made', async () => {
-  let asked = 0
+it('retries a put that does not fit as long as makeRoom frees space', async () => {
+  let calls = 0
   const storage = await openIdbBlocks(newName(), {
     storageMax: 250n,
-    makeRoom: async () => ++asked === 1 && await storage.delete((await numberedBlock(1)).cid)
+    makeRoom: async () => ++calls === 1 && await storage.delete((await numberedBlock(1)).cid)
   })
   onTestFinished(() => storage.close())
   for (const number of [1, 2, 3]) await storage.put(await numberedBlock(number))
-  expect([asked, await storage.has((await numberedBlock(1)).cid), await storage.size()]).toEqual([1, false, 200n])
+  expect([calls, await storage.has((await numberedBlock(1)).cid), await storage.size()]).toEqual([1, false, 200n])
   await expect(storage.put(await numberedBlock(4))).rejects.toMatchObject({ name: 'StorageFullError' })
 })

@@ -1,4 +1,4 @@
-/** The store on a real IndexedDB. */
+/** Tests the key-value store on a real IndexedDB. */
 import fc from 'fast-check'
 import { openDB } from 'idb'
 import { expect, it, onTestFinished, vi } from 'vitest'
@@ -22,14 +22,14 @@ const put = (key: string, value = new Uint8Array([1])): StoreOperation => ({ typ
 
 storeContract('IndexedDB', async () => await openIdbStore(newName()))
 
-it('finds again what it acknowledged, not being closed', async () => {
+it('keeps acknowledged writes when reopened without being closed', async () => {
   const name = newName()
   const before = await open(name)
   await before.batch([put('/a', new Uint8Array(300_000).fill(7))])
   expect(await (await open(name)).get('/a')).toEqual(new Uint8Array(300_000).fill(7))
 })
 
-it('reads what stays once and in order, whatever is written between the chunks', async () => {
+it('iterates over unchanged keys once and in order, despite writes between chunks', async () => {
   const key = (number: number): string => `/k/${String(number).padStart(5, '0')}`
   const change = fc.record({
     number: fc.nat(3500),
@@ -48,7 +48,7 @@ it('reads what stays once and in order, whatever is written between the chunks',
         const pending: Array<Promise<void>> = []
         for await (const chunk of store.entries({ gte: key(100), lt: key(3200), reverse })) {
           seen.push(...chunk.map(([at]) => at))
-          // One is awaited and one still runs when the next chunk is read.
+          // The first batch is awaited, and the second is still running when the next chunk is read.
           const operations = (writes.shift() ?? []).map(({ number, value, size }): StoreOperation =>
             value === null ? { type: 'del', key: key(number) } : put(key(number), new Uint8Array(size).fill(value))
           )
@@ -69,7 +69,7 @@ it('reads what stays once and in order, whatever is written between the chunks',
   )
 }, 60_000)
 
-it('fails one batch that cannot be written, and none that came with it', async () => {
+it('fails only the bad batch when several batches share a transaction', async () => {
   const store = await open()
   const original = Reflect.get(IDBObjectStore.prototype, 'put') as (
     this: IDBObjectStore,
@@ -95,7 +95,7 @@ it('fails one batch that cannot be written, and none that came with it', async (
   expect(await store.hasMany(['/one', '/with', '/bad', '/two'])).toEqual([true, false, false, true])
 })
 
-it('fails clearly, and says it once, when its database is deleted', async () => {
+it('rejects all operations and calls onClosed once when its database is deleted', async () => {
   const name = newName()
   const lost: StoreError[] = []
   const store = await open(name, {
@@ -114,7 +114,7 @@ it('fails clearly, and says it once, when its database is deleted', async () => 
   expect(await (await open(name)).has('/a')).toBe(false)
 })
 
-it('refuses a database that is not one of its own, or newer', async () => {
+it('refuses to open a foreign database or one from a newer version', async () => {
   const [other, newer] = [newName(), newName()]
   ;(await openDB(other, 1, {
     upgrade: (database) => {
@@ -130,7 +130,7 @@ it('refuses a database that is not one of its own, or newer', async () => {
   })
 })
 
-it('writes nothing more once another tab has taken over', async () => {
+it('rejects writes after another tab has taken over', async () => {
   const name = newName()
   const onClosed = vi.fn()
   const former = await open(name, { onClosed })
@@ -143,7 +143,7 @@ it('writes nothing more once another tab has taken over', async () => {
   })
   expect(onClosed.mock.calls).toEqual([[expect.objectContaining({ reason: 'locked' })]])
   expect(await next.getMany(['/a', '/b', '/c'])).toEqual([new Uint8Array([1]), new Uint8Array([1]), undefined])
-  // Whoever opens it in turn goes on where it was.
+  // Opening without `takeOver` does not fence off the current writer.
   const third = await open(name)
   await third.batch([put('/c')])
   await next.batch([put('/d')])

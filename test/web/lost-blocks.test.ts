@@ -1,4 +1,4 @@
-/** A tab whose blocks were evicted while its pins were not: what it says afterwards, and what it does. */
+/** Tests the status and recovery of a tab whose blocks were evicted while its pins were kept. */
 import { openDB } from 'idb'
 import type { CID } from 'multiformats/cid'
 import { expect, it, onTestFinished, vi } from 'vitest'
@@ -18,7 +18,7 @@ import { collect, putAll, sampleDag } from '../contract/ipfs-connector.ts'
 import { TestPinset } from '../contract/tracker.ts'
 import { testPeer } from '../contract/values.ts'
 
-it('tells the truth, and fetches again what it wants', async () => {
+it('reports pins with evicted blocks as not pinned, and refetches them on recover', async () => {
   const [blocks, pins] = [`lost-blocks-${Date.now()}`, `lost-pins-${Date.now()}`]
   const members = new Map<string, Uint8Array>()
   const get = async (cid: CID): Promise<Uint8Array | undefined> => members.get(cid.toString())

@@ -1,4 +1,4 @@
-/** Names of addresses in a page: no public DNS resolver learns whom a tab looks for. */
+/** Tests /dnsaddr resolution in a page. No public DNS resolver may learn which peers a tab looks for. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import type { WebPeerOptions } from '../../web/index.ts'
@@ -6,9 +6,9 @@ import { createWebPeer } from '../../web/index.ts'
 
 const member = '12D3KooWPjceQrSwdWXPyLLeABRXmuqt69Rg3sBYbU1Nft9HyQ6X'
 
-/** Hosts that a tab asks while it looks for a member that it knows by name only. */
-async function askedBy (options: WebPeerOptions): Promise<readonly string[]> {
-  const asked: string[] = []
+/** Returns the hosts that a tab queries while looking for a peer known only by a /dnsaddr name. */
+async function queriedHosts (options: WebPeerOptions): Promise<readonly string[]> {
+  const hosts: string[] = []
   const answer = JSON.stringify({
     Status: 0,
     Question: [{ name: '_dnsaddr.cluster.example', type: 16 }],
@@ -20,7 +20,7 @@ async function askedBy (options: WebPeerOptions): Promise<readonly string[]> {
     }]
   })
   const fetching = vi.spyOn(globalThis, 'fetch').mockImplementation(async (input) => {
-    asked.push(new URL(input instanceof Request ? input.url : input).host)
+    hosts.push(new URL(input instanceof Request ? input.url : input).host)
     return await Promise.resolve(new Response(answer, { headers: { 'content-type': 'application/dns-json' } }))
   })
   onTestFinished(() => {
@@ -42,15 +42,17 @@ async function askedBy (options: WebPeerOptions): Promise<readonly string[]> {
     await peer.stop()
   })
   await peer.start()
-  // The first look for members is over once the peer answers for itself.
+  // The first dial round has finished once the peer responds to `id`.
   await peer.client.id()
   await expect(peer.connected({ signal: AbortSignal.timeout(1500) })).rejects.toThrow()
-  return asked
+  return hosts
 }
 
-it('asks nobody by default', async () => {
-  expect(await askedBy({})).toEqual([])
+it('queries no DNS resolver by default', async () => {
+  expect(await queriedHosts({})).toEqual([])
 })
-it('asks the resolver that the page has chosen', async () => {
-  expect(new Set(await askedBy({ dnsResolver: 'https://dns.my.example/query' }))).toEqual(new Set(['dns.my.example']))
+it('queries only the configured DNS resolver', async () => {
+  expect(new Set(await queriedHosts({ dnsResolver: 'https://dns.my.example/query' }))).toEqual(
+    new Set(['dns.my.example'])
+  )
 })

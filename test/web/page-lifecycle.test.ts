@@ -1,4 +1,4 @@
-/** What a page tells of its life: events of the browser, as it dispatches them. */
+/** Tests the page lifecycle watcher with events in the order that browsers dispatch them. */
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { watchLife } from '../../web/page-lifecycle.ts'
 
@@ -7,7 +7,7 @@ function setHidden (isHidden: boolean): void {
   document.dispatchEvent(new Event('visibilitychange'))
 }
 
-it('wakes up when the page is seen again, resumed, shown or online, and not when it is hidden', async () => {
+it('calls woken when the page becomes visible, resumes, is shown or goes online, but not when hidden', async () => {
   const woken = vi.fn<() => void>()
   const hidden = vi.fn<(isHidden: boolean) => void>()
   const life = watchLife({ woken, hidden })
@@ -35,7 +35,7 @@ it('wakes up when the page is seen again, resumed, shown or online, and not when
   expect(hidden).toHaveBeenCalledTimes(3)
 })
 
-it('a page that closes is not taken for one that is hidden and lives on', async () => {
+it('distinguishes a closing page from a hidden page', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
   const hidden = vi.fn<(isHidden: boolean) => void>()
   const closing = vi.fn<() => void>()
@@ -46,15 +46,15 @@ it('a page that closes is not taken for one that is hidden and lives on', async 
     vi.useRealTimers()
   })
   await life.start()
-  // Kept for the way back.
+  // The page enters the back/forward cache.
   globalThis.dispatchEvent(new PageTransitionEvent('pagehide', { persisted: true }))
   expect(closing).not.toHaveBeenCalled()
-  // In this order a page ends; no timer of it runs any more.
+  // A closing page fires its events in this order, and none of its timers run afterwards.
   globalThis.dispatchEvent(new PageTransitionEvent('pagehide', { persisted: false }))
   setHidden(true)
   expect(closing).toHaveBeenCalledTimes(1)
   expect(hidden.mock.calls).toEqual([[false]])
-  // It is seen again at once: nobody need know.
+  // A page that becomes visible again immediately is not reported as hidden.
   setHidden(false)
   vi.advanceTimersByTime(60_000)
   expect(hidden).not.toHaveBeenCalledWith(true)
@@ -63,7 +63,7 @@ it('a page that closes is not taken for one that is hidden and lives on', async 
   expect(hidden).toHaveBeenLastCalledWith(true)
 })
 
-it('notices that the page stood still, or the machine slept', async () => {
+it('detects that the page was stalled or the machine slept', async () => {
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'Date'] })
   const woken = vi.fn<() => void>()
   const life = watchLife({ woken, hidden: () => {} })

@@ -1,13 +1,13 @@
-/** A page may hold its peer in `ref` or `reactive` of Vue. */
+/** An app may store its peer in Vue's `ref` or `reactive`. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect, it } from 'vitest'
 import { createWebPeer } from '../../web/index.ts'
 
-/** Vue's rule (`targetTypeMap`): what is wrapped, with all that is in it, is told by this text. */
+/** Mirrors Vue's `targetTypeMap`, which decides by the toString tag whether to wrap a value in a deep proxy. */
 const isWrapped = (value: unknown): boolean =>
   ['Object', 'Array', 'Map', 'Set', 'WeakMap', 'WeakSet'].includes(Object.prototype.toString.call(value).slice(8, -1))
 
-it('is left as it is: private members would fail in a wrap', async () => {
+it('is not wrapped in a Vue proxy, which would break its private fields', async () => {
   const peer = await createWebPeer({
     store: `test-reactive-${crypto.randomUUID()}`,
     join: {

@@ -1,4 +1,4 @@
-/** What a browser keeps outlives the version that wrote it: stores of released versions, and of a next one that only tests have. */
+/** Tests that browser data survives upgrades, using the stores of released versions and a test-only next version. */
 import { openDB } from 'idb'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import type { Store } from '../../src/store/store.ts'
@@ -25,7 +25,7 @@ const stateOf = (databases: readonly StoredDatabase[]): StoredDatabase => {
   return found
 }
 
-/** A copy of the state that a version wrote, under a name of its own. */
+/** Copies a version's state database under a unique name and returns that name. */
 async function copyOf (databases: readonly StoredDatabase[]): Promise<string> {
   const name = `test-stored-${crypto.randomUUID()}`
   await load(stateOf(databases), name)
@@ -41,7 +41,7 @@ async function entriesOf (store: Store): Promise<ReadonlyMap<string, Uint8Array>
   for await (const rows of store.entries({})) for (const [key, value] of rows) entries.set(key, value)
   return entries
 }
-/** The entries as `nextVersion` leaves them. */
+/** Returns the expected entries after the `nextVersion` migration. */
 const rewritten = (databases: readonly StoredDatabase[]): ReadonlyMap<string, Uint8Array> =>
   new Map([
     [formatKey, new Uint8Array([inFront])],
@@ -50,7 +50,7 @@ const rewritten = (databases: readonly StoredDatabase[]): ReadonlyMap<string, Ui
     )
   ])
 
-it.each(released)('a peer goes on with what version %s stored', async (_, databases) => {
+it.each(released)('a peer starts with the data stored by version %s', async (_, databases) => {
   const store = databases.find(({ name }) => name.endsWith('-profile'))?.name.replace(/-profile$/, '') ?? ''
   for (const database of databases) await load(database)
   const peer = await createWebPeer({ store })
@@ -68,19 +68,19 @@ it.each(released)('a peer goes on with what version %s stored', async (_, databa
   expect(parts.join('')).toBe(stored.text)
 })
 
-it.each(released)('the next version brings over what version %s stored, piece by piece', async (_, databases) => {
+it.each(released)('migrates the data of version %s piece by piece', async (_, databases) => {
   const pieces = vi.fn(async () => {})
   const name = await copyOf(databases)
   const store = await open(name, { steps: [nextVersion(pieces)] })
   expect(await entriesOf(store)).toEqual(rewritten(databases))
   expect(pieces.mock.calls.length).toBeGreaterThan(3)
-  // Once is enough.
+  // The migration does not run a second time.
   pieces.mockClear()
   expect(await entriesOf(await open(name, { steps: [nextVersion(pieces)] }))).toEqual(rewritten(databases))
   expect(pieces).not.toHaveBeenCalled()
 })
 
-it('takes several steps in their order, and makes new stores by the same ones', async () => {
+it('applies several migrations in order, to both existing and new stores', async () => {
   const again: ReadonlyMap<string, Uint8Array> = new Map(
     [...rewritten(latest)].map(([key, value]) =>
       [key, key === formatKey ? value : new Uint8Array([inFront, ...value])] as const
@@ -94,7 +94,7 @@ it('takes several steps in their order, and makes new stores by the same ones', 
   expect(await entriesOf(made)).toEqual(new Map([[formatKey, new Uint8Array([inFront])]]))
 })
 
-it.each<CutOff['at']>(['change', 0, 2])('goes on where a closed tab left off: %s', async (at) => {
+it.each<CutOff['at']>(['change', 0, 2])('resumes a migration interrupted by a closed tab: %s', async (at) => {
   const name = await copyOf(latest)
   const worker = new Worker(new URL('./stored/cut-off.ts', import.meta.url), { type: 'module' })
   await new Promise((resolve, reject) => {
@@ -107,7 +107,7 @@ it.each<CutOff['at']>(['change', 0, 2])('goes on where a closed tab left off: %s
   expect(await entriesOf(store)).toEqual(rewritten(latest))
 })
 
-it('waits for an older page to close the database, and takes what that one wrote along', async () => {
+it('waits for an older page to close the database and migrates its pending writes', async () => {
   const name = `test-stored-${crypto.randomUUID()}`
   const onClosed = vi.fn()
   const older = await open(name, { onClosed })
@@ -119,7 +119,7 @@ it('waits for an older page to close the database, and takes what that one wrote
   await expect(older.get('/a')).rejects.toThrow('another tab deletes or upgrades it')
 })
 
-it('says that another page holds the database where that one does not let go, and changes nothing', async () => {
+it('fails as locked and changes nothing if another page keeps the database open', async () => {
   const name = await copyOf(latest)
   const holding = await openDB(name)
   await expect(openIdbStore(name, { steps: [nextVersion()], openTimeout: 50 })).rejects.toMatchObject({
@@ -133,7 +133,7 @@ it('says that another page holds the database where that one does not let go, an
   expect(await entriesOf(store)).toEqual(rewritten(latest))
 })
 
-it('refuses what a newer version wrote, in plain words, and does no harm', async () => {
+it('refuses a database from a newer version with a clear error and leaves it intact', async () => {
   const name = await copyOf(latest)
   const onClosed = vi.fn()
   const newer = await open(name, { steps: [nextVersion()], onClosed })
@@ -146,7 +146,7 @@ it('refuses what a newer version wrote, in plain words, and does no harm', async
   expect(await entriesOf(newer)).toEqual(rewritten(latest))
 })
 
-it('stays in the version before where a step fails', async () => {
+it('stays at the previous version if a migration fails', async () => {
   const name = await copyOf(latest)
   const broken = {
     change: (transaction: IDBTransaction) => {

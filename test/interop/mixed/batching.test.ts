@@ -1,4 +1,7 @@
-/** Batching on one Go peer and one of ours, none on the two others: what is accepted becomes the pinset of all at once, and a clean stop leaves nothing behind. */
+/**
+ * Enables batching on one Go peer and one pinswarm peer in a cluster of four. Each batch reaches all pinsets at once,
+ * and a graceful shutdown commits the pending batch.
+ */
 import { beforeAll, describe, expect, test, vi } from 'vitest'
 import { call, freshCid } from '../../bench/load.ts'
 import { has, needs } from '../../prerequisites.ts'
@@ -8,7 +11,7 @@ import { pinnedAt, startMixed, wait } from '../members.ts'
 vi.setConfig({ testTimeout: 240_000, hookTimeout: 240_000 })
 
 describe.runIf(has('go'))(
-  `batching on either side${needs('go')}`,
+  `batching in a mixed cluster${needs('go')}`,
   () => {
     let cluster: MixedCluster
     const size = 40
@@ -19,7 +22,8 @@ describe.runIf(has('go'))(
         CLUSTER_CRDT_BATCHING_MAXBATCHSIZE: String(size),
         CLUSTER_CRDT_BATCHING_MAXBATCHAGE: '1h'
       })
-      // The Go peer that batches comes last: what a newcomer of ours makes a Go member write (quiet-members.ts) would count in its batch.
+      // The batching Go peer starts last. A joining pinswarm peer makes Go peers write a delta (see quiet-members.ts),
+      // which would count toward the batch.
       cluster = await startMixed([
         { name: 'go', side: 'go', ipfs: 'stand-in' },
         { name: 'ours', side: 'ours', ipfs: 'stand-in' },
@@ -47,7 +51,7 @@ describe.runIf(has('go'))(
     }
 
     test.each(['go batching', 'our batching'])(
-      '%s: nobody sees a batch before it is full, then everybody sees all of it',
+      '%s: no peer sees a batch until it is full, and then all peers see all of it',
       async (name) => {
         const member = cluster.member(name)
         const early = await pin(member, size - 1)
@@ -57,11 +61,11 @@ describe.runIf(has('go'))(
       }
     )
 
-    test('both at once, with unbatched pins and unpins between', async () => {
+    test('converges when both peers batch concurrently with unbatched pins, and after batched unpins', async () => {
       const made = await Promise.all(cluster.members.map(async (member) => await pin(member, size)))
       for (const cid of made.flat()) pinned.add(cid)
       await agree()
-      // One batch of unpins by each batching member, of what the others pinned.
+      // Each batching peer sends one batch of unpins for CIDs that other peers pinned.
       for (const [i, name] of ['go batching', 'our batching'].entries()) {
         for (const cid of made[1 - i] ?? []) {
           expect((await call(cluster.member(name).base, 'DELETE', `/pins/${cid}`)).status).toBe(200)
@@ -71,7 +75,7 @@ describe.runIf(has('go'))(
       await agree()
     })
 
-    test.each(['go batching', 'our batching'])('%s: a clean stop commits what waits', async (name) => {
+    test.each(['go batching', 'our batching'])('%s: a graceful shutdown commits the pending batch', async (name) => {
       const member = cluster.member(name)
       const waiting = await pin(member, 7)
       expect(await pinnedAt(member)).toEqual([...pinned].toSorted())

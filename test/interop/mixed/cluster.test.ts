@@ -1,4 +1,7 @@
-/** Two Go 1.1.6 peers and two of ours in one cluster, over TCP and over WebSocket, a kubo behind each (in one variant Helia behind one of ours): pins, and where they are put. */
+/**
+ * Tests pinning and allocation in a cluster of two Go 1.1.6 peers and two pinswarm peers, over TCP and WebSocket. Each
+ * peer uses kubo, except for one variant in which a pinswarm peer uses Helia.
+ */
 import { randomBytes } from 'node:crypto'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -29,7 +32,7 @@ describe.runIf(present).each(
     { transport: 'tcp', last: 'helia' }
   ] as const
 )(
-  `two Go peers and two of ours over $transport, the last of ours on $last${needs('go', 'kubo')}`,
+  `two Go and two pinswarm peers over $transport, the last pinswarm peer on $last${needs('go', 'kubo')}`,
   ({ transport, last }) => {
     let cluster: MixedCluster
     let folder = ''
@@ -47,7 +50,7 @@ describe.runIf(present).each(
       (await member.ctl('add', '-Q', ...args, await file(bytes))).trim()
     const pinOf = async (member: Member, cid: string): Promise<PinJson> =>
       JSON.parse(await member.get(`/allocations/${cid}`)) as PinJson
-    /** A question asked of every member, by Go's ctl and by ours. */
+    /** Runs a command against every peer with both ctl programs and checks each output. */
     const fromAll = async (check: (text: string, from: string) => void, ...args: string[]): Promise<void> => {
       for (const member of cluster.members) {
         await Promise.all(sides.map(async (side) => {
@@ -55,13 +58,16 @@ describe.runIf(present).each(
         }))
       }
     }
-    /** Until every member reports this of every peer. */
+    /** Waits until every peer reports the expected per-peer status. */
     const agree = async (cid: string, expected: Record<string, string>): Promise<void> => {
       await vi.waitFor(async () => {
         for (const member of cluster.members) expect(await statusOf(member, cid), member.name).toEqual(expected)
       }, wait)
     }
-    /** The bytes as the member's own kubo has them, without asking anybody; undefined when it has not all of them. A peer on Helia may ask others. */
+    /**
+     * Reads the content offline from the peer's kubo, or returns undefined if it is incomplete. A peer on Helia may
+     * fetch it from other peers.
+     */
     const held = async (member: Member, cid: string): Promise<Uint8Array | undefined> => {
       if (member.kubo !== undefined) return await member.kubo.cat(cid)
       const response = await fetch(`${member.base}/ipfs/${cid}`)
@@ -93,7 +99,7 @@ describe.runIf(present).each(
       }
     }, 240_000)
 
-    test('peers ls and health graph are complete from everybody', async () => {
+    test('peers ls and health graph are complete on every peer', async () => {
       await vi.waitFor(async () => {
         await fromAll(
           (text, from) => {
@@ -115,7 +121,7 @@ describe.runIf(present).each(
       }, wait)
     })
 
-    test('what anybody adds is on every IPFS byte for byte, and everybody says so; an unpin by the other side removes it', async () => {
+    test('replicates content added on any peer to every IPFS, and an unpin from the other implementation removes it', async () => {
       for (const [i, name] of writers.entries()) {
         const bytes = randomBytes(700_000)
         const cid = await add(cluster.member(name), bytes, '--name', `from ${name}`, '--metadata', `by=${name}`)
@@ -148,7 +154,7 @@ describe.runIf(present).each(
       }
     })
 
-    test('a pin update by either side is a copy of the pin, pinned everywhere; the old one stays', async () => {
+    test('pin update on either implementation copies the options to a new pin and keeps the old pin', async () => {
       for (const name of ['go a', 'our a'] as const) {
         const member = cluster.member(name)
         const [old, next] = [
@@ -165,7 +171,7 @@ describe.runIf(present).each(
       }
     })
 
-    test('expired pins are unpinned by the member that is closest to them, whoever pinned them', async () => {
+    test('the closest peer unpins an expired pin, regardless of which peer created it', async () => {
       const cids: string[] = []
       for (const name of [...writers, ...writers]) {
         cids.push(await add(cluster.member(name), randomBytes(100), '--expire-in', '4s'))
@@ -179,7 +185,7 @@ describe.runIf(present).each(
       }
     })
 
-    test('two copies of four: one in each group, where most space is free, whoever allocates; the content is there and nowhere else', async () => {
+    test('every peer allocates two replicas to the peer with the most free space in each group, and only those store the content', async () => {
       const ids = ['our a', 'go b'].map((name) => cluster.member(name).id).toSorted()
       for (const name of writers) {
         const bytes = randomBytes(300_000)
@@ -196,7 +202,7 @@ describe.runIf(present).each(
       }
     })
 
-    test('allocations that are asked for come first; more copies keep those that there are', async () => {
+    test('prefers user allocations, and keeps existing allocations when the replication factor grows', async () => {
       for (const name of writers) {
         const member = cluster.member(name)
         const cid = await add(
@@ -228,7 +234,7 @@ describe.runIf(present).each(
       }
     })
 
-    test('what only one kubo has, a member of each side fetches from it', async () => {
+    test('peers of both implementations fetch content that only one kubo has', async () => {
       for (const { kubo, name } of cluster.members) {
         if (kubo === undefined) continue
         const [bytes, source] = [randomBytes(600_000), cluster.member(name)]
@@ -258,7 +264,7 @@ describe.runIf(present).each(
       }
     })
 
-    test('what a kubo loses is seen from everybody, and a recover by the other side brings it back', async () => {
+    test('every peer reports a pin that a kubo lost, and recover on either implementation restores it', async () => {
       const cid = await add(cluster.member('go b'), randomBytes(50_000))
       await agree(cid, everywhere('pinned'))
       for (const name of ['go a', 'our a']) await cluster.member(name).kubo?.call(`pin/rm?arg=${cid}`)
@@ -270,7 +276,7 @@ describe.runIf(present).each(
       await agree(cid, everywhere('pinned'))
     })
 
-    test('status of everything is the same from everybody', async () => {
+    test('every peer reports the same status for all pins', async () => {
       const listing = (text: string): string[] =>
         text.split(/^\}\n?/m).filter((part) => part.trim() !== '').map((part) => {
           const { cid, peer_map: peers } = JSON.parse(`${part}}`) as Status

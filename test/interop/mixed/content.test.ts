@@ -1,4 +1,7 @@
-/** Content between members of ours, one on a real kubo and one on the embedded store: over the private network, both ways. */
+/**
+ * Transfers content in both directions over the private network between two pinswarm peers, one on a real kubo and one
+ * on the embedded store.
+ */
 import { randomBytes } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -12,7 +15,7 @@ import { createKubo, newSecret } from '../programs.ts'
 const wait = { timeout: 60_000, interval: 250 }
 
 describe.runIf(has('kubo'))(
-  `a member on kubo and a member on the embedded store${needs('kubo')}`,
+  `a peer on kubo and a peer on the embedded store${needs('kubo')}`,
   () => {
     let kubo: Kubo
     let onKubo: PeerProcess
@@ -46,7 +49,7 @@ describe.runIf(has('kubo'))(
     })
 
     test.each(['kubo to helia', 'helia to kubo'])(
-      '%s: what one holds unpinned, the other pins and reads back',
+      '%s: pins and reads back content that only the other peer has',
       async (direction) => {
         const [from, to] = direction === 'kubo to helia' ? [onKubo, onHelia] : [onHelia, onKubo]
         const bytes = randomBytes(3 * 2 ** 20)

@@ -1,4 +1,4 @@
-/** Go's peers and ours as the voters of one Raft cluster. */
+/** Tests Go and pinswarm peers as voters of one Raft cluster. */
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
@@ -9,21 +9,22 @@ import { expectEverywhere, openProcesses, pinAt, pinUnderFaults, shortLog } from
 import { pinnedAt, type Side, statusOf } from '../members.ts'
 import { goCtl } from '../programs.ts'
 
-/** The founder leads, and the others join it one after the other, each through the one before. */
+/** Starts a cluster in which the first peer leads and each further peer joins through the previous one. */
 async function grow (
   cluster: RaftProcesses,
   ...sides: readonly Side[]
 ): Promise<readonly [RaftProcess, RaftProcess, RaftProcess]> {
   for (const side of sides) {
     const through = cluster.members.at(-1)
-    // Go's leader looks for a newcomer in the DHT, which has no loopback addresses. Ours dials all members itself.
+    // A Go leader looks up a joining peer in the DHT, which has no loopback addresses. A pinswarm peer dials all
+    // members itself.
     const known = side === 'go' ? { CLUSTER_PEERADDRESSES: cluster.members.map(({ address }) => address).join() } : {}
     await startReady(await cluster.create(side, known), through && ['--bootstrap', through.address])
   }
   return cluster.members as never
 }
 
-describe.runIf(has('go'))(`Raft with Go's peers${needs('go')}`, {
+describe.runIf(has('go'))(`Raft with Go peers${needs('go')}`, {
   timeout: 600_000
 }, () => {
   it.each<Side[]>([
@@ -31,7 +32,7 @@ describe.runIf(has('go'))(`Raft with Go's peers${needs('go')}`, {
     ['go', 'ours', 'ours'],
     ['ours', 'ours', 'ours'],
     ['ours', 'ours', 'ours', 'ours', 'ours']
-  ])('%s, %s, %s (%$): all of 10,000 pins outlast kills, pauses and partitions', async (...sides) => {
+  ])('%s, %s, %s (%$): keeps all 10,000 pins through kills, pauses and partitions', async (...sides) => {
     const cluster = openProcesses()
     await cluster.found(sides, { canPart: true })
     const cids = await pinUnderFaults(cluster, 10_000)
@@ -53,7 +54,7 @@ describe.runIf(has('go'))(`Raft with Go's peers${needs('go')}`, {
     }
   })
 
-  it('Go keeps the options of each pin that a leader of ours wrote', async () => {
+  it('a Go follower keeps the options of every pin written by a pinswarm leader', async () => {
     const [ours, go] = await grow(openProcesses(), 'ours', 'go')
     const cids = []
     for (const query of [
@@ -70,7 +71,7 @@ describe.runIf(has('go'))(`Raft with Go's peers${needs('go')}`, {
   })
 
   it.each([['go', 'ours'], ['ours', 'go']] as const)(
-    '%s leads: %s joins by its snapshot, and is removed',
+    'a "%s" leader lets a "%s" peer join from its snapshot and removes it again',
     async (leading, joining) => {
       const cluster = openProcesses({ ...shortLog, IPFS_CLUSTER_LOG_LEVEL: 'info,raftlib:info' })
       const [leader] = await grow(cluster, leading)
@@ -84,7 +85,7 @@ describe.runIf(has('go'))(`Raft with Go's peers${needs('go')}`, {
       await goCtl(newcomer.host, 'pin', 'rm', '--no-status', cids.pop() ?? '')
       const ours = joining === 'ours' ? newcomer : leader
       await eventually(async () => (await raftOf(ours)).voters.map(({ lag }) => lag).join() === '0,0,0')
-      // The API inside the private network.
+      // Queries the API inside the private network.
       expect(await goCtl(ours.address, '--secret', cluster.secret, 'id')).toContain(ours.id)
       await goCtl(third.host, 'peers', 'rm', newcomer.id)
       await eventually(async () => (await readdir(newcomer.folder)).includes('raft.old.0'))
@@ -92,7 +93,7 @@ describe.runIf(has('go'))(`Raft with Go's peers${needs('go')}`, {
     }
   )
 
-  it('a Go leader that adds a peer of another cluster does not get it', async () => {
+  it('a pinswarm peer of another cluster rejects a Go leader that tries to add it', async () => {
     const cluster = openProcesses()
     const [go] = await grow(cluster, 'go', 'go')
     const ours = await cluster.create('ours', { CLUSTER_PEERADDRESSES: go.address })
@@ -104,7 +105,7 @@ describe.runIf(has('go'))(`Raft with Go's peers${needs('go')}`, {
     expect(await pinnedAt(ours)).toEqual([own])
   })
 
-  it('a folder goes from Go to ours and back, peer by peer', async () => {
+  it("migrates one peer's folder from Go to pinswarm and back in a running cluster", async () => {
     const cluster = openProcesses()
     const [first, second, go] = await grow(cluster, 'go', 'go', 'go')
     const cids = [await pinAt(go)]
@@ -121,7 +122,7 @@ describe.runIf(has('go'))(`Raft with Go's peers${needs('go')}`, {
     await expectEverywhere([first, second, back], [...cids, await pinAt(back)])
   })
 
-  it('a stopped cluster goes from Go to ours and back, by export and import', async () => {
+  it('migrates a stopped cluster from Go to pinswarm and back by export and import', async () => {
     const cluster = openProcesses()
     await cluster.found(['go', 'go', 'go'])
     let members = [...cluster.members]

@@ -1,4 +1,7 @@
-/** A Go member, then one of ours, dies in a cluster of two and two: everybody's alerts say so, the closest of those left finds new holders, and who comes back gives up what it lost. */
+/**
+ * Kills a Go peer, then a pinswarm peer, in a cluster with two of each. All peers raise alerts, the closest survivor
+ * reallocates the pins, and the restarted peer unpins the content that was reallocated.
+ */
 import { randomBytes } from 'node:crypto'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -11,7 +14,7 @@ import { closestOf, sides, startMixed, statusOf, wait } from '../members.ts'
 vi.setConfig({ testTimeout: 300_000, hookTimeout: 240_000 })
 
 describe.runIf(has('go', 'kubo'))(
-  `a member of two Go peers and two of ours dies${needs('go', 'kubo')}`,
+  `repinning in a cluster of two Go and two pinswarm peers${needs('go', 'kubo')}`,
   () => {
     let cluster: MixedCluster
     const contents = new Map<string, Buffer>()
@@ -37,10 +40,10 @@ describe.runIf(has('go', 'kubo'))(
       (JSON.parse(await from.get(`/allocations/${cid}`)) as { allocations: string[] }).allocations
     const nameOf = (id: string): string => cluster.members.find((member) => member.id === id)?.name ?? id
 
-    /** Pins what `victim` and each of the others in turn hold, kills it, and brings it back. */
+    /** Allocates pins to `victim` and to each other peer in turn, then kills and restarts `victim`. */
     const loses = async (victim: Member): Promise<void> => {
       const others = cluster.members.filter((member) => member !== victim)
-      // Who lacks a metric is given no pins.
+      // Waits for all metrics, because a peer that lacks one gets no allocations.
       await vi.waitFor(async () => {
         for (const member of cluster.members) {
           for (const name of ['freespace', 'tag:group']) {
@@ -69,7 +72,7 @@ describe.runIf(has('go', 'kubo'))(
       const logged = new Map(others.map((member) => [member, member.log().length]))
 
       await victim.stop('SIGKILL')
-      // Two copies again, on those that are left, as each of them sees it and as it is.
+      // Each pin has two replicas on the surviving peers again, both in every peer's status and in kubo.
       await vi.waitFor(async () => {
         for (const cid of cids) {
           const now = await holders(others[0] as Member, cid)
@@ -97,7 +100,7 @@ describe.runIf(has('go', 'kubo'))(
         }, wait)
       }
 
-      // Everybody left has every metric of it among the alerts, whoever asks.
+      // Every surviving peer has an alert for each of the victim's metrics, as shown by either ctl.
       await vi.waitFor(async () => {
         for (const member of others) {
           for (const side of sides) {
@@ -124,10 +127,10 @@ describe.runIf(has('go', 'kubo'))(
       }, wait)
     }
 
-    test('a Go member is killed', async () => {
+    test('repins the content of a killed Go peer', async () => {
       await loses(cluster.member('go b'))
     })
-    test('one of ours is killed', async () => {
+    test('repins the content of a killed pinswarm peer', async () => {
       await loses(cluster.member('our a'))
     })
   }

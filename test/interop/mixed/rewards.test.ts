@@ -1,4 +1,4 @@
-/** Go's peers are audited and paid as they are, beside ours. */
+/** Unmodified Go peers are audited and paid alongside pinswarm peers. */
 import { expect, it, onTestFinished } from 'vitest'
 import type { Report } from '../../../src/rewards/settle/report.ts'
 import { has, needs } from '../../prerequisites.ts'
@@ -16,7 +16,7 @@ const owners: readonly MemberSettings[] = [
 ]
 const absent = needs('go', 'kubo')
 
-it.runIf(has('go', 'kubo'))(`who deletes blocks loses pay, and the others get all${absent}`, {
+it.runIf(has('go', 'kubo'))(`a peer that deletes blocks earns less, and the other peers are paid in full${absent}`, {
   timeout: 600_000
 }, async () => {
   const { member, members, size, close } = await startCommunity(owners, { slots: 32, slotSeconds: 3, deadlineMs: 5000 })

@@ -1,4 +1,7 @@
-/** Listings of some pins in a cluster with Go peers, which know no selections: asked through either side, everybody's part is in them. */
+/**
+ * Tests filtered pin listings in a cluster with Go peers, which do not support the filters. The listings include every
+ * peer's status, whichever implementation is queried.
+ */
 import { beforeAll, describe, expect, test, vi } from 'vitest'
 import { call, freshCid } from '../../bench/load.ts'
 import { has, needs } from '../../prerequisites.ts'
@@ -15,11 +18,11 @@ interface Line {
 }
 const linesOf = (text: string): readonly Line[] =>
   text.split('\n').flatMap((line) => line === '' ? [] : [JSON.parse(line) as Line])
-const said = ({ cid, name, peer_map: peers }: Line): string =>
+const summary = ({ cid, name, peer_map: peers }: Line): string =>
   `${cid} ${name} ${Object.entries(peers).map(([peer, { status }]) => `${peer} ${status}`).toSorted().join()}`
 
 describe.runIf(has('go'))(
-  `selections among Go's peers${needs('go')}`,
+  `filtered listings in a cluster with Go peers${needs('go')}`,
   () => {
     const count = 120
     let cluster: MixedCluster
@@ -61,21 +64,21 @@ describe.runIf(has('go'))(
       }
     })
 
-    test('pages and filters of ours are what the whole listing says', async () => {
+    test('pagination and filters on a pinswarm peer agree with the full listing', async () => {
       const { get } = cluster.member('ours')
       const whole = linesOf(await get('/pins'))
-      // Two are asked for, of more there is a listing.
+      // A page of 2 queries each pin individually, while a larger page uses a listing.
       for (const limit of [2, 50]) {
         const pages: string[] = []
         for (
           let page = linesOf(await get(`/pins?limit=${limit}`));
           page.length > 0;
           page = linesOf(await get(`/pins?limit=${limit}&after=${page.at(-1)?.cid}`))
-        ) pages.push(...page.map(said))
-        expect(pages).toEqual(whole.map(said))
+        ) pages.push(...page.map(summary))
+        expect(pages).toEqual(whole.map(summary))
       }
-      expect(linesOf(await get('/pins?name=3/3')).map(said)).toEqual(
-        whole.filter(({ name }) => name === '3/3').map(said)
+      expect(linesOf(await get('/pins?name=3/3')).map(summary)).toEqual(
+        whole.filter(({ name }) => name === '3/3').map(summary)
       )
       expect(
         linesOf(await get('/pins?filter=pinned&owner=ana&name-prefix=2/')).map((
@@ -88,7 +91,7 @@ describe.runIf(has('go'))(
       )
     })
 
-    test('our ctl prints the same of a Go peer as of ours, and never more than was asked for', async () => {
+    test('the pinswarm ctl prints the same filtered results for a Go peer as for a pinswarm peer', async () => {
       for (const command of ['pin ls', 'status']) {
         for (const flags of [
           '--name 3/3',

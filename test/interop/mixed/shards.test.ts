@@ -1,4 +1,7 @@
-/** Sharded adds in a mixed cluster: the same shards whoever adds, kept by Go's peers and ours, removed with their root by either. */
+/**
+ * Tests sharded adds in a mixed cluster. Both implementations produce the same shards, store them, and remove them
+ * along with their root.
+ */
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { has, needs } from '../../prerequisites.ts'
 import type { Member, MixedCluster } from '../members.ts'
@@ -21,7 +24,7 @@ interface StoredPin {
   readonly allocations: readonly string[]
 }
 
-/** The same bytes for the same seed. */
+/** Returns deterministic pseudorandom bytes for a seed. */
 function bytesOf (seed: number, length: number): Uint8Array<ArrayBuffer> {
   const bytes = new Uint8Array(length)
   for (let index = 0, state = seed; index < length; index++) {
@@ -40,9 +43,9 @@ async function addSharded ({ base }: Member, seed: number): Promise<readonly Add
   }
   const query = 'shard=true&shard-size=400000&name=sh&replication-min=1&replication-max=1&stream-channels=false'
   const response = await fetch(`${base}/add?${query}`, { method: 'POST', body: form })
-  const answer: unknown = await response.json()
-  expect(response.status, JSON.stringify(answer)).toBe(200)
-  return answer as readonly Added[]
+  const body: unknown = await response.json()
+  expect(response.status, JSON.stringify(body)).toBe(200)
+  return body as readonly Added[]
 }
 
 const pinsOf = async (member: Member): Promise<readonly StoredPin[]> =>
@@ -64,7 +67,7 @@ describe.runIf(present)(
     }, 60_000)
 
     test(
-      'the same shards whoever adds, on the members that were allocated, and nothing of it after the unpin',
+      'every peer produces the same shards, which are stored on the allocated peers and removed by an unpin',
       async () => {
         let first: unknown
         for (const [adder, remover] of [['go', 'ours'], ['ours', 'go'], ['helia', 'go']] as const) {
@@ -93,7 +96,7 @@ describe.runIf(present)(
               type: 'meta-pin',
               reference: added.find(({ name }) => name === 'sh-clusterDAG')?.cid
             })
-            // Go asks only those that a pin is allocated to, and a meta pin is to nobody.
+            // A Go peer queries only the peers that a pin is allocated to, and a meta pin has no allocations.
             const status = member.side === 'go' ? 'remote' : 'sharded'
             await vi.waitFor(async () => {
               expect(await statusOf(member, cid)).toEqual({ go: status, ours: status, helia: status })
@@ -105,7 +108,8 @@ describe.runIf(present)(
             expect(await member.get(`/pins/${cid}?local=true`)).toContain('"status":"sharded"')
           }
           const names = new Map(cluster.members.map(({ id, name }) => [id, name]))
-          // A kubo knows no depth: it pins the last shard with all that is below the root, from whoever has it.
+          // The last shard is skipped: kubo has no depth limit, so it pins that shard with everything under the root,
+          // from any peer.
           for (const { cid: shard, allocations = [] } of shards.slice(0, -1)) {
             const expected = Object.fromEntries(
               cluster.members.map(({ id, name }) => [name, allocations.includes(id) ? 'pinned' : 'remote'])

@@ -1,4 +1,4 @@
-/** State folders: what Go exports is imported here and exported again byte for byte, and the other way round. */
+/** State exported by Go is imported and re-exported by pinswarm byte for byte, and vice versa. */
 import { readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -11,7 +11,7 @@ import { pinnedAt, startMixed, wait } from '../members.ts'
 vi.setConfig({ testTimeout: 240_000, hookTimeout: 240_000 })
 
 describe.runIf(has('go'))(
-  `export and import between Go's state and ours${needs('go')}`,
+  `state export and import between Go and pinswarm${needs('go')}`,
   () => {
     let cluster: MixedCluster
     beforeAll(async () => {
@@ -34,7 +34,7 @@ describe.runIf(has('go'))(
       return text
     }
 
-    test('every export is the same, is imported by the other side, and comes out again byte for byte', async () => {
+    test('all peers export identical state, which the other implementation imports and re-exports byte for byte', async () => {
       const [first, second] = [freshCid(), freshCid()]
       const pins = [
         `${first}?name=${encodeURIComponent('a name with ünïcode <&>')}&meta-k=v&meta-${
@@ -48,8 +48,8 @@ describe.runIf(has('go'))(
         ...Array.from({ length: 200 }, freshCid)
       ]
       for (const [i, pin] of pins.entries()) {
-        const answer = await call(cluster.members[i % 4]?.base ?? '', 'POST', `/pins/${pin}`)
-        expect(answer.status, answer.body).toBe(200)
+        const response = await call(cluster.members[i % 4]?.base ?? '', 'POST', `/pins/${pin}`)
+        expect(response.status, response.body).toBe(200)
         if (i === 0) {
           await vi.waitFor(async () => {
             for (const member of cluster.members) expect(await pinnedAt(member)).toContain(first)
@@ -69,7 +69,7 @@ describe.runIf(has('go'))(
       expect(exported.trim().split('\n')).toHaveLength(pins.length - 1)
       for (const member of cluster.members) expect(await exportOf(member), member.name).toBe(exported)
 
-      // Each side imports what the other exported, and goes on with it in the same cluster.
+      // Each implementation imports the other's export and continues with it in the same cluster.
       const file = join(tmpdir(), `pinswarm-import-${cluster.member('go a').id}`)
       for (const [from, to] of [['go a', 'our a'], ['our a', 'go a']] as const) {
         await cluster.member(from).service('state', 'export', '-f', file)

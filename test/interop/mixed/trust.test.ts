@@ -1,4 +1,7 @@
-/** Whom they trust, in clusters of two Go peers and two of ours: followers of the other side, and writers that not everybody trusts. */
+/**
+ * Tests trust in clusters of two Go and two pinswarm peers: followers of the other implementation, and writers that
+ * only some peers trust.
+ */
 import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { call, freshCid } from '../../bench/load.ts'
 import { startStandIn } from '../../bench/stand-in-process.ts'
@@ -11,7 +14,7 @@ import { createGoPeer, newSecret } from '../programs.ts'
 vi.setConfig({ testTimeout: 240_000, hookTimeout: 240_000 })
 const needed = needs('go')
 
-describe.runIf(has('go'))(`followers, Go's of ours and ours of Go's${needed}`, () => {
+describe.runIf(has('go'))(`Go and pinswarm followers${needed}`, () => {
   let cluster: MixedCluster
   beforeAll(async () => {
     const env = (follows: boolean) => (ids: Readonly<Record<string, string>>): NodeJS.ProcessEnv => ({
@@ -29,7 +32,7 @@ describe.runIf(has('go'))(`followers, Go's of ours and ours of Go's${needed}`, (
     }
   })
 
-  test('keep what either writes, and say so to those they trust', async () => {
+  test('replicate pins from either implementation and report their status to trusted peers', async () => {
     const pinned = { go: 'pinned', ours: 'pinned', 'go follower': 'pinned', 'our follower': 'pinned' }
     for (const writer of ['go', 'ours']) {
       const cid = freshCid()
@@ -49,22 +52,22 @@ describe.runIf(has('go'))(`followers, Go's of ours and ours of Go's${needed}`, (
     }
   })
 
-  test('write nothing, with one text', async () => {
+  test('reject writes with the same error message', async () => {
     const cid = freshCid()
-    const answers: string[] = []
+    const responses: string[] = []
     for (const name of ['go follower', 'our follower']) {
       for (const method of ['POST', 'DELETE']) {
-        answers.push((await call(cluster.member(name).base, method, `/pins/${cid}`)).body.trim())
+        responses.push((await call(cluster.member(name).base, method, `/pins/${cid}`)).body.trim())
       }
     }
-    expect(new Set(answers)).toEqual(new Set([expect.stringContaining('follower mode') as unknown]))
+    expect(new Set(responses)).toEqual(new Set([expect.stringContaining('follower mode') as unknown]))
     expect((await call(cluster.member('go').base, 'GET', `/allocations/${cid}`)).status).toBe(404)
   })
 })
 
-describe.runIf(has('go'))(`writers that not everybody trusts${needed}`, () => {
+describe.runIf(has('go'))(`partially trusted writers${needed}`, () => {
   let cluster: MixedCluster
-  /** Each trusts itself and these. */
+  /** The peers that each peer trusts, in addition to itself. */
   const trusts: Readonly<Record<string, readonly string[]>> = {
     go: ['ours'],
     ours: ['go'],
@@ -86,7 +89,7 @@ describe.runIf(has('go'))(`writers that not everybody trusts${needed}`, () => {
     }
   })
 
-  test('are ignored by exactly those', async () => {
+  test('are ignored by exactly the peers that do not trust them', async () => {
     const byWriter = new Map<string, string>()
     for (const round of [1, 2]) {
       for (const { name, base } of cluster.members) {
@@ -104,7 +107,7 @@ describe.runIf(has('go'))(`writers that not everybody trusts${needed}`, () => {
     await vi.waitFor(async () => {
       for (const member of cluster.members) expect(await pinnedAt(member), member.name).toEqual(expected(member.name))
     }, wait)
-    // An unpin counts for those who trust it; what comes after it shows that the others have had it, too.
+    // Only peers that trust the writer apply its unpin. A later pin shows that the other peers received the unpin too.
     const [kept, later] = [byWriter.get('go 1') ?? '', freshCid()]
     await cluster.member('go alone').ctl('pin', 'rm', '--no-status', kept)
     await vi.waitFor(async () => {
@@ -119,7 +122,7 @@ describe.runIf(has('go'))(`writers that not everybody trusts${needed}`, () => {
         [...expected(member.name), later].filter((cid) => cid !== kept || !member.name.endsWith('alone')).toSorted()
       )
     }
-    // Who is not trusted is not answered.
+    // Peers do not answer status queries from untrusted peers.
     const asked: Readonly<Record<string, readonly string[]>> = {
       go: ['go', 'ours', 'go alone', 'our alone'],
       ours: ['go', 'ours', 'go alone', 'our alone'],
@@ -137,7 +140,7 @@ describe.runIf(has('go'))(`writers that not everybody trusts${needed}`, () => {
 })
 
 test.runIf(has('go'))(
-  `what a Go peer pinned before it was trusted arrives as soon as it is, though it says it once in ten minutes only${needed}`,
+  `receives a Go peer's earlier pins as soon as it is trusted, without waiting for its rebroadcast${needed}`,
   async () => {
     const { port, stop } = await startStandIn()
     const secret = newSecret()

@@ -1,4 +1,7 @@
-/** What was acknowledged while everything was loaded and killed, and what the pinsets must therefore hold. Each CID is pinned once and unpinned at most once. */
+/**
+ * Records the writes acknowledged during the soak test, which determine what the pinsets must contain. Each CID is
+ * pinned once and unpinned at most once.
+ */
 
 export interface Writer {
   readonly name: string
@@ -12,25 +15,25 @@ interface Change {
 
 interface Entry {
   pin: Change
-  /** `doubtful`: asked for without an answer. */
+  /** `doubtful` means that the request got no response. */
   unpin: Change | 'doubtful' | undefined
 }
 
 export interface Verdict {
-  /** Acknowledged by one of ours, or by a Go peer long before any kill, and not there. */
+  /** Missing writes that were acknowledged by a pinswarm peer, or by a Go peer well before any kill. */
   readonly lost: readonly string[]
-  /** Acknowledged by a Go peer just before it was killed, and not there. */
+  /** Number of missing writes that a Go peer acknowledged just before it was killed. */
   readonly lostByGo: number
-  /** There although nobody asked for it. */
+  /** Pins that are present but were never requested. */
   readonly unknown: readonly string[]
 }
 
-/** What a Go peer acknowledged within this many ms before its kill is its own to lose. */
+/** A Go peer is allowed to lose writes acknowledged within this many ms before it is killed. */
 const goWindow = 10_000
 
 export class SoakLedger {
   readonly #entries = new Map<string, Entry>()
-  /** Pins without an answer: there or not. */
+  /** Pins whose request got no response, and which may or may not be present. */
   readonly #doubtful = new Set<string>()
   readonly #kills = new Map<string, number[]>()
 
@@ -50,17 +53,17 @@ export class SoakLedger {
     this.#entry(cid).unpin = 'doubtful'
   }
 
-  /** A pin was asked for and not answered. */
+  /** Returns true if the pin request got no response. */
   isDoubtful (cid: string): boolean {
     return this.#doubtful.has(cid)
   }
 
-  /** The writer was killed without a warning. */
+  /** Records that the writer was killed abruptly. */
   killed (writer: Writer, at: number): void {
     this.#kills.set(writer.name, [...this.#kills.get(writer.name) ?? [], at])
   }
 
-  /** What one pinset lacks, and what it has too much. */
+  /** Returns the missing writes and unexpected pins of a pinset. */
   judge (pinset: ReadonlySet<string>): Verdict {
     const lost: string[] = []
     const unknown: string[] = []

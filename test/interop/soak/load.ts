@@ -1,17 +1,17 @@
-/** One writer of the soak: pins and unpins at a steady rate at one member, as long as it answers. */
+/** A soak test writer that sends pins and unpins to one peer at a steady rate while the peer responds. */
 import { call, freshCid, quantile } from '../../bench/load.ts'
 import type { Member } from '../members.ts'
 import type { SoakLedger } from './ledger.ts'
 
 /** One operation in this many is an unpin. */
 const unpinEvery = 5
-/** Pins of the writers that may be unpinned by any of them; older ones stay. */
+/** Maximum number of pins queued for unpinning by any writer. Other pins are never unpinned. */
 const maxCandidates = 2000
-/** Requests at a time to one member. */
+/** Maximum concurrent requests to one peer. */
 const maxPending = 32
 const requestTimeout = 30_000
 
-/** What was pinned and may be unpinned, by whoever has it. */
+/** Pinned CIDs that any writer may unpin. */
 export type Candidates = string[]
 
 export class SoakWriter {
@@ -37,7 +37,7 @@ export class SoakWriter {
     this.#running = this.#run(1000 / perSecond)
   }
 
-  /** Nothing new is asked of it until `resume`. */
+  /** Stops sending new requests until `resume` is called. */
   pause (): void {
     this.#paused = true
   }
@@ -51,7 +51,7 @@ export class SoakWriter {
     await Promise.all(this.#pending)
   }
 
-  /** Since it was last asked. */
+  /** Returns and resets the statistics collected since the last call. */
   take (): { readonly acknowledged: number, readonly failed: number, readonly p99: number } {
     const taken = { acknowledged: this.#acknowledged, failed: this.#failed, p99: quantile(this.#latencies, 0.99) }
     this.#latencies = []
@@ -77,14 +77,14 @@ export class SoakWriter {
     const cid = unpins ? this.#candidates.shift() : freshCid()
     if (cid === undefined) return
     const begin = performance.now()
-    const answer = await this.#ask(unpins ? 'DELETE' : 'POST', `/pins/${cid}?name=soak`)
-    if (answer === 200) {
+    const code = await this.#send(unpins ? 'DELETE' : 'POST', `/pins/${cid}?name=soak`)
+    if (code === 200) {
       this.#acknowledged++
       this.#latencies.push(performance.now() - begin)
       if (unpins) this.#ledger.unpinned(cid, this.member, Date.now())
       else this.#pinned(cid)
-    } else if (unpins && answer === 404) {
-      this.#candidates.push(cid) // it has not come here yet
+    } else if (unpins && code === 404) {
+      this.#candidates.push(cid) // the pin has not reached this peer yet
     } else {
       this.#failed++
       if (unpins) this.#ledger.unpinDoubtful(cid)
@@ -97,8 +97,8 @@ export class SoakWriter {
     if (this.#candidates.length < maxCandidates) this.#candidates.push(cid)
   }
 
-  /** The status; undefined without an answer. */
-  async #ask (method: string, path: string): Promise<number | undefined> {
+  /** Sends a request and returns its HTTP status, or undefined if there is no response. */
+  async #send (method: string, path: string): Promise<number | undefined> {
     const late = Promise.withResolvers<undefined>()
     const timer = setTimeout(() => {
       late.resolve(undefined)

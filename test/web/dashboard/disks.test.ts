@@ -1,4 +1,4 @@
-/** Who has no room left. */
+/** Tests the detection of servers with no free space. */
 import type { PeerId } from '@libp2p/interface'
 import { expect, it } from 'vitest'
 import type { Metric } from '../../../src/monitor/metric.ts'
@@ -24,7 +24,7 @@ const member = (id: PeerId, name: string, more: Partial<Member> = {}): Member =>
   ...more
 })
 
-it('is told of servers that are there, by what is free', () => {
+it('reports reachable servers with little or no free space', () => {
   const metrics = [free(alpha, '0'), free(beta, '12000000')]
   const both = [member(alpha, 'alpha'), member(beta, 'beta')]
   expect(fullDisks(metrics, both)).toEqual([{ name: 'alpha', free: 0 }, { name: 'beta', free: 12_000_000 }])
@@ -33,7 +33,7 @@ it('is told of servers that are there, by what is free', () => {
   expect(fullDisks([free(alpha, '5000000000'), free(beta, '')], both)).toEqual([])
 })
 
-it('a store that was made small is full when hardly anything of it is left', () => {
+it('counts a small store as full only when almost all of it is used', () => {
   const members = [member(alpha, 'alpha')]
   const own = (repoSize: bigint): Parameters<typeof fullDisks>[2] => ({
     id: alpha.toString(),
@@ -44,7 +44,7 @@ it('a store that was made small is full when hardly anything of it is left', () 
   expect(fullDisks([], members, own(2_000_000n))).toEqual([{ name: 'alpha', free: 0 }])
 })
 
-it('is one sentence, with what helps', () => {
+it('describes the full disks and the remedy in one message', () => {
   const disks = ['a', 'b', 'c'].map((name) => ({ name, free: 0 }))
   expect(fullText(disks.slice(0, 1))).toBe(
     'a has no room left. New content fails there: unpin what is not needed, or make more room.'

@@ -1,4 +1,4 @@
-/** What people type, and what addresses and files say. */
+/** Tests the parsing of form input, URLs and files in the dashboard. */
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { defaultPinOptions } from '../../../src/pin/pin.ts'
@@ -10,8 +10,8 @@ import { apiAddress } from '../../../web/dashboard/views/connect/connect.tsx'
 import { draftOf, emptyOptions, requestFrom } from '../../../web/dashboard/views/pin-options.tsx'
 import { mediaOf } from '../../../web/dashboard/views/pin/media.ts'
 
-describe('options of a pin', () => {
-  it('make a request', () => {
+describe('pin options form', () => {
+  it('builds a pin request from the form values', () => {
     expect(requestFrom(emptyOptions)).toEqual({
       request: { name: '', replicationFactorMin: 0, replicationFactorMax: 0, expireAt: undefined, metadata: {} }
     })
@@ -26,7 +26,7 @@ describe('options of a pin', () => {
     })
   })
 
-  it('say what is wrong', () => {
+  it('reports which field is invalid', () => {
     expect(requestFrom({ ...emptyOptions, replication: 'copies', min: '3', max: '2' })).toHaveProperty(
       'error.field',
       'copies'
@@ -39,7 +39,7 @@ describe('options of a pin', () => {
     expect(requestFrom({ ...emptyOptions, expires: '2020-01-01T00:00' })).toHaveProperty('error.field', 'expires')
   })
 
-  it('come back from the form as they went in', () => {
+  it('round-trips the options of an existing pin', () => {
     const expireAt = Math.ceil(Date.now() / 60_000) * 60_000 + 3_600_000
     const pin = {
       ...defaultPinOptions,
@@ -60,7 +60,7 @@ describe('options of a pin', () => {
     })
   })
 
-  it('leave what nobody changed as it was, to the second and the letter', () => {
+  it('preserves the exact expiry and metadata if the user did not edit them', () => {
     const pin = {
       ...defaultPinOptions,
       name: 'old',
@@ -76,8 +76,8 @@ describe('options of a pin', () => {
   })
 })
 
-describe('addresses', () => {
-  it('of an API are read as people type them', () => {
+describe('address parsing', () => {
+  it('normalizes a typed API address', () => {
     expect(apiAddress('127.0.0.1:9094')).toBe('http://127.0.0.1:9094')
     expect(apiAddress(' https://peer.example/webui/ ')).toBe('https://peer.example')
     expect(apiAddress('https://peer.example/api/')).toBe('https://peer.example/api')
@@ -85,7 +85,7 @@ describe('addresses', () => {
     expect(apiAddress('http://')).toBeUndefined()
   })
 
-  it('of the page say which API served it', () => {
+  it('derives the API address from the page URL', () => {
     expect(servedBy({ origin: 'http://h:1', pathname: '/webui/' })).toBe('http://h:1')
     expect(servedBy({ origin: 'https://h', pathname: '/behind/a/proxy/webui/index.html' })).toBe(
       'https://h/behind/a/proxy'
@@ -93,7 +93,7 @@ describe('addresses', () => {
     expect(servedBy({ origin: 'https://h', pathname: '/' })).toBe('https://h')
   })
 
-  it('of views are read whatever they are', () => {
+  it('parses any URL fragment into a route', () => {
     expect(parseRoute('').parts).toEqual(['pins'])
     expect(parseRoute('#/pins/bafy?x=1').parts).toEqual(['pins', 'bafy'])
     fc.assert(fc.property(fc.string(), (text) => {
@@ -101,7 +101,7 @@ describe('addresses', () => {
     }))
   })
 
-  it('of content are CIDs and paths', () => {
+  it('accepts CIDs and IPFS paths as pin targets', () => {
     expect(targetOf('bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy')).toBeDefined()
     expect(targetOf('QmYwAPJzv5CZsnA625s3Xf2nemtYgPpHdWEz79ojWnPbdG/readme')).toBeDefined()
     expect(targetOf('/ipns/docs.ipfs.tech')).toBeDefined()
@@ -110,8 +110,8 @@ describe('addresses', () => {
   })
 })
 
-describe('files', () => {
-  it('are known by their first bytes', () => {
+describe('file handling', () => {
+  it('detects the media type from the first bytes', () => {
     expect(mediaOf(new Uint8Array([0x89, 0x50, 0x4e, 0x47, 0x0d, 0x0a, 0x1a, 0x0a]))).toEqual({
       kind: 'image',
       type: 'image/png'
@@ -121,14 +121,14 @@ describe('files', () => {
       { kind: 'image', type: 'image/svg+xml' }
     )
     expect(mediaOf(new Uint8Array([0, 1, 2, 3]))).toBeUndefined()
-    // The first bytes may end in the middle of a letter.
+    // The first bytes may end in the middle of a multibyte character.
     expect(mediaOf(new TextEncoder().encode('世').subarray(0, 2))).toEqual({ kind: 'text', type: 'text/plain' })
     fc.assert(fc.property(fc.uint8Array({ maxLength: 600 }), (bytes) => {
       expect(() => mediaOf(bytes)).not.toThrow()
     }))
   })
 
-  it('of a folder come together, in an order of their own', () => {
+  it('groups the files of a folder and sorts them by path', () => {
     const inFolder = (path: string): File =>
       Object.defineProperty(new File(['x'], path.split('/').at(-1) ?? ''), 'webkitRelativePath', { value: path })
     const [lone, folder] = itemsOfFiles([
@@ -149,8 +149,8 @@ describe('files', () => {
     ])
   })
 
-  it('of a folder of 40,000 files come as quickly as they are listed', () => {
-    // Made by hand: browsers take a ms for a real one that no disk has.
+  it('handles a folder of 40,000 files quickly', () => {
+    // Uses fake File objects, because browsers take about 1 ms to create a real in-memory one.
     const files = Array.from(
       { length: 40_000 },
       (_, index) =>

@@ -1,4 +1,4 @@
-/** Parts of the dashboard, drawn in the page and used as people use them. */
+/** Renders dashboard components in the page and interacts with them as a user would. */
 import type { ComponentChild } from 'preact'
 import { render } from 'preact'
 import { expect, it, onTestFinished, vi } from 'vitest'
@@ -29,7 +29,7 @@ function find<T extends Element> (root: ParentNode, selector: string): T {
   return found
 }
 
-it('a form is not sent again while its button is busy', () => {
+it('does not submit a form again while its button is busy', () => {
   const send = vi.fn<() => void>()
   const form = (busy: boolean): HTMLElement =>
     draw(
@@ -49,7 +49,7 @@ it('a form is not sent again while its button is busy', () => {
   expect(send).toHaveBeenCalledTimes(1)
 })
 
-it('a dialog closes with a click beside it, not where a selection of its text ends', () => {
+it('closes a dialog on a backdrop click, but not when a text selection ends on the backdrop', () => {
   const close = vi.fn<() => void>()
   const root = draw(
     <Dialog title="Edit" onClose={close}>
@@ -68,7 +68,7 @@ it('a dialog closes with a click beside it, not where a selection of its text en
   expect(close).toHaveBeenCalledTimes(1)
 })
 
-it('too few peers are told in numbers, with the reason of each', () => {
+it('shows the peer counts and per-peer reasons of an allocation failure', () => {
   const error = new InsufficientAllocationsError(3, 4, 1, [{
     reason: 'can hold it',
     count: 1,
@@ -79,7 +79,7 @@ it('too few peers are told in numbers, with the reason of each', () => {
   )
 })
 
-it('a peer that does not answer is told without the call that found it out', async () => {
+it('reports an unreachable peer without the details of the failed request', async () => {
   const client = new ClusterClient({
     url: 'http://peer.invalid',
     transport: async () => {
@@ -92,20 +92,20 @@ it('a peer that does not answer is told without the call that found it out', asy
   )
 })
 
-it('a join link is shown whatever its length', () => {
+it('shows a QR code for a join link, or a notice if the link is too long', () => {
   expect(find(draw(<QrCode text="https://peer.example/#join=x" />), 'svg')).toBeDefined()
   expect(draw(<QrCode text={`https://peer.example/#join=${'x'.repeat(4000)}`} />).textContent).toContain(
     'too long for a QR code'
   )
 })
 
-it('an address of an API may be given as people write it', () => {
+it('accepts an API address without a scheme', () => {
   const input = find<HTMLInputElement>(draw(<ConnectPage onStart={() => {}} />), 'input[placeholder^="http://127"]')
   input.value = '127.0.0.1:9094'
   expect(input.checkValidity()).toBe(true)
 })
 
-it('the peer of this browser can be shown again after another one', () => {
+it('offers to resume the peer of this browser after connecting to a remote peer', () => {
   onTestFinished(forgetTab)
   rememberPlace({ mode: 'tab', name: 'zoo', keepSecret: true })
   rememberPlace({ mode: 'remote', url: 'http://peer.invalid' })
@@ -115,7 +115,7 @@ it('the peer of this browser can be shown again after another one', () => {
   expect(onStart).toHaveBeenCalledWith({ kind: 'resume', name: 'zoo', keepSecret: true })
 })
 
-it('the veil of a drop is gone after it, also where a form takes what was dropped', async () => {
+it('hides the drop overlay even if a form handles the drop', async () => {
   const root = draw(
     <>
       <AddDrop />
@@ -127,7 +127,7 @@ it('the veil of a drop is gone after it, also where a form takes what was droppe
   const drag = (type: string): void => {
     find(root, 'form').dispatchEvent(new DragEvent(type, { dataTransfer, bubbles: true, cancelable: true }))
   }
-  // Listeners are there only after the first frame.
+  // The listeners are attached only after the first frame.
   await expect.poll(() => {
     drag('dragover')
     return root.querySelector('.drop-veil')

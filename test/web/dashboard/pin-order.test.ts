@@ -1,4 +1,4 @@
-/** Filters and order of the list, against the plain way to do it. */
+/** Compares the pin list's filtering and sorting with a naive implementation. */
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { Criteria } from '../../../web/dashboard/pin-list/pin-order.ts'
@@ -25,8 +25,8 @@ const shown = async (table: PinTable, criteria: Partial<Criteria>): Promise<read
     table.cids[row] ?? ''
   )
 
-describe('order of the list', () => {
-  it('is a stable sort, in both directions, whatever the number of pins', async () => {
+describe('pin list sorting', () => {
+  it('is stable in both directions for any number of pins', async () => {
     for (const count of [0, 1, 5, 1023, 1024, 1025, 5000]) {
       const table = tableOf(Array.from({ length: count }, (_, at) => `name ${(at * 31) % 977}`))
       const rows = Array.from({ length: count }, (_, row) => row)
@@ -49,8 +49,8 @@ describe('order of the list', () => {
   })
 })
 
-describe('filters', () => {
-  it('find parts of names and CIDs, whatever their case', async () => {
+describe('pin list filters', () => {
+  it('match substrings of names and CIDs case-insensitively', async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.array(fc.string({ maxLength: 6 }), { maxLength: 30 }),
@@ -68,7 +68,7 @@ describe('filters', () => {
     )
   })
 
-  it('know status, type and whose it is; removed pins are gone', async () => {
+  it('filter by status, type and allocation, and exclude removed pins', async () => {
     const table = tableOf(['a', 'b', 'c', 'd', 'e', 'f'])
     table.setTally(1, { durable: 0, tabs: 0, busy: 0, failed: 1, away: 0 }, 'listed')
     table.setTally(2, { durable: 0, tabs: 0, busy: 1, failed: 0, away: 0 }, 'listed')

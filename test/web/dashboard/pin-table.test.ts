@@ -1,4 +1,4 @@
-/** The pinset as columns: lines of any shape are read or left out, and counts stay right. */
+/** Tests the columnar pin table: arbitrary listing lines are parsed or skipped, and the counts stay correct. */
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { PinTable, rowOf } from '../../../web/dashboard/pin-list/pin-table.ts'
@@ -14,8 +14,8 @@ const line = {
   replication_factor_max: 3
 }
 
-describe('lines of a listing', () => {
-  it('reads what the list shows', () => {
+describe('parsing pin listing lines', () => {
+  it('extracts the fields that the list displays', () => {
     expect(rowOf(line, self)).toEqual({
       cid: 'bafyone',
       name: 'one',
@@ -36,7 +36,7 @@ describe('lines of a listing', () => {
     expect(rowOf({ ...line, allocations: ['12D3KooWOther'] }, self)).toMatchObject({ isMine: false })
   })
 
-  it('reads any JSON or leaves it out, and never throws', () => {
+  it('parses or skips arbitrary JSON without throwing', () => {
     fc.assert(
       fc.property(
         fc.dictionary(
@@ -69,8 +69,8 @@ describe('lines of a listing', () => {
   })
 })
 
-describe('the table', () => {
-  it('keeps its counts while pins come, change, are selected and go', () => {
+describe('PinTable', () => {
+  it('keeps correct counts as pins are added, updated, selected and removed', () => {
     const commands = fc.array(
       fc.tuple(fc.constantFrom('put', 'remove', 'select', 'unselect'), fc.integer({ min: 0, max: 9 })),
       { maxLength: 60 }

@@ -1,4 +1,4 @@
-/** The list of pins and the view of one, on a cluster in memory. */
+/** Tests the pin list and the pin detail view against an in-memory cluster. */
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { sha256 } from 'multiformats/hashes/sha2'
@@ -52,7 +52,7 @@ const frame = async (): Promise<void> => {
   })
 }
 
-it('keeps what came and went while the pinset was read again', async () => {
+it('keeps additions and removals that happen while the pinset is reloading', async () => {
   const { session, pins: [first, second] } = await sessionWith(2)
   if (first === undefined || second === undefined) throw new Error('two pins were expected')
   const list = await loaded(session)
@@ -72,13 +72,13 @@ it('keeps what came and went while the pinset was read again', async () => {
   ])
 })
 
-it('does not wait for a member that is silent', async () => {
+it('loads the pin list without waiting for an unresponsive peer', async () => {
   const { session } = await sessionWith(1)
   session.held = { path: '/peers', until: new Promise(() => {}) }
   expect((await loaded(session)).table.size).toBe(1)
 })
 
-it('asks again for the statuses in sight once the pinset was read again', async () => {
+it('refetches the visible statuses after the pinset is reloaded', async () => {
   const { session, pins } = await sessionWith(1)
   const cid = pins[0]?.cid.toString() ?? ''
   const list = await loaded(session)
@@ -91,7 +91,7 @@ it('asks again for the statuses in sight once the pinset was read again', async 
   await expect.poll(knowledge).toBe('asked')
 })
 
-it('after an interruption asks anew for what nobody will answer any more: statuses, and who is a member', async () => {
+it('repeats pending status and peer list requests after a stream interruption', async () => {
   const { session, pins } = await sessionWith(1)
   const cid = pins[0]?.cid.toString() ?? ''
   const list = await loaded(session)
@@ -110,7 +110,7 @@ it('after an interruption asks anew for what nobody will answer any more: status
   await expect.poll(() => list.table.knowledge(list.table.row(cid) ?? -1)).toBe('asked')
 })
 
-it('puts pins in order also while more never cease to come', async () => {
+it('finishes sorting while new pins keep arriving', async () => {
   const { session, pins: [pin] } = await sessionWith(1)
   if (pin === undefined) throw new Error('a pin was expected')
   const list = await loaded(session)
@@ -134,7 +134,7 @@ it('puts pins in order also while more never cease to come', async () => {
   await expect.poll(() => list.rows.length, { timeout: 20_000 }).toBe(200_001)
 })
 
-it('does not take half a pinset for the whole', async () => {
+it('treats a truncated listing as a failed load', async () => {
   const { session } = await sessionWith(3)
   session.cluster.breakAfter = 2
   const list = pinListOf(session)
@@ -145,10 +145,10 @@ it('does not take half a pinset for the whole', async () => {
   expect(list.table.size).toBe(3)
 })
 
-it('keys go on after a click on the head, and a click after scrolling means the row that is seen', async () => {
+it('keeps keyboard navigation after a header click, and selects the visible row after scrolling', async () => {
   const { session } = await sessionWith(200)
   const list = await loaded(session)
-  // In order only a moment after it is loaded.
+  // The rows are sorted shortly after the load completes.
   await expect.poll(() => list.rows.length).toBe(200)
   const root = draw(<PinsView session={session} />)
   await expect.poll(() => root.querySelectorAll('.pin-rows .pin-row').length).toBeGreaterThan(5)
@@ -169,7 +169,7 @@ it('keys go on after a click on the head, and a click after scrolling means the 
   expect(list.table.selectedCids().map((cid) => list.table.names[list.table.row(cid) ?? -1])).toEqual([name])
 })
 
-it('does not wait for an answer that was lost with the connection', async () => {
+it('reloads the pin view if its response was lost with the connection', async () => {
   const { session, pins: [pin] } = await sessionWith(1)
   session.held = { path: '/allocations/', until: new Promise(() => {}) }
   const root = draw(<PinView session={session} cid={pin?.cid.toString() ?? ''} />)
@@ -179,7 +179,7 @@ it('does not wait for an answer that was lost with the connection', async () => 
   await expect.poll(() => root.querySelector('h1')?.textContent).toBe('pin 0')
 })
 
-it('a pin that was unpinned while the stream was broken is shown as gone, and as there when it is back', async () => {
+it('updates the pin view for an unpin or repin missed during a stream interruption', async () => {
   const { session, pins: [pin] } = await sessionWith(1)
   if (pin === undefined) throw new Error('a pin was expected')
   const root = draw(<PinView session={session} cid={pin.cid.toString()} />)
@@ -192,7 +192,7 @@ it('a pin that was unpinned while the stream was broken is shown as gone, and as
   await expect.poll(() => root.textContent).toContain('Held by')
 })
 
-it('asks again for who failed once the peers were told to try again', async () => {
+it('refetches failed statuses after Recover is clicked', async () => {
   const { session, pins: [pin] } = await sessionWith(1)
   const cid = pin?.cid.toString() ?? ''
   session.cluster.statusOfPins = 'pin_error'
@@ -209,7 +209,7 @@ it('asks again for who failed once the peers were told to try again', async () =
   await expect.poll(failed).toBe(0)
 })
 
-it('a filter by status finds what has changed at other peers since the pinset was read', async () => {
+it('the status filter finds changes made on other peers since the pinset was loaded', async () => {
   const { session, pins: [pin] } = await sessionWith(2)
   const list = await loaded(session)
   list.feed.look([pin?.cid.toString() ?? ''])
@@ -223,7 +223,7 @@ it('a filter by status finds what has changed at other peers since the pinset wa
   }
 })
 
-it('reads the pinset until it is whole where that failed after an interruption', async () => {
+it('retries a failed pinset reload after a stream interruption', async () => {
   const { session } = await sessionWith(1)
   const list = await loaded(session)
   await session.cluster.pin(await cidOf('meanwhile'))

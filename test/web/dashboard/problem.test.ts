@@ -1,4 +1,4 @@
-/** Errors as people read them. The texts on the left are those that peers, Go's and kubo really give. */
+/** Tests user-facing error messages. The inputs are real error texts from pinswarm, the Go implementation and kubo. */
 import { CID } from 'multiformats/cid'
 import { expect, it } from 'vitest'
 import { ApiError } from '../../../src/api/errors.ts'
@@ -8,7 +8,7 @@ import { isAway, meaningOf, problemText } from '../../../web/dashboard/problem.t
 
 const cid = CID.parse('bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky')
 
-it('speak of machines and files, and say what helps', () => {
+it('translates peer errors into user-facing messages with a remedy', () => {
   const meanings: ReadonlyArray<readonly [string, RegExp]> = [
     [new PinTimeoutError(cid, 120_000).message, /^no machine of this cluster could give this content\. Start/],
     ['context canceled', /^no machine of this cluster/],
@@ -29,7 +29,7 @@ it('speak of machines and files, and say what helps', () => {
   expect(meaningOf('something new')).toBe('something new')
 })
 
-it('tell a server in between from the peer, and a peer that is away from one that refuses', () => {
+it('distinguishes proxy errors from peer errors, and an unreachable peer from a rejection', () => {
   expect(problemText(new ApiError(413, '<html><h1>413 Request Entity Too Large</h1></html>'))).toMatch(
     /no uploads of this size/
   )

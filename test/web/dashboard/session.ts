@@ -1,4 +1,4 @@
-/** A session with a cluster in memory, whose events the test tells. */
+/** A dashboard session backed by an in-memory cluster. Tests emit its events manually. */
 import { createApi } from '../../../src/api/api.ts'
 import { ClusterClient, localTransport } from '../../../src/api/client.ts'
 import type { ApiEvent } from '../../../src/api/events.ts'
@@ -11,21 +11,21 @@ export class TestSession implements Session {
   readonly cluster = new MemoryCluster()
   readonly client: ClusterClient
   readonly live: Live
-  /** Answers with this in their path are held back until it resolves. */
+  /** Responses whose URL contains `path` are delayed until `until` resolves. */
   held: { readonly path: string, readonly until: Promise<unknown> } | undefined
-  /** Answers that were held back. */
+  /** Number of responses that have been delayed. */
   holding = 0
   readonly #listeners = new Set<(event: ApiEvent) => void>()
 
   constructor () {
-    const ask = localTransport(createApi(this.cluster))
+    const send = localTransport(createApi(this.cluster))
     this.client = new ClusterClient({
       url: 'http://test.invalid',
       transport: async (request) => {
-        const answer = await ask(request)
-        if (this.held === undefined || !request.url.includes(this.held.path)) return answer
+        const response = await send(request)
+        if (this.held === undefined || !request.url.includes(this.held.path)) return response
         const chunks: Uint8Array[] = []
-        for await (const chunk of answer.body) chunks.push(chunk)
+        for await (const chunk of response.body) chunks.push(chunk)
         this.holding++
         await Promise.race([
           this.held.until,
@@ -36,7 +36,7 @@ export class TestSession implements Session {
           })
         ])
         return {
-          ...answer,
+          ...response,
           body: (async function* () {
             yield* chunks
           })()
@@ -49,12 +49,12 @@ export class TestSession implements Session {
       onState: () => () => {},
       retry: () => {},
       subscribe: (types, listener) => {
-        const hear = (event: ApiEvent): void => {
+        const filtered = (event: ApiEvent): void => {
           if (types.includes(event.type)) listener(event)
         }
-        this.#listeners.add(hear)
+        this.#listeners.add(filtered)
         return () => {
-          this.#listeners.delete(hear)
+          this.#listeners.delete(filtered)
         }
       }
     }

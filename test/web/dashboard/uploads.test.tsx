@@ -1,4 +1,4 @@
-/** Uploads as the page lists them. */
+/** Tests the dashboard's upload queue and list. */
 import { render } from 'preact'
 import { expect, it, onTestFinished } from 'vitest'
 import { ApiError } from '../../../src/api/errors.ts'
@@ -20,7 +20,7 @@ const asksBeforeLeaving = (): boolean => !dispatchEvent(new Event('beforeunload'
 const broken = (): ApiError =>
   new ApiError(0, 'POST "/add": the connection broke', { cause: new TypeError('the connection broke') })
 
-/** Its uploads break, as often as told. */
+/** A session whose next `breaks` uploads fail with a connection error. */
 class BreakingSession extends TestSession {
   breaks = 0
   tries = 0
@@ -38,7 +38,7 @@ class BreakingSession extends TestSession {
   }
 }
 
-it('thousands of files take no more rows than people read; what failed is among them', async () => {
+it('limits the rows for thousands of files and still shows failed uploads', async () => {
   const session = new TestSession()
   const uploads = uploadsOf(session)
   const root = document.body.appendChild(document.createElement('div'))
@@ -69,7 +69,7 @@ it('thousands of files take no more rows than people read; what failed is among 
   expect(root.textContent).toContain('And 1,900 more')
 })
 
-it('what was cut off is sent again; a peer that answers and breaks it each time is told', async () => {
+it('resends an interrupted upload, and fails it if a responsive peer keeps dropping it', async () => {
   const session = new BreakingSession()
   const uploads = uploadsOf(session)
   session.breaks = 1
@@ -84,7 +84,7 @@ it('what was cut off is sent again; a peer that answers and breaks it each time 
   })
 })
 
-it('a file that is gone is told by its name, and not tried again', async () => {
+it('reports an unreadable file by name and does not retry it', async () => {
   const session = new BreakingSession()
   session.breaks = 1
   const gone = new Blob(['gone'])
@@ -100,7 +100,7 @@ it('a file that is gone is told by its name, and not tried again', async () => {
   expect(session.tries).toBe(1)
 })
 
-it('the page is asked for before it closes as long as something is sent, and not longer', async () => {
+it('asks for confirmation before closing only while an upload is running', async () => {
   const session = new TestSession()
   const { promise, resolve } = Promise.withResolvers<undefined>()
   session.held = { path: '/add', until: promise }
@@ -113,7 +113,7 @@ it('the page is asked for before it closes as long as something is sent, and not
   expect(asksBeforeLeaving()).toBe(false)
 })
 
-it('the page is asked for before it closes in the middle of a list of pins, too', async () => {
+it('asks for confirmation before closing during a bulk pin', async () => {
   const session = new TestSession()
   const { promise, resolve } = Promise.withResolvers<undefined>()
   session.held = { path: '/allocations/', until: promise }
@@ -125,7 +125,7 @@ it('the page is asked for before it closes in the middle of a list of pins, too'
   expect(asksBeforeLeaving()).toBe(false)
 })
 
-it('says in a few signs how far all are, and how they ended', () => {
+it('summarizes the progress and outcome of uploads', () => {
   const upload = {
     id: 1,
     title: 'a',

@@ -1,4 +1,4 @@
-/** What the views compute before they draw: the network's picture, a member's row, the lines of the log. */
+/** Tests the data that views compute before rendering: the network graph, the peer rows and the event log. */
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { CID } from 'multiformats/cid'
@@ -13,8 +13,8 @@ import { alpha, beta, MemoryCluster } from '../../api/memory-cluster.ts'
 const cluster = new MemoryCluster()
 const ghost = peerIdFromString('12D3KooWDebwamDbFt1AppfvtogvC1PJXFxMGYxY8LnvmJ31gXBs')
 
-describe('the network', () => {
-  it('has each peer and each connection once, and knows who says so', () => {
+describe('network graph', () => {
+  it('lists each peer and connection once, and records whether both ends report it', () => {
     const names = new Map([[alpha.toString(), 'alpha'], [beta.toString(), 'beta'], [ghost.toString(), '']])
     const { nodes, links } = networkOf({
       idToPeerName: names,
@@ -26,7 +26,7 @@ describe('the network', () => {
     expect(links.find(({ to, from }) => [to, from].includes(ghost.toString()))?.both).toBe(false)
   })
 
-  it('fits into its frame, the same each time, with no two peers on one spot', () => {
+  it('lays out peers deterministically, inside the frame and without overlap', () => {
     const nodes = Array.from({ length: 24 }, (_, index) => ({ id: `peer ${index}`, name: '' }))
     const links = nodes.slice(1).map(({ id }) => ({ from: 'peer 0', to: id, both: true }))
     const frame = { width: 720, height: 340 }
@@ -37,8 +37,8 @@ describe('the network', () => {
   })
 })
 
-describe('rows of members', () => {
-  it('join the answer of a member with its metrics; silent ones stay in the list, also before anybody has answered', async () => {
+describe('peer rows', () => {
+  it('combine peer info with metrics, and list silent peers even before any response', async () => {
     const infos = []
     for await (const info of cluster.peers()) infos.push(info)
     const member = (id: PeerId, name: string): Member => ({ id: id.toString(), name, isTab: false, state: 'present' })
@@ -71,10 +71,10 @@ describe('rows of members', () => {
   })
 })
 
-describe('the log', () => {
+describe('event log', () => {
   const cid = 'bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky'
 
-  it('says what happened with names where they are known', () => {
+  it('describes events using peer names if they are known', () => {
     const nameOf = (id: string): string => id === alpha.toString() ? 'alpha' : ''
     expect(lineOf({ type: 'peer:connected', data: alpha.toString() }, nameOf)).toEqual({
       tone: 'good',
@@ -87,7 +87,7 @@ describe('the log', () => {
     expect(lineOf({ type: 'pin:progressed', data: { cid: CID.parse(cid), blocks: 1 } }, nameOf)).toBeUndefined()
   })
 
-  it('tells of alerts in sentences, of servers alone, and once of each that is gone', () => {
+  it('describes alerts for servers only, with one alert per unreachable peer', () => {
     const alert = (peer: PeerId, name: string, value: string, triggeredAt: number): Alert => ({
       peer,
       name,

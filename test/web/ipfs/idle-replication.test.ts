@@ -1,11 +1,11 @@
-/** When a tab may fetch the next block of what others pinned. */
+/** Tests when a tab may fetch the next block of other peers' pins. */
 import { expect, it } from 'vitest'
 import { StorageFullError } from '../../../src/ipfs/errors.ts'
 import { Copying } from '../../../web/ipfs/idle-replication.ts'
 
-it('goes on in turn, and stops where enough is stored', async () => {
+it('serves callers in order and stops at the size limit', async () => {
   let stored = 0n
-  // Each turn brings a byte.
+  // Each call adds one byte.
   const copying = new Copying(async () => stored++, 3n)
   const order: number[] = []
   const turns = [1, 2, 3, 4, 5].map(async (turn) => {
@@ -16,12 +16,12 @@ it('goes on in turn, and stops where enough is stored', async () => {
   expect(order).toEqual([1, 2, 3])
   expect(results.slice(3).map((result) => result.status === 'rejected' && result.reason instanceof StorageFullError))
     .toEqual([true, true])
-  // What was removed makes room again.
+  // Deleting content frees space again.
   stored = 0n
   await copying.pace()
 })
 
-it('waits for an app that asks, though not for ever', async () => {
+it('waits while the app is making requests, but only for a limited time', async () => {
   const copying = new Copying(async () => 0n)
   let asked = 0
   const asking = setInterval(() => {
@@ -34,7 +34,7 @@ it('waits for an app that asks, though not for ever', async () => {
   expect(asked).toBeGreaterThan(5)
 })
 
-it('ends with its signal, and lets the next one go on', async () => {
+it('rejects when its signal aborts without blocking the next caller', async () => {
   const copying = new Copying(async () => 0n)
   const reason = new Error('enough')
   await expect(copying.pace({ signal: AbortSignal.abort(reason) })).rejects.toBe(reason)

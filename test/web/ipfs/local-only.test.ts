@@ -1,4 +1,4 @@
-/** What was added in a page is its user's alone until a server has it. */
+/** Content added in a page exists only in that browser until a server has it. */
 import { expect, it, onTestFinished } from 'vitest'
 import { createApi } from '../../../src/api/api.ts'
 import { ClusterClient, localTransport } from '../../../src/api/client.ts'
@@ -27,7 +27,7 @@ function setup ({ asks = true, kind = 'server' }: { readonly asks?: boolean, rea
   return { cluster, unshared: new Unshared(client, asks) }
 }
 
-/** Whether the browser would ask its user. */
+/** Returns true if the browser would ask for confirmation before closing the page. */
 const wouldAsk = (): boolean => !globalThis.dispatchEvent(new Event('beforeunload', { cancelable: true }))
 
 async function all<T> (items: AsyncIterable<T>): Promise<readonly T[]> {
@@ -36,7 +36,7 @@ async function all<T> (items: AsyncIterable<T>): Promise<readonly T[]> {
   return found
 }
 
-it('says that only this browser has it, and asks before the page closes until a server has it, too', async () => {
+it('reports content as not durable and prompts on close until a server has it', async () => {
   const { cluster, unshared } = setup()
   expect(wouldAsk()).toBe(false)
   const added = await all(unshared.add(entries, {}))
@@ -47,7 +47,7 @@ it('says that only this browser has it, and asks before the page closes until a 
   await expect.poll(wouldAsk, { timeout: 10_000 }).toBe(false)
 })
 
-it('waits for a durable copy where that is wanted; that of another tab is none', async () => {
+it('waits for a durable copy on request, and does not count a copy in another tab', async () => {
   const { cluster, unshared } = setup()
   let isDone = false
   const adding = all(unshared.add(entries, { durable: true })).then((added) => {
@@ -65,24 +65,24 @@ it('waits for a durable copy where that is wanted; that of another tab is none',
   await expect(all(tabs.unshared.add(entries, { durable: true, signal: AbortSignal.timeout(700) }))).rejects.toThrow()
 })
 
-it('tells what is pinned here though too few others took it, then why, and asks', async () => {
+it('yields the entry and then throws if too few peers stored it, and still prompts on close', async () => {
   const { cluster, unshared } = setup()
   const add = cluster.add.bind(cluster)
   cluster.add = async function* (...args) {
     yield* add(...args)
     throw new Error('stored on 1 of at least 2 peers')
   }
-  const told: unknown[] = []
+  const yielded: unknown[] = []
   await expect((async () => {
-    for await (const { name, durable } of unshared.add(entries, {})) told.push([name, durable])
+    for await (const { name, durable } of unshared.add(entries, {})) yielded.push([name, durable])
   })()).rejects.toThrow('1 of at least 2')
-  expect(told).toEqual([['note.txt', false]])
+  expect(yielded).toEqual([['note.txt', false]])
   expect(wouldAsk()).toBe(true)
   cluster.statusOfPins = 'pinned'
   await expect.poll(wouldAsk, { timeout: 10_000 }).toBe(false)
 })
 
-it('asks nobody where nothing was pinned, the adding failed, or the app does not want it', async () => {
+it('does not prompt on close if nothing was pinned, the add failed or prompts are disabled', async () => {
   const { unshared, cluster } = setup()
   await all(unshared.add(entries, { noPin: true }))
   await expect(all(unshared.add(entries, { chunker: 'nope' }))).rejects.toThrow('chunker')

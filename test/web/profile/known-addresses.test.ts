@@ -1,4 +1,4 @@
-/** Members that a tab remembers: what was kept is read again, whatever has become of it. */
+/** Tests reading the peer addresses that a tab saved, including corrupt data. */
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { MemoryStore } from '../../../src/store/memory.ts'
@@ -13,7 +13,7 @@ async function read (value: Uint8Array): Promise<readonly string[]> {
   return (await knownAddresses(store)).map(String)
 }
 
-it('reads addresses, leaves out what is none, and takes no more than it needs', async () => {
+it('reads saved addresses, skips invalid ones and limits their number', async () => {
   expect(await knownAddresses(new MemoryStore())).toEqual([])
   expect(await read(new TextEncoder().encode(`${address}\n\nnonsense\n/ip4/999.1.1.1/tcp/1`))).toEqual([address])
   expect(await read(new TextEncoder().encode(Array.from({ length: 5_000 }, () => address).join('\n')))).toHaveLength(
@@ -21,7 +21,7 @@ it('reads addresses, leaves out what is none, and takes no more than it needs', 
   )
 })
 
-it('never throws', async () => {
+it('never throws on corrupt data', async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.oneof(fc.uint8Array(), fc.string().map((text) => new TextEncoder().encode(`/ip4/${text}\n${address}`))),

@@ -1,11 +1,14 @@
-/** Which cluster a page is in where it names no store: apps of one origin are told apart, and what version 0.1.0 joined stays whole. */
+/**
+ * Tests profile selection for pages that specify no store. Apps on one origin are kept separate, and version 0.1.0 data
+ * stays intact.
+ */
 import { multiaddr } from '@multiformats/multiaddr'
 import { beforeEach, expect, it, onTestFinished } from 'vitest'
 import type { JoinLink, WebPeer, WebPeerOptions } from '../../../web/index.ts'
 import { createWebPeer, joinedBefore, NotJoinedError, SecretNeededError } from '../../../web/index.ts'
 
 const link = (digit: string, change: Partial<JoinLink> = {}): JoinLink => ({
-  // Nobody listens there.
+  // Nothing listens on this address.
   addresses: [multiaddr('/ip4/127.0.0.1/tcp/1/ws/p2p/12D3KooWPjceQrSwdWXPyLLeABRXmuqt69Rg3sBYbU1Nft9HyQ6X')],
   clusterName: `cluster ${digit}`,
   secret: digit.repeat(64),
@@ -20,7 +23,7 @@ const cids = [
 ] as const
 
 const { href } = location
-/** The page moves to this path of the same origin. */
+/** Changes the page's URL to this path on the same origin. */
 const visit = (path: string): void => {
   history.replaceState(null, '', path)
 }
@@ -54,7 +57,7 @@ beforeEach(async () => {
   })
 })
 
-it('two apps of one origin are two peers, each in its own cluster, and find it again', async () => {
+it('two apps on one origin get separate peers, and each rejoins its own cluster', async () => {
   visit('/a/')
   const one = await started({ join: link('a') })
   await one.client.pin(cids[0])
@@ -69,7 +72,7 @@ it('two apps of one origin are two peers, each in its own cluster, and find it a
     []
   ])
 
-  // Reloaded, deeper in the app, and by a link without the secret that is known.
+  // Reopens the peer from a deeper path of the app, and with a link that omits the already known secret.
   visit('/a/photos/7')
   const again = await started({ join: '' })
   expect([again.role, again.joined.clusterName, again.peerId.equals(one.peerId), await pinsOf(again)]).toEqual([
@@ -91,8 +94,8 @@ it('two apps of one origin are two peers, each in its own cluster, and find it a
   expect(await databases()).toEqual([])
 })
 
-it('what version 0.1.0 joined keeps its identity and pins; its clusters run side by side, and are left one by one', async () => {
-  // It knew this store only, and one cluster at a time.
+it('clusters joined by version 0.1.0 keep their identity and pins, run concurrently and can be left separately', async () => {
+  // Version 0.1.0 used only this store, and ran one cluster at a time.
   const [one, two] = [
     await started({ store: 'pinswarm', join: link('a') }),
     await create({ store: 'pinswarm', join: link('b') })
@@ -104,7 +107,7 @@ it('what version 0.1.0 joined keeps its identity and pins; its clusters run side
   await two.stop()
   const before = await databases()
 
-  // It did not say who joined: the last one is opened.
+  // Version 0.1.0 did not record which page joined, so the most recent cluster is opened.
   const last = await started()
   expect([last.joined.clusterName, last.peerId.equals(one.peerId), await pinsOf(last)]).toEqual(['cluster b', true, [
     cids[1]

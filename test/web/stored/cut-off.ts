@@ -1,8 +1,8 @@
-/** A worker that begins to bring a store to the next version and never ends: whoever started it ends it, as a closed tab would. */
+/** A worker that starts migrating a store and never finishes. The test terminates it to simulate a closed tab. */
 import { openIdbStore } from '../../../web/store/idb-store.ts'
 import { holdOpen, nextVersion } from './next.ts'
 
-/** `at`: the version change, or the piece that is not finished. */
+/** `at` is the point at which to hang: the version change, or the index of a piece. */
 export interface CutOff {
   readonly name: string
   readonly at: 'change' | number

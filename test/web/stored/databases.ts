@@ -1,6 +1,7 @@
 /**
- * Databases of a browser as a file, and back. The files beside this one hold what released versions wrote: `stored.test.ts` opens them.
- * To make one, run `makeStored` in a page of that version, and write down what it returns.
+ * Dumps browser databases to JSON and loads them back. The JSON files in this folder hold the data of released
+ * versions, which `stored.test.ts` opens. To create one, run `makeStored` in a page of that version and save the
+ * result.
  */
 import { openDB } from 'idb'
 import { base64pad } from 'multiformats/bases/base64'
@@ -16,11 +17,11 @@ export interface StoredDatabase {
 
 const encode = (value: unknown): StoredValue =>
   typeof value === 'number' ? value : { bytes: base64pad.baseEncode(value as Uint8Array) }
-/** A value as the program wrote it. */
+/** Decodes a value to the form in which it was stored. */
 export const valueOf = (value: StoredValue): unknown =>
   typeof value === 'number' ? value : base64pad.baseDecode(value.bytes)
 
-/** All databases whose names begin so. */
+/** Dumps all databases whose names start with `prefix`. */
 export async function dump (prefix: string): Promise<readonly StoredDatabase[]> {
   const found: StoredDatabase[] = []
   for (const { name = '' } of await indexedDB.databases()) {
@@ -37,7 +38,7 @@ export async function dump (prefix: string): Promise<readonly StoredDatabase[]> 
   return found
 }
 
-/** Writes the database to this browser, under this name. */
+/** Writes a dumped database to IndexedDB under `name`. */
 export async function load ({ name: as, version, stores }: StoredDatabase, name: string = as): Promise<void> {
   const database = await openDB(name, version, {
     upgrade: (created) => {

@@ -1,4 +1,7 @@
-/** Makes what a tab stores, small: a peer without any network adds a file, pins, and unpins. Works in 0.1.0 as in today's version. */
+/**
+ * Generates a small storage fixture: an offline peer adds a file, pins and unpins. Works with both version 0.1.0 and
+ * the current version.
+ */
 import { multiaddr } from '@multiformats/multiaddr'
 import type { JoinLink } from '../../../web/index.ts'
 import { createWebPeer } from '../../../web/index.ts'
@@ -6,7 +9,7 @@ import type { StoredDatabase } from './databases.ts'
 import { dump } from './databases.ts'
 
 const join: JoinLink = {
-  // Nobody listens there.
+  // Nothing listens on this address.
   addresses: [multiaddr('/ip4/127.0.0.1/tcp/1/ws/p2p/12D3KooWPjceQrSwdWXPyLLeABRXmuqt69Rg3sBYbU1Nft9HyQ6X')],
   clusterName: 'ipfs-cluster',
   secret: 'a'.repeat(64),
@@ -14,7 +17,7 @@ const join: JoinLink = {
   trustedPeers: '*',
   allowLightPeers: false
 }
-/** What it holds in the end: a file of this text under this name, and this pin, of which there is no content. */
+/** The fixture's final content: a file with this text and name, and a pin whose content is absent. */
 export const stored = {
   text: 'kept in a browser',
   name: 'note',
@@ -23,7 +26,7 @@ export const stored = {
 const removed = 'QmPZ9gcCEpqKTo6aq61g2nXGUhM4iCL3ewB6LDXZCtioEB'
 
 export async function makeStored (store: string): Promise<readonly StoredDatabase[]> {
-  // Part of the room that a browser grants is reserved with random bytes: 2 kB of this one.
+  // A fraction of the quota is reserved with random bytes. This small quota limits the reserve to 2 kB.
   navigator.storage.estimate = async () => ({ usage: 0, quota: 40_000 })
   const peer = await createWebPeer({ store, join, name: 'red' })
   await peer.start()

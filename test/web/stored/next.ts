@@ -1,16 +1,19 @@
-/** A next version of the store, which only tests have: every value gets a byte in front. Done twice, it would get two. */
+/** A test-only migration that prepends a byte to every value, so that running it twice is detectable. */
 import type { Step } from '../../../web/store/database.ts'
 import { results } from '../../../web/store/transaction.ts'
 
 const objectStore = 'entries'
-/** Entries in one piece: few, so that a small store has many. */
+/** Entries per piece, kept low so that even a small store needs many pieces. */
 const size = 3
 
 export const inFront = 2
-/** Written by the version change itself. */
+/** The key written by the version change transaction. */
 export const formatKey = 'format'
 
-/** `onPiece` is told how many pieces this program began before, and may hold this one up. */
+/**
+ * Returns the migration. `onPiece` receives the number of pieces already started in this run and may block the current
+ * one.
+ */
 export const nextVersion = (
   onPiece: (before: number, store: IDBObjectStore) => Promise<void> = async () => {}
 ): Step => {
@@ -28,7 +31,7 @@ export const nextVersion = (
       ]) as [string[], unknown[]]
       for (const [index, key] of keys.entries()) {
         const value = values[index]
-        // The database's own notes lie there, too.
+        // Skips the database's metadata, which is in the same object store.
         if (value instanceof Uint8Array) store.put(new Uint8Array([inFront, ...value]), key)
       }
       await onPiece(pieces++, store)

@@ -1,4 +1,4 @@
-/** Calls between tabs over a real BroadcastChannel and real Web Locks. */
+/** Tests requests between tabs over a real BroadcastChannel and real Web Locks. */
 import { expect, it, onTestFinished, vi } from 'vitest'
 import type { Api } from '../../../src/api/api.ts'
 import type { ClientRequest } from '../../../src/api/client/transport.ts'
@@ -61,29 +61,29 @@ const echo = async (request: ApiRequest): Promise<ApiResponse> => new ApiRespons
   }`
 })
 
-it('carries calls there and answers back: status, headers, body, trailers; many at once', async () => {
+it('forwards concurrent requests and returns their status, headers, body and trailers', async () => {
   const name = newName()
   serve(name, echo)
   const { transport } = client(name)
-  const answers = await Promise.all(Array.from({ length: 50 }, async (_, index) => {
-    const answer = await transport(
+  const responses = await Promise.all(Array.from({ length: 50 }, async (_, index) => {
+    const response = await transport(
       call({
         method: 'POST',
         headers: { 'X-One': `h${index}` },
         body: index % 2 === 0 ? `b${index}` : new Blob([`b${index}`])
       })
     )
-    return [answer.status, answer.header('content-type'), await textOf(answer.body), await answer.trailers]
+    return [response.status, response.header('content-type'), await textOf(response.body), await response.trailers]
   }))
-  expect(answers).toEqual(
-    answers.map((
+  expect(responses).toEqual(
+    responses.map((
       _,
       index
     ) => [202, 'text/plain', `POST http://tab.invalid/x h${index} b${index}`, [['X-Stream-Error', 'none']]])
   )
 })
 
-it('carries streamed request bodies and large answers whole', async () => {
+it('transfers streamed request bodies and large responses intact', async () => {
   const name = newName()
   serve(name, async ({ body }) => new ApiResponse({ status: 200, body: body ?? '' }))
   const { transport } = client(name)
@@ -103,7 +103,7 @@ it('carries streamed request bodies and large answers whole', async () => {
   expect(read).toBe(40 * (maxChunk + 1000))
 })
 
-it('does not send more than the reader has room for', async () => {
+it('applies backpressure when the reader is slow', async () => {
   const name = newName()
   let made = 0
   serve(name, async () =>
@@ -126,7 +126,7 @@ it('does not send more than the reader has room for', async () => {
   await reader.return?.()
 })
 
-it('ends the work when the caller gives up, reads no further, or its tab is gone', async () => {
+it('aborts a request when the caller aborts, stops reading or its tab goes away', async () => {
   const name = newName()
   const ended = vi.fn<(url: string) => void>()
   serve(name, async ({ url, signal }) => {
@@ -154,7 +154,7 @@ it('ends the work when the caller gives up, reads no further, or its tab is gone
   for await (const _ of read.body) break
   await expect.poll(() => ended.mock.calls.flat()).toContain('http://tab.invalid/unread')
 
-  // A tab that says nothing when it goes: only its lock tells.
+  // Simulates a tab that crashes without a message, which only its released lock reveals.
   const frame = document.createElement('iframe')
   document.body.append(frame)
   const locks = frame.contentWindow?.navigator.locks
@@ -166,7 +166,7 @@ it('ends the work when the caller gives up, reads no further, or its tab is gone
   await expect.poll(() => ended.mock.calls.flat()).toContain('http://tab.invalid/crashed')
 })
 
-it('says what failed, in the call or in the middle of the answer', async () => {
+it('propagates errors from the handler and from the response stream', async () => {
   const name = newName()
   serve(name, async ({ url }) => {
     if (url.endsWith('/call')) throw new Error('no such thing')
@@ -184,7 +184,7 @@ it('says what failed, in the call or in the middle of the answer', async () => {
   await expect(textOf(body)).rejects.toThrow('half way')
 })
 
-it('waits for a leader; the next one is asked again what can be asked twice, and everything else fails', async () => {
+it('waits for a leader, resends unanswered GETs to the next leader and fails other requests', async () => {
   const name = newName()
   const { transport } = client(name)
   const early = transport(call())
@@ -219,15 +219,15 @@ it('waits for a leader; the next one is asked again what can be asked twice, and
   }
 })
 
-it('tells the length of an answer, so that who reads it knows how far it is', async () => {
+it('forwards Content-Length so that the reader can track progress', async () => {
   const name = newName()
   serve(name, async () => new ApiResponse({ status: 200, headers: [['Content-Length', '3']], body: 'abc' }))
-  const answer = await client(name).transport(call())
-  expect(answer.header('Content-Length')).toBe('3')
-  expect(await textOf(answer.body)).toBe('abc')
+  const response = await client(name).transport(call())
+  expect(response.header('Content-Length')).toBe('3')
+  expect(await textOf(response.body)).toBe('abc')
 })
 
-it('refuses a call that is too long to be passed on', async () => {
+it('rejects a request that is too long to forward', async () => {
   const name = newName()
   serve(name, echo)
   await expect(client(name).transport(call({ url: `http://tab.invalid/${'x'.repeat(70_000)}` }))).rejects.toThrow(
@@ -235,7 +235,7 @@ it('refuses a call that is too long to be passed on', async () => {
   )
 })
 
-it('one tab has its turn, and the next one when it is over', async () => {
+it('elects one leader at a time, in queue order', async () => {
   const names = { turn: newName(), older: newName() }
   const [first, second, third] = [new Election(names), new Election(names), new Election(names)]
   const { signal } = new AbortController()
@@ -253,7 +253,7 @@ it('one tab has its turn, and the next one when it is over', async () => {
   await (await last).release()
 })
 
-it('a turn that was taken over is contested until the tab before has ended its peer', async () => {
+it('marks a takeover as contested until the previous leader has stopped its peer', async () => {
   const names = { turn: newName(), older: newName() }
   const [first, second] = [new Election(names), new Election(names)]
   const lost = await first.now()

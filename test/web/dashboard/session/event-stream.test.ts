@@ -1,11 +1,11 @@
-/** The one stream of a page: its states, and what subscribers hear. */
+/** Tests the page's shared event stream: its states and the events that subscribers receive. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { ApiEvent } from '../../../../src/api/events.ts'
 import type { AbortOptions } from '../../../../src/component.ts'
 import type { LiveOptions, LiveSource } from '../../../../web/dashboard/session/event-stream.ts'
 import { LiveStream } from '../../../../web/dashboard/session/event-stream.ts'
 
-/** A stream that the test feeds and breaks. */
+/** A mock event stream that the test can feed and break. */
 class Feed {
   #push: (event: ApiEvent) => void = () => {}
   #fail: (error: Error) => void = () => {}
@@ -77,14 +77,14 @@ function start (source: Partial<LiveSource> = {}, options: Omit<LiveOptions, 'cl
   return { live, feed, waits, until }
 }
 
-describe('the stream of a page', () => {
-  it('is live once the peer answers, and tells each subscriber what it asked for', async () => {
+describe('LiveStream', () => {
+  it('goes live once the peer responds, and delivers only the subscribed event types', async () => {
     const { live, feed, until } = start()
     expect(live.state).toBe('connecting')
-    const heard: ApiEvent[] = []
+    const received: ApiEvent[] = []
     const { promise, resolve } = Promise.withResolvers<undefined>()
     live.subscribe(['pin:removed'], (event) => {
-      heard.push(event)
+      received.push(event)
       if (event.data === 'last') resolve(undefined)
     })
     await until('live')
@@ -92,10 +92,10 @@ describe('the stream of a page', () => {
     feed.push({ type: 'peer:connected', data: 'somebody' })
     feed.push({ type: 'pin:removed', data: 'last' })
     await promise
-    expect(heard.map(({ data }) => data)).toEqual(['bafyone', 'last'])
+    expect(received.map(({ data }) => data)).toEqual(['bafyone', 'last'])
   })
 
-  it('goes offline with the reason when it breaks, comes back by itself, and says that facts were missed', async () => {
+  it('goes offline with the reason when it breaks, reconnects and emits events:dropped', async () => {
     const { live, feed, until } = start()
     await until('live')
     const dropped = new Promise<void>((resolve) => {
@@ -112,12 +112,12 @@ describe('the stream of a page', () => {
     expect(feed.opened).toBe(2)
   })
 
-  it('waits longer and longer for a peer that does not answer', async () => {
-    let asked = 0
+  it('backs off exponentially while the peer does not respond', async () => {
+    let probes = 0
     const { live, waits, until } = start(
       {
         probe: async () => {
-          if (++asked < 9) throw new Error('refused')
+          if (++probes < 9) throw new Error('refused')
           await Promise.resolve()
         }
       },
@@ -128,14 +128,14 @@ describe('the stream of a page', () => {
     expect(live.failure).toBeUndefined()
   })
 
-  it('asks anew when it is told to, and when nobody answered for a while', async () => {
+  it('probes again on retry() and after a probe times out', async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
     onTestFinished(() => {
       vi.useRealTimers()
     })
-    let asked = 0
+    let probes = 0
     const probe = async ({ signal }: AbortOptions): Promise<void> => {
-      if (++asked < 3) {
+      if (++probes < 3) {
         await new Promise((_, reject) => {
           signal?.addEventListener('abort', () => {
             reject(signal.reason as Error)
@@ -148,14 +148,14 @@ describe('the stream of a page', () => {
     live.retry()
     await offline
     await vi.waitFor(() => {
-      expect(asked).toBe(2)
+      expect(probes).toBe(2)
     })
     vi.advanceTimersByTime(15_000)
     await until('live')
-    expect(asked).toBe(3)
+    expect(probes).toBe(3)
   })
 
-  it('says that no member is in reach when none was from the start, and goes on looking', async () => {
+  it('reports that no cluster peer is reachable at startup and keeps waiting for one', async () => {
     const member = Promise.withResolvers<undefined>()
     const { live, until } = start({ probe: async () => await member.promise, recheckAfter: 20 })
     await until('offline')
@@ -165,7 +165,7 @@ describe('the stream of a page', () => {
     expect(live.failure).toBeUndefined()
   })
 
-  it('asks again when a member leaves, and is offline when there is no other', async () => {
+  it('probes again when a peer disconnects, and goes offline if it was the last one', async () => {
     let members = 1
     const probe = async ({ signal }: AbortOptions): Promise<void> => {
       if (members > 0) return

@@ -11,7 +11,7 @@ afterEach(() => {
   history.replaceState(null, '', href)
 })
 
-test('the join link of the address is taken out of it, also where a mail has encoded its =', () => {
+test('removes the join link from the URL, even if its = is percent-encoded', () => {
   const fragment = encodeJoinFragment({
     clusterName: 'zoo',
     secret: 'ab'.repeat(32),
@@ -28,7 +28,7 @@ test('the join link of the address is taken out of it, also where a mail has enc
   expect(takeJoinLink()).toEqual({})
 })
 
-test('a peer that was shown last and never answers does not hold up the page', async () => {
+test('shows the connect screen if the last peer shown never responds', async () => {
   vi.useFakeTimers()
   vi.stubGlobal('fetch', async (_: unknown, { signal }: RequestInit) =>
     await new Promise((_resolve, reject) => {

@@ -5,7 +5,7 @@ import type { JoinLink } from '../../../../web/index.ts'
 import { createWebPeer, OtherClusterError } from '../../../../web/index.ts'
 
 const link = (digit: string): JoinLink => ({
-  // Nobody listens there.
+  // Nothing listens on this address.
   addresses: [multiaddr('/ip4/127.0.0.1/tcp/1/ws/p2p/12D3KooWPjceQrSwdWXPyLLeABRXmuqt69Rg3sBYbU1Nft9HyQ6X')],
   clusterName: 'ipfs-cluster',
   secret: digit.repeat(64),
@@ -14,7 +14,7 @@ const link = (digit: string): JoinLink => ({
   allowLightPeers: false
 })
 
-it('tells why a peer failed that waited for another tab', async () => {
+it('rejects with the cause if the peer fails while waiting for another tab', async () => {
   const store = `test-tab-${crypto.randomUUID()}`
   const other = await createWebPeer({ store, join: link('a') })
   onTestFinished(async () => {

@@ -1,4 +1,4 @@
-/** What the dashboard says of two files of one name. */
+/** Tests the dashboard's warning about two files with the same name. */
 import { expect, it } from 'vitest'
 import type { UploadEntry } from '../../../../src/api/client.ts'
 import { clashIn } from '../../../../web/dashboard/uploads/name-clashes.ts'
@@ -9,7 +9,7 @@ const entry = (path: string, content: string): UploadEntry => ({
   content: new File([content], path.split('/').at(-1) ?? '', { lastModified: 1_700_000_000_000 })
 })
 
-it('names two different ones, whether their sizes differ or not, and lets the same file come twice', async () => {
+it('reports different files with the same path regardless of size, and allows identical duplicates', async () => {
   expect(await clashIn([entry('x.txt', 'one'), entry('y.txt', 'two'), entry('x.txt', 'one'), entry('d/x.txt', 'two')]))
     .toBeUndefined()
   for (const other of ['two', 'three']) {
