@@ -1,17 +1,17 @@
-/** What every room shares: lifecycle, cancellation, time and logging. */
+/** Basics shared by all modules: lifecycle, cancellation, time and logging. */
 
-/** A part of a peer that is started once and stopped once; `stop` is idempotent. */
+/** A component that is started once and stopped once. `stop` is idempotent. */
 export interface Startable {
   start: (options?: AbortOptions) => Promise<void>
   stop: () => Promise<void>
 }
 
 export interface AbortOptions {
-  /** Ends the work; the call then rejects with the signal's reason. */
+  /** Aborts the operation, which then rejects with the signal's reason. */
   signal?: AbortSignal | undefined
 }
 
-/** Leveled log of one component; values are appended to the message, never secrets. */
+/** The leveled logger of one component. Values are appended to the message, and must never be secrets. */
 export interface Logger {
   debug: (message: string, ...values: unknown[]) => void
   info: (message: string, ...values: unknown[]) => void
@@ -19,23 +19,26 @@ export interface Logger {
   error: (message: string, ...values: unknown[]) => void
 }
 
-/** Hands each component its own logger, named by facility (`shared` names: cluster, crdt, pintracker…). */
+/** Creates a logger for each component, named by its facility (cluster, crdt, pintracker…). */
 export interface ComponentLogger {
   forComponent: (facility: string) => Logger
 }
 
-/** Time as the peer sees it; tests inject their own. */
+/** The peer's time source. Tests inject their own. */
 export interface Clock {
   /** Unix time, in ms. */
   now: () => number
-  /** Resolves after `ms`; rejects with the signal's reason when that fires first. */
+  /** Resolves after `ms`. Rejects with the signal's reason if it aborts first. */
   sleep: (ms: number, options?: AbortOptions) => Promise<void>
 }
 
-/** Ms since then. A clock that was put back makes everything late, rather than in time for as long as that. */
+/**
+ * Returns the ms elapsed since `then`, as an absolute value. If the clock is set back, timeouts therefore expire early
+ * instead of stalling.
+ */
 export const timeSince = (clock: Pick<Clock, 'now'>, then: number): number => Math.abs(clock.now() - then)
 
-/** The longest that a timer can wait, in ms: one that is set for longer goes off at once. */
+/** The maximum timer delay, in ms. A timer with a longer delay fires immediately. */
 export const longestTimer = 2 ** 31 - 1
 
 export const systemClock: Clock = {
@@ -61,7 +64,7 @@ const nothing = (): void => {}
 const silent: Logger = { debug: nothing, info: nothing, warn: nothing, error: nothing }
 export const silentLogger: ComponentLogger = { forComponent: () => silent }
 
-/** Starts in order; when one fails, stops those already started, in reverse, and rethrows. */
+/** Starts the components in order. If one fails, stops the started ones in reverse order and rethrows. */
 export async function startAll (components: readonly Startable[], options?: AbortOptions): Promise<void> {
   const started: Startable[] = []
   for (const component of components) {
@@ -75,7 +78,7 @@ export async function startAll (components: readonly Startable[], options?: Abor
   }
 }
 
-/** Stops in reverse order; no failing step skips the next. */
+/** Stops the components in reverse order, continuing after failures. */
 export async function stopAll (components: readonly Startable[]): Promise<void> {
   const failures: unknown[] = []
   for (const component of components.toReversed()) {
@@ -89,8 +92,8 @@ export async function stopAll (components: readonly Startable[]): Promise<void> 
 }
 
 /**
- * The text of anything thrown; never empty. Node reports a host with several addresses, none of which answers, as an
- * AggregateError without a message.
+ * Returns a non-empty message for any thrown value. Node.js throws an AggregateError without a message when all
+ * addresses of a host are unreachable.
  */
 export function errorText (error: unknown): string {
   if (!(error instanceof Error)) return String(error) || 'unknown error'
@@ -104,11 +107,14 @@ export function errorText (error: unknown): string {
 export interface EveryOptions {
   /** Ends the loop; the promise then resolves. */
   readonly signal: AbortSignal
-  /** Hears of a failed run; the loop goes on. */
+  /** Called when a run fails. The loop continues. */
   readonly onError: (error: unknown) => void
 }
 
-/** Waits, runs the task, and again until the signal fires. The wait is in ms, or asked for each time. Runs never overlap. */
+/**
+ * Waits and then runs the task, repeatedly, until the signal aborts. `wait` is a delay in ms or a function that returns
+ * one. Runs never overlap.
+ */
 export async function every (
   clock: Clock,
   wait: number | (() => number),

@@ -1,4 +1,4 @@
-/** Named errors that cross rooms. Check by `name`. Texts are part of the REST and RPC contract. */
+/** Errors shared between modules. Check them by `name`. Their messages are part of the REST and RPC contract. */
 import { listText } from './format-list.ts'
 
 /** A CID that is not in the pinset; the REST API maps this text to 404. */
@@ -9,7 +9,7 @@ export class PinNotFoundError extends Error {
   }
 }
 
-/** A value from outside that does not parse; `field` names the key or parameter at fault. */
+/** An external value could not be parsed. `field` names the offending key or parameter. */
 export class InvalidValueError extends Error {
   override name = 'InvalidValueError'
   readonly field: string
@@ -19,12 +19,12 @@ export class InvalidValueError extends Error {
   }
 }
 
-/** Bytes from the network or a file that break their format or a bound. */
+/** Bytes from the network or a file are malformed or exceed a limit. */
 export class DecodeError extends Error {
   override name = 'DecodeError'
 }
 
-/** A request the cluster's rules refuse (types, factors, expiry…). */
+/** A pin request violates the cluster's rules (types, replication factors, expiry…). */
 export class PinRefusedError extends Error {
   override name = 'PinRefusedError'
 }
@@ -36,11 +36,11 @@ export class FollowerModeError extends Error {
   }
 }
 
-/** Peers that a pin may not go to, or may, for the same reason. The names are those of the REST API. */
+/** A group of peers that can or cannot take a pin for the same reason. The field names match the REST API. */
 export type Candidates = {
   readonly reason: string,
   readonly count: number,
-  /** Some of them where there are many; `peername` is empty where it is unknown. */
+  /** Truncated if there are many peers. `peername` is empty if it is unknown. */
   readonly peers: ReadonlyArray<{ readonly id: string, readonly peername: string }>
 }
 
@@ -49,7 +49,7 @@ export class InsufficientAllocationsError extends Error {
   readonly needed: number
   readonly wanted: number
   readonly available: number
-  /** Every known peer with its reason. */
+  /** All known peers, grouped by the reason why they can or cannot take the pin. */
   readonly candidates: readonly Candidates[] | undefined
   constructor (needed: number, wanted: number, available: number, candidates?: readonly Candidates[]) {
     super(
@@ -62,20 +62,20 @@ export class InsufficientAllocationsError extends Error {
   }
 }
 
-/** The peers that an error tells of, where a pin found too few; undefined where it is about something else. */
+/** Returns the candidates of a failed allocation, or undefined for any other error. */
 export const candidatesIn = (error: unknown): readonly Candidates[] | undefined =>
   error instanceof Error && 'candidates' in error ? error.candidates as readonly Candidates[] | undefined : undefined
 
-/** One line: `can hold it: alpha; no metric tag:group: beta, gamma and 3 more`. */
+/** Formats candidates as one line, such as `can hold it: alpha; no metric tag:group: beta, gamma and 3 more`. */
 export const candidatesText = (candidates: readonly Candidates[]): string =>
   candidates.map(({ reason, count, peers }) =>
     `${reason}: ${listText(peers.map(({ id, peername }) => peername === '' ? id : peername), count)}`
   ).join('; ')
 
-/** Content was added and pinned, and too few peers took it. The others are asked again by themselves. */
+/** Content was added and pinned, but too few peers stored it. The remaining peers retry automatically. */
 export class FewerCopiesError extends Error {
   override name = 'FewerCopiesError'
-  /** `missing`: each peer that does not have it, with its reason. */
+  /** `missing` lists each peer that lacks the content, with the reason. */
   constructor (cid: string, copies: number, needed: number, missing: readonly string[]) {
     super(
       `${cid} is pinned, but stored on ${copies} of at least ${needed} peers. Not on ${
@@ -85,7 +85,7 @@ export class FewerCopiesError extends Error {
   }
 }
 
-/** The remote peer answered an RPC with an error. `kind`: Go's ErrType. */
+/** The remote peer responded to an RPC call with an error. `kind` is the Go implementation's ErrType. */
 export class RpcError extends Error {
   override name = 'RpcError'
   readonly kind: 'application' | 'server' | 'client' | 'authorization'
@@ -95,7 +95,7 @@ export class RpcError extends Error {
   }
 }
 
-/** A configuration value that stops the start; `key` is its dotted path. */
+/** An invalid configuration value prevents startup. `key` is its dotted path. */
 export class InvalidConfigError extends Error {
   override name = 'InvalidConfigError'
   readonly key: string

@@ -1,6 +1,6 @@
 /**
- * The isomorphic core: a peer made of components that the platform passes in, and the values that all its doors speak of.
- * A ready-made peer for Node is `pinswarm/node`; the client of the REST API is `pinswarm/client`.
+ * The platform-independent core: a peer built from injected components, and the types that all entry points share. See
+ * `pinswarm/node` for a ready-made Node.js peer, and `pinswarm/client` for the REST API client.
  */
 export { createPeer } from './cluster/peer.ts'
 export type { Peer } from './cluster/peer.ts'

@@ -1,10 +1,10 @@
-/** Which IPFS Cluster this peer behaves as, and which pinswarm it is. */
+/** The pinswarm version, and the IPFS Cluster version that it is compatible with. */
 
-/** The Go IPFS Cluster whose wire format, API and files this peer has. */
+/** The Go IPFS Cluster version whose wire format, API and files this peer implements. */
 export const referenceVersion = '1.1.6'
-/** The same as in package.json (a test compares them). */
+/** Must match package.json; a test compares them. */
 export const ownVersion = '0.2.0'
-/** What programs and `/version` report. */
+/** The version that the command-line programs and `/version` report. */
 export const version = `${referenceVersion}+pinswarm.${ownVersion}`
-/** Whether the version that a member reports is one of ours. */
+/** Returns true if a peer's reported version is a pinswarm version. */
 export const isOwnVersion = (reported: string): boolean => reported.includes('+pinswarm.')

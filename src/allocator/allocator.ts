@@ -1,24 +1,27 @@
-/** Picks the peers that hold a pin, from metrics. */
+/** The allocator interface: selects the peers that hold a pin, based on their metrics. */
 import type { PeerId } from '@libp2p/interface'
 import type { Metric } from '../monitor/metric.ts'
 
 export interface AllocationRequest {
   readonly replicationFactorMin: number
   readonly replicationFactorMax: number
-  /** Peers that hold it now. */
+  /** Peers that currently hold the pin. */
   readonly current: readonly PeerId[]
   /** Peers the user prefers. */
   readonly priority: readonly PeerId[]
   readonly blacklist: readonly PeerId[]
   /** Latest valid metrics by name, for every name in `metricNames`. */
   readonly metrics: ReadonlyMap<string, readonly Metric[]>
-  /** Peers that the trust settings exclude are dropped by this test. */
+  /** Returns false for a peer that the trust settings exclude. */
   readonly eligible: (peer: PeerId) => boolean
 }
 
 export interface Allocator {
   /** Metrics a peer must have to be considered, in order of partitioning. */
   readonly metricNames: readonly string[]
-  /** Peers to hold the pin, best first; empty = everywhere. Throws InsufficientAllocationsError. */
+  /**
+   * Returns the peers that should hold the pin, best first. An empty list means every peer. Throws
+   * InsufficientAllocationsError if too few peers qualify.
+   */
   allocate: (request: AllocationRequest) => readonly PeerId[]
 }

@@ -10,18 +10,18 @@ import { sortByPartitions } from './partition.ts'
 /** Options of the balanced allocator; `allocator.balanced` in the configuration. */
 export interface BalancedOptions {
   /**
-   * Metrics to partition by, outermost first; a peer without all of them gets nothing.
+   * Metrics to partition by, outermost first. A peer that lacks one of them gets no allocations.
    * @default ['tag:group', 'freespace']
    */
   readonly allocateBy?: readonly string[] | undefined
-  /** In [0, 1): orders peers that are equal in everything. @default Math.random */
+  /** Returns a number in [0, 1). Breaks ties between peers. @default Math.random */
   readonly random?: (() => number) | undefined
 }
 
-/** What `allocate_by` is when nothing else is said. */
+/** The default value of `allocate_by`. */
 export const defaultAllocateBy: readonly string[] = ['tag:group', 'freespace']
 
-/** The balanced allocator: partitions by the first metric, inside by the next, picked in turn. */
+/** Creates an allocator that partitions peers by each metric in turn, and picks from the partitions round-robin. */
 export function balancedAllocator (
   { allocateBy = defaultAllocateBy, random = Math.random }: BalancedOptions = {}
 ): Allocator {
@@ -50,13 +50,13 @@ function allocate (
 }
 
 interface Classified {
-  /** Those of `current` that qualify, in its order. */
+  /** The current allocations that still qualify, in their original order. */
   readonly holding: readonly PeerId[]
   readonly priority: readonly RankedPeer[]
   readonly candidates: readonly RankedPeer[]
 }
 
-/** Peers that have every metric, are not blacklisted and are eligible; each in one class. */
+/** Splits the eligible, non-blacklisted peers that have every metric into three disjoint classes. */
 function classify (
   { current, priority, blacklist, metrics, eligible }: AllocationRequest,
   metricNames: readonly string[]

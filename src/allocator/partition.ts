@@ -11,12 +11,12 @@ export interface RankedPeer {
 interface Partition {
   readonly value: string
   weight: bigint
-  /** Own weight and that of everything below. */
+  /** The weight of this partition plus the weights of all nested partitions. */
   aggregatedWeight: bigint
   readonly members: RankedPeer[]
 }
 
-/** Peers in the order they should be picked: never two of a group while another group has peers left. */
+/** Sorts peers in allocation order, taking one peer from each group before taking a second from any. */
 export const sortByPartitions = (peers: readonly RankedPeer[]): readonly PeerId[] =>
   roundRobin(partitionQueues(peers, 0).map(({ queue }) => queue))
 
@@ -57,7 +57,7 @@ function partition (peers: readonly RankedPeer[], level: number): Partition[] {
   return groups
 }
 
-/** Weight descending, then aggregated weight descending, then value ascending by its UTF-8 bytes. */
+/** Orders by weight descending, then aggregated weight descending, then value ascending by its UTF-8 bytes. */
 const compare = (a: Partition, b: Partition): number =>
   descending(a.weight, b.weight) || descending(a.aggregatedWeight, b.aggregatedWeight) || compareUtf8(a.value, b.value)
 
@@ -76,7 +76,7 @@ function compareUtf8 (a: string, b: string): number {
   return -1
 }
 
-/** One of each queue in turn, until all are empty. */
+/** Interleaves the queues, taking one peer from each in turn. */
 function roundRobin (queues: ReadonlyArray<readonly PeerId[]>): readonly PeerId[] {
   const picked: PeerId[] = []
   const longest = Math.max(0, ...queues.map((queue) => queue.length))

@@ -1,34 +1,31 @@
 import { onAbort } from './signals.ts'
 
-/**
- * Yields the items of the source until the signal fires. It also stops while it waits for an item, which may never
- * come.
- */
+/** Yields the items of the source until the signal aborts, even while waiting for an item that may never arrive. */
 export async function* interruptible<T> (source: AsyncIterable<T>, signal: AbortSignal): AsyncGenerator<T> {
   const iterator = source[Symbol.asyncIterator]()
-  let isOwed = false
-  let leave = (): void => {}
-  const part = onAbort(signal, () => {
-    leave()
+  let isPending = false
+  let interrupt = (): void => {}
+  const unlisten = onAbort(signal, () => {
+    interrupt()
   })
   try {
     for (;;) {
       signal.throwIfAborted()
-      isOwed = true
+      isPending = true
       const next = await new Promise<IteratorResult<T>>((resolve, reject) => {
-        leave = () => {
+        interrupt = () => {
           reject(signal.reason as Error)
         }
         iterator.next().then(resolve, reject)
       })
-      isOwed = false
+      isPending = false
       if (next.done === true) return
       yield next.value
     }
   } finally {
-    part()
-    const leaving = iterator.return?.()
-    if (isOwed) leaving?.catch(() => {})
-    else await leaving
+    unlisten()
+    const closing = iterator.return?.()
+    if (isPending) closing?.catch(() => {})
+    else await closing
   }
 }

@@ -1,23 +1,23 @@
-/** Backoff: what failed is left alone for a while, twice as long after each failure in a row. */
+/** Exponential backoff: the delay before a retry doubles after each consecutive failure. */
 import { LruMap } from '../collections/bounded-map.ts'
 import type { Clock } from '../component.ts'
 import { timeSince } from '../component.ts'
 
-/** The wait after so many failures in a row, in the unit of `first`. */
+/** Returns the delay after `failures` consecutive failures, in the unit of `first`. */
 export const backoffTime = (failures: number, first: number, longest: number): number =>
   Math.min(longest, first * 2 ** (failures - 1))
 
-/** Keys that are remembered. */
+/** Maximum number of keys to track. */
 const maxKeys = 1000
 
-/** The same for many, each with its own failures. */
+/** Tracks a separate exponential backoff for each key. */
 export class Backoff {
   readonly #clock: Pick<Clock, 'now'>
   readonly #first: number
   readonly #longest: number
   readonly #failed = new LruMap<string, { readonly failures: number, readonly at: number }>(maxKeys)
 
-  /** The first wait and the longest one, in ms. */
+  /** `first` and `longest` are the initial and the maximum delay, in ms. */
   constructor (clock: Pick<Clock, 'now'>, first: number, longest: number) {
     this.#clock = clock
     this.#first = first
@@ -28,7 +28,7 @@ export class Backoff {
     this.#failed.set(key, { failures: (this.#failed.get(key)?.failures ?? 0) + 1, at: this.#clock.now() })
   }
 
-  /** Its wait is not over. */
+  /** Returns true while the backoff delay of `key` has not elapsed. */
   isWaiting (key: string): boolean {
     const failed = this.#failed.get(key)
     return failed !== undefined
@@ -39,7 +39,7 @@ export class Backoff {
     this.#failed.delete(key)
   }
 
-  /** All may be tried at once. */
+  /** Resets the backoff of all keys. */
   clear (): void {
     this.#failed.clear()
   }

@@ -1,6 +1,6 @@
-/** Groups what comes from a source while the taker is busy; the source waits when `limit` is reached. */
+/** Buffers items from a source into batches while the consumer is busy. The source is paused at `limit`. */
 
-/** A source that gives items at once that are here already. Thousands of small items then cost little. */
+/** A source that can return already buffered items synchronously, which makes thousands of small items cheap. */
 interface Ready<T> {
   readonly takeReady?: () => T | undefined
 }
@@ -13,7 +13,9 @@ interface Buffered<T> {
   failure: { readonly error: unknown } | undefined
 }
 
-/** Yields at once what is there, at least one item; never waits to fill a group. `sizeOf` and `limit` share a unit. */
+/**
+ * Yields the available items (at least one) without waiting to fill a batch. `sizeOf` and `limit` use the same unit.
+ */
 export async function* batches<T> (
   source: AsyncIterable<T> & Ready<T>,
   sizeOf: (item: T) => number,
@@ -65,9 +67,9 @@ export async function* batches<T> (
   } finally {
     stopped = true
     taken.resolve()
-    const leaving = state.ended ? pumping : iterator.return?.()
-    // Not awaited when the source still owes an item: it may never come.
-    if (state.owed && !state.ended) leaving?.catch(() => {})
-    else await leaving
+    const closing = state.ended ? pumping : iterator.return?.()
+    // Do not await `return()` while a `next()` call is pending, because that call may never settle.
+    if (state.owed && !state.ended) closing?.catch(() => {})
+    else await closing
   }
 }

@@ -1,4 +1,4 @@
-/** A queue between a writer and a reader: the writer waits while it holds `limit` or more. */
+/** A bounded queue between a writer and a reader. The writer waits while the queued size is `limit` or more. */
 export class Channel<T> implements AsyncIterable<T> {
   readonly #sizeOf: (item: T) => number
   readonly #limit: number
@@ -8,22 +8,22 @@ export class Channel<T> implements AsyncIterable<T> {
   #held = 0
   #taken = 0
   #end: { readonly error?: unknown } | undefined
-  /** Whoever waits for an item, and for room. */
+  /** Wake the reader when an item arrives, and the writer when capacity becomes free. */
   #arrived: PromiseWithResolvers<void> | undefined
-  #room: PromiseWithResolvers<void> | undefined
+  #space: PromiseWithResolvers<void> | undefined
 
-  /** `sizeOf` and `limit` share a unit. @default one for each item */
+  /** `sizeOf` and `limit` use the same unit. By default each item has size 1. */
   constructor (limit: number, sizeOf: (item: T) => number = () => 1) {
     this.#limit = limit
     this.#sizeOf = sizeOf
   }
 
-  /** True once nothing more will be read. */
+  /** True once the writer has ended the channel or the reader has stopped. */
   get ended (): boolean {
     return this.#end !== undefined
   }
 
-  /** Items that the reader has taken. */
+  /** Number of items that the reader has taken. */
   get taken (): number {
     return this.#taken
   }
@@ -34,36 +34,36 @@ export class Channel<T> implements AsyncIterable<T> {
   }
 
   /**
-   * Undefined where there is room for the next item, or where nobody reads any more; else it resolves when that is so.
+   * Enqueues an item. If the channel is then full, returns a promise that resolves when it has capacity or has ended.
    */
   add (item: T): Promise<void> | undefined {
     if (this.#end !== undefined) return undefined
     this.#items.push(item)
     this.#held += this.#sizeOf(item)
     this.#arrived?.resolve()
-    return this.full ? this.#hasRoom() : undefined
+    return this.full ? this.#waitForSpace() : undefined
   }
 
-  /** Resolves when there is room for the next one, or nobody reads any more. */
+  /** Enqueues an item, and resolves when the channel has capacity for the next one or has ended. */
   async push (item: T): Promise<void> {
     await this.add(item)
   }
 
-  async #hasRoom (): Promise<void> {
+  async #waitForSpace (): Promise<void> {
     while (this.full && this.#end === undefined) {
-      this.#room ??= Promise.withResolvers()
-      await this.#room.promise
+      this.#space ??= Promise.withResolvers()
+      await this.#space.promise
     }
   }
 
-  /** The reader gets what is left, then the end, or the error. */
+  /** Ends the channel. The reader receives the remaining items, and then the error if one is given. */
   end (...error: [] | [error: unknown]): void {
     this.#end ??= error.length === 0 ? {} : { error: error[0] }
     this.#arrived?.resolve()
-    this.#room?.resolve()
+    this.#space?.resolve()
   }
 
-  /** The next item, where one is here already. For readers that take many at a time. */
+  /** Dequeues the next item without waiting, or returns undefined. For readers that consume in batches. */
   takeReady (): T | undefined {
     if (this.#next === this.#items.length) return undefined
     const item = this.#items[this.#next++] as T
@@ -73,8 +73,8 @@ export class Channel<T> implements AsyncIterable<T> {
     }
     this.#held -= this.#sizeOf(item)
     this.#taken++
-    this.#room?.resolve()
-    this.#room = undefined
+    this.#space?.resolve()
+    this.#space = undefined
     return item
   }
 

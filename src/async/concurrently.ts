@@ -1,6 +1,6 @@
-/** Work on many items, so many at a time. */
+/** Helpers that process items with limited concurrency. */
 
-/** Ends with the last item, or rejects with the first failure; what had begun then goes on. */
+/** Runs `work` on every item, `limit` at a time. Rejects with the first failure, without stopping the other workers. */
 export async function forEachConcurrently<T> (
   items: Iterable<T> | AsyncIterable<T>,
   limit: number,
@@ -12,10 +12,10 @@ export async function forEachConcurrently<T> (
   }))
 }
 
-/** What became of one item. */
+/** The result or the error for one item. */
 export type Outcome<I, O> = { readonly item: I, readonly value: O } | { readonly item: I, readonly error: unknown }
 
-/** Yields the outcome of each item: in the order of the items, or as they come. */
+/** Yields the outcome of each item, in input order or in completion order. */
 export async function* mapConcurrently<I, O> (
   items: Iterable<I>,
   limit: number,

@@ -1,16 +1,16 @@
-/** Questions of one caller, or to one member, that are worked on at a time. */
-const concurrentQuestions = 16
+/** Maximum number of concurrent requests from one caller, or to one peer. */
+const batchSize = 16
 
-/** Answers, a few at a time, in the order of the questions. */
+/** Maps the inputs in concurrent batches, and yields the results in input order. */
 export async function* inOrder<I, O> (
-  questions: AsyncIterable<I> | Iterable<I>,
-  answer: (question: I) => Promise<O>
+  inputs: AsyncIterable<I> | Iterable<I>,
+  map: (input: I) => Promise<O>
 ): AsyncGenerator<O> {
   let waiting: I[] = []
-  for await (const question of questions) {
-    if (waiting.push(question) < concurrentQuestions) continue
-    yield* await Promise.all(waiting.map(answer))
+  for await (const input of inputs) {
+    if (waiting.push(input) < batchSize) continue
+    yield* await Promise.all(waiting.map(map))
     waiting = []
   }
-  yield* await Promise.all(waiting.map(answer))
+  yield* await Promise.all(waiting.map(map))
 }

@@ -1,4 +1,4 @@
-/** One piece of work at a time, in the order asked for. */
+/** Runs async functions one at a time, in call order. */
 export class Mutex {
   #last: Promise<unknown> = Promise.resolve()
 

@@ -1,6 +1,6 @@
 import { onAbort } from './signals.ts'
 
-/** A counting semaphore: so many hold a permit at once, the others get theirs in the order in which they asked. */
+/** A counting semaphore. Waiting callers receive permits in FIFO order. */
 export class Semaphore {
   readonly #permits: number
   readonly #waiting: Array<() => void> = []
@@ -10,16 +10,16 @@ export class Semaphore {
     this.#permits = permits
   }
 
-  /** How many wait. */
+  /** Number of callers waiting for a permit. */
   get waiting (): number {
     return this.#waiting.length
   }
-  /** Nobody holds a permit, and nobody waits for one. */
+  /** True if no permit is held or requested. */
   get isIdle (): boolean {
     return this.#held === 0 && this.#waiting.length === 0
   }
 
-  /** False when the signal fired before there was a permit. */
+  /** Waits for a permit. Resolves to false if the signal aborts first. */
   async acquire (signal?: AbortSignal): Promise<boolean> {
     if (signal?.aborted === true) return false
     if (this.#held < this.#permits) {
@@ -28,12 +28,12 @@ export class Semaphore {
     }
     const { promise, resolve } = Promise.withResolvers<boolean>()
     const grant = (): void => {
-      leave()
+      unlisten()
       this.#held++
       resolve(true)
     }
     this.#waiting.push(grant)
-    const leave = onAbort(signal, () => {
+    const unlisten = onAbort(signal, () => {
       this.#waiting.splice(this.#waiting.indexOf(grant), 1)
       resolve(false)
     })

@@ -13,7 +13,7 @@ import type { AbortOptions, Clock } from '../component.ts'
  */
 export { anySignal, raceSignal }
 
-/** The time for some work is over. The text is the one Go gives. */
+/** An operation timed out. The message matches the Go implementation. */
 export class TimeoutError extends Error {
   override name = 'TimeoutError'
   constructor () {
@@ -21,44 +21,48 @@ export class TimeoutError extends Error {
   }
 }
 
-/** Ends a wait that nobody needs any more. One for all: each error, and each abort without one, costs a stack. */
-const over = new Error('the work has ended')
+/**
+ * Shared abort reason for cancelled timers. Creating an error, or aborting without a reason, captures a stack trace.
+ */
+const cancelled = new Error('the work has ended')
 
-/** Calls `listener` when the signal fires, at once where it has fired. Returns the way to stop listening. */
+/**
+ * Calls `listener` when the signal aborts, or immediately if it already has. Returns a function that stops listening.
+ */
 export function onAbort (signal: AbortSignal | undefined, listener: (reason: unknown) => void): () => void {
-  const hear = (): void => {
+  const handler = (): void => {
     listener(signal?.reason)
   }
-  if (signal?.aborted === true) hear()
-  else signal?.addEventListener('abort', hear, { once: true })
+  if (signal?.aborted === true) handler()
+  else signal?.addEventListener('abort', handler, { once: true })
   return () => {
-    signal?.removeEventListener('abort', hear)
+    signal?.removeEventListener('abort', handler)
   }
 }
 
-/** Aborts the controller with the signal. Returns the way to part them again. */
+/** Aborts the controller when the signal aborts. Returns a function that unlinks them. */
 export const abortWith = (controller: AbortController, signal: AbortSignal | undefined): () => void =>
   onAbort(signal, (reason) => {
     controller.abort(reason)
   })
 
-/** Calls `ring` after `ms`. Returns the way to prevent that. */
-export function alarm (clock: Clock, ms: number, ring: () => void): () => void {
+/** Calls `callback` after `ms`. Returns a function that cancels the timer. */
+export function alarm (clock: Clock, ms: number, callback: () => void): () => void {
   const stopped = new AbortController()
   void clock.sleep(ms, { signal: stopped.signal }).then(() => {
-    if (!stopped.signal.aborted) ring()
+    if (!stopped.signal.aborted) callback()
   }, () => {})
   return () => {
-    stopped.abort(over)
+    stopped.abort(cancelled)
   }
 }
 
-/** A pause that the signal ends early; never rejects. */
+/** Sleeps for `ms`, or until the signal aborts. Never rejects. */
 export async function pauseFor (clock: Clock, ms: number, signal: AbortSignal): Promise<void> {
   await clock.sleep(ms, { signal }).catch(() => {})
 }
 
-/** Runs `work` with a signal that fires with the first of these. */
+/** Runs `work` with a signal that aborts as soon as any of `signals` does. */
 export async function withAnySignal<T> (
   signals: ReadonlyArray<AbortSignal | undefined>,
   work: (signal: AbortSignal) => Promise<T>
@@ -72,8 +76,8 @@ export async function withAnySignal<T> (
 }
 
 /**
- * Runs `work` with a signal that fires after `ms`, with a TimeoutError as its reason, or with the outer signal. The
- * work itself has to end then.
+ * Runs `work` with a signal that aborts with a TimeoutError after `ms`, or when the outer signal aborts. `work` must
+ * honor that signal.
  */
 export async function withTimeout<T> (
   clock: Clock,
@@ -82,7 +86,7 @@ export async function withTimeout<T> (
   work: (options: { readonly signal: AbortSignal }) => Promise<T>
 ): Promise<T> {
   const limit = new AbortController()
-  const part = abortWith(limit, outer)
+  const unlink = abortWith(limit, outer)
   const stop = alarm(clock, ms, () => {
     limit.abort(new TimeoutError())
   })
@@ -90,10 +94,13 @@ export async function withTimeout<T> (
     return await work({ signal: limit.signal })
   } finally {
     stop()
-    part()
+    unlink()
   }
 }
 
-/** The same for work that may not end with its signal: it is left at once. What it opens must not need to be closed. */
+/**
+ * Like `withTimeout`, but rejects on abort even if `work` ignores the signal. `work` must not open resources that need
+ * closing.
+ */
 export const within: typeof withTimeout = async (clock, ms, outer, work) =>
   await withTimeout(clock, ms, outer, async ({ signal }) => await raceSignal(work({ signal }), signal))

@@ -1,14 +1,14 @@
 export interface TokenBucketOptions {
-  /** Tokens that come back each second. */
+  /** Refill rate, in tokens per second. */
   readonly perSecond: number
-  /** Tokens that a full bucket holds. */
+  /** Bucket capacity, in tokens. */
   readonly atOnce: number
 }
 
-/** Limits a rate: a full bucket may be spent at once, and fills up again over time. */
+/** A token bucket rate limiter. Allows a burst up to its capacity, and refills over time. */
 export class TokenBucket {
   readonly #options: TokenBucketOptions
-  /** In ms; only differences count. */
+  /** Returns a time in ms. Only differences between its values are used. */
   readonly #now: () => number
   #left: number
   #at: number
@@ -20,7 +20,7 @@ export class TokenBucket {
     this.#at = now()
   }
 
-  /** Takes so many tokens if they are there. */
+  /** Takes `amount` tokens if that many are available. */
   take (amount: number): boolean {
     this.#fill()
     if (this.#left < amount) return false
@@ -28,7 +28,7 @@ export class TokenBucket {
     return true
   }
 
-  /** Takes them in any case; returns how long to wait until they are paid back, in ms. */
+  /** Takes `amount` tokens even if the balance goes negative. Returns the time in ms until the debt is repaid. */
   spend (amount: number): number {
     this.#fill()
     this.#left -= amount

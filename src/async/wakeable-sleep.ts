@@ -1,4 +1,4 @@
-/** A pause that somebody may end. */
+/** A sleep that can be ended early. */
 import type { Clock } from '../component.ts'
 import { onAbort, pauseFor } from './signals.ts'
 
@@ -10,20 +10,20 @@ export class Wakeable {
     this.#clock = clock
   }
 
-  /** Ends the pause that is under way. */
+  /** Ends the current sleep. */
   wake (): void {
     this.#end()
   }
 
-  /** Until the time (ms) is over, it is woken or the signal fires. One at a time. */
+  /** Sleeps until `ms` have passed, `wake` is called or the signal aborts. Supports one sleep at a time. */
   async sleep (ms: number, signal: AbortSignal): Promise<void> {
     const ended = new AbortController()
     const end = (): void => {
       ended.abort(new Error('woken'))
     }
     this.#end = end
-    const leave = onAbort(signal, end)
+    const unlisten = onAbort(signal, end)
     await pauseFor(this.#clock, ms, ended.signal)
-    leave()
+    unlisten()
   }
 }

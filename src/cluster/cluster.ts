@@ -1,4 +1,4 @@
-/** The peer as its users see it: REST routes, the library doors and RPC handlers all stand on this interface. */
+/** The public interface of a peer. REST routes, library entry points and RPC handlers all build on it. */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
@@ -26,9 +26,9 @@ export interface ClusterEvents {
   'peer:connected': CustomEvent<PeerId>
   'peer:disconnected': CustomEvent<PeerId>
   'alert:raised': CustomEvent<Alert>
-  /** It came, fell silent, is gone, or has another name. */
+  /** A peer joined, became unresponsive, left or changed its name. */
   'member:changed': CustomEvent<Member>
-  /** At most a few times a second while something changes. */
+  /** Emitted at most a few times per second while the sync state changes. */
   'sync:progressed': CustomEvent<SyncState>
 }
 
@@ -39,42 +39,45 @@ export interface RemoveOptions extends AbortOptions {
 
 export interface Cluster {
   readonly peerId: PeerId
-  /** This peer, with its live IPFS identity. */
+  /** Returns information about this peer, including its current IPFS identity. */
   id: (options?: AbortOptions) => Promise<PeerInfo>
-  /** `1.1.6+pinswarm.<version>` */
+  /** Returns the version, in the form `1.1.6+pinswarm.<version>`. */
   version: () => string
-  /** Every member, as it answers (15 s for all). */
+  /** Yields each peer as it responds, with an overall timeout of 15 s. */
   peers: (options?: AbortOptions) => AsyncIterable<PeerInfo>
-  /** Everybody who is a member, silent ones included. @default it only knows `peers` */
+  /** Lists all known peers, including unresponsive ones. Optional: custom implementations may offer only `peers`. */
   members?: (() => readonly Member[]) | undefined
   peerAdd: (peer: PeerId, options?: AbortOptions) => Promise<PeerInfo>
   peerRemove: (peer: PeerId, options?: RemoveOptions) => Promise<void>
-  /** Become a member through a peer that is one. */
+  /** Joins the cluster through the peer at `address`. */
   join: (address: Multiaddr, options?: AbortOptions) => Promise<void>
 
-  /** Pin, or update the options of a pin. Returns the pin as built. */
+  /** Pins a CID, or updates the options of its pin. Returns the resulting pin. */
   pin: (cid: CID, options?: Partial<PinOptions>, abort?: AbortOptions) => Promise<Pin>
-  /** Pins what an /ipfs/, /ipns/ or /ipld/ path resolves to. */
+  /** Pins the CID that an /ipfs/, /ipns/ or /ipld/ path resolves to. */
   pinPath: (path: string, options?: Partial<PinOptions>, abort?: AbortOptions) => Promise<Pin>
-  /** Returns the removed pin; PinNotFoundError when there is none. */
+  /** Returns the removed pin. Rejects with PinNotFoundError if the CID is not pinned. */
   unpin: (cid: CID, options?: AbortOptions) => Promise<Pin>
   unpinPath: (path: string, options?: AbortOptions) => Promise<Pin>
-  /** PinNotFoundError when it is not in the pinset. */
+  /** Returns the pin of a CID. Rejects with PinNotFoundError if it is not in the pinset. */
   pinGet: (cid: CID, options?: AbortOptions) => Promise<Pin>
-  /** The same as its REST line, without the end. */
+  /** Like `pinGet`, but returns the pin as a line of REST API JSON, without the newline. */
   pinLine: (cid: CID, options?: AbortOptions) => Promise<Uint8Array>
   pins: (filter?: PinsFilter) => AsyncIterable<Pin>
-  /** Pre-serialised REST lines of the pinset, in chunks. */
+  /** Yields the pinset as pre-serialized lines of REST API JSON, in chunks. */
   pinLines: (filter?: PinsFilter) => AsyncIterable<readonly Uint8Array[]>
   pinCount: () => number
-  /** Resolves when the pinset has every pin and unpin that was answered so far. With batching, answers come earlier. */
+  /** Resolves when all acknowledged pins and unpins are in the pinset. With batching, they are acknowledged earlier. */
   settled: () => Promise<void>
 
   status: (cid: CID, options?: LocalOptions) => Promise<GlobalPinInfo>
   statusAll: (filter: StatusFilter, options?: LocalOptions) => AsyncIterable<GlobalPinInfo>
-  /** The same, or that of some pins, as lines of JSON, without ends, in chunks: for listings of millions. */
+  /** Yields the status of all or selected pins as chunks of JSON lines without newlines. Suited to millions of pins. */
   statusLines: (filter: StatusFilter, options?: PinSelection & LocalOptions) => AsyncIterable<readonly string[]>
-  /** With `local` an unknown CID is PinNotFoundError; without, everybody says `unpinned`. */
+  /**
+   * Retries a failed pin or unpin. An unknown CID rejects with PinNotFoundError if `local` is set; otherwise every peer
+   * reports `unpinned`.
+   */
   recover: (cid: CID, options?: LocalOptions) => Promise<GlobalPinInfo>
   recoverAll: (options?: LocalOptions) => AsyncIterable<GlobalPinInfo>
   /** Lists the copies that this peer keeps of pins that were moved to others. Optional: custom implementations may omit it. */
@@ -83,7 +86,7 @@ export interface Cluster {
   release?: ((cid: CID, options?: AbortOptions) => Promise<boolean>) | undefined
 
   add: (entries: AsyncIterable<AddEntry>, options: AddOptions) => AsyncIterable<Added>
-  /** Reads content back: /ipfs/<cid>[/path]. */
+  /** Reads the content at /ipfs/<cid>[/path]. */
   content: (path: string, options?: AbortOptions) => Promise<ContentNode>
   /** Reads one block. Without it, the REST API refuses the `raw` and `car` formats. */
   block?: ((cid: CID, options?: AbortOptions) => Promise<Uint8Array>) | undefined
@@ -91,21 +94,23 @@ export interface Cluster {
   graph: (options?: AbortOptions) => Promise<ConnectGraph>
   alerts: () => readonly Alert[]
   sync: () => SyncState
-  /** What is missing before this peer does its part; nothing: it is ready. */
+  /** Lists the conditions that keep this peer from being ready. An empty list means it is ready. */
   lacking: () => readonly Lacking[]
   storage: (options?: AbortOptions) => Promise<StorageState>
-  /** The space of all members together; those that do not answer are left out (15 s for all). */
+  /** Sums the IPFS storage of all peers. Peers that do not respond within 15 s are left out. */
   repoStat: (options?: AbortOptions) => Promise<RepoStat>
   bandwidth: () => ReadonlyMap<string, Bandwidth>
   metricNames: () => readonly string[]
   metrics: (name: string) => readonly Metric[]
   repoGc: (options?: RepoGcOptions) => Promise<ReadonlyMap<string, RepoGc>>
-  /** Looks whether the IPFS of this peer has what it is to keep, and mends it if asked to. @default it cannot */
+  /**
+   * Checks that the local IPFS holds every pin allocated to this peer, and repairs it on request. Optional: custom
+   * implementations may omit it.
+   */
   verify?: ((options?: VerifyOptions) => AsyncIterable<VerifyStep>) | undefined
   /**
-   * Streams the result of `repoGc`, for millions of blocks. The parts of one peer follow each other, and the last one
-   * has its error.
-   * @default repoGc, at its end
+   * Streams the result of `repoGc` in parts, for millions of blocks. The parts of one peer are consecutive, and the
+   * last one carries its error. Optional: if omitted, callers wait for the result of `repoGc`.
    */
   repoGcParts?: ((options?: RepoGcOptions) => AsyncIterable<RepoGc>) | undefined
 

@@ -1,4 +1,4 @@
-/** What a peer is made of, and what its user chooses. */
+/** The components and options of a peer. */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
@@ -22,18 +22,18 @@ import type { AddressBook, Transport } from '../transport/transport.ts'
 import type { PeerTracing } from './traced-components.ts'
 import type { StorageState } from './types.ts'
 
-/** What the peer hands to its consensus: where changes go, and who is alive. */
+/** The dependencies that the peer passes to its consensus: hooks for pinset changes, and the monitor of live peers. */
 export interface ConsensusComponents {
   readonly hooks: PinsetHooks
   readonly monitor: Monitor
 }
 
-/** What the peer hands to its adder. */
+/** The dependencies that the peer passes to its adder. */
 export interface PeerAdderComponents {
   readonly self: PeerId
   readonly rpc: RpcClient
   readonly connector: IpfsConnector
-  /** Where the blocks go: the allocations, or every peer that is alive. */
+  /** Returns the peers that receive the blocks: the allocations, or all live peers. */
   readonly allocate: (options: PinOptions) => readonly PeerId[]
   /**
    * Commits a pin whose allocations are set. If too few of those peers have the blocks, it still commits, and then
@@ -47,51 +47,51 @@ export interface PeerAdderComponents {
   readonly clock: Clock
 }
 
-/** Connects to known members, at the start and whenever there are too few. */
+/** Connects to known peers at startup, and whenever there are too few connections. */
 export interface Bootstrapping extends Startable {
-  /** The members reached. */
+  /** Dials the known peers, and returns the ones it reached. */
   bootstrap: (options?: AbortOptions) => Promise<readonly PeerId[]>
-  /** Keeps these addresses for good. */
+  /** Stores these addresses permanently. */
   add: (addresses: readonly Multiaddr[], options?: AbortOptions) => Promise<void>
 }
 
 export interface PeerComponents {
   readonly transport: Transport
   readonly connector: IpfsConnector
-  /** Started and stopped by the peer. @default one with the options `monitor` of the peer */
+  /** Started and stopped by the peer. By default, the peer creates one from its `monitor` options. */
   readonly monitor?: Monitor | undefined
-  /** Keeps what this peer remembers of its storage budget. @default nothing does */
+  /** Persists the state of this peer's storage budget. If omitted, that state is not persisted. */
   readonly store?: Store | undefined
-  /** What keeps the content, and whether the browser promised to keep it. @default helia */
+  /** The kind of content store, and whether the browser granted persistent storage. @default helia */
   readonly contentStore?: {
     readonly kind: StorageState['kind'],
     readonly persisted?: (() => Promise<boolean>) | undefined
   } | undefined
-  /** Made by the peer, because its hooks end in the peer's tracker. */
+  /** A factory that the peer calls, because the consensus hooks lead to the peer's tracker. */
   readonly consensus: (components: ConsensusComponents) => Consensus
   readonly informers: readonly InformerFactory[]
   /** @default balanced by `tag:group` and `freespace` */
   readonly allocator?: Allocator | undefined
-  /** Finds the way to members that are known from before. @default nobody is looked for */
+  /** Reconnects to previously known peers. If omitted, no peers are dialed. */
   readonly bootstrap?: Bootstrapping | undefined
-  /** Where a light peer keeps what members tell it of others. @default it does not ask */
+  /** Stores the peer addresses that a light peer discovers. If omitted, discovery is disabled. */
   readonly addressBook?: Pick<AddressBook, 'remember'> | undefined
   readonly adder: (components: PeerAdderComponents) => Adder
   /**
-   * Started after the transport and stopped before it: block exchanges, for instance. Given as a function they get the
-   * peer's parts.
+   * Services, such as block exchanges, that start after the transport and stop before it. A factory function receives
+   * the peer's context.
    */
   readonly services?: ReadonlyArray<Startable | ((peer: PeerContext) => Startable)> | undefined
   /**
-   * The counters of this peer's work. The connector and the consensus must be given theirs separately.
-   * @default nobody reads them
+   * Counters of this peer's work. The connector and the consensus must be given theirs separately. If omitted, the
+   * counters are not exposed.
    */
   readonly measures?: Measures | undefined
-  /** Records what this peer does; its consensus is given it, too. @default nothing is traced */
+  /** Traces this peer's operations. The consensus is given it too. If omitted, tracing is disabled. */
   readonly tracing?: PeerTracing | undefined
   readonly clock?: Clock | undefined
   readonly logger?: ComponentLogger | undefined
-  /** In [0, 1). @default Math.random */
+  /** Returns a number in [0, 1). @default Math.random */
   readonly random?: (() => number) | undefined
 }
 
@@ -118,22 +118,23 @@ export interface PeerOptions {
   readonly allowLightPeers?: boolean | undefined
   /** @default false */
   readonly followerMode?: boolean | undefined
-  /** After this the IPFS is connected to those of the members; 0 = never. @default 30_000 */
+  /** Delay before the local IPFS is connected to the IPFS nodes of other peers. 0 disables this. @default 30_000 */
   readonly connectSwarmsDelay?: number | undefined
-  /** Publish the informers' metrics after every so many pins, unpins and blocks put; 0 = only by time. @default 0 */
+  /** Publishes informer metrics after this many pins, unpins and block puts. With 0, only timers do. @default 0 */
   readonly informerTriggerInterval?: number | undefined
   /**
-   * Least time to live, in ms, of the metrics that this peer publishes. It is asked each time, since a page with slow
-   * timers needs more. @default () => 0
+   * Returns the minimum TTL, in ms, of the metrics that this peer publishes. Called each time, because a page with
+   * throttled timers needs a longer TTL.
+   * @default () => 0
    */
   readonly leastMetricTtl?: (() => number) | undefined
   /**
-   * This peer is light (a browser tab). Nobody counts on it. It keeps as much as it can of what is pinned everywhere,
-   * or nothing. @default it is not
+   * Makes this a light peer (a browser tab), which other peers do not rely on. It stores either as much as it can of
+   * the content pinned everywhere, or none of it. If omitted, this is a full peer.
    */
   readonly lightPeer?: Pick<LightOptions, 'keepEverywhere' | 'pace' | 'room'> | undefined
   readonly tracker?: Omit<StatelessTrackerOptions, 'light'> | undefined
-  /** Of the monitor that the peer makes where none is given. */
+  /** Options of the default monitor, used if no monitor component is given. */
   readonly monitor?: PubsubMonitorOptions | undefined
 }
 
@@ -157,7 +158,7 @@ export type ResolvedPeerOptions =
   & Pick<PeerOptions, 'lightPeer'>
   & { readonly [Key in Exclude<keyof PeerOptions, 'lightPeer'>]-?: Exclude<PeerOptions[Key], undefined> }
 
-/** Options with every default filled in; undefined counts as absent. */
+/** Fills in the defaults. An undefined value counts as absent. */
 export function resolveOptions (options: PeerOptions): ResolvedPeerOptions {
   const given = Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined)) as Partial<
     ResolvedPeerOptions
@@ -165,7 +166,7 @@ export function resolveOptions (options: PeerOptions): ResolvedPeerOptions {
   return { tracker: {}, monitor: {}, ...defaultPeerOptions, peername: options.peername, ...given }
 }
 
-/** The parts of a running peer, as the files of this room share them. */
+/** The components of a running peer, shared by the modules in this folder. */
 export interface PeerContext {
   readonly self: PeerId
   readonly options: ResolvedPeerOptions
@@ -179,6 +180,6 @@ export interface PeerContext {
   readonly clock: Clock
   readonly random: () => number
   readonly log: Logger
-  /** What this peer tells of itself in its pings. */
+  /** Returns the identity that this peer announces in its pings. */
   readonly identity: () => PingValue
 }

@@ -1,5 +1,5 @@
-/** Questions this room asks about errors. */
+/** Error predicates for the cluster module. */
 
-/** The member does not let us call this: it is then left out of answers. */
+/** Returns true if the remote peer denied the RPC call. Such peers are left out of responses. */
 export const isAuthorizationError = (error: unknown): boolean =>
   error instanceof Error && error.name === 'RpcError' && 'kind' in error && error.kind === 'authorization'

@@ -1,13 +1,14 @@
-/** Facts that a peer announces to who listens. */
+/** The event emitter of a peer. */
 import type { ClusterEvents } from './cluster.ts'
 
 type Detail<K extends keyof ClusterEvents> = ClusterEvents[K] extends CustomEvent<infer D> ? D : never
 
-/** Typed events over the platform's own. */
+/** A typed event emitter built on `EventTarget`. */
 export class ClusterEmitter {
   /**
-   * By type, with a target for each listener. Node reports a leak above ten listeners on one target, and each client of
-   * `GET /events` is a listener. Events without a listener are not even made, because a first sync has very many.
+   * One EventTarget per event type and listener. Node.js warns of a leak above ten listeners on one target, and each
+   * `GET /events` client is a listener. Events without a listener are never created, because an initial sync emits very
+   * many.
    */
   readonly #targets = new Map<string, Map<unknown, EventTarget>>()
 

@@ -1,7 +1,7 @@
 /**
- * Pins of a cluster that this peer has left. They are stored beside the new pinset. Their content stays pinned in this
- * peer's IPFS until the user decides. The new pinset does not know them, and what the new cluster unpins or moves may
- * be the only copy of the old one.
+ * Pins of a cluster that this peer has left, stored beside the new pinset. Their content stays pinned in the local IPFS
+ * until the user decides to keep or drop them, because content that the new cluster unpins or moves may be the old
+ * cluster's only copy.
  */
 import type { CID } from 'multiformats/cid'
 import { backoffTime } from '../async/backoff.ts'
@@ -18,27 +18,27 @@ import type { Store, StoreOperation } from '../store/store.ts'
 import { prefixRange } from '../store/store.ts'
 import type { Peer } from './peer.ts'
 
-/** `keep`: they become pins of the new cluster. `drop`: they are unpinned here. */
+/** `keep` adds the former pins to the new cluster. `drop` unpins them locally. */
 export type FormerChoice = 'keep' | 'drop'
 
 const prefix = '/former/pin'
 const choiceKey = '/former/choice'
 const keyOf = (cid: CID): string => `${prefix}${cidKey(cid)}`
-/** Records written in one batch, and pins that are settled at the same time. */
+/** Number of records per write batch, and number of pins processed concurrently. */
 const batchSize = 1000
 const concurrency = 32
-/** Ms between two looks whether the pinset of the new cluster is here. */
-const lookInterval = 1000
+/** Interval in ms between checks for whether the new cluster's pinset has synced. */
+const pollInterval = 1000
 /**
- * Ms after the first contact with another member. Members announce their heads once a minute, so silence until then
- * means an empty pinset.
+ * Time in ms to wait for heads after first contact with another peer. Peers announce their heads once a minute, so
+ * silence for this long means that the pinset is empty.
  */
-const patience = 70_000
-/** Ms until what failed is tried again: twice as long each time, up to the longest. */
-const firstPause = 30_000
-const longestPause = 3_600_000
+const headsTimeout = 70_000
+/** Initial and maximum delay of the exponential retry backoff, in ms. */
+const firstRetry = 30_000
+const longestRetry = 3_600_000
 
-/** Writes them down; how many there were. */
+/** Stores the pins as former pins, and returns their count. */
 export async function addFormerPins (store: Store, pins: AsyncIterable<Pin>): Promise<number> {
   let count = 0
   let batch: StoreOperation[] = []
@@ -61,7 +61,7 @@ export async function* formerPins (store: Store, options: AbortOptions = {}): As
   }
 }
 
-/** What the next start is to do with them. */
+/** Stores the user's choice, to be applied at the next start. */
 export async function chooseForFormer (store: Store, choice: FormerChoice): Promise<void> {
   await store.batch([{ type: 'put', key: choiceKey, value: new TextEncoder().encode(choice) }], { sync: true })
 }
@@ -78,7 +78,7 @@ export interface FormerPinsComponents {
   readonly log: Logger
 }
 
-/** Undefined where there are none. */
+/** Returns the former pins, or undefined if there are none. */
 export async function openFormerPins (components: FormerPinsComponents): Promise<FormerPins | undefined> {
   if (!await hasAny(components.store)) return undefined
   const choice = await components.store.get(choiceKey)
@@ -89,7 +89,7 @@ export async function openFormerPins (components: FormerPinsComponents): Promise
 export class FormerPins {
   readonly #components: FormerPinsComponents
   readonly #choice: FormerChoice | undefined
-  /** For the peer: unpins none of them. */
+  /** A connector for the peer that never unpins a former pin. */
   readonly connector: IpfsConnector
 
   constructor (components: FormerPinsComponents, choice: FormerChoice | undefined) {
@@ -101,7 +101,7 @@ export class FormerPins {
     this.connector = replacing(components.connector, { unpin })
   }
 
-  /** Does in the background what the user has chosen. What fails stays pinned, and is tried again. */
+  /** Returns a service that applies the user's choice in the background. Pins that fail stay pinned and are retried. */
   settling (peer: Peer): Startable {
     const abort = new AbortController()
     let running = Promise.resolve()
@@ -131,11 +131,11 @@ export class FormerPins {
     }
     await this.#untilSynced(peer, signal)
     for (let failures = 1; !await this.#round(peer, this.#choice, signal); failures++) {
-      await this.#components.clock.sleep(backoffTime(failures, firstPause, longestPause), { signal })
+      await this.#components.clock.sleep(backoffTime(failures, firstRetry, longestRetry), { signal })
     }
   }
 
-  /** True where none is left. */
+  /** Applies the choice to every former pin. Returns true if none failed. */
   async #round (peer: Peer, choice: FormerChoice, signal: AbortSignal): Promise<boolean> {
     const { store, log } = this.#components
     let settled = 0
@@ -160,8 +160,8 @@ export class FormerPins {
   }
 
   /**
-   * What the new cluster says of a pin counts more than what the old one said. So this waits for its pinset. An empty
-   * one announces nothing.
+   * Waits for the new cluster's pinset, because its pins take precedence over former pins. An empty pinset announces no
+   * heads.
    */
   async #untilSynced (peer: Peer, signal: AbortSignal): Promise<void> {
     const { clock } = this.#components
@@ -170,9 +170,9 @@ export class FormerPins {
       const { queue, wanted, dirty } = peer.consensus.progress()
       if (peer.isReady && (await peer.consensus.peerset.peers()).length > 1) metAt ??= clock.now()
       const isHeard = peer.consensus.heardAt() !== -Infinity
-        || (metAt !== undefined && timeSince(clock, metAt) > patience)
+        || (metAt !== undefined && timeSince(clock, metAt) > headsTimeout)
       if (metAt !== undefined && isHeard && queue === 0 && wanted === 0 && !dirty) return
-      await clock.sleep(lookInterval, { signal })
+      await clock.sleep(pollInterval, { signal })
     }
   }
 
@@ -182,7 +182,7 @@ export class FormerPins {
     const { cid, type, name, mode, metadata, origins, expireAt, replicationFactorMin, replicationFactorMax } = pin
     const now = this.#components.clock.now()
     if (expireAt !== undefined && expireAt <= now) return
-    // This peer has the content: the others can take it from here.
+    // Prefer this peer as an allocation, because it has the content and the others can fetch it from here.
     if (type === 'pin') {
       await peer.pin(
         cid,

@@ -1,4 +1,4 @@
-/** The peer: owns the lives of its parts and answers its users (design: one core, two homes). */
+/** The cluster peer: manages the lifecycle of its components and implements the API, in Node.js and in the browser. */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
@@ -36,31 +36,31 @@ import type { ConnectGraph, Lacking, LocalOptions, Member, RepoGcOptions, Storag
 
 /** A peer that can be started once and stopped. */
 export interface Peer extends Cluster, Startable {
-  /** The agreement it takes part in: who is trusted, and the state as such. */
+  /** The consensus component, which holds the trust settings and the shared state. */
   readonly consensus: Consensus
-  /** True once its IPFS has answered. */
+  /** True once the peer's IPFS has responded. */
   readonly isReady: boolean
-  /** Resolves then; its API works before. Rejects when the peer stops first. */
+  /** Resolves once the peer's IPFS has responded; the API is usable earlier. Rejects if the peer stops first. */
   ready: () => Promise<void>
-  /** Publishes its metrics now, besides their own times, or that it leaves. Does nothing before it is ready. */
+  /** Publishes the peer's metrics immediately, or announces that it is leaving. No-op until the peer is ready. */
   announce: (options?: AnnounceOptions) => Promise<void>
 }
 
-/** A peer of these components, not started. It starts and stops them. */
+/** Creates a peer without starting it. The peer starts and stops the given components. */
 export const createPeer = (components: PeerComponents, options: PeerOptions): Peer =>
   new ClusterPeer(components, options)
 
 class ClusterPeer implements Peer {
-  readonly #parts: PeerServices
+  readonly #services: PeerServices
   readonly #context: PeerContext
   readonly #components: Pick<PeerComponents, 'bootstrap' | 'contentStore' | 'tracing'>
-  #life: 'new' | 'started' | 'stopped' = 'new'
+  #state: 'new' | 'started' | 'stopped' = 'new'
   #starting: Promise<void> = Promise.resolve()
 
   constructor (components: PeerComponents, options: PeerOptions) {
     this.#components = components
-    this.#parts = assemblePeer(components, options)
-    this.#context = this.#parts.context
+    this.#services = assemblePeer(components, options)
+    this.#context = this.#services.context
   }
 
   get peerId (): PeerId {
@@ -70,29 +70,29 @@ class ClusterPeer implements Peer {
     return this.#context.consensus
   }
   get isReady (): boolean {
-    return this.#parts.background.isReady
+    return this.#services.background.isReady
   }
 
   async start (options?: AbortOptions): Promise<void> {
-    if (this.#life !== 'new') throw new Error('a peer is started once')
-    this.#life = 'started'
-    this.#starting = startAll(this.#parts.startables, options)
+    if (this.#state !== 'new') throw new Error('a peer is started once')
+    this.#state = 'started'
+    this.#starting = startAll(this.#services.startables, options)
     await this.#starting
   }
 
   async stop (): Promise<void> {
-    if (this.#life !== 'started') return
-    this.#life = 'stopped'
-    // What starts after its stop would run for ever. A start that fails has told who asked for it.
+    if (this.#state !== 'started') return
+    this.#state = 'stopped'
+    // Wait for the start to finish, or a component started later would never stop. `start()` reports its own errors.
     await this.#starting.catch(() => {})
-    await stopAll(this.#parts.startables)
+    await stopAll(this.#services.startables)
   }
 
   async ready (): Promise<void> {
-    await this.#parts.background.ready()
+    await this.#services.background.ready()
   }
   async announce (options: AnnounceOptions = {}): Promise<void> {
-    await this.#parts.background.announce(options)
+    await this.#services.background.announce(options)
   }
 
   version (): string {
@@ -100,55 +100,58 @@ class ClusterPeer implements Peer {
   }
 
   async id (options?: AbortOptions): Promise<PeerInfo> {
-    return await this.#parts.peers.id(options)
+    return await this.#services.peers.id(options)
   }
   peers (options?: AbortOptions): AsyncIterable<PeerInfo> {
-    return this.#parts.peers.all(options)
+    return this.#services.peers.all(options)
   }
   members (): readonly Member[] {
-    return this.#parts.members.all()
+    return this.#services.members.all()
   }
   async peerAdd (peer: PeerId, options?: AbortOptions): Promise<PeerInfo> {
-    return await this.#parts.peers.add(peer, options)
+    return await this.#services.peers.add(peer, options)
   }
 
   async peerRemove (peer: PeerId, options?: RemoveOptions): Promise<void> {
-    await removePeer(this.#parts, peer, options)
+    await removePeer(this.#services, peer, options)
   }
 
   async join (address: Multiaddr, options: AbortOptions = {}): Promise<void> {
-    const member = await this.#parts.peers.join(address, options)
+    const member = await this.#services.peers.join(address, options)
     if (member === undefined) return
     await this.#components.bootstrap?.add([address], options)
-    this.#parts.metrics.logFakePing(member)
-    await this.#parts.background.joined(options)
+    this.#services.metrics.logFakePing(member)
+    await this.#services.background.joined(options)
     this.#context.log.info('joined the cluster of', member.toString())
   }
 
   async pin (cid: CID, options?: Partial<PinOptions>, abort?: AbortOptions): Promise<Pin> {
     await this.#writable(abort)
-    return await this.#traced('cluster/Pin', cid, async () => await this.#parts.pipeline.pin(cid, options, abort))
+    return await this.#traced('cluster/Pin', cid, async () => await this.#services.pipeline.pin(cid, options, abort))
   }
   async pinPath (path: string, options?: Partial<PinOptions>, abort?: AbortOptions): Promise<Pin> {
     await this.#writable(abort)
     return await this.#traced(
       'cluster/PinPath',
       path,
-      async () => await this.#parts.pipeline.pinPath(path, options, abort)
+      async () => await this.#services.pipeline.pinPath(path, options, abort)
     )
   }
   async unpin (cid: CID, options?: AbortOptions): Promise<Pin> {
-    return await this.#traced('cluster/Unpin', cid, async () => await this.#parts.pipeline.unpin(cid, options))
+    return await this.#traced('cluster/Unpin', cid, async () => await this.#services.pipeline.unpin(cid, options))
   }
   async unpinPath (path: string, options?: AbortOptions): Promise<Pin> {
     return await this.#traced(
       'cluster/UnpinPath',
       path,
-      async () => await this.#parts.pipeline.unpinPath(path, options)
+      async () => await this.#services.pipeline.unpinPath(path, options)
     )
   }
 
-  /** Without a leader, members publish no metrics, so an allocation would fail first and name the wrong cause. */
+  /**
+   * Checks for a leader first. Without one, peers publish no metrics, and allocation would fail with a misleading
+   * error.
+   */
   async #writable (options?: AbortOptions): Promise<void> {
     await this.#context.consensus.log.writable?.(options)
   }
@@ -188,19 +191,19 @@ class ClusterPeer implements Peer {
   }
 
   async status (cid: CID, options?: LocalOptions): Promise<GlobalPinInfo> {
-    return await this.#parts.status.status(cid, options)
+    return await this.#services.status.status(cid, options)
   }
   statusAll (filter: StatusFilter, options?: LocalOptions): AsyncIterable<GlobalPinInfo> {
-    return this.#parts.status.statusAll(filter, options)
+    return this.#services.status.statusAll(filter, options)
   }
   statusLines (filter: StatusFilter, options?: PinSelection & LocalOptions): AsyncIterable<readonly string[]> {
-    return this.#parts.status.statusLines(filter, options)
+    return this.#services.status.statusLines(filter, options)
   }
   async recover (cid: CID, options?: LocalOptions): Promise<GlobalPinInfo> {
-    return await this.#parts.status.recover(cid, options)
+    return await this.#services.status.recover(cid, options)
   }
   recoverAll (options?: LocalOptions): AsyncIterable<GlobalPinInfo> {
-    return this.#parts.status.recoverAll(options)
+    return this.#services.status.recoverAll(options)
   }
   retained (): Iterable<RetainedCopy> {
     return this.#context.tracker.retained()
@@ -212,11 +215,16 @@ class ClusterPeer implements Peer {
   async *add (entries: AsyncIterable<AddEntry>, options: AddOptions): AsyncGenerator<Added> {
     if (this.#context.options.followerMode) throw new FollowerModeError()
     if (options.noPin !== true || !this.isReady) await this.#writable(options)
-    yield* tracedEach(this.#components.tracing?.tracer, 'adder/Add', {}, () => this.#parts.adder.add(entries, options))
-    // Space has changed: the next allocation should know.
+    yield* tracedEach(
+      this.#components.tracing?.tracer,
+      'adder/Add',
+      {},
+      () => this.#services.adder.add(entries, options)
+    )
+    // Free space has changed, so publish new metrics for the next allocation.
     if (this.#context.options.informerTriggerInterval > 0) {
-      this.#parts.background.spawn('metrics', async (abort) => {
-        await this.#parts.background.publishInformers(abort)
+      this.#services.background.spawn('metrics', async (abort) => {
+        await this.#services.background.publishInformers(abort)
       })
     }
   }
@@ -230,9 +238,9 @@ class ClusterPeer implements Peer {
   }
 
   async graph (options?: AbortOptions): Promise<ConnectGraph> {
-    return await connectGraph({ ...this.#context, peers: this.#parts.peers }, options)
+    return await connectGraph({ ...this.#context, peers: this.#services.peers }, options)
   }
-  /** Followers do not care about alerts. */
+  /** Returns recent alerts. Followers report none. */
   alerts (): readonly Alert[] {
     return this.#context.options.followerMode ? [] : this.#context.monitor.alerts()
   }
@@ -242,7 +250,7 @@ class ClusterPeer implements Peer {
 
   lacking (): readonly Lacking[] {
     const { consensus } = this.#context
-    const { background, metrics } = this.#parts
+    const { background, metrics } = this.#services
     const { dirty, synced, known } = consensus.progress()
     const lacks: Readonly<Record<Lacking, boolean>> = {
       // With Raft, `dirty` means that there is no leader.
@@ -255,8 +263,8 @@ class ClusterPeer implements Peer {
 
   async storage (options?: AbortOptions): Promise<StorageState> {
     const { kind, persisted } = this.#components.contentStore ?? { kind: 'helia' as const, persisted: undefined }
-    const [room, kept] = await Promise.all([this.#context.connector.repoStat(options), persisted?.()])
-    return { ...room, kind, persisted: kept }
+    const [stat, kept] = await Promise.all([this.#context.connector.repoStat(options), persisted?.()])
+    return { ...stat, kind, persisted: kept }
   }
 
   async repoStat (options?: AbortOptions): Promise<RepoStat> {
@@ -283,9 +291,9 @@ class ClusterPeer implements Peer {
   }
 
   addEventListener<K extends keyof ClusterEvents> (type: K, listener: (event: ClusterEvents[K]) => void): void {
-    this.#parts.events.addEventListener(type, listener)
+    this.#services.events.addEventListener(type, listener)
   }
   removeEventListener<K extends keyof ClusterEvents> (type: K, listener: (event: ClusterEvents[K]) => void): void {
-    this.#parts.events.removeEventListener(type, listener)
+    this.#services.events.removeEventListener(type, listener)
   }
 }

@@ -1,4 +1,7 @@
-/** Components of a peer whose work becomes spans, for peers that trace; others never make them. Names are Go's. */
+/**
+ * Wrappers that record spans for a peer's components, created only if tracing is enabled. Span names match the Go
+ * implementation.
+ */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { Allocator } from '../allocator/allocator.ts'
@@ -10,39 +13,39 @@ import { traced, tracedEach, tracedNow } from '../observations/tracer.ts'
 import type { RpcCallName, RpcStreamName } from '../rpc/methods.ts'
 import type { RpcClient } from '../rpc/rpc.ts'
 
-/** Changes of the pinset that are remembered until the IPFS is asked for them. */
+/** Maximum number of pinset changes whose span context is kept until their IPFS request. */
 const maxRemembered = 10_000
 
-/** Leads from a change of the pinset to what the IPFS is asked to do for it, which comes later and from a worker. */
+/** Links a pinset change to the IPFS request that a worker later makes for it. */
 export class ChangePlaces {
   readonly #tracer: Tracer
-  readonly #places = new LruMap<string, TracePlace>(maxRemembered)
+  readonly #contexts = new LruMap<string, TracePlace>(maxRemembered)
 
   constructor (tracer: Tracer) {
     this.#tracer = tracer
   }
 
-  /** The change that is under way concerns this CID. */
+  /** Records the current span as the cause of the next IPFS request for this CID. */
   note (cid: CID): void {
     const place = this.#tracer.current()
-    if (place === undefined && this.#places.size === 0) return
+    if (place === undefined && this.#contexts.size === 0) return
     const key = cid.toString()
-    if (place === undefined) this.#places.delete(key)
-    else this.#places.set(key, place)
+    if (place === undefined) this.#contexts.delete(key)
+    else this.#contexts.set(key, place)
   }
 
   take (cid: CID): readonly TracePlace[] {
     const key = cid.toString()
-    const place = this.#places.get(key)
-    this.#places.delete(key)
+    const place = this.#contexts.get(key)
+    this.#contexts.delete(key)
     return place === undefined ? [] : [place]
   }
 }
 
-/** What a peer that traces puts in place of its parts. */
+/** The wrappers that a peer with tracing applies to its components. */
 export interface PeerTracing {
   readonly tracer: Tracer
-  /** The change of the pinset that is under way concerns this CID. */
+  /** Records that the pinset change in the current span affects this CID. */
   readonly changed: (cid: CID) => void
   readonly connector: (connector: IpfsConnector) => IpfsConnector
   readonly rpc: (rpc: RpcClient) => RpcClient
@@ -73,7 +76,7 @@ const tracedAllocator = (allocator: Allocator, tracer: Tracer): Allocator => ({
     }, () => allocator.allocate(request))
 })
 
-/** Calls to other peers. The wire has no room for where they belong: the callee begins a trace of its own. */
+/** Traces calls to other peers. The wire format cannot carry a trace context, so the callee starts its own trace. */
 function tracedRpc (rpc: RpcClient, tracer: Tracer): RpcClient {
   const options = (peer: PeerId): SpanOptions => ({
     kind: 'client',
@@ -89,7 +92,7 @@ function tracedRpc (rpc: RpcClient, tracer: Tracer): RpcClient {
   }
 }
 
-/** Pins, unpins and blocks put; what is asked all the time is not told. */
+/** Traces pins, unpins and block puts. Frequent polling requests are not traced. */
 export function tracedConnector (connector: IpfsConnector, tracer: Tracer, places: ChangePlaces): IpfsConnector {
   const { pinLocal } = connector
   return replacing(connector, {

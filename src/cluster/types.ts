@@ -1,58 +1,58 @@
-/** Values a peer tells about itself and its cluster. */
+/** Types that describe a peer and its cluster. */
 import type { PeerId } from '@libp2p/interface'
 import type { AbortOptions } from '../component.ts'
 import type { RepoStat } from '../ipfs/ipfs.ts'
 import type { LogProgress } from '../records/progress.ts'
 
-/** Who is in the cluster, or was until lately. */
+/** A current or recent cluster peer. */
 export interface Member {
   readonly id: PeerId
-  /** Empty where it is not known. */
+  /** The peer name, or an empty string if it is unknown. */
   readonly name: string
-  /** Tabs may vanish at any moment: their copies are not durable. Only our tabs say what they are. */
+  /** Tabs can close at any moment, so their copies are not durable. Only pinswarm tabs identify themselves as tabs. */
   readonly kind: 'server' | 'tab'
   /**
-   * `present`: its ping is valid. `awaited`: known from before, and this peer has not run long enough to hear it.
-   * `gone`: only in `member:changed`, as the last state.
+   * `present`: the peer's ping is valid. `awaited`: the peer is known from before, but the local peer has not run long
+   * enough to receive its ping. `gone`: the final state, which appears only in `member:changed` events.
    */
   readonly state: 'present' | 'awaited' | 'silent' | 'gone'
-  /** Unix ms; undefined where this peer has never heard it. */
+  /** Unix time in ms. Undefined if the local peer has never received a ping from this one. */
   readonly lastSeen?: number | undefined
 }
 
 export interface ConnectGraph {
   readonly clusterId: PeerId
   readonly idToPeerName: ReadonlyMap<string, string>
-  /** IPFS id to the IPFS ids it is connected to. */
+  /** Maps each IPFS peer ID to the IPFS peers it is connected to. */
   readonly ipfsLinks: ReadonlyMap<string, readonly PeerId[]>
-  /** Cluster id to the members it sees; every id inside is also a key. */
+  /** Maps each cluster peer ID to the peers it sees. Every listed ID is also a key. */
   readonly clusterLinks: ReadonlyMap<string, readonly PeerId[]>
   readonly clusterTrustLinks: ReadonlyMap<string, boolean>
   readonly clusterToIpfs: ReadonlyMap<string, PeerId>
 }
 
-/** How far the pinset here has come, and what is still to do. Counts. */
+/** Counters for the local pinset sync and the pending pin operations. */
 export interface SyncState extends LogProgress {
   readonly pins: number
   readonly pinQueued: number
   readonly pinning: number
   readonly pinError: number
-  /** When the oldest waiting pin began to wait, in unix ms; undefined where none waits. */
+  /** Unix time in ms at which the oldest queued pin was queued. Undefined if the queue is empty. */
   readonly oldestQueued?: number | undefined
 }
 
-/** Why a peer is not ready: it lacks consensus, an IPFS that answers, or blocks of the pinset. */
+/** A reason why a peer is not ready: no consensus, no responsive IPFS, or missing pinset blocks. */
 export type Lacking = 'consensus' | 'ipfs' | 'sync'
 
-/** Where the content of this peer lies and what room it has. */
+/** The kind and the capacity of this peer's content store. */
 export interface StorageState extends RepoStat {
   /** `helia`: the embedded store, `kubo`: a kubo of this peer, `tab`: the browser's storage. */
   readonly kind: 'helia' | 'kubo' | 'tab'
-  /** The browser promised not to evict it; undefined where nothing evicts. */
+  /** True if the browser granted persistent storage. Undefined for stores that are never evicted. */
   readonly persisted?: boolean | undefined
 }
 
-/** Scope of a status or recover call. @default false: the whole cluster */
+/** Scope of a status or recover call: only this peer if `local` is true, by default the whole cluster. */
 export interface LocalOptions extends AbortOptions {
   readonly local?: boolean | undefined
 }

@@ -4,8 +4,8 @@ export interface Ranked {
 }
 
 /**
- * A binary heap of keys, highest rank first. Keys are not removed from the middle, so the caller must skip those that
- * are gone.
+ * A binary heap of keys, highest rank first. Entries cannot be removed from the middle, so the caller must skip stale
+ * ones.
  */
 export class PriorityQueue {
   readonly #heap: Ranked[] = []
@@ -14,7 +14,7 @@ export class PriorityQueue {
     return this.#heap.length
   }
 
-  /** Only these, in place of what it holds. */
+  /** Replaces the contents with these entries. */
   keep (entries: Iterable<Ranked>): void {
     this.#heap.length = 0
     for (const entry of entries) this.push(entry)

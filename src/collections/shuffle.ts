@@ -1,4 +1,4 @@
-/** The items in a random order (Fisher-Yates); `random` gives numbers in [0, 1). */
+/** Returns a shuffled copy of the items (Fisher-Yates). `random` returns numbers in [0, 1). */
 export function shuffled<T> (items: readonly T[], random: () => number): T[] {
   const mixed = [...items]
   for (let last = mixed.length - 1; last > 0; last--) {

@@ -6,7 +6,7 @@ import type { Informer, MetricValue } from './informer.ts'
 
 /** Options of the disk informer; `informer.disk` in the configuration. */
 export interface DiskInformerOptions {
-  /** Ms. @default 30_000 */
+  /** Metric TTL in ms. @default 30_000 */
   readonly metricTtl?: number | undefined
   /** `freespace` prefers peers with much space left, `reposize` those that hold little. @default 'freespace' */
   readonly metricType?: 'freespace' | 'reposize' | undefined
@@ -15,15 +15,15 @@ export interface DiskInformerOptions {
 export interface DiskInformerComponents {
   readonly connector: Pick<IpfsConnector, 'repoStat'>
   /**
-   * Bytes of the storage budget that are left for pins that others allocate here. Undefined without a budget.
-   * @default no budget
+   * Returns the bytes left in the storage budget for new allocations. Omitted, or returns undefined, if there is no
+   * budget.
    */
   readonly budgetLeft?: (() => number | undefined) | undefined
-  /** @default nobody reads them */
+  /** Counters for Prometheus metrics. If omitted, they are not exposed. */
   readonly measures?: Measures | undefined
 }
 
-/** The wire has an int64 for weights; a kubo without StorageMax says that there is room for 2^64 - 1 bytes. */
+/** Weights are int64 on the wire, but a kubo without StorageMax reports a limit of 2^64 - 1 bytes. */
 const maxWeight = 2n ** 63n - 1n
 
 /**
@@ -43,8 +43,8 @@ export function diskInformer (
         throw error
       })
       const left = budgetLeft?.()
-      const room = storageMax > repoSize ? storageMax - repoSize : 0n
-      const free = left === undefined || room < BigInt(left) ? room : BigInt(left)
+      const available = storageMax > repoSize ? storageMax - repoSize : 0n
+      const free = left === undefined || available < BigInt(left) ? available : BigInt(left)
       const metric: MetricValue = metricType === 'freespace'
         ? {
           name: metricType,

@@ -1,4 +1,4 @@
-/** All informers by their configuration name; a new one is its own file and one line here. */
+/** All informers, by configuration name. To add one, create a file and register it here. */
 import type { IpfsConnector } from '../ipfs/ipfs.ts'
 import type { Measures } from '../observations/measures.ts'
 import type { DiskInformerOptions } from './disk.ts'
@@ -9,19 +9,19 @@ import { pinQueueInformer } from './pin-queue.ts'
 import type { TagsInformerOptions } from './tags.ts'
 import { tagsInformer } from './tags.ts'
 
-/** What the peer hands to informers. */
+/** The dependencies that the peer passes to informers. */
 export interface InformerComponents {
   readonly connector: Pick<IpfsConnector, 'repoStat'>
   readonly pinQueueSize: () => number
   /**
-   * Bytes of the storage budget that are left for pins that others allocate here. Undefined without a budget.
-   * @default no budget
+   * Returns the bytes left in the storage budget for new allocations. Omitted, or returns undefined, if there is no
+   * budget.
    */
   readonly budgetLeft?: (() => number | undefined) | undefined
   readonly measures?: Measures | undefined
 }
 
-/** Made by the peer once the parts exist. */
+/** Creates an informer. The peer calls it once its components exist. */
 export type InformerFactory = (components: InformerComponents) => Informer
 
 export const informers = {

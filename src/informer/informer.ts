@@ -7,14 +7,14 @@ export interface MetricValue {
   readonly value: string
   readonly weight: bigint
   readonly partitionable: boolean
-  /** False when it could not be collected; it is then not published. */
+  /** False if the value could not be collected. Invalid metrics are not published. */
   readonly valid: boolean
 }
 
 export interface Informer {
   /** Config name: disk, tags, pinqueue… */
   readonly name: string
-  /** How long its metrics stay valid, in ms. */
+  /** How long the informer's metrics stay valid, in ms. */
   readonly metricTtl: number
   metrics: (options?: AbortOptions) => Promise<readonly MetricValue[]>
 }

@@ -3,13 +3,13 @@ import type { Informer } from './informer.ts'
 
 /** Options of the pin queue informer; `informer.pinqueue` in the configuration. */
 export interface PinQueueInformerOptions {
-  /** Ms. @default 30_000 */
+  /** Metric TTL in ms. @default 30_000 */
   readonly metricTtl?: number | undefined
-  /** Queues that differ by less than this weigh the same; 0 = every pin counts. @default 100_000 */
+  /** Queue lengths in the same bucket of this size get the same weight. 0 disables bucketing. @default 100_000 */
   readonly weightBucketSize?: number | undefined
 }
 
-/** Publishes `pinqueue`, weighing less the longer the queue is. */
+/** Publishes the `pinqueue` metric. A longer queue has a lower weight. */
 export function pinQueueInformer (
   { pinQueueSize }: { readonly pinQueueSize: () => number },
   { metricTtl = 30_000, weightBucketSize = 100_000 }: PinQueueInformerOptions = {}

@@ -1,9 +1,9 @@
-/** Tags that the operator gives a peer, as metrics that group peers. */
+/** Publishes a peer's configured tags as metrics, by which the allocator groups peers. */
 import type { Informer, MetricValue } from './informer.ts'
 
 /** Options of the tags informer; `informer.tags` in the configuration. */
 export interface TagsInformerOptions {
-  /** Ms. @default 30_000 */
+  /** Metric TTL in ms. @default 30_000 */
   readonly metricTtl?: number | undefined
   /** @default { group: 'default' } */
   readonly tags?: Readonly<Record<string, string>> | undefined

@@ -1,11 +1,11 @@
-/** Notices metrics whose newest value expired. */
+/** Detects metrics whose latest value has expired. */
 import { isExpired } from './metric-store.ts'
 import type { Alert, Metric } from './metric.ts'
 
-/** Failed checks after which a metric that stays dead alerts again. */
+/** Number of failed checks after which a metric that is still expired raises another alert. */
 const alertAgainAfter = 300
 
-/** One alert per (peer, metric) until a valid value resets it. */
+/** Raises one alert per peer and metric name, until a valid value resets it. */
 export class FailureDetector {
   #failures = new Map<string, number>()
 

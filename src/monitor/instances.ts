@@ -1,7 +1,7 @@
 /**
- * Notices when two processes use one identity, for instance on a cloned machine or from a copied folder. Each process
- * names itself in its pings. After a restart a peer has a new name, and the old one is not heard again. Of two
- * processes that run, both names go on being heard.
+ * Detects two processes that use one identity, as on a cloned machine or with a copied folder. Each process puts an
+ * instance ID in its pings. After a restart, the old ID stops appearing. With two running processes, both IDs keep
+ * appearing.
  */
 import type { PeerId } from '@libp2p/interface'
 import { LruMap } from '../collections/bounded-map.ts'
@@ -13,9 +13,9 @@ interface Span {
 
 const maxPeers = 1024
 const maxInstances = 4
-/** Ms for which both must be heard. Pings of a process that has ended may come seconds late. */
+/** Time in ms for which two instances must overlap. Pings from a stopped process can arrive seconds late. */
 const overlap = 15_000
-/** Ms without a ping after which a process counts as ended. */
+/** Time in ms without a ping after which an instance counts as stopped. */
 const silence = 300_000
 
 export class Instances {
@@ -28,12 +28,12 @@ export class Instances {
     this.#heard.set(key, { peer, spans })
   }
 
-  /** Forgets what was heard, because our clock was changed or this process slept. */
+  /** Clears all observations, after the local clock changed or this process was suspended. */
   restart (): void {
     this.#heard.clear()
   }
 
-  /** Peers whose identity two processes use. */
+  /** Returns the peers whose identity is used by two processes. */
   doubled (now: number): readonly PeerId[] {
     return [...this.#heard.values()].filter(({ spans }) => {
       const running = [...spans.values()].filter(({ last }) => now - last < silence)

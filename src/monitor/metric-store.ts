@@ -1,9 +1,9 @@
-/** The last metrics of every peer, bounded so that no member can fill our memory. */
+/** Stores the recent metrics of every peer, with limits so that no peer can exhaust memory. */
 import type { PeerId } from '@libp2p/interface'
 import { compareBytes } from '../encoding/bytes.ts'
 import type { Metric } from './metric.ts'
 
-/** Limits on what others may make us keep. */
+/** Limits on the metrics that are stored for other peers. */
 export interface MetricLimits {
   /** Metrics kept per name and peer. @default 25 */
   readonly window: number
@@ -11,15 +11,15 @@ export interface MetricLimits {
   readonly peers: number
   /** Different metric names per peer. @default 128 */
   readonly namesPerPeer: number
-  /** Names of all peers together; beyond that each peer may have eight. @default 16_384 */
+  /** Total number of metric names across all peers. Beyond it, each peer may have eight. @default 16_384 */
   readonly names: number
-  /** UTF-16 units of a name. @default 256 */
+  /** Maximum length of a name, in UTF-16 code units. @default 256 */
   readonly nameLength: number
-  /** UTF-16 units of a value. @default 16_384 */
+  /** Maximum length of a value, in UTF-16 code units. @default 16_384 */
   readonly valueLength: number
-  /** UTF-16 units of all names and values of one peer; older values go first. @default 131_072 */
+  /** Total UTF-16 length of one peer's names and values. Older values are evicted first. @default 131_072 */
   readonly lengthPerPeer: number
-  /** UTF-16 units of all names and values of all peers. @default 16_777_216 */
+  /** Total UTF-16 length of the names and values of all peers. @default 16_777_216 */
   readonly length: number
 }
 
@@ -40,34 +40,34 @@ const fewNames = 8
 interface PeerMetrics {
   readonly peer: PeerId
   readonly bytes: Uint8Array
-  /** Oldest first. */
+  /** The metrics for each name, oldest first. */
   readonly byName: Map<string, Metric[]>
   length: number
 }
 
-/** Expired: the sender's deadline has passed on our clock. */
+/** Returns true if the sender's expiry time has passed on the local clock. */
 export const isExpired = (metric: Metric, nowMs: number): boolean =>
   metric.expire < BigInt(Math.trunc(nowMs)) * 1_000_000n
 
-/** Metrics by peer and name; the newest of each decides. */
+/** Stores metrics by peer and name. Queries use the latest value of each. */
 export class MetricStore {
   readonly #limits: MetricLimits
   readonly #peers = new Map<string, PeerMetrics>()
-  /** Sorted by ID bytes. */
+  /** The peers, sorted by ID bytes. */
   readonly #sorted: PeerMetrics[] = []
   #length = 0
   #names = 0
-  /** Until this time, in ms, a full store has no peer whose metrics have all expired. */
+  /** No peer's metrics can all have expired before this time (Unix ms), so a full store skips the search until then. */
   #allCurrentUntil = -Infinity
-  readonly #near: () => readonly PeerId[]
+  readonly #connected: () => readonly PeerId[]
 
-  /** `near`: peers that get a place before those that are only heard of. */
-  constructor (limits: Partial<MetricLimits> = {}, near: () => readonly PeerId[] = () => []) {
+  /** `connected` returns the directly connected peers, which take precedence when the store is full. */
+  constructor (limits: Partial<MetricLimits> = {}, connected: () => readonly PeerId[] = () => []) {
     this.#limits = { ...defaultMetricLimits, ...limits }
-    this.#near = near
+    this.#connected = connected
   }
 
-  /** Keeps the metric; false when a limit forbids it. */
+  /** Stores the metric. Returns false if it exceeds a limit. */
   add (metric: Metric, nowMs: number): boolean {
     const { nameLength, valueLength, namesPerPeer, lengthPerPeer, window } = this.#limits
     if (metric.name.length === 0 || metric.name.length > nameLength || metric.value.length > valueLength) return false
@@ -109,7 +109,7 @@ export class MetricStore {
     return this.#peers.get(peer.toString())?.byName.get(name)?.at(-1)
   }
 
-  /** The newest metric of this name from each peer, where it is valid and not expired, sorted by peer ID bytes. */
+  /** Returns each peer's latest metric of this name if it is valid and unexpired, sorted by peer ID bytes. */
   latestValid (name: string, nowMs: number): readonly Metric[] {
     const found: Metric[] = []
     for (const { byName } of this.#sorted) {
@@ -120,8 +120,8 @@ export class MetricStore {
   }
 
   /**
-   * Nobody could be heard between two times, of which the second may be the earlier one. Metrics that were valid then
-   * have as long to live as if they had come now. Those that had expired stay so.
+   * Adjusts expiries after a suspension or clock jump from `thenMs` to `nowMs`, which may be backwards. Metrics that
+   * were valid at `thenMs` get their full TTL again. Expired ones stay expired.
    */
   renew (thenMs: number, nowMs: number): void {
     const now = BigInt(Math.trunc(nowMs)) * 1_000_000n
@@ -146,7 +146,7 @@ export class MetricStore {
     return [...new Set(this.#sorted.flatMap(({ byName }) => [...byName.keys()]))]
   }
 
-  /** The newest metric of each name and peer. */
+  /** Yields the latest metric of each name and peer. */
   *newest (): Iterable<Metric> {
     for (const { byName } of this.#sorted) {
       for (const ring of byName.values()) {
@@ -156,12 +156,12 @@ export class MetricStore {
     }
   }
 
-  /** UTF-16 units of everything that is kept. */
+  /** Total length of all stored names and values, in UTF-16 code units. */
   get length (): number {
     return this.#length
   }
 
-  /** The same of one peer, as it is kept. */
+  /** Returns the total length of one peer's stored names and values. */
   lengthOf (peer: PeerId): number {
     return [...this.#peers.get(peer.toString())?.byName.values() ?? []].flat().reduce(
       (sum, metric) => sum + lengthOf(metric),
@@ -176,24 +176,26 @@ export class MetricStore {
     }
     const entry: PeerMetrics = { peer, bytes: peer.toMultihash().bytes, byName: new Map(), length: 0 }
     this.#peers.set(peer.toString(), entry)
-    this.#sorted.splice(this.#placeOf(entry.bytes), 0, entry)
+    this.#sorted.splice(this.#indexOf(entry.bytes), 0, entry)
     return entry
   }
 
   /**
-   * Forgets a peer whose metrics have all expired. If there is none, a near newcomer replaces the newest peer that is
-   * not near.
+   * Evicts a peer whose metrics have all expired. Failing that, a connected newcomer replaces the most recently added
+   * peer that is not connected.
    */
   #evict (newcomer: PeerId, nowMs: number): boolean {
     const gone = this.#findGone(nowMs)
     if (gone !== undefined) return this.#forget(gone)
-    const near = new Set(this.#near().map(String))
+    const near = new Set(this.#connected().map(String))
     if (!near.has(newcomer.toString())) return false
     const far = [...this.#peers.keys()].findLast((name) => !near.has(name))
     return far !== undefined && this.#forget(far)
   }
 
-  /** Does not look at all peers again before a metric can have expired. */
+  /**
+   * Returns a peer whose metrics have all expired. Skips the scan until the earliest time at which there can be one.
+   */
   #findGone (nowMs: number): string | undefined {
     if (nowMs < this.#allCurrentUntil) return undefined
     let soonest = Infinity
@@ -213,12 +215,12 @@ export class MetricStore {
     this.#peers.delete(name)
     this.#length -= entry.length
     this.#names -= entry.byName.size
-    this.#sorted.splice(this.#placeOf(entry.bytes), 1)
+    this.#sorted.splice(this.#indexOf(entry.bytes), 1)
     return true
   }
 
-  /** Where in the sorted list these bytes are, or belong. */
-  #placeOf (bytes: Uint8Array): number {
+  /** Returns the index or insertion point of these ID bytes in the sorted list. */
+  #indexOf (bytes: Uint8Array): number {
     let [low, high] = [0, this.#sorted.length]
     while (low < high) {
       const middle = (low + high) >>> 1

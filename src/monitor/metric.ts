@@ -13,20 +13,20 @@ export interface Metric {
   readonly weight: bigint
   /** Equal values form one partition. */
   readonly partitionable: boolean
-  /** Unix nanoseconds, set by the receiver on store. */
+  /** Unix nanoseconds, set by the receiver when it stores the metric. */
   readonly receivedAt: bigint
 }
 
-/** Names of alerts that are not about an expired metric. Their value is a sentence about the peer. */
+/** Names of the alerts that are not caused by an expired metric. Their value describes the peer's problem. */
 export const troubles: ReadonlySet<string> = new Set(['clock', 'identity'])
 
-/** A metric that expired without a new value, or one of `troubles`. */
+/** An alert for a metric that expired without a new value, or for one of `troubles`. */
 export interface Alert extends Metric {
-  /** Unix ms. */
+  /** Unix time in ms. */
   readonly triggeredAt: number
 }
 
-/** What a `ping` carries as JSON in its value; absent fields are unknown. */
+/** The JSON value of a `ping` metric. Absent fields are unknown. */
 export interface PingValue {
   readonly peerName: string
   readonly ipfsId?: PeerId | undefined
@@ -36,11 +36,11 @@ export interface PingValue {
    * @default false
    */
   readonly light?: boolean | undefined
-  /** Tells this process from others with the same identity. Go neither writes nor reads this field. */
+  /** Distinguishes this process from others with the same identity. Go neither writes nor reads this field. */
   readonly instance?: string | undefined
   /**
-   * Ms that this ping is valid, where that differs from the sender's other pings. Such a ping tells nothing about its
-   * clock. Go neither writes nor reads this field.
+   * The TTL of this ping in ms, if it differs from the sender's other pings. Such a ping is not used to estimate clock
+   * skew. Go neither writes nor reads this field.
    */
   readonly life?: number | undefined
 }

@@ -1,11 +1,11 @@
-/** Shares metrics with the cluster, keeps those of others and notices when they expire. */
+/** Shares metrics with the cluster, stores those of other peers and detects their expiry. */
 import type { PeerId } from '@libp2p/interface'
 import type { AbortOptions, Startable } from '../component.ts'
 import type { Alert, Metric, PingValue } from './metric.ts'
 import type { PeerClock } from './peer-clocks.ts'
 
 export interface Monitor extends Startable {
-  /** Broadcasts a metric of ours and stores it here. An invalid one is not published. */
+  /** Broadcasts a local metric and stores it. Invalid metrics are not published. */
   publish: (metric: Metric, options?: AbortOptions) => Promise<void>
   /** Stores a metric without publishing it (fake pings of bootstrapped peers). */
   log: (metric: Metric) => void
@@ -16,19 +16,22 @@ export interface Monitor extends Startable {
   /** The latest `ping` value of a peer, expired or not; undefined when none was seen. */
   latestPing: (peer: PeerId) => PingValue | undefined
   /**
-   * How far the clocks of other peers differ from ours. Undefined while it is too early to know: after the start, or
-   * after a jump of our clock.
+   * Returns the clock offsets of other peers. Returns undefined shortly after startup or after a jump of the local
+   * clock.
    */
   clocks: () => readonly PeerClock[] | undefined
-  /** Notes that a process with this identity exists, whether or not its pings arrive. */
+  /** Records that a process with this identity exists, even if its pings do not arrive. */
   met: (peer: PeerId, instance: string) => void
-  /** Peers whose identity two processes use. */
+  /** Returns the peers whose identity is used by two processes. */
   doubled: () => readonly PeerId[]
-  /** Raises an alert that is not about an expired metric. `name` is one of `troubles`, `value` the sentence. */
+  /**
+   * Raises an alert that is not caused by an expired metric. `name` is one of `troubles`, and `value` describes the
+   * problem.
+   */
   raise: (trouble: Pick<Alert, 'peer' | 'name' | 'value'>) => void
   metricNames: () => readonly string[]
-  /** Alerts kept, newest first (at most 1000). */
+  /** Returns the last 1000 alerts at most, newest first. */
   alerts: () => readonly Alert[]
-  /** Called once for each alert. Returns the function that stops it. */
+  /** Calls the listener once for each alert. Returns a function that unsubscribes it. */
   onAlert: (listener: (alert: Alert) => void) => () => void
 }

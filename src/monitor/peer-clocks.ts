@@ -1,17 +1,17 @@
 /**
- * Estimates from pings how far the clocks of other peers differ from ours.
+ * Estimates the clock offsets of other peers from their pings.
  *
- * A ping says when it expires, and not when it was sent. It expires two ping intervals after it was sent, and each
- * member may set another interval. The interval follows from the expiries of successive pings.
+ * A ping carries its expiry time, but not its send time. It expires two ping intervals after it was sent, and each peer
+ * can configure its own interval. The interval is derived from the expiries of successive pings.
  */
 import type { PeerId } from '@libp2p/interface'
 import { LruMap } from '../collections/bounded-map.ts'
 import type { Metric } from './metric.ts'
 
-/** The clock of one member. */
+/** The clock offset of one peer. */
 export interface PeerClock {
   readonly peer: PeerId
-  /** Ms that its clock is ahead of ours; negative where it is behind. */
+  /** How far the peer's clock is ahead of the local one, in ms. Negative if it is behind. */
   readonly ahead: number
 }
 
@@ -20,14 +20,14 @@ interface Sample {
   readonly heard: number
 }
 
-/** Pings kept of each peer. The one that arrived quickest tells most. */
+/** Number of pings kept per peer. The one with the lowest latency gives the best estimate. */
 const samples = 5
 const maxPeers = 1024
-/** Ms that a ping lives where only one was heard: the default of all peers. */
-const usualLife = 30_000
-/** Ms after which a peer that is not heard any more tells nothing. */
+/** Ping TTL in ms that is assumed if only one ping was received: the default of all peers. */
+const defaultTtl = 30_000
+/** Time in ms without a ping after which a peer is ignored. */
 const longestSilence = 900_000
-/** Ms after a start or a jump of our clock in which most others are heard again. */
+/** Time in ms after startup or a local clock jump within which most peers will have pinged again. */
 const settling = 60_000
 
 export class PeerClocks {
@@ -38,7 +38,7 @@ export class PeerClocks {
     this.#since = now
   }
 
-  /** Forgets what was heard before, because our clock was changed or this process slept. */
+  /** Clears all samples, after the local clock changed or this process was suspended. */
   restart (now: number): void {
     this.#heard.clear()
     this.#since = now
@@ -53,7 +53,7 @@ export class PeerClocks {
     })
   }
 
-  /** Those heard lately; undefined while it is too early to know. */
+  /** Returns the offsets of recently seen peers, or undefined if it is too early to know. */
   all (now: number): readonly PeerClock[] | undefined {
     const clocks = [...this.#heard.values()].filter(({ samples }) =>
       now - (samples.at(-1)?.heard ?? 0) < longestSilence
@@ -63,13 +63,14 @@ export class PeerClocks {
 }
 
 /**
- * Extra pings greet newcomers, so the shortest interval may be too short. A clock that is behind then seems less so.
+ * Estimates a clock offset. Extra pings for new connections can make the interval look too short, which understates how
+ * far a clock is behind.
  */
 function aheadBy (heard: readonly Sample[]): number {
   const expiries = heard.map(({ expire }) => expire).toSorted((one, other) => one - other)
   const intervals = expiries.slice(1).map((expire, index) => expire - (expiries[index] ?? expire)).filter((interval) =>
     interval > 0
   )
-  const life = intervals.length === 0 ? usualLife : 2 * Math.min(...intervals)
+  const life = intervals.length === 0 ? defaultTtl : 2 * Math.min(...intervals)
   return Math.max(...heard.map(({ expire, heard }) => expire - heard)) - life
 }

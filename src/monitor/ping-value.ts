@@ -1,4 +1,4 @@
-/** The JSON that a `ping` metric carries; absent fields are unknown. */
+/** Encodes and decodes the JSON value of a `ping` metric. Absent fields are unknown. */
 import type { PeerId } from '@libp2p/interface'
 import { nilList } from '../encoding/go/nil.ts'
 import { stringifyGo } from '../encoding/go/stringify.ts'
@@ -9,10 +9,10 @@ import type { PingValue } from './metric.ts'
 
 const maxPingLength = 256 * 1024
 const maxAddresses = 1024
-/** UTF-16 units of the name of a process. */
+/** Maximum length of an instance ID, in UTF-16 code units. */
 export const maxInstance = 64
 
-/** JSON of a ping's value: each field is left out when empty. */
+/** Encodes a ping value as JSON, omitting empty fields. */
 export const encodePingValue = ({ peerName, ipfsId, ipfsAddresses, light, instance, life }: PingValue): string =>
   stringifyGo({
     ...(peerName === '' ? {} : { peer_name: peerName }),
@@ -50,7 +50,7 @@ function parse (text: string): unknown {
   }
 }
 
-/** Undefined for what is none. */
+/** Parses a peer ID. Returns undefined if it is invalid. */
 export function parsePeerId (text: string): PeerId | undefined {
   try {
     return peerIdOfText(text)

@@ -1,4 +1,4 @@
-/** Metrics over the topic `monitor.metrics`. */
+/** Exchanges metrics over the pubsub topic `monitor.metrics`. */
 import type { PeerId } from '@libp2p/interface'
 import type { AbortOptions, Clock, ComponentLogger, Logger } from '../component.ts'
 import { errorText, every, silentLogger, systemClock, timeSince } from '../component.ts'
@@ -15,23 +15,22 @@ import type { PeerClock } from './peer-clocks.ts'
 import { PeerClocks } from './peer-clocks.ts'
 import { decodePingValue, maxInstance } from './ping-value.ts'
 
-/** The topic every member publishes its metrics on. */
+/** The topic on which every peer publishes its metrics. */
 export const metricsTopic = 'monitor.metrics'
 
 /**
- * Longest time in ms that a metric of another peer counts, whatever expiry it has. Otherwise a peer that left could
- * stay a member.
+ * Caps on the TTL of other peers' metrics and pings, in ms. Without them, a peer that left could stay in the peerset.
  */
-const longestLife = 86_400_000
-const longestPing = 3_600_000
-/** For each peer, at most one line in this time (ms) says that its metrics come too late. */
+const maxTtl = 86_400_000
+const maxPingTtl = 3_600_000
+/** Minimum time in ms between warnings that one peer's metrics had already expired on arrival. */
 const lateInterval = 3_600_000
 const maxLate = 256
 
-/** Ms that a check may be late on a busy machine. */
+/** Tolerated delay of a check on a busy machine, in ms. */
 const lateness = 5000
 
-/** Alerts kept; older ones go first. */
+/** Maximum number of stored alerts. The oldest are dropped first. */
 const maxAlerts = 1000
 
 type MonitorTransport = Pick<Transport, 'peerId' | 'pubsub' | 'connectedPeers' | 'penalize'>
@@ -44,7 +43,7 @@ export interface PubsubMonitorComponents {
 
 /** Options of the monitor; `monitor.pubsubmon` in the configuration. */
 export interface PubsubMonitorOptions {
-  /** Ms between looks for expired metrics. @default 15_000 */
+  /** Interval in ms between checks for expired metrics. @default 15_000 */
   readonly checkInterval?: number | undefined
   readonly limits?: Partial<MetricLimits> | undefined
 }
@@ -57,20 +56,20 @@ class PubsubMonitor implements Monitor {
   readonly #transport: MonitorTransport
   readonly #clock: Clock
   readonly #log: Logger
-  /** For what members can cause. */
-  readonly #told: Logger
+  /** Rate-limited log for messages that other peers can trigger. */
+  readonly #limitedLog: Logger
   readonly #checkInterval: number
   readonly #store: MetricStore
   readonly #detector = new FailureDetector()
   readonly #listeners = new Set<(alert: Alert) => void>()
-  /** Parsed values of pings that are asked for again and again. */
+  /** Caches parsed ping values, which are read often. */
   readonly #pings = new WeakMap<Metric, { readonly value: PingValue | undefined }>()
-  /** When it was last told of a peer that its metrics come too late. */
+  /** The time of the last late-metric warning, by peer ID. */
   readonly #late = new Map<string, number>()
   readonly #clocks: PeerClocks
   readonly #instances = new Instances()
   #alerts: readonly Alert[] = []
-  /** When this peer last did anything with metrics. */
+  /** The time of the monitor's last activity, used to detect suspension and clock jumps. */
   #activeAt = 0
   #abort: AbortController | undefined
   #checking = Promise.resolve()
@@ -83,7 +82,7 @@ class PubsubMonitor implements Monitor {
     this.#transport = transport
     this.#clock = clock
     this.#log = logger.forComponent('monitor')
-    this.#told = limitedLog(this.#log, clock.now)
+    this.#limitedLog = limitedLog(this.#log, clock.now)
     this.#checkInterval = checkInterval
     this.#clocks = new PeerClocks(clock.now())
     this.#store = new MetricStore(limits, () => transport.connectedPeers())
@@ -157,7 +156,7 @@ class PubsubMonitor implements Monitor {
   raise (trouble: Pick<Alert, 'peer' | 'name' | 'value'>): void {
     const now = this.#clock.now()
     const at = BigInt(Math.trunc(now)) * 1_000_000n
-    this.#tell([{
+    this.#emit([{
       ...trouble,
       expire: at,
       receivedAt: at,
@@ -183,7 +182,7 @@ class PubsubMonitor implements Monitor {
     }
   }
 
-  /** Only a peer's own metrics count, since Go sends no others. Messages that are no metric are not passed on. */
+  /** Accepts only a sender's own metrics, since Go peers send no others. Other messages are not forwarded. */
   #isMetric ({ from, data }: PubSubMessage): boolean {
     try {
       if (decodeMetric(data).peer.equals(from)) return true
@@ -196,8 +195,7 @@ class PubsubMonitor implements Monitor {
   }
 
   /**
-   * An expired metric was sent again by somebody, or comes from a clock that is behind. It must not replace a valid
-   * one.
+   * Stores a received metric. An expired one (replayed, or from a clock that is behind) must not replace a valid one.
    */
   #receive (metric: Metric): void {
     const now = this.#wake()
@@ -206,15 +204,18 @@ class PubsubMonitor implements Monitor {
       && this.#parsePing(metric)?.life === undefined
     ) this.#clocks.heard(metric, now)
     if (isExpired(metric, now)) {
-      this.#tellLate(metric, now)
+      this.#warnLate(metric, now)
       return
     }
-    const latest = BigInt(Math.trunc(now + (metric.name === 'ping' ? longestPing : longestLife))) * 1_000_000n
+    const latest = BigInt(Math.trunc(now + (metric.name === 'ping' ? maxPingTtl : maxTtl))) * 1_000_000n
     this.log(metric.expire > latest ? { ...metric, expire: latest } : metric)
     if (metric.name === 'ping') this.#noteInstance(metric.peer, now)
   }
 
-  /** A Go peer does not name its process. The ID of its IPFS serves instead, where the copy has another IPFS. */
+  /**
+   * Records the sender's instance. Go peers send no instance ID, so the IPFS ID is used, which detects a clone with a
+   * different IPFS node.
+   */
   #noteInstance (peer: PeerId, now: number): void {
     const { instance, ipfsId } = this.latestPing(peer) ?? {}
     const name = instance ?? ipfsId?.toString()
@@ -225,12 +226,12 @@ class PubsubMonitor implements Monitor {
     if (instance.length <= maxInstance) this.#instances.heard(peer, instance, this.#wake())
   }
 
-  #tellLate ({ name, peer, expire }: Metric, now: number): void {
+  #warnLate ({ name, peer, expire }: Metric, now: number): void {
     const key = peer.toString()
-    const told = this.#late.get(key)
-    if (told === undefined ? this.#late.size >= maxLate : timeSince(this.#clock, told) < lateInterval) return
+    const warnedAt = this.#late.get(key)
+    if (warnedAt === undefined ? this.#late.size >= maxLate : timeSince(this.#clock, warnedAt) < lateInterval) return
     this.#late.set(key, now)
-    this.#told.warn(
+    this.#limitedLog.warn(
       'a metric had expired when it came: is the clock of that peer, or ours, wrong?',
       name,
       key,
@@ -248,8 +249,8 @@ class PubsubMonitor implements Monitor {
   }
 
   /**
-   * The time now. After a long pause the process has slept, or the clock was put forward. In both cases, and when the
-   * clock was put back, nobody was heard in a time that the expiries of metrics speak of.
+   * Returns the current time, and renews metrics after a suspension or a clock jump in either direction. Expiries would
+   * otherwise count a period in which no metrics could be received.
    */
   #wake (): number {
     const now = this.#clock.now()
@@ -266,11 +267,11 @@ class PubsubMonitor implements Monitor {
   #check (): void {
     const now = this.#wake()
     const alerts = this.#detector.check(this.#store.newest(), now)
-    for (const { name, peer } of alerts) this.#told.info('metric expired', name, peer.toString())
-    this.#tell(alerts)
+    for (const { name, peer } of alerts) this.#limitedLog.info('metric expired', name, peer.toString())
+    this.#emit(alerts)
   }
 
-  #tell (alerts: readonly Alert[]): void {
+  #emit (alerts: readonly Alert[]): void {
     if (alerts.length > 0) this.#alerts = [...alerts.toReversed(), ...this.#alerts].slice(0, maxAlerts)
     for (const alert of alerts) {
       for (const listener of this.#listeners) {

@@ -1,25 +1,25 @@
-/** What a peer counts of its own work: plain numbers, changed where the work is done and read by whoever serves them. */
+/** Plain counters of a peer's work. The components update them, and the metrics endpoint reads them. */
 
 export interface Measures {
-  /** Requests to the IPFS to pin something. */
+  /** Number of IPFS pin requests. */
   pinRequests: number
   pinErrors: number
-  /** Items pinned on the IPFS: counted by each full listing of it, and one more or less with each pin and unpin between. */
+  /** Number of items pinned on IPFS. Set by each full listing, and adjusted by each pin and unpin in between. */
   ipfsPins: number
-  /** Requests to the IPFS to store blocks. */
+  /** Number of IPFS block put requests. */
   blockPuts: number
   blockPutErrors: number
   blocksAdded: number
   bytesAdded: number
-  /** Weight that the disk informer gave its last metric. */
+  /** The weight of the disk informer's latest metric. */
   diskWeight: number
-  /** Deltas that this peer wrote. */
+  /** Number of CRDT deltas that this peer wrote. */
   commits: number
-  /** Pins and unpins in them. */
+  /** Number of pins and unpins in the deltas that this peer wrote. */
   committedChanges: number
 }
 
-/** Everything at zero. */
+/** Returns a set of counters, all at zero. */
 export const newMeasures = (): Measures => ({
   pinRequests: 0,
   pinErrors: 0,

@@ -1,23 +1,23 @@
 /**
- * A rate-limited log, for events that others can cause at will. It writes the first lines of a burst. The next line
- * that it writes says how many were dropped.
+ * A rate-limited log, for events that remote parties can trigger at will. It writes the first lines of a burst, and the
+ * next line written reports how many were dropped.
  */
 import { TokenBucket } from '../async/token-bucket.ts'
 import type { Logger } from '../component.ts'
 
 const lines = { perSecond: 1 / 5, atOnce: 20 }
 
-/** The same log; its debug lines are not limited. `now` in ms. */
+/** Wraps a logger with a rate limit. Debug lines are not limited. `now` returns a time in ms. */
 export function limitedLog (log: Logger, now: () => number = () => performance.now()): Logger {
   const bucket = new TokenBucket(lines, now)
-  let untold = 0
+  let dropped = 0
   const limited = (write: Logger['info']): Logger['info'] => (message, ...values) => {
     if (!bucket.take(1)) {
-      untold++
+      dropped++
       return
     }
-    write(message, ...values, ...untold === 0 ? [] : [`(${untold} lines of this kind were left out)`])
-    untold = 0
+    write(message, ...values, ...dropped === 0 ? [] : [`(${dropped} lines of this kind were left out)`])
+    dropped = 0
   }
   return {
     debug: (message, ...values) => {

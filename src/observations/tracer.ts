@@ -2,7 +2,7 @@
 
 export type SpanAttributes = Readonly<Record<string, string | number | boolean>>
 
-/** Where in a trace something was asked for: what comes of it later, elsewhere, can be told to belong there. */
+/** A span context. Links later work to the span that caused it. */
 export interface TracePlace {
   readonly traceId: string
   readonly spanId: string
@@ -10,10 +10,10 @@ export interface TracePlace {
 }
 
 export interface SpanOptions {
-  /** `server`: a request that came in, `client`: one that goes out. @default 'internal' */
+  /** `server` for an incoming request, `client` for an outgoing one. @default 'internal' */
   readonly kind?: 'internal' | 'server' | 'client' | undefined
   readonly attributes?: SpanAttributes | undefined
-  /** Headers of the request: a W3C trace context in them is continued. @default none */
+  /** Request headers. If they contain a W3C trace context, the span continues that trace. */
   readonly headers?: { readonly get: (name: string) => string | null } | undefined
   /**
    * The spans that caused this one. The first is its parent, and the others are linked. An empty list begins a new
@@ -23,23 +23,23 @@ export interface SpanOptions {
   readonly causes?: readonly TracePlace[] | undefined
 }
 
-/** A piece of work under way. */
+/** A traced operation in progress. */
 export interface Span {
   set: (attributes: SpanAttributes) => void
   fail: (error: unknown) => void
-  /** The first one counts. */
+  /** Ends the span. Later calls have no effect. */
   end: () => void
-  /** Spans that begin in the work, and in what it awaits, are below this one. */
+  /** Runs `work` with this span as the parent of all spans that it starts, including asynchronously. */
   run: <T>(work: () => T) => T
 }
 
 export interface Tracer {
   start: (name: string, options?: SpanOptions) => Span
-  /** The span that runs around whoever asks, where it is recorded. */
+  /** Returns the context of the active span, if that span is being recorded. */
   current: () => TracePlace | undefined
 }
 
-/** Runs the work as a span; a failure is noted in it, and passed on. */
+/** Runs `work` in a span. Errors are recorded on the span and rethrown. */
 export async function traced<T> (
   tracer: Tracer | undefined,
   name: string,
@@ -58,7 +58,7 @@ export async function traced<T> (
   }
 }
 
-/** The same for work that waits for nothing. */
+/** Like `traced`, for synchronous work. */
 export function tracedNow<T> (tracer: Tracer | undefined, name: string, options: SpanOptions, work: () => T): T {
   if (tracer === undefined) return work()
   const span = tracer.start(name, options)
@@ -72,7 +72,9 @@ export function tracedNow<T> (tracer: Tracer | undefined, name: string, options:
   }
 }
 
-/** The same for what comes piece by piece: from the first that is asked for to the last, or until the reader leaves. */
+/**
+ * Like `traced`, for an async iterable. The span lasts from the first read until the source ends or the reader stops.
+ */
 export function tracedEach<T> (
   tracer: Tracer | undefined,
   name: string,
@@ -83,7 +85,7 @@ export function tracedEach<T> (
   return { [Symbol.asyncIterator]: () => insideSpan(tracer.start(name, options), source) }
 }
 
-/** Each step of the source runs in the span, which ends with it. */
+/** Runs each step of the source in the span, and ends the span when the source ends. */
 export function insideSpan<T> (
   span: Span,
   source: () => AsyncIterable<T>

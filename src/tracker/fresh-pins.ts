@@ -1,4 +1,4 @@
-/** CIDs of pins that came a moment ago, the newest first; the oldest make way when there are too many. */
+/** A bounded stack of recently added CIDs. The oldest are evicted when it is full. */
 import type { CID } from 'multiformats/cid'
 import { LruMap } from '../collections/bounded-map.ts'
 
@@ -15,12 +15,12 @@ export class FreshPins {
     return this.#cids.size
   }
 
-  /** False where another one was given up for it. */
+  /** Adds a CID. Returns false if that evicted another one. */
   add (cid: CID): boolean {
     const key = cid.toString()
-    const hasRoom = this.#cids.size < this.#limit || this.#cids.has(key)
+    const fits = this.#cids.size < this.#limit || this.#cids.has(key)
     this.#cids.set(key, cid)
-    return hasRoom
+    return fits
   }
 
   has (key: string): boolean {
@@ -31,12 +31,12 @@ export class FreshPins {
     this.#cids.delete(key)
   }
 
-  /** All, in no order. */
+  /** Returns all CIDs, in no particular order. */
   cids (): Iterable<CID> {
     return this.#cids.values()
   }
 
-  /** Takes the newest. */
+  /** Removes and returns the newest CID. */
   pop (): CID | undefined {
     const key = [...this.#cids.keys()].at(-1)
     const cid = key === undefined ? undefined : this.#cids.get(key)
@@ -44,7 +44,7 @@ export class FreshPins {
     return cid
   }
 
-  /** Takes all, the newest first. */
+  /** Removes and returns all CIDs, newest first. */
   take (): readonly CID[] {
     const taken = [...this.#cids.values()].toReversed()
     this.#cids.clear()

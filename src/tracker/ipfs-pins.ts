@@ -1,4 +1,6 @@
-/** The pins of an IPFS while a listing runs: 17 bytes a pin, because there may be millions. */
+/**
+ * A compact set of an IPFS node's pins, used during listings. Takes 17 bytes per pin, because there can be millions.
+ */
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../component.ts'
 import type { IpfsConnector, IpfsPinStatus } from '../ipfs/ipfs.ts'
@@ -7,38 +9,38 @@ import { cidKey, keyToCid } from '../pin/keys.ts'
 const bits = { recursive: 1, direct: 2, indirect: 4, unpinned: 0 } as const satisfies Record<IpfsPinStatus, number>
 const words = 4
 const tailLength = words * 4
-/** Keys of CIDs with a SHA-256: of version 0, and raw, dag-pb or dag-cbor of version 1. Most are, and need no decoding. */
-const usual = /^\/(?:CIQ[A-Z2-7]{53}|AF(?:KREI|YBEI|YREI)[A-Z2-7]{52})$/
-/** The first letter in which usual keys of different kinds differ, and what it adds. */
+/** Matches the keys of common SHA-256 CIDs (v0, or v1 with raw, dag-pb or dag-cbor), which need no decoding. */
+const commonKey = /^\/(?:CIQ[A-Z2-7]{53}|AF(?:KREI|YBEI|YREI)[A-Z2-7]{52})$/
+/** Maps the distinguishing prefix of each common key kind to the tag mixed into its fingerprint. */
 const kindLetters: Readonly<Record<string, number>> = { '/CIQ': 0, '/AFK': 1, '/AFYB': 2, '/AFYR': 3 }
-/** Characters of base32 in one word: 30 bits. */
+/** Number of base32 characters per word (30 bits). */
 const charactersPerWord = 6
 
 /**
- * CIDs and how they are pinned. The last 16 bytes of a digest stand for it. Short digests, and those that are not
- * cryptographic, are kept whole.
+ * Maps CIDs to their pin modes. A CID is identified by the last 16 bytes of its digest. CIDs with short or
+ * non-cryptographic digests are stored in full.
  */
 export class IpfsPins {
   #capacity = 1024
   #size = 0
   #keys = new Uint32Array(this.#capacity * words)
   #kinds = new Uint8Array(this.#capacity)
-  readonly #odd = new Map<string, number>()
+  readonly #fullKeys = new Map<string, number>()
   readonly #scratch = new Uint32Array(words)
 
-  /** `key`: of the pin (`cidKey`). */
+  /** Records a pin. `key` is its `cidKey`. */
   add (key: string, status: IpfsPinStatus): void {
     const kind = bits[status]
     if (kind === 0) return
-    if (!this.#stands(key)) {
-      this.#odd.set(key, (this.#odd.get(key) ?? 0) | kind)
+    if (!this.#loadKey(key)) {
+      this.#fullKeys.set(key, (this.#fullKeys.get(key) ?? 0) | kind)
       return
     }
     if (this.#size * 3 >= this.#capacity * 2) this.#grow()
     this.#insert(this.#scratch, kind)
   }
 
-  /** True when the pin with this key is held the way a pin of this depth wants it (partial depths count as recursive). */
+  /** Returns true if the key is pinned in the mode that `maxDepth` requires. Partial depths count as recursive. */
   has (key: string, maxDepth: number): boolean {
     return (this.#kindOf(key) & (maxDepth === 0 ? bits.direct : bits.recursive)) !== 0
   }
@@ -49,12 +51,12 @@ export class IpfsPins {
   }
 
   #kindOf (key: string): number {
-    return (this.#stands(key) ? this.#kinds[this.#slot(this.#scratch)] : this.#odd.get(key)) ?? 0
+    return (this.#loadKey(key) ? this.#kinds[this.#slot(this.#scratch)] : this.#fullKeys.get(key)) ?? 0
   }
 
-  /** Fills the scratch words; false for keys that only stand for themselves. */
-  #stands (key: string): boolean {
-    if (!usual.test(key)) return this.#fingerprint(keyToCid(key))
+  /** Writes the key's fingerprint to the scratch words. Returns false if the key must be stored in full. */
+  #loadKey (key: string): boolean {
+    if (!commonKey.test(key)) return this.#fingerprint(keyToCid(key))
     const kind = kindLetters[key.slice(0, 4)] ?? kindLetters[key.slice(0, 5)] ?? 0
     let at = key.length - words * charactersPerWord
     for (let index = 0; index < words; index++) {
@@ -68,7 +70,7 @@ export class IpfsPins {
     return true
   }
 
-  /** The same by the CID. False for digests that cannot stand for themselves in 16 bytes. */
+  /** Writes a CID's fingerprint to the scratch words. Returns false for identity digests and digests under 16 bytes. */
   #fingerprint ({ bytes, multihash, version, code }: CID): boolean {
     if (multihash.code === 0 || multihash.size < tailLength) return false
     const view = new DataView(bytes.buffer, bytes.byteOffset + bytes.length - tailLength, tailLength)
@@ -79,7 +81,7 @@ export class IpfsPins {
     return true
   }
 
-  /** Where the key is, or the free slot where it goes. */
+  /** Returns the slot that holds the key, or the free slot for it. */
   #slot (key: Uint32Array): number {
     const mask = this.#capacity - 1
     let slot = (key[3] ?? 0) & mask
@@ -112,7 +114,7 @@ export class IpfsPins {
   }
 }
 
-/** All that the IPFS holds now. */
+/** Lists all current pins of the IPFS node. */
 export async function listIpfs (
   connector: Pick<IpfsConnector, 'pins' | 'pinnedKeys'>,
   options: AbortOptions,

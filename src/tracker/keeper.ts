@@ -1,6 +1,6 @@
 /**
- * What a peer keeps of the pinset, and how it comes to it. A usual peer keeps what is allocated to it. `light/` is for
- * peers that nobody counts on, `share/` for those with a storage budget.
+ * A keeper decides which pins a peer stores. The default keeper stores all pins allocated to the peer. `light/` has the
+ * keeper for light peers, and `share/` the one for peers with a storage budget.
  */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
@@ -14,44 +14,46 @@ import type { Store } from '../store/store.ts'
 import type { RoomMaker } from './space-reclaimer.ts'
 import type { PinProgress } from './tracker.ts'
 
-/** `remote`: others keep it, and what is here of it goes away. */
+/** `remote` means that other peers store the pin, so any local copy is unpinned. */
 export type Task = 'pin' | 'remote'
 
 export interface Keeper {
   /**
-   * Others count on this peer for what is pinned everywhere. Where they do not, such a pin is `remote` until it is
-   * here, and never an error.
+   * True if the cluster relies on this peer for content pinned everywhere. If false, such a pin is `remote` until it is
+   * stored locally, and never in error.
    */
   readonly isCountedOn: boolean
-  /** Bytes that others may still allocate to this peer; undefined where it has no budget. */
+  /** Bytes that can still be allocated to this peer. Undefined if it has no storage budget. */
   readonly budgetLeft?: number | undefined
-  /** This peer keeps the pin, or is to. `cid`: the text of the CID of a pin that is allocated here. */
+  /**
+   * Returns true if this peer stores the pin or intends to. `cid` is the CID string of a pin allocated to this peer.
+   */
   has: (cid: string) => boolean
   /** Returns the error for a pin that is allocated to this peer, but for which `has` is false. */
   refusal?: (cid: CID) => string
-  /** The pinset holds this pin now. Returns what the tracker has to do; undefined where the keeper sees to it. */
+  /** Handles a new or changed pin. Returns the tracker's task, or undefined if the keeper handles the pin itself. */
   offer: (pin: Pin) => Task | undefined
-  /** The pinset does not hold it any more. */
+  /** Handles the removal of a pin from the pinset. */
   drop: (cid: CID) => void
-  /** The keeper's own work, until the signal fires; never rejects. */
+  /** Runs the keeper's background work until the signal aborts. Never rejects. */
   run: (signal: AbortSignal) => Promise<void>
-  /** Reads what was kept before; called before `run`. */
+  /** Loads the persisted state. Called before `run`. */
   load?: () => Promise<void>
-  /** The tracker works on this pin from now on. The keeper's own work on it ends with the promise. */
+  /** Hands a pin over to the tracker. The promise resolves when the keeper's own work on it has ended. */
   makeWay?: (cid: CID) => Promise<void> | undefined
-  /** While the tracker fetches it: so many bytes are here. False where it does not fit after all. */
+  /** Reports the bytes that the tracker has fetched so far. Returns false if the pin turns out not to fit. */
   takes?: (cid: CID, bytes: number) => boolean
-  /** The tracker has pinned or unpinned it. */
+  /** Called when the tracker has pinned or unpinned a CID. */
   ended?: (cid: CID, result: 'pinned' | 'unpinned') => void
-  /** Somebody asks for a pin that is `remote`: it is tried again, if it is one that the keeper sees to. */
+  /** Retries a `remote` pin on request, if the keeper is responsible for it. */
   retry?: (cid: CID, options?: AbortOptions) => Promise<void>
-  /** What the keeper is still to pin, as far as it remembers. */
+  /** Returns the CIDs that the keeper still has to pin, as far as it tracks them. */
   awaited?: () => Iterable<CID>
-  /** There are members to ask again. */
+  /** Called when this peer has a connection again, so that failed fetches can be retried. */
   reconnected?: () => void
 }
 
-/** What a keeper works with. */
+/** The dependencies of a keeper. */
 export interface KeeperComponents {
   readonly peerId: PeerId
   readonly pinset: Pick<PinsetReader, 'get' | 'pins'>
@@ -59,27 +61,27 @@ export interface KeeperComponents {
     IpfsConnector,
     'pin' | 'unpin' | 'pins' | 'pinnedKeys' | 'blockGet' | 'blockGetLocal'
   >
-  /** Remembers what is kept. @default nothing does */
+  /** Persists the set of stored pins. If omitted, it is not persisted. */
   readonly store?: Store | undefined
   /** Shared with the tracker, which pins into the same store. */
   readonly roomMaker: RoomMaker
   readonly clock: Clock
   readonly log: Logger
-  /** Gives the tracker something to do. */
+  /** Queues a task in the tracker. */
   readonly enqueue: (task: Task, pin: Pin) => void
   /** Puts a pin into `pin_error`, with the message from `Keeper.refusal`. */
   readonly refuse: (pin: Pin) => void
-  /** Ends what the tracker does with this pin. Its work ends with the promise. */
+  /** Cancels the tracker's operation on a pin. The promise resolves when that operation has ended. */
   readonly takeOver: (cid: CID) => Promise<void> | undefined
-  /** The keeper has pinned it. */
+  /** Called when the keeper has pinned a CID. */
   readonly onKept: (pin: Pin) => void
-  /** Tells those who listen to the tracker. */
+  /** Emits a status change to the tracker's listeners. */
   readonly announce: (pin: Pin, status: TrackerStatus, progress?: PinProgress) => void
 }
 
 export const taskOf = (pin: Pin, self: PeerId): Task => isAllocatedTo(pin, self) ? 'pin' : 'remote'
 
-/** For a usual peer. */
+/** The default keeper, which stores every pin allocated to this peer. */
 export const keepAllocated = ({ peerId }: Pick<KeeperComponents, 'peerId'>): Keeper => ({
   isCountedOn: true,
   has: () => true,

@@ -1,6 +1,6 @@
 /**
- * Finds which pins of others the IPFS holds. A newcomer hears of a million pins that it need not unpin. One listing
- * tells.
+ * Finds out which remote pins the local IPFS holds. A new peer can receive a million pins allocated to others, and one
+ * listing shows that it need not unpin them.
  */
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions, Clock, Logger } from '../component.ts'
@@ -16,55 +16,58 @@ export interface LeftoversComponents {
   readonly log: Logger
 }
 
-/** Operations that wait for which the IPFS is listed. */
+/** Number of queued operations at which listing the IPFS pins pays off. */
 const many = 1000
-/** Part of the time that listings may take, and ms before another one after one that failed. */
+/** Fraction of the time that listings may take, and delay in ms after a failed listing. */
 const share = 0.1
-const pause = 60_000
+const failureDelay = 60_000
 
 export class Leftovers {
   readonly #components: LeftoversComponents
-  /** What the IPFS held, and what came since. We pin no CID while an operation to remove it waits. */
+  /** The listed IPFS pins, plus the CIDs queued since. The tracker never pins a CID while its removal is queued. */
   #held: IpfsPins | undefined
-  #came = 0
-  /** When the last listing ended, and ms until the next. */
+  #added = 0
+  /** When the last listing ended, and the delay in ms until the next one. */
   #listedAt = -Infinity
-  #pause = 0
+  #delay = 0
 
   constructor (components: LeftoversComponents) {
     this.#components = components
   }
 
-  /** One more operation waits. Its pin may have been made after the listing. */
+  /** Records a newly queued operation. Its CID counts as held, because it may have been pinned after the listing. */
   came (cid: CID): void {
-    this.#came++
+    this.#added++
     this.#held?.add(cidKey(cid), 'recursive')
   }
 
-  /** True where the operation certainly has nothing to remove. `waiting`: how many there are behind it. */
+  /**
+   * Returns true if the operation certainly has nothing to unpin. `waiting` is the number of operations queued behind
+   * it.
+   */
   async hasNothing ({ cid, after }: Operation, waiting: number, options: AbortOptions): Promise<boolean> {
-    if (waiting >= many && this.#came >= many) await this.#list(options)
+    if (waiting >= many && this.#added >= many) await this.#list(options)
     const held = this.#held
     if (waiting === 0) this.#held = undefined
     const key = cidKey(cid)
-    // Work that was cancelled may have pinned it after the listing.
+    // A cancelled earlier operation may have pinned the CID after the listing.
     return after === undefined && held !== undefined && !held.includes(key)
   }
 
   async #list (options: AbortOptions): Promise<void> {
     const { connector, clock, log } = this.#components
-    if (timeSince(clock, this.#listedAt) < this.#pause) return
+    if (timeSince(clock, this.#listedAt) < this.#delay) return
     const begun = clock.now()
     const held = new IpfsPins()
     this.#held = held
-    this.#came = 0
+    this.#added = 0
     try {
       await listIpfs(connector, options, held)
-      this.#pause = timeSince(clock, begun) / share
+      this.#delay = timeSince(clock, begun) / share
     } catch (error) {
       options.signal?.throwIfAborted()
       this.#held = undefined
-      this.#pause = pause
+      this.#delay = failureDelay
       log.debug('what the IPFS holds is not known: %s', errorText(error))
     }
     this.#listedAt = clock.now()

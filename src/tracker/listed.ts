@@ -1,17 +1,17 @@
-/** One pin of a listing, and how it can stand with it. */
+/** An entry of a status listing, and its possible states. */
 import type { PinJson } from '../pin/pin-json.ts'
 import type { OperationState } from './operation.ts'
 
-/** What a listing says of a pin without an operation. */
+/** The status of a pin that has no operation. */
 export interface Derived {
   readonly status: 'sharded' | 'remote' | 'pin_queued' | 'pinned' | 'unexpectedly_unpinned'
   readonly error: string
 }
 
-/** One pin of a listing: its stored line, and how it stands with it here. */
+/** An entry of a status listing: the stored pin and its local state. */
 export interface Listed {
   readonly pin: PinJson
-  /** Its key in the pinset (`cidKey`). */
+  /** The pin's key in the pinset (`cidKey`). */
   readonly key: string
   readonly state: OperationState | Derived
 }

@@ -1,6 +1,6 @@
 /**
- * The status of all pins. An operation counts first, then what the pinset wants and the IPFS holds. Only the pins of
- * the IPFS are in memory, at 17 bytes each.
+ * Lists the status of all pins. A pin's operation takes precedence; otherwise the status is derived from the pinset and
+ * the IPFS pins. Only the IPFS pins are held in memory, at 17 bytes each.
  */
 import type { PeerId } from '@libp2p/interface'
 import type { AbortOptions, Logger } from '../component.ts'
@@ -34,13 +34,13 @@ export interface ListingComponents {
 const ipfsBits = trackerStatusBits.pinned | trackerStatusBits.unexpectedly_unpinned
 const lostBits = trackerStatusBits.pin_error | trackerStatusBits.unexpectedly_unpinned
 
-/** By key: pins that ended after a listing had begun. What it knows of the IPFS may be older. */
+/** Results of the operations that ended after a listing began, by key. They override its snapshot of the IPFS pins. */
 type Recent = Map<string, 'pinned' | 'unpinned'>
 
 export class StatusListing {
   readonly #components: ListingComponents
   readonly #self: string
-  /** Of each listing that runs. A reader that pauses must not change what later listings say. */
+  /** One map per running listing, so that a paused reader cannot affect later listings. */
   readonly #running = new Set<Recent>()
 
   constructor (components: ListingComponents) {
@@ -48,14 +48,14 @@ export class StatusListing {
     this.#self = components.peerId.toString()
   }
 
-  /** A pin, or an unpin, has ended. */
+  /** Records a completed pin or unpin in all running listings. */
   ended (pin: Pick<Pin, 'cid'>, result: 'pinned' | 'unpinned'): void {
     for (const recent of this.#running) recent.set(cidKey(pin.cid), result)
   }
 
   /**
-   * All pins that match the filter, in the order of keys, in chunks. How it stands with a pin is found out when it is
-   * taken from its chunk, since a reader may take its time.
+   * Yields chunks of the pins that match the filter, in key order. Each status is determined when the pin is read from
+   * its chunk, because the reader may be slow.
    */
   async *pins (filter: StatusFilter, options: PinRange & AbortOptions): AsyncGenerator<Iterable<Listed>> {
     if (isOfOperations(filter)) {
@@ -75,7 +75,9 @@ export class StatusListing {
     }
   }
 
-  /** Texts of the CIDs that are in error, or lost by the IPFS; not what failed since `before` (unix ms). */
+  /**
+   * Yields the CID strings of pins that failed or are missing from IPFS. Skips failures at or after `before` (Unix ms).
+   */
   async *recoverable (before: number, options: AbortOptions): AsyncGenerator<string> {
     for await (const chunk of this.pins(lostBits, options)) {
       for (const { pin: { cid }, state } of chunk) if (!isOperation(state) || state.timestamp < before) yield cid
@@ -96,7 +98,9 @@ export class StatusListing {
     }
   }
 
-  /** Undefined when the IPFS was not listed, because no status that needs it is asked for. */
+  /**
+   * Derives a pin's status. Returns undefined if that needs the IPFS pins and the filter did not require listing them.
+   */
   #derived (pin: PinJson, key: string, held: IpfsPins | undefined, recent: Recent): Derived | undefined {
     if (pin.type === 'meta-pin') return sharded
     const { keeper } = this.#components
@@ -112,7 +116,7 @@ export class StatusListing {
     return everywhere && !keeper.isCountedOn ? remote : lost
   }
 
-  /** What the IPFS holds, where the filter needs it. */
+  /** Lists the IPFS pins if the filter needs them. */
   async #held (filter: StatusFilter, options: AbortOptions): Promise<IpfsPins | undefined> {
     if (filter === 0 || (filter & ipfsBits) !== 0) return await listIpfs(this.#components.connector, options)
     if (this.#components.keeper.isCountedOn || (filter & trackerStatusBits.remote) === 0) return undefined

@@ -1,4 +1,7 @@
-/** What listings of operations alone say: few are looked up, of many the pinset is read along. In the order of keys. */
+/**
+ * Lists the pins that have an operation, in key order. A few are looked up individually; for many, the pinset is
+ * scanned.
+ */
 import type { AbortOptions } from '../component.ts'
 import { cidKey, keyToCid, textKey } from '../pin/keys.ts'
 import { pinToJson } from '../pin/pin-json.ts'
@@ -18,12 +21,12 @@ export interface OperationListingComponents {
   readonly operations: Operations
 }
 
-/** Operations up to which their pins are looked up one by one. */
+/** Maximum number of operations whose pins are looked up individually. */
 const few = 5000
 const chunkSize = 256
 const pinStatuses = ['pin_queued', 'pinning', 'pin_error'] as const
 
-/** The operations that match, in chunks. Pins that wait to be pinned but have left the pinset are not among many. */
+/** Yields the matching operations in chunks. A scan omits queued pins that have left the pinset. */
 export async function* listOperations (
   { pinset, operations }: OperationListingComponents,
   filter: StatusFilter,
@@ -42,7 +45,7 @@ export async function* listOperations (
     key > from
   )
   let next = 0
-  /** Those of the keys that come before this one, a chunk at most. */
+  /** Returns up to one chunk of the entries whose keys sort before `end`. */
   const before = async (end?: string): Promise<readonly Listed[]> => {
     const from = next
     while (next < keys.length && next - from < chunkSize && (end === undefined || (keys[next] ?? '') < end)) next++

@@ -1,13 +1,13 @@
-/** One piece of work of the tracker: in flight or failed. */
+/** A tracker operation that is in flight or has failed. */
 import type { CID } from 'multiformats/cid'
 import type { Pin } from '../pin/pin.ts'
 import type { TrackerStatus } from '../pin/status.ts'
 
-/** `remote`: allocated to others, so whatever is here goes away. */
+/** `remote` means that the pin is allocated to other peers, so any local copy is unpinned. */
 export type OperationType = 'pin' | 'unpin' | 'remote'
 export type OperationPhase = 'queued' | 'running' | 'failed'
 
-/** How far it is. What the pin itself says stands in the pinset. */
+/** The state of an operation. The pin itself is stored in the pinset. */
 export interface OperationState {
   readonly type: OperationType
   readonly phase: OperationPhase
@@ -15,7 +15,7 @@ export interface OperationState {
   readonly attempts: number
   /** Unix ms of the last change of phase. */
   readonly timestamp: number
-  /** Empty when there is none. */
+  /** The error message, or an empty string. */
   readonly error: string
 }
 
@@ -28,25 +28,25 @@ const statuses: Readonly<Record<OperationType, Readonly<Record<OperationPhase, T
 export const statusOf = ({ type, phase }: Pick<OperationState, 'type' | 'phase'>): TrackerStatus =>
   statuses[type][phase]
 
-/** One that a worker has. */
+/** An operation that a worker has taken. */
 export class Operation implements OperationState {
   readonly type: OperationType
   readonly cid: CID
-  /** Text of the CID. */
+  /** The CID as a string. */
   readonly key: string
   readonly priority: boolean
   readonly error = ''
   phase: 'queued' | 'running' = 'queued'
-  /** The latest options, where they are known; they may be replaced while it runs. */
+  /** The latest version of the pin, if known. It may be replaced while the operation runs. */
   pin: Pin | undefined
   attempts: number
   timestamp: number
   progressShownAt = 0
-  /** It is not to be tried together with others. */
+  /** If true, the operation must not be batched with others. */
   alone = false
-  /** Work on the same CID that must end before this begins. */
+  /** Earlier work on the same CID that must finish before this operation starts. */
   after: Promise<void> | undefined
-  /** Ends, never rejecting, when the work does. */
+  /** Resolves when the work ends. Never rejects. */
   running: Promise<void> | undefined
   #abort: AbortController | undefined
   #cancelled = false
@@ -64,7 +64,7 @@ export class Operation implements OperationState {
     return this.#cancelled
   }
 
-  /** The signal of this run; fires when the operation is cancelled. */
+  /** Starts an attempt. Returns a signal that aborts when the operation is cancelled. */
   begin (now: number): AbortSignal {
     this.phase = 'running'
     this.attempts++

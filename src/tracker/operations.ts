@@ -1,6 +1,6 @@
 /**
- * The operations in flight or failed, one for each CID, counted by status. Those without a worker are kept small: their
- * pins are read from the pinset.
+ * The in-flight and failed operations, one per CID, with counts by status. Operations without a worker are stored
+ * compactly, and their pins are read from the pinset.
  */
 import { CID } from 'multiformats/cid'
 import { onAbort } from '../async/signals.ts'
@@ -12,38 +12,38 @@ import { Operation, statusOf } from './operation.ts'
 import { WaitingOperations } from './waiting.ts'
 
 export interface OperationsOptions {
-  /** Operations that wait in each queue at most. */
+  /** Maximum number of operations in each queue. */
   readonly limit: number
-  /** Hears of every new operation and change of phase. */
+  /** Called for every new operation and every phase change. */
   readonly onChange: (pin: Pin, state: OperationState) => void
 }
 
-/** How an operation begins. */
+/** Options for queueing an operation. */
 export interface Enqueued {
   readonly now: number
-  /** Whether it goes first, by the attempts there were. */
+  /** Returns whether the operation has priority, given the number of earlier attempts. */
   readonly priority: (attempts: number) => boolean
   /** Work on the same CID that must end first. */
   readonly after?: Promise<void> | undefined
 }
 
 const queueFull = 'pin/unpin operation queue is full. Try increasing max_pin_queue_size'
-/** Pins that are kept with what waits, so that they need not be read again. */
+/** Maximum number of pins cached for queued operations, to avoid reading them again. */
 const maxPins = 1000
-/** Stands for the CID in stored error texts, so that most are equal and stored once. */
+/** Placeholder for the CID in stored error messages, so that most are identical and can be interned. */
 const cidMark = '\u0000'
 
 export class Operations {
   readonly #options: OperationsOptions
-  /** By the text of the CID: those that a worker has. */
+  /** The operations that workers have taken, by CID string. */
   readonly #active = new Map<string, Operation>()
   readonly #waiting = new WaitingOperations()
   readonly #pins = new Map<string, Pin>()
   readonly #after = new Map<string, Promise<void>>()
-  /** Those that are not to be tried together with others again. */
+  /** CIDs that must not be batched again. */
   readonly #alone = new Set<string>()
   readonly #counts = new Map<TrackerStatus, number>()
-  /** Workers that wait for something to do. */
+  /** Wake-up callbacks of idle workers. */
   readonly #idle: Readonly<Record<OperationType, Set<() => void>>> = {
     pin: new Set(),
     unpin: new Set(),
@@ -64,7 +64,7 @@ export class Operations {
     return this.#active.size === 0 ? undefined : this.#active.get(cid.toString())
   }
 
-  /** Of the CID with this text. */
+  /** Returns the operation for a CID string. */
   byText (cid: string): OperationState | undefined {
     const active = this.#active.size === 0 ? undefined : this.#active.get(cid)
     if (active !== undefined || this.#waiting.size === 0) return active
@@ -72,18 +72,18 @@ export class Operations {
     return state === undefined ? undefined : withCid(state, cid)
   }
 
-  /** The pin of an operation, where it is known without a look into the pinset. */
+  /** Returns the pin of an operation, if it is known without reading the pinset. */
   pinOf (cid: CID): Pin | undefined {
     const key = cid.toString()
     return this.#active.get(key)?.pin ?? this.#pins.get(key)
   }
 
-  /** Operations of this type that no worker has yet. */
+  /** Returns the number of queued operations of this type. */
   waiting (type: OperationType): number {
     return this.#waiting.waiting(type, true) + this.#waiting.waiting(type, false)
   }
 
-  /** Since when the one waits that waits longest, in unix ms. */
+  /** Returns the Unix time in ms at which the oldest queued operation of this type was queued. */
   oldest (type: OperationType): number | undefined {
     return this.#waiting.oldest(type)
   }
@@ -92,19 +92,19 @@ export class Operations {
     return this.#counts.get(status) ?? 0
   }
 
-  /** All of them now, in no order. */
+  /** Yields all current operations, in no particular order. */
   *entries (): Generator<readonly [cid: CID, state: OperationState]> {
     for (const operation of this.#active.values()) if (!operation.cancelled) yield [operation.cid, operation]
     for (const [id, state] of this.#waiting.entries()) yield [CID.decode(id), state]
   }
 
-  /** What is to be pinned, failed or not. What begins while this runs is told of or not. */
+  /** Yields the CIDs of all pin operations, including failed ones. Operations added during iteration may be missed. */
   *awaited (): Generator<CID> {
     for (const [id, { type }] of this.#waiting.entries()) if (type === 'pin') yield CID.decode(id)
     for (const { type, cid, cancelled } of this.#active.values()) if (type === 'pin' && !cancelled) yield cid
   }
 
-  /** Keys of the pins (`cidKey`) whose operations match now, sorted. */
+  /** Returns the sorted keys (`cidKey`) of the pins whose operations match. */
   keys (matches: (state: OperationState) => boolean): readonly string[] {
     const keys: string[] = []
     for (const [cid, state] of this.entries()) if (matches(state)) keys.push(cidKey(cid))
@@ -112,8 +112,8 @@ export class Operations {
   }
 
   /**
-   * Starts an operation, which replaces any other. If one of this type is under way, that one gets the new options, and
-   * the result is undefined.
+   * Queues an operation, replacing any other for the CID. If one of the same type is pending, only updates its pin and
+   * returns undefined.
    */
   enqueue (type: OperationType, pin: Pin, { now, priority: isPriority, after }: Enqueued): OperationState | undefined {
     const key = pin.cid.toString()
@@ -147,8 +147,8 @@ export class Operations {
   }
 
   /**
-   * The next operation of this type; undefined once the signal fires. If none waited, it is taken only after `gather`,
-   * so that others can come.
+   * Takes the next operation of this type, or returns undefined once the signal aborts. After waiting on an empty
+   * queue, awaits `gather` so that more operations can arrive.
    */
   async take (type: OperationType, signal: AbortSignal, gather?: () => Promise<void>): Promise<Operation | undefined> {
     while (!signal.aborted) {
@@ -160,7 +160,7 @@ export class Operations {
     return undefined
   }
 
-  /** More of them, if they wait: as many as that at most. */
+  /** Takes up to `count` more queued operations without waiting. */
   takeMore (type: OperationType, count: number): readonly Operation[] {
     const more: Operation[] = []
     while (more.length < count) {
@@ -171,7 +171,7 @@ export class Operations {
     return more
   }
 
-  /** It has not begun after all: it is the next to be taken, and `alone` when it is not to be tried together with others. */
+  /** Returns an operation to the front of its queue. With `alone`, it will not be batched again. */
   putBack (operation: Operation, alone: boolean): void {
     const { type, cid, key, priority, attempts, timestamp, pin, after } = operation
     const begun = operation.phase === 'running'
@@ -192,7 +192,7 @@ export class Operations {
     if (begun && pin !== undefined) this.#options.onChange(pin, state)
   }
 
-  /** The operation's work begins: its signal fires when it is cancelled. Undefined when it was replaced. */
+  /** Starts an operation and returns its cancellation signal. Returns undefined if the operation was replaced. */
   begin (operation: Operation, pin: Pin, now: number): AbortSignal | undefined {
     if (!this.#isCurrent(operation)) return undefined
     this.#add(statusOf(operation), -1)
@@ -202,7 +202,7 @@ export class Operations {
     return signal
   }
 
-  /** It failed, and stays until it is recovered or replaced. */
+  /** Marks an operation as failed. It is kept until it is recovered or replaced. */
   fail (operation: Operation, error: string, now: number): void {
     if (!this.finish(operation)) return
     const { type, cid, priority, attempts } = operation
@@ -211,7 +211,7 @@ export class Operations {
     if (operation.pin !== undefined) this.#options.onChange(operation.pin, state)
   }
 
-  /** Cancels and forgets what there is of this CID. Work on it ends with the promise. */
+  /** Cancels and removes the operation for a CID. The promise resolves when its work has ended. */
   drop (cid: CID): Promise<void> | undefined {
     const key = cid.toString()
     const active = this.#active.get(key)
@@ -231,7 +231,7 @@ export class Operations {
     return after
   }
 
-  /** Forgets it. True when it was the current one of its CID. */
+  /** Removes an operation. Returns true if it was the current one for its CID. */
   finish (operation: Operation): boolean {
     if (!this.#isCurrent(operation)) return false
     this.#active.delete(operation.key)
@@ -239,7 +239,7 @@ export class Operations {
     return true
   }
 
-  /** Ends what workers have. */
+  /** Cancels all operations that workers have taken. */
   cancelAll (): void {
     for (const operation of this.#active.values()) operation.cancel()
   }
@@ -271,14 +271,14 @@ export class Operations {
   async #sleep (type: OperationType, signal: AbortSignal): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#idle[type].add(resolve)
-    const leave = onAbort(signal, () => {
+    const unlisten = onAbort(signal, () => {
       this.#idle[type].delete(resolve)
       resolve()
     })
     try {
       await promise
     } finally {
-      leave()
+      unlisten()
     }
   }
 
@@ -294,6 +294,6 @@ export class Operations {
 const bothOf = (one: Promise<void> | undefined, other: Promise<void> | undefined): Promise<void> | undefined =>
   one === undefined || other === undefined ? one ?? other : Promise.all([one, other]).then(() => {})
 
-/** The state with its whole error text. */
+/** Restores the CID in a stored error message. */
 const withCid = (state: OperationState, cid: { readonly toString: () => string }): OperationState =>
   state.error === '' ? state : { ...state, error: state.error.replaceAll(cidMark, cid.toString()) }

@@ -1,6 +1,6 @@
 /**
- * Sends several pins to the IPFS in one call, where many wait and their content is here. Those that fail are sent again
- * alone.
+ * Sends several pins to IPFS in one call when many are queued and their content is local. Pins of a failed batch are
+ * retried individually.
  */
 import type { CID } from 'multiformats/cid'
 import { abortWith } from '../async/signals.ts'
@@ -13,7 +13,7 @@ import type { Operations } from './operations.ts'
 export interface JointPinsComponents {
   readonly operations: Operations
   readonly pinLocal: (cids: readonly CID[], options: AbortOptions) => Promise<void>
-  /** What the operation is to pin; undefined when nothing any more. */
+  /** Returns the operation's current pin, or undefined if it is no longer wanted. */
   readonly wanted: (operation: Operation) => Promise<Pin | undefined>
   /** False for a pin outside the storage budget, which must fail on its own. */
   readonly keeps: (pin: Pin) => boolean
@@ -22,30 +22,30 @@ export interface JointPinsComponents {
   readonly log: Logger
 }
 
-/** Ms that an idle worker waits for more pins, so that they share one call. A call costs more than a pin. */
-const moment = 3
+/** Time in ms that an idle worker waits for more pins to batch. A call costs more than a pin. */
+const batchDelay = 3
 export const gather = async (): Promise<void> => {
   await new Promise((resolve) => {
-    setTimeout(resolve, moment)
+    setTimeout(resolve, batchDelay)
   })
 }
 
 export class JointPins {
   readonly #components: JointPinsComponents
-  readonly #size = new JointSize()
+  readonly #size = new BatchSize()
 
   constructor (components: JointPinsComponents) {
     this.#components = components
   }
 
-  /** Takes others that may go with this pin, where enough wait. */
+  /** Takes more operations to batch with this one, if enough are queued. */
   company (operation: Operation): readonly Operation[] {
     const { operations } = this.#components
     const size = fits(operation) ? this.#size.next(operations.waiting('pin')) : 1
     return size < 2 ? [] : operations.takeMore('pin', size - 1)
   }
 
-  /** Never rejects: what is not pinned so waits again, to go alone. */
+  /** Pins a batch. Operations that are not pinned are re-queued to run individually. Never rejects. */
   async run (taken: readonly Operation[]): Promise<void> {
     const { operations, pinLocal, pinned, log } = this.#components
     const group = taken.filter(fits)
@@ -58,7 +58,7 @@ export class JointPins {
       if (begun.length > 0) await pinLocal(begun.map(({ cid }) => cid), { signal: abort.signal })
       if (begun.length > 1) this.#size.succeeded()
       for (const operation of begun) {
-        // Its options may have changed meanwhile.
+        // The pin's options may have changed during the call.
         if (operation.pin === undefined || !isPlain(operation.pin)) operations.putBack(operation, true)
         else if (!operation.cancelled) pinned(operation)
       }
@@ -73,7 +73,7 @@ export class JointPins {
     }
   }
 
-  /** Those that can go together; one that is cancelled ends the call, and the others wait again. */
+  /** Starts the operations that can be batched. Cancelling one aborts the call, and the others are re-queued. */
   async #begin (group: readonly Operation[], abort: AbortController): Promise<readonly Operation[]> {
     const { operations, wanted, keeps, clock } = this.#components
     const known = await Promise.all(group.map(async (operation) => ({ operation, pin: await wanted(operation) })))
@@ -93,22 +93,20 @@ export class JointPins {
 
 const fits = ({ alone, after }: Operation): boolean => !alone && after === undefined
 
-/** Nothing but a recursive pin. */
+/** Returns true for a recursive pin without `pinUpdate` or origins. */
 const isPlain = ({ maxDepth, pinUpdate, origins }: Pin): boolean =>
   maxDepth < 0 && pinUpdate === undefined && origins.length === 0
 
-/** Pins in one call at most. */
-const most = 32
-/** Where fewer wait, each goes alone. */
-const few = 4
-/** Pins that go alone after a failure: twice as many after every further one, up to a limit. */
+/** Maximum number of pins per call. */
+const maxBatchSize = 32
+/** Minimum queue length for batching. */
+const minQueued = 4
+/** Initial and maximum number of pins sent individually after a failed batch. Doubles with each further failure. */
 const firstAlone = 32
 const mostAlone = 4096
 
-/**
- * How many go in one call: more while their content turns out to be here, and one by one for a while after a failure.
- */
-class JointSize {
+/** An adaptive batch size. It grows while batches succeed, and drops to one for a while after a failure. */
+class BatchSize {
   #size = 2
   #alone = 0
   #penalty = firstAlone
@@ -118,11 +116,11 @@ class JointSize {
       this.#alone--
       return 1
     }
-    return waiting < few ? 1 : Math.min(this.#size, waiting + 1)
+    return waiting < minQueued ? 1 : Math.min(this.#size, waiting + 1)
   }
 
   succeeded (): void {
-    this.#size = Math.min(most, this.#size * 2)
+    this.#size = Math.min(maxBatchSize, this.#size * 2)
     this.#penalty = firstAlone
   }
 

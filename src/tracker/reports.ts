@@ -1,4 +1,4 @@
-/** What a tracker says of its pins: to those who ask, and to those who listen. */
+/** Builds the tracker's status reports, for queries and for listeners. */
 import type { PeerId } from '@libp2p/interface'
 import type { Clock, Logger } from '../component.ts'
 import { errorText } from '../component.ts'
@@ -13,7 +13,7 @@ import type { OperationState } from './operation.ts'
 import { statusOf } from './operation.ts'
 import type { PinProgress } from './tracker.ts'
 
-/** A status that no operation has; `timestamp` in unix ms. */
+/** The status of a pin without an operation. `timestamp` is in Unix ms. */
 export interface Settled {
   readonly status: TrackerStatus
   readonly error?: string
@@ -23,7 +23,7 @@ export type StatusListener = (info: PinInfo, progress?: PinProgress) => void
 
 export interface ReportsComponents {
   readonly peerId: PeerId
-  /** What this peer tells of itself: its name, its IPFS and where that is. */
+  /** Returns this peer's name, IPFS ID and IPFS addresses. */
   readonly identity: () => PingValue
   readonly clock: Clock
   readonly log: Logger
@@ -56,7 +56,7 @@ export class Reports {
     return this.#about(pin, this.#shortOf(state))
   }
 
-  /** One pin of a listing as a value. */
+  /** Converts a listing entry to a PinInfo. */
   ofListed ({ pin, state }: Listed): PinInfo {
     const short = isOperation(state)
       ? this.#shortOf(state)
@@ -64,7 +64,7 @@ export class Reports {
     return { ...short, ...summaryOfPinJson(pin, this.#components.clock.now()), peer: this.#components.peerId }
   }
 
-  /** The same as texts, for listings of millions. */
+  /** Converts listing entries directly to JSON strings, for listings of millions of pins. */
   textsOf (chunk: Iterable<Listed>): readonly StatusText[] {
     const now = this.#components.clock.now()
     const shorts = new ShortTexts(this.#components.identity())
@@ -78,21 +78,21 @@ export class Reports {
     return texts
   }
 
-  /** A pin is this now; made up only where somebody listens. */
+  /** Emits a pin's new status. The report is only built if there are listeners. */
   announce (pin: Pin, status: TrackerStatus, progress?: PinProgress): void {
-    if (this.isHeard) this.#tell(this.settled(pin, { status, timestamp: this.#components.clock.now() }), progress)
+    if (this.isHeard) this.#emit(this.settled(pin, { status, timestamp: this.#components.clock.now() }), progress)
   }
 
   /** Reports that a pin failed outside an operation. */
   announceError (pin: Pin, error: string): void {
     if (this.isHeard) {
-      this.#tell(this.settled(pin, { status: 'pin_error', error, timestamp: this.#components.clock.now() }))
+      this.#emit(this.settled(pin, { status: 'pin_error', error, timestamp: this.#components.clock.now() }))
     }
   }
 
-  /** An operation has got here; made up only where somebody listens. */
+  /** Emits an operation's new state. The report is only built if there are listeners. */
   announceOperation (pin: Pin, state: OperationState, progress?: PinProgress): void {
-    if (this.isHeard) this.#tell(this.ofOperation(pin, state), progress)
+    if (this.isHeard) this.#emit(this.ofOperation(pin, state), progress)
   }
 
   #shortOf (state: OperationState): PinInfoShort {
@@ -118,7 +118,7 @@ export class Reports {
     }
   }
 
-  #tell (info: PinInfo, progress?: PinProgress): void {
+  #emit (info: PinInfo, progress?: PinProgress): void {
     for (const listener of this.#listeners) {
       try {
         listener(info, progress)

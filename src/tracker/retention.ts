@@ -14,7 +14,9 @@ import type { RetainedCopy } from './tracker.ts'
 
 export interface RetentionComponents {
   readonly connector: Pick<IpfsConnector, 'pinStatus'>
-  /** Returns why this peer must keep its copy of a pin that is allocated to others. @default copies are not retained */
+  /**
+   * Returns why this peer must keep its copy of a pin that is allocated to others. If omitted, no copies are retained.
+   */
   readonly reasonToRetain?: ((pin: Pin, options: AbortOptions) => Promise<string | undefined>) | undefined
   /** Keeps the list of retained copies across restarts. */
   readonly store?: Store | undefined

@@ -1,10 +1,10 @@
-/** A bounded set of failed pins, each with the time of its next attempt. The pause grows with every failure. */
+/** A bounded set of failed pins, each with the time of its next attempt. The delay grows with every failure. */
 import type { CID } from 'multiformats/cid'
 import { backoffTime } from '../async/backoff.ts'
 import type { Clock } from '../component.ts'
 import type { Pin } from '../pin/pin.ts'
 
-/** Ms before the first retry, and before any. */
+/** Initial and maximum retry delay, in ms. */
 const firstDelay = 60_000
 const longestDelay = 3_600_000
 
@@ -19,7 +19,7 @@ export class RetryLater {
   readonly #clock: Clock
   readonly #limit: number
   readonly #failed = new Map<string, Failed>()
-  /** Some could not be remembered. */
+  /** True if some failures were dropped because the set was full. */
   #overflowed = false
 
   constructor (clock: Clock, limit = 5000) {
@@ -35,7 +35,7 @@ export class RetryLater {
     this.#overflowed = false
   }
 
-  /** `lacksRoom`: it may fit as soon as something else goes. */
+  /** Schedules a retry. `lacksRoom` marks a pin that may fit as soon as space is freed. */
   add (pin: Pin, lacksRoom = false): void {
     const key = pin.cid.toString()
     const attempts = (this.#failed.get(key)?.attempts ?? 0) + 1
@@ -55,7 +55,9 @@ export class RetryLater {
     this.#failed.delete(key)
   }
 
-  /** Something was removed. Pins that lacked room are tried at once; each failure beyond the first adds a minute. */
+  /**
+   * Retries pins that lacked space sooner: immediately after one failure, and a minute later for each further failure.
+   */
   roomWasMade (): void {
     for (const [key, failed] of this.#failed) {
       const at = this.#clock.now() + firstDelay * (failed.attempts - 1)
@@ -63,7 +65,7 @@ export class RetryLater {
     }
   }
 
-  /** What they failed for has ended: all are due, as if they had not failed before. */
+  /** Resets all backoffs and makes every pin due, because the cause of the failures has gone. */
   forgive (): void {
     for (const [key, failed] of this.#failed) this.#failed.set(key, { ...failed, attempts: 0, at: this.#clock.now() })
   }
@@ -76,14 +78,14 @@ export class RetryLater {
     return [...this.#failed.values()].map(({ pin }) => pin.cid)
   }
 
-  /** Ms until the next is due; undefined where none waits. */
+  /** Returns the time in ms until the next retry, or undefined if none is scheduled. */
   wait (): number | undefined {
     let next: number | undefined
     for (const { at } of this.#failed.values()) if (next === undefined || at < next) next = at
     return next === undefined ? undefined : this.#left(next)
   }
 
-  /** Those whose time has come; they are put off until they are deleted or fail again. */
+  /** Returns the pins that are due, and postpones them until they are deleted or fail again. */
   due (): readonly Pin[] {
     const now = this.#clock.now()
     const due = [...this.#failed].filter(([, { at }]) => this.#left(at) === 0)
@@ -91,7 +93,10 @@ export class RetryLater {
     return due.map(([, { pin }]) => pin)
   }
 
-  /** Ms until then. Further away than any delay: the clock was put back. */
+  /**
+   * Returns the time in ms until `at`. Returns 0 if that exceeds the maximum delay, because the clock was then set
+   * back.
+   */
   #left (at: number): number {
     const left = at - this.#clock.now()
     return left > longestDelay ? 0 : Math.max(0, left)

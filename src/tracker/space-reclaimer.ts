@@ -1,5 +1,5 @@
 /**
- * Handles a full store. It removes what failed attempts left behind, and lets pins wait until there may be room again.
+ * Handles a full store: removes the blocks left by failed attempts, and delays pins until space may be available again.
  */
 import { backoffTime } from '../async/backoff.ts'
 import { Mutex } from '../async/mutex.ts'
@@ -20,19 +20,20 @@ export class RoomMaker {
   readonly #components: RoomMakerComponents
   readonly #pause: number
   readonly #waiting: Wakeable
-  /** Pins that found no room, by the text of the CID. */
-  readonly #cramped = new Set<string>()
-  readonly #turns = new Mutex()
-  #making: Promise<void> | undefined
-  /** Times in a row that nothing fitted. */
+  /** CID strings of the pins that failed for lack of space. */
+  readonly #lackedSpace = new Set<string>()
+  readonly #mutex = new Mutex()
+  #reclaiming: Promise<void> | undefined
+  /** Number of consecutive rounds in which nothing fit. */
   #failures = 0
   #triedAgain = false
-  /** Something was unpinned, and what it leaves may still be there. */
+  /** True if something was unpinned and its blocks may not have been collected yet. */
   #isFreed = false
 
   /**
-   * `pause` in ms. It doubles while nothing fits, up to 128 times the first. It begins short because a disk may be
-   * tidied, and because browsers refuse for half a minute after there is room again.
+   * `pause` is the initial delay in ms. It doubles while nothing fits, up to 128 times its value. It starts short
+   * because the disk may be cleaned up, and because browsers keep refusing writes for half a minute after space is
+   * freed.
    */
   constructor (components: RoomMakerComponents, pause = 60_000) {
     this.#components = components
@@ -40,51 +41,51 @@ export class RoomMaker {
     this.#waiting = new Wakeable(components.clock)
   }
 
-  /** Resolves when there may be room; never rejects. */
+  /** Resolves when space may be available. Never rejects. */
   async ready (): Promise<void> {
-    await this.#making
+    await this.#reclaiming
   }
 
-  /** Something found no room. */
+  /** Starts reclaiming space after a write failed because the store is full. */
   full (signal: AbortSignal): void {
     if (!signal.aborted) {
-      this.#making ??= this.#make(signal).finally(() => {
-        this.#making = undefined
+      this.#reclaiming ??= this.#reclaim(signal).finally(() => {
+        this.#reclaiming = undefined
       })
     }
   }
 
   /**
-   * Makes a pin. Pins that found no room before are made one by one: together they would fill it again, and none would
-   * be complete.
+   * Runs a pin attempt. Pins that lacked space before run one at a time, because together they would fill the store
+   * again and none would complete.
    */
   async fit (key: string, make: () => Promise<void>): Promise<void> {
     try {
-      await (this.#cramped.has(key) ? this.#turns.run(make) : make())
-      this.#cramped.delete(key)
+      await (this.#lackedSpace.has(key) ? this.#mutex.run(make) : make())
+      this.#lackedSpace.delete(key)
     } catch (error) {
-      if (isStorageFull(error)) this.#cramped.add(key)
+      if (isStorageFull(error)) this.#lackedSpace.add(key)
       throw error
     }
   }
 
-  /** Something fitted. */
+  /** Resets the backoff after a pin has fit. */
   fitted (): void {
     this.#failures = 0
     this.#triedAgain = false
   }
 
-  /** This was unpinned. */
+  /** Records an unpin, which may have freed space. */
   freed (key?: string): void {
-    if (key !== undefined) this.#cramped.delete(key)
+    if (key !== undefined) this.#lackedSpace.delete(key)
     this.#isFreed = true
     this.#waiting.wake()
   }
 
-  async #make (signal: AbortSignal): Promise<void> {
+  async #reclaim (signal: AbortSignal): Promise<void> {
     this.#isFreed = false
     const removed = await this.#tidy(signal)
-    // Without what failed attempts left, the next may fit. After that only time or an unpin helps.
+    // Retry once after removing the leftovers of failed attempts. After that, only waiting or an unpin helps.
     if (removed > 0 && !this.#triedAgain) this.#triedAgain = true
     else if (!this.#isFreed) {
       const pause = backoffTime(++this.#failures, this.#pause, 128 * this.#pause)
@@ -94,7 +95,7 @@ export class RoomMaker {
     if (this.#isFreed) await this.#tidy(signal)
   }
 
-  /** How many blocks were removed; never rejects. */
+  /** Collects garbage, and returns the number of removed blocks. Never rejects. */
   async #tidy (signal: AbortSignal): Promise<number> {
     try {
       return await tidy(this.#components.connector, { signal })

@@ -1,4 +1,6 @@
-/** Keeps only what is in flight or failed; all else is derived from the pinset and the IPFS. */
+/**
+ * A tracker that stores only in-flight and failed operations. All other statuses are derived from the pinset and IPFS.
+ */
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import type { AbortOptions, Clock, ComponentLogger, Logger } from '../component.ts'
@@ -49,13 +51,18 @@ export interface StatelessTrackerComponents {
       | 'blockGet'
     >
     & Partial<IncompletePinSource>
-  /** What this peer tells of itself: its name, its IPFS and where that is. */
+  /** Returns this peer's name, IPFS ID and IPFS addresses. */
   readonly identity: () => PingValue
-  /** Tells when this peer is no longer alone: what failed before may be had now. @default it never is */
+  /**
+   * Signals when this peer has a connection again, so that failed fetches are retried. If omitted, reconnections are
+   * not detected.
+   */
   readonly transport?: Pick<Transport, 'connectedPeers' | 'onConnect'> | undefined
-  /** Returns why this peer must keep its copy of a pin that is allocated to others. @default copies are not retained */
+  /**
+   * Returns why this peer must keep its copy of a pin that is allocated to others. If omitted, no copies are retained.
+   */
   readonly reasonToRetain?: ((pin: Pin, options: AbortOptions) => Promise<string | undefined>) | undefined
-  /** Stores the retained copies, and the pins within a storage budget. @default they are kept in memory */
+  /** Stores the retained copies, and the pins within a storage budget. If omitted, they are kept in memory. */
   readonly store?: Store | undefined
   readonly clock?: Clock | undefined
   readonly logger?: ComponentLogger | undefined
@@ -67,25 +74,24 @@ export interface StatelessTrackerOptions {
   readonly maxPinQueueSize?: number | undefined
   /** @default 10 */
   readonly concurrentPins?: number | undefined
-  /** Ms a pin stays a priority after it was submitted. @default 86_400_000 */
+  /** Time in ms after submission for which a pin has priority. @default 86_400_000 */
   readonly priorityPinMaxAge?: number | undefined
-  /** Attempts after which it no longer is. @default 5 */
+  /** Number of attempts after which a pin loses its priority. @default 5 */
   readonly priorityPinMaxRetries?: number | undefined
   /**
    * Keeps pins within a storage budget (`shareWithin`). A pin that does not fit has the status `pin_error` if it is
-   * allocated to this peer, and `remote` if its replication factor is -1. It is passed in, so that its
-   * code stays out of the bundle for tabs. A light peer has no such budget.
-   * @default no limit
+   * allocated to this peer, and `remote` if its replication factor is -1. It is injected so that its code stays out of
+   * the browser bundle. Ignored on a light peer. If omitted, there is no limit.
    */
   readonly share?: ((components: KeeperComponents) => Keeper) | undefined
   /**
-   * Makes this a light peer. Of the pins for all peers it keeps those that it can, and reports the others as `remote`.
-   * @default not light
+   * Makes this a light peer, which stores as much as it can of the content pinned everywhere, and reports the rest as
+   * `remote`. If omitted, this is a full peer.
    */
   readonly light?: LightOptions | undefined
 }
 
-/** A tracker of this peer's pins. Work begins with `start`; what is tracked before waits. */
+/** Creates a tracker for this peer's pins. Pins tracked before `start` are queued. */
 export const statelessTracker = (
   components: StatelessTrackerComponents,
   options: StatelessTrackerOptions = {}
@@ -101,7 +107,7 @@ class StatelessTracker implements PinTracker {
   readonly #reports: Reports
   readonly #listing: StatusListing
   readonly #keeper: Keeper
-  readonly #room: RoomMaker
+  readonly #reclaimer: RoomMaker
   readonly #retention: Retention
   readonly #workers: Workers
   #abort: AbortController | undefined
@@ -134,11 +140,11 @@ class StatelessTracker implements PinTracker {
         this.#reports.announceOperation(pin, state)
       }
     })
-    this.#room = new RoomMaker(
+    this.#reclaimer = new RoomMaker(
       { connector: components.connector, clock: this.#clock, log: this.#log },
       light?.fullPause
     )
-    const parts = this.#keeperParts()
+    const parts = this.#keeperComponents()
     this.#keeper = light === undefined ? share(parts) : new LightKeeper(parts, light)
     this.#listing = new StatusListing({
       peerId: components.peerId,
@@ -164,7 +170,7 @@ class StatelessTracker implements PinTracker {
         keeper: this.#keeper,
         operations: this.#operations,
         reports: this.#reports,
-        room: this.#room,
+        room: this.#reclaimer,
         retention: this.#retention,
         onEnded: (operation, result) => {
           this.#listing.ended(operation, result)
@@ -196,7 +202,7 @@ class StatelessTracker implements PinTracker {
     this.#retention.stop()
     this.#operations.cancelAll()
     await this.#working
-    await this.#room.ready()
+    await this.#reclaimer.ready()
   }
 
   track (pin: Pin): void {
@@ -232,7 +238,7 @@ class StatelessTracker implements PinTracker {
     }
     try {
       const held = await this.#components.connector.pinStatus(pin, options)
-      // An operation may have begun while the IPFS was asked.
+      // An operation may have started during the IPFS request.
       const begun = this.#operations.get(cid)
       return begun === undefined
         ? this.#settled(pin, isPinned(held, pin.maxDepth))
@@ -345,26 +351,26 @@ class StatelessTracker implements PinTracker {
     }
   }
 
-  /** What is to be pinned here; its content may have been added here. */
+  /** Yields the CIDs still to be pinned on this peer. Their content may have been added locally. */
   *#awaited (): Generator<CID> {
     yield* this.#operations.awaited()
     yield* this.#keeper.awaited?.() ?? []
   }
 
-  /** Neither held nor being worked on: there is nothing to remove. */
+  /** Returns true if the CID is neither held nor being worked on, so there is nothing to unpin. */
   #hasNothingOf (cid: CID): boolean {
     return this.#components.connector.mayHold?.(cid) === false && this.#operations.get(cid) === undefined
       && this.#keeper.makeWay?.(cid) === undefined
   }
 
-  #keeperParts (): KeeperComponents {
+  #keeperComponents (): KeeperComponents {
     const { peerId, connector, pinset, store } = this.#components
     return {
       peerId,
       connector,
       pinset,
       store,
-      roomMaker: this.#room,
+      roomMaker: this.#reclaimer,
       clock: this.#clock,
       log: this.#log,
       enqueue: (task, pin) => {
@@ -384,7 +390,7 @@ class StatelessTracker implements PinTracker {
     }
   }
 
-  /** Nobody counts on this peer for it. */
+  /** Returns true if the cluster does not rely on this peer for the pin. */
   #mayLack (pin: Pin): boolean {
     return !this.#keeper.isCountedOn && isEverywhere(pin)
   }

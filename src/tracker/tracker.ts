@@ -1,4 +1,4 @@
-/** Makes the local IPFS match the pinset and owns the status of each pin here. */
+/** The pin tracker makes the local IPFS match the pinset, and owns the local status of each pin. */
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions, Startable } from '../component.ts'
 import type { PinInfo } from '../pin/pin-info.ts'
@@ -11,7 +11,7 @@ export interface PinProgress {
   readonly cid: CID
   readonly blocks: number
   readonly bytes?: number | undefined
-  /** Bytes in all, where the root's links say so. */
+  /** Total size in bytes, if the root block's links state it. */
   readonly totalBytes?: number | undefined
 }
 
@@ -23,38 +23,38 @@ export interface RetainedCopy {
 }
 
 export interface RecoverOptions extends AbortOptions {
-  /** Leave alone what failed at this time (unix ms) or later. @default nothing */
+  /** Skips pins that failed at or after this time (Unix ms). By default none are skipped. */
   failedBefore?: number | undefined
 }
 
 export interface PinTracker extends Startable {
   /**
-   * The pinset holds this pin now: pin it here, or unpin it when it is allocated elsewhere. Idempotent; returns once
-   * queued.
+   * Handles a new or changed pin: pins it locally, or unpins it if it is allocated elsewhere. Idempotent, and returns
+   * once the operation is queued.
    */
   track: (pin: Pin) => void
-  /** The pinset no longer holds it. */
+  /** Handles the removal of a pin from the pinset. */
   untrack: (cid: CID) => void
   status: (cid: CID, options?: AbortOptions) => Promise<PinInfo>
-  /** Everything matching the filter, in the order in which the pinset lists. */
+  /** Yields the status of all pins that match the filter, in pinset order. */
   statusAll: (filter: StatusFilter, options?: AbortOptions) => AsyncIterable<PinInfo>
-  /** The same as JSON texts, in chunks: for listings of millions. */
+  /** Like `statusAll`, but yields chunks of JSON strings, for listings of millions of pins. */
   statusTexts: (filter: StatusFilter, options?: PinRange & AbortOptions) => AsyncIterable<readonly StatusText[]>
   /** Re-queues one pin in error or unexpectedly unpinned and returns the status after that. */
   recover: (cid: CID, options?: AbortOptions) => Promise<PinInfo>
-  /** Re-queues all of them; yields only what was re-queued. */
+  /** Re-queues all pins that are in error or unexpectedly unpinned, and yields only those. */
   recoverAll: (options?: RecoverOptions) => AsyncIterable<PinInfo>
   retained: () => Iterable<RetainedCopy>
   /** Unpins a retained copy, even if no other peer has the content. Returns false if the CID is not retained. */
   release: (cid: CID, options?: AbortOptions) => Promise<boolean>
-  /** Operations waiting to pin. */
+  /** Returns the number of queued pin operations. */
   pinQueueSize: () => number
-  /** Bytes that this peer's storage budget still has for what others allocate to it; undefined where it has none. */
+  /** Returns the bytes left in the storage budget for new allocations, or undefined if there is no budget. */
   budgetLeft: () => number | undefined
   /** Operation counts for gauges. */
   counts: () => { readonly pinQueued: number, readonly pinning: number, readonly pinError: number }
-  /** When the oldest waiting pin began to wait, in unix ms; undefined where none waits. */
+  /** Returns the Unix time in ms at which the oldest queued pin was queued, or undefined if the queue is empty. */
   oldestQueued: () => number | undefined
-  /** Called when the status of a pin here changes or it makes progress; returns the way to stop listening. */
+  /** Calls the listener when a local pin changes status or makes progress. Returns a function that unsubscribes it. */
   onChange: (listener: (info: PinInfo, progress?: PinProgress) => void) => () => void
 }

@@ -1,6 +1,6 @@
 /**
- * Operations that no worker has: those that wait, in order, and those that failed. Each takes about 70 bytes outside
- * the heap, because a newcomer may have a million of them.
+ * Compact storage for queued and failed operations. Each takes about 70 bytes outside the JavaScript heap, because a
+ * new peer can have a million of them.
  */
 import type { OperationState, OperationType } from './operation.ts'
 
@@ -10,17 +10,17 @@ const failedFlag = 4
 const priorityFlag = 8
 const liveFlag = 128
 
-/** Bytes of a CID that stand in its slot, behind their number; longer ones are kept apart. */
+/** Maximum number of CID bytes stored inline in a slot, after a length byte. Longer CIDs are stored separately. */
 const slotBytes = 39
 const slotSize = slotBytes + 1
 const isLong = 255
 const none = -1
 const firstCapacity = 256
 const maxAttempts = 65_535
-/** Different error texts that are kept once. */
+/** Maximum number of interned error messages. */
 const maxTexts = 1000
 
-/** Neighbours in a queue, and what is free. */
+/** A doubly linked list of slots. */
 interface Queue {
   first: number
   last: number
@@ -30,7 +30,7 @@ interface Queue {
 export class WaitingOperations {
   #capacity = firstCapacity
   #size = 0
-  /** Slots from here on were never used. */
+  /** Index of the first slot that has never been used. */
   #end = 0
   #free = none
   #ids = new Uint8Array(firstCapacity * slotSize)
@@ -39,7 +39,7 @@ export class WaitingOperations {
   #times = new Float64Array(firstCapacity)
   #next = new Int32Array(firstCapacity)
   #previous = new Int32Array(firstCapacity)
-  /** Slots by the hash of their CID, one more than they are. */
+  /** Hash table of slot number + 1; 0 means empty. */
   #table = new Int32Array(firstCapacity * 2)
   readonly #long = new Map<number, Uint8Array>()
   readonly #errors = new Map<number, string>()
@@ -55,12 +55,12 @@ export class WaitingOperations {
     return this.#size
   }
 
-  /** How many of this type wait in the queue with this priority. */
+  /** Returns the length of the queue with this type and priority. */
   waiting (type: OperationType, priority: boolean): number {
     return this.#queue(types.indexOf(type) | (priority ? priorityFlag : 0)).length
   }
 
-  /** The time of whatever has waited longest: the first of a queue, for they go in turn. */
+  /** Returns the timestamp of the oldest queued operation. The queues are FIFO, so only their heads are compared. */
   oldest (type: OperationType): number | undefined {
     const code = types.indexOf(type)
     const times = [this.#queue(code | priorityFlag).first, this.#queue(code).first].flatMap((slot) =>
@@ -73,14 +73,17 @@ export class WaitingOperations {
     return this.#size > 0 && this.#table[this.#position(id)] !== 0
   }
 
-  /** What is known of the CID with these bytes. */
+  /** Returns the state for the CID with these bytes. */
   get (id: Uint8Array): OperationState | undefined {
     if (this.#size === 0) return undefined
     const slot = (this.#table[this.#position(id)] ?? 0) - 1
     return slot === none ? undefined : this.#state(slot)
   }
 
-  /** In place of what was known of it. What is queued comes last in its queue, or first. */
+  /**
+   * Sets or replaces the state for a CID. A queued operation goes to the back of its queue, or to the front with
+   * `first`.
+   */
   set (id: Uint8Array, { type, phase, priority, attempts, timestamp, error }: OperationState, first = false): void {
     this.delete(id)
     if (this.#free === none && this.#end === this.#capacity) this.#resize(this.#capacity * 2)
@@ -93,7 +96,7 @@ export class WaitingOperations {
       | (priority ? priorityFlag : 0)
     this.#attempts[slot] = Math.min(attempts, maxAttempts)
     this.#times[slot] = timestamp
-    if (error !== '') this.#errors.set(slot, this.#once(error))
+    if (error !== '') this.#errors.set(slot, this.#intern(error))
     this.#table[this.#position(id)] = slot + 1
     this.#size++
     if (phase !== 'failed') this.#link(slot, first)
@@ -108,18 +111,18 @@ export class WaitingOperations {
     return true
   }
 
-  /** Takes the next of this type: first in, first out, priority first. */
+  /** Dequeues the next operation of this type in FIFO order, starting with the priority queue. */
   shift (type: OperationType): { readonly id: Uint8Array, readonly state: OperationState } | undefined {
     const code = types.indexOf(type)
-    const [hurried, normal] = [this.#queue(code | priorityFlag).first, this.#queue(code).first]
-    const slot = hurried === none ? normal : hurried
+    const [prioritized, normal] = [this.#queue(code | priorityFlag).first, this.#queue(code).first]
+    const slot = prioritized === none ? normal : prioritized
     if (slot === none) return undefined
     const taken = { id: this.#id(slot), state: this.#state(slot) }
     this.#remove(slot, this.#position(taken.id))
     return taken
   }
 
-  /** All of them, in no order. What is set in place of another while this runs is told of or not. */
+  /** Yields all operations, in no particular order. Operations replaced during iteration may be missed. */
   *entries (): Generator<readonly [id: Uint8Array, state: OperationState]> {
     for (let slot = 0; slot < this.#end; slot++) {
       if (((this.#flags[slot] ?? 0) & liveFlag) !== 0) yield [this.#id(slot), this.#state(slot)]
@@ -149,8 +152,8 @@ export class WaitingOperations {
     }
   }
 
-  /** Equal texts are kept once. */
-  #once (text: string): string {
+  /** Interns a string, so that equal messages are stored once. */
+  #intern (text: string): string {
     const known = this.#texts.get(text)
     if (known !== undefined) return known
     if (this.#texts.size >= maxTexts) this.#texts.clear()
@@ -158,7 +161,7 @@ export class WaitingOperations {
     return text
   }
 
-  /** Where in the table the slot of this CID is, or the free place where it goes. */
+  /** Returns the table position of this CID, or the free position for it. */
   #position (id: Uint8Array): number {
     const mask = this.#table.length - 1
     let position = this.#hash(id, 0, id.length) & mask
@@ -180,7 +183,7 @@ export class WaitingOperations {
     return true
   }
 
-  /** The hash uses all bytes and a seed, because those who write pins choose the digests. */
+  /** Hashes all bytes with a random seed, because the authors of pins can choose their digests. */
   #hash (bytes: Uint8Array, start: number, end: number): number {
     let hash = this.#seed
     for (let index = start; index < end; index++) hash = Math.imul(hash ^ (bytes[index] ?? 0), 0x01000193) ^ hash >>> 15
@@ -229,7 +232,7 @@ export class WaitingOperations {
     if (--this.#size === 0) this.#clear()
   }
 
-  /** Empties a place of the table. Entries that could not be found any more behind the gap move up. */
+  /** Clears a table position, and shifts back the entries that the gap would make unreachable. */
   #close (position: number): void {
     const mask = this.#table.length - 1
     let empty = position
@@ -244,7 +247,7 @@ export class WaitingOperations {
     }
   }
 
-  /** Nothing is left. All slots are free, and the memory that a rush needed is given back. */
+  /** Frees all slots once no operation is left, and releases the memory that a burst needed. */
   #clear (): void {
     this.#end = 0
     this.#free = none

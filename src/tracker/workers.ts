@@ -1,6 +1,6 @@
 /**
- * The work of the tracker: pins what this peer is to keep, and unpins what it is not. An operation ends done, failed, or
- * replaced by a newer one of its CID.
+ * The tracker's workers, which pin the content that this peer should store and unpin the rest. An operation completes,
+ * fails, or is replaced by a newer one for its CID.
  */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
@@ -29,9 +29,9 @@ export interface WorkersComponents {
   readonly reports: Reports
   readonly room: RoomMaker
   readonly retention: Retention
-  /** Something was pinned or unpinned. */
+  /** Called when a pin or unpin has completed. */
   readonly onEnded: (operation: Operation, result: 'pinned' | 'unpinned') => void
-  /** There is room again for a pin that others count on. */
+  /** Called when space may be available again for a pin that the cluster relies on. */
   readonly onRoom: (cid: CID, options: AbortOptions) => Promise<void>
   readonly clock: Clock
   readonly log: Logger
@@ -39,21 +39,21 @@ export interface WorkersComponents {
 
 export interface WorkersOptions {
   readonly concurrentPins: number
-  /** Ms a pin stays a priority after it was submitted. */
+  /** Time in ms after submission for which a pin has priority. */
   readonly priorityPinMaxAge: number
-  /** Attempts after which it no longer is. */
+  /** Number of attempts after which a pin loses its priority. */
   readonly priorityPinMaxRetries: number
 }
 
-/** Ms between two progress events of one pin. */
+/** Minimum time in ms between two progress events for one pin. */
 const progressInterval = 250
 
 export class Workers {
   readonly #components: WorkersComponents
   readonly #options: WorkersOptions
   readonly #leftovers: Leftovers
-  /** Where the IPFS pins several in one call. */
-  readonly #joint: JointPins | undefined
+  /** Only set if the connector can pin several CIDs in one call. */
+  readonly #batcher: JointPins | undefined
 
   constructor (components: WorkersComponents, options: WorkersOptions) {
     this.#components = components
@@ -62,7 +62,7 @@ export class Workers {
     this.#leftovers = new Leftovers({ connector, clock, log })
     const pinLocal = connector.pinLocal?.bind(connector)
     if (pinLocal !== undefined) {
-      this.#joint = new JointPins({
+      this.#batcher = new JointPins({
         pinLocal,
         operations,
         clock,
@@ -76,7 +76,7 @@ export class Workers {
     }
   }
 
-  /** Works until the signal fires; never rejects. */
+  /** Runs the workers until the signal aborts. Never rejects. */
   async run (signal: AbortSignal): Promise<void> {
     await Promise.all([
       ...Array.from({ length: this.#options.concurrentPins }, () => this.#work('pin', signal)),
@@ -85,7 +85,7 @@ export class Workers {
     ])
   }
 
-  /** The new operation; undefined when one of this type is under way already. */
+  /** Queues and returns a new operation. Returns undefined if one of this type is already pending. */
   enqueue (type: OperationType, pin: Pin): OperationState | undefined {
     const now = this.#components.clock.now()
     const { priorityPinMaxAge, priorityPinMaxRetries } = this.#options
@@ -123,19 +123,19 @@ export class Workers {
     return !isEverywhere(pin) && isAllocatedTo(pin, this.#components.peerId)
   }
 
-  /** Allocated here, and kept. */
+  /** Returns true if the pin is allocated to this peer and the keeper stores it. */
   keeps (pin: Pin): boolean {
     return isAllocatedTo(pin, this.#components.peerId) && this.#components.keeper.has(pin.cid.toString())
   }
 
   async #work (type: OperationType, signal: AbortSignal): Promise<void> {
-    const joint = type === 'pin' ? this.#joint : undefined
+    const batcher = type === 'pin' ? this.#batcher : undefined
     for (;;) {
-      const operation = await this.#components.operations.take(type, signal, joint && gather)
+      const operation = await this.#components.operations.take(type, signal, batcher && gather)
       if (operation === undefined) return
-      const others = joint?.company(operation) ?? []
+      const others = batcher?.company(operation) ?? []
       if (others.length > 0) {
-        await joint?.run([operation, ...others])
+        await batcher?.run([operation, ...others])
         continue
       }
       await operation.after
@@ -145,7 +145,7 @@ export class Workers {
     }
   }
 
-  /** Never rejects: a failure becomes the operation's. */
+  /** Runs an operation. Never rejects: errors are recorded on the operation. */
   async #run (operation: Operation, stopped: AbortSignal): Promise<void> {
     try {
       const pin = await this.#wanted(operation)
@@ -177,7 +177,7 @@ export class Workers {
         this.#components.log.error(`${operation.type} of ${operation.key} failed:`, errorText(error))
       }
       this.#components.operations.fail(operation, errorText(error), this.#components.clock.now())
-      if (isStorageFull(error)) this.#noRoom(operation, stopped)
+      if (isStorageFull(error)) this.#handleFull(operation, stopped)
     }
   }
 
@@ -191,12 +191,12 @@ export class Workers {
     else this.#components.room.fitted()
   }
 
-  /** What is to be pinned, as the pinset has it now; undefined when it is not to be pinned here any more. */
+  /** Returns the operation's current pin, or undefined if this peer should no longer pin it. */
   async #wanted (operation: Operation): Promise<Pin | undefined> {
     if (operation.pin !== undefined) return operation.pin
     if (operation.type !== 'pin') return operation.pin = pinWith(operation.cid)
     const pin = await this.#components.pinset.get(operation.cid)
-    // New options may have come meanwhile.
+    // A newer version of the pin may have arrived during the read.
     if (operation.pin === undefined && pin !== undefined && (this.keeps(pin) || this.owes(pin))) operation.pin = pin
     return operation.pin
   }
@@ -220,9 +220,9 @@ export class Workers {
   }
 
   /**
-   * Leaves a pin alone that is wanted here after all, since hooks may come late. Once it has sent an unpin it waits for
-   * the answer, even if a new pin replaces it. During a garbage collection kubo delays an unpin, and carries it out
-   * later even if the client has left. That would remove the new pin.
+   * Unpins a CID unless the pinset wants it again, since hooks can arrive late. A sent unpin is awaited even if a new
+   * pin replaces the operation. During garbage collection, kubo delays an unpin and runs it later even if the client
+   * has disconnected, which would remove the new pin.
    */
   async #unpin (operation: Operation, signal: AbortSignal, stopped: AbortSignal): Promise<'unpinned' | undefined> {
     const { cid, type } = operation
@@ -242,8 +242,8 @@ export class Workers {
     return 'unpinned'
   }
 
-  /** Removes leftovers from the embedded store. A peer that others count on then tries again. */
-  #noRoom (operation: Operation, signal: AbortSignal): void {
+  /** Reclaims space in the embedded store, and then retries the pin if the cluster relies on this peer. */
+  #handleFull (operation: Operation, signal: AbortSignal): void {
     this.#components.room.full(signal)
     if (!this.#components.keeper.isCountedOn) return
     void this.#components.room.ready().then(async () => {

@@ -32,7 +32,7 @@ const order = (request: AllocationRequest): string[] => byRegion.allocate(reques
 const names = (...numbers: number[]): string[] => numbers.map((number) => String(testPeer(number)))
 
 describe('balanced allocator', () => {
-  it('goes round the groups, heaviest first, and inside each by free space', () => {
+  it('picks groups round-robin by weight, and peers within a group by free space', () => {
     const hosts = [
       { number: 1, region: 'eu', free: 10n },
       { number: 2, region: 'eu', free: 30n },
@@ -49,7 +49,7 @@ describe('balanced allocator', () => {
     )
   })
 
-  it('does not add up the free space of peers that have the same', () => {
+  it('does not merge peers with equal free space into one partition', () => {
     const hosts = [
       { number: 1, region: 'eu', free: 100n },
       { number: 2, region: 'eu', free: 100n },
@@ -58,12 +58,12 @@ describe('balanced allocator', () => {
     expect(order(requestOf(hosts))[0]).toBe(String(testPeer(3)))
   })
 
-  it('orders preferred peers among themselves before the others', () => {
+  it('puts preferred peers first, sorted among themselves', () => {
     const hosts = [1, 2, 3, 4].map((number) => ({ number, region: 'eu', free: BigInt(number) }))
     expect(order(requestOf(hosts, { priority: [testPeer(1), testPeer(2)] }))).toEqual(names(2, 1, 4, 3))
   })
 
-  it('lets peers that are equal in everything take turns', () => {
+  it('breaks ties between equal peers randomly', () => {
     const hosts = [1, 2, 3, 4].map((number) => ({ number, region: 'eu', free: 5n }))
     const random = (() => {
       let step = 0
@@ -81,7 +81,7 @@ describe('balanced allocator', () => {
     list.map((one, index): Host => ({ ...one, number: index + 1 }))
   )
 
-  it('never takes two of a group while another group has peers left', () => {
+  it('never picks two peers from one group while another group has peers left', () => {
     fc.assert(fc.property(hosts, (list) => {
       const regionOf = new Map(list.map((one) => [String(testPeer(one.number)), one.region]))
       const left = Map.groupBy(list, ({ region }) => region)
@@ -100,7 +100,7 @@ describe('balanced allocator', () => {
     }))
   })
 
-  it('gives an answer between the factors, without repeats, that keeps the valid current peers', () => {
+  it('returns distinct peers within the replication factors and keeps valid current allocations', () => {
     const some = fc.uniqueArray(fc.integer({ min: 1, max: 14 }), { maxLength: 6 })
     fc.assert(
       fc.property(

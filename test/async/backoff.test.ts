@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { Backoff, backoffTime } from '../../src/async/backoff.ts'
 
-it('waits twice as long after each failure in a row, up to a limit', () => {
+it('doubles the delay after each consecutive failure, up to a limit', () => {
   expect([1, 2, 3, 4, 5, 5000].map((failures) => backoffTime(failures, 100, 1000))).toEqual([
     100,
     200,
@@ -12,7 +12,7 @@ it('waits twice as long after each failure in a row, up to a limit', () => {
   ])
 })
 
-it('counts the failures of each key until it succeeds', () => {
+it('counts failures per key and resets them on success', () => {
   let now = 1_000_000
   const backoff = new Backoff({ now: () => now }, 100, 1000)
   const isWaitingAfter = (ms: number): boolean => {

@@ -3,7 +3,7 @@ import { batches } from '../../src/async/batches.ts'
 import { Channel } from '../../src/async/bounded-queue.ts'
 import { collect, each } from '../contract/ipfs-connector.ts'
 
-it('gives what was pushed, in order, and holds the writer at its limit', async () => {
+it('Channel yields items in order and blocks the writer at its limit', async () => {
   const channel = new Channel<number>(3)
   let pushed = 0
   const writing = (async () => {
@@ -19,7 +19,7 @@ it('gives what was pushed, in order, and holds the writer at its limit', async (
   await writing
 })
 
-it('gives what is left before the error', async () => {
+it('Channel yields the remaining items before throwing the error', async () => {
   const channel = new Channel<number>(10)
   await channel.push(1)
   channel.end(new Error('broken'))
@@ -30,7 +30,7 @@ it('gives what is left before the error', async () => {
   expect(seen).toEqual([1])
 })
 
-it('lets the writer go when nobody reads any more', async () => {
+it('Channel releases a blocked writer when the reader stops', async () => {
   const channel = new Channel<number>(1)
   const writing = channel.push(1)
   for await (const item of channel) if (item === 1) break
@@ -39,7 +39,7 @@ it('lets the writer go when nobody reads any more', async () => {
   expect(channel.ended).toBe(true)
 })
 
-it('groups what came meanwhile, up to the limit', async () => {
+it('batches groups the items that arrive while the consumer is busy, up to the limit', async () => {
   let given = 0
   const source = async function* (): AsyncGenerator<number> {
     for (let index = 0; index < 100; index++) {
@@ -61,7 +61,7 @@ it('groups what came meanwhile, up to the limit', async () => {
   expect(Math.max(...groups)).toBe(8)
 })
 
-it('gives what came before an error, and ends the source when left early', async () => {
+it('batches yields the items before an error, and closes the source on early exit', async () => {
   const failing = async function* (): AsyncGenerator<number> {
     yield 1
     throw new Error('broken')
@@ -84,7 +84,7 @@ it('gives what came before an error, and ends the source when left early', async
   expect(await collect(batches(each<number>([]), () => 1, 2))).toEqual([])
 })
 
-it('does not hold up who leaves while the source has nothing more to give yet', async () => {
+it('batches does not block an exiting consumer while the source is idle', async () => {
   const channel = new Channel<number>(10)
   await channel.push(1)
   await expect((async () => {

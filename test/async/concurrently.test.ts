@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { forEachConcurrently, mapConcurrently } from '../../src/async/concurrently.ts'
 import { collect, settle } from '../contract/values.ts'
 
-/** Work that ends when it is told to. */
+/** Creates tasks that finish only when `end` is called. */
 function work (): {
   readonly run: (item: string) => Promise<string>,
   readonly begun: string[],
@@ -26,8 +26,8 @@ function work (): {
   }
 }
 
-describe('outcomes of many', () => {
-  it('come in the order of the items, a few of which are worked on', async () => {
+describe('mapConcurrently', () => {
+  it('yields outcomes in input order with limited concurrency', async () => {
     const { run, begun, end } = work()
     const all = collect(mapConcurrently(['a', 'b', 'c'], 2, run))
     await settle()
@@ -44,7 +44,7 @@ describe('outcomes of many', () => {
     ])
   })
 
-  it('come as they are there where that is wanted', async () => {
+  it('yields outcomes in completion order on request', async () => {
     const { run, end } = work()
     const found: string[] = []
     const all = (async () => {
@@ -61,7 +61,7 @@ describe('outcomes of many', () => {
   })
 })
 
-it('works on all items, so many at a time, and tells the first failure', async () => {
+it('forEachConcurrently processes all items within the limit and rejects with the first failure', async () => {
   const { run, begun, end } = work()
   const source = async function* (): AsyncGenerator<string> {
     yield* ['a', 'b', 'c', 'd']

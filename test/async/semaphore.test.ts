@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { Semaphore } from '../../src/async/semaphore.ts'
 import { settle } from '../contract/values.ts'
 
-it('gives its permits in the order in which they were asked for, and none to who has left', async () => {
+it('grants permits in request order and skips aborted waiters', async () => {
   const semaphore = new Semaphore(2)
   const granted: string[] = []
   const ask = (name: string, signal?: AbortSignal): void => {

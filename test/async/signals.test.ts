@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { alarm, onAbort, pauseFor, raceSignal, TimeoutError, withAnySignal, within } from '../../src/async/signals.ts'
 import { ManualClock, settle } from '../contract/values.ts'
 
-/** A signal that tells how many listen to it. */
+/** Creates an abort controller whose signal counts its listeners. */
 function counted (): { readonly controller: AbortController, readonly listeners: () => number } {
   const controller = new AbortController()
   const { signal } = controller
@@ -21,7 +21,7 @@ function counted (): { readonly controller: AbortController, readonly listeners:
 
 const never = async (): Promise<never> => await new Promise<never>(() => {})
 
-it('leaves nothing on a signal that lives on, nor on the clock, however often it is used', async () => {
+it('leaks no listeners on a long-lived signal and no timers after repeated use', async () => {
   const { controller, listeners } = counted()
   const { signal } = controller
   const clock = new ManualClock()
@@ -50,8 +50,8 @@ it('leaves nothing on a signal that lives on, nor on the clock, however often it
   expect([listeners(), clock.waiting]).toEqual([0, 0])
 })
 
-describe('work within a time', () => {
-  it('is left when the time is over, and its signal fires', async () => {
+describe('within', () => {
+  it('rejects and aborts its signal on timeout', async () => {
     const clock = new ManualClock()
     let signal: AbortSignal | undefined
     const ended = expect(within(clock, 1_000, {}, async (options) => {
@@ -65,7 +65,7 @@ describe('work within a time', () => {
     expect(signal?.reason).toMatchObject({ name: 'TimeoutError' })
   })
 
-  it('is left when the outer signal fires, before it began or while it goes on', async () => {
+  it('rejects when the outer signal aborts before or during the work', async () => {
     const clock = new ManualClock()
     const abort = new AbortController()
     const ended = expect(within(clock, 1_000, abort, never)).rejects.toThrow('enough')
@@ -79,7 +79,7 @@ describe('work within a time', () => {
   })
 })
 
-it('hears of any of several signals', async () => {
+it('withAnySignal aborts when any of its signals aborts', async () => {
   const { controller, listeners } = counted()
   const ended = withAnySignal(
     [new AbortController().signal, controller.signal],
@@ -93,35 +93,35 @@ it('hears of any of several signals', async () => {
   })).rejects.toThrow('the peer stops')
 })
 
-it('tells once that a signal fired, at once where it has', () => {
+it('onAbort calls the listener once, and immediately if the signal is already aborted', () => {
   const abort = new AbortController()
   const heard: unknown[] = []
-  const hear = (reason: unknown): void => {
+  const listener = (reason: unknown): void => {
     heard.push(reason)
   }
-  onAbort(abort.signal, hear)
-  onAbort(abort.signal, hear)()
-  onAbort(undefined, hear)()
+  onAbort(abort.signal, listener)
+  onAbort(abort.signal, listener)()
+  onAbort(undefined, listener)()
   expect(heard).toEqual([])
   abort.abort('over')
-  onAbort(abort.signal, hear)
+  onAbort(abort.signal, listener)
   expect(heard).toEqual(['over', 'over'])
 })
 
-it('rings once the time is over, unless it was stopped', async () => {
+it('a timer calls its callback after the delay unless it is cancelled', async () => {
   const clock = new ManualClock()
-  const rung: string[] = []
-  alarm(clock, 10, () => rung.push('first'))
-  const stop = alarm(clock, 10, () => rung.push('second'))
+  const fired: string[] = []
+  alarm(clock, 10, () => fired.push('first'))
+  const stop = alarm(clock, 10, () => fired.push('second'))
   await clock.advance(9)
   stop()
-  expect(rung).toEqual([])
+  expect(fired).toEqual([])
   await clock.advance(1)
-  expect(rung).toEqual(['first'])
+  expect(fired).toEqual(['first'])
   expect(clock.waiting).toBe(0)
 })
 
-it('pauses until the time is over or the signal fires', async () => {
+it('pauseFor resolves early when the signal aborts', async () => {
   const clock = new ManualClock()
   const abort = new AbortController()
   const pause = pauseFor(clock, 10, abort.signal)

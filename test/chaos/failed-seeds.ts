@@ -1,4 +1,4 @@
-/** Seeds that have failed: kept in a file beside this one, and run first from then on. */
+/** Stores failed seeds in a file next to this one, so that later runs try them first. */
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Suite } from './options.ts'

@@ -10,14 +10,14 @@ const read = (ledger: Ledger, peer: string, cid: string, value: string | undefin
   ledger.look(peer, cid)(value)
 
 describe('the ledger', () => {
-  it('misses an acknowledged pin', () => {
+  it('reports an acknowledged pin that is missing', () => {
     const ledger = new Ledger()
     acknowledged(ledger, 'a', 'x', '1')
     expect(ledger.judge('x', '1')).toBeUndefined()
     expect(ledger.judge('x', undefined)).toMatch(/pin 1 .* is missing/)
   })
 
-  it('lets a pin be absent or present while an unpin may have met it', () => {
+  it('allows a pin to be present or absent if an unpin may have removed it', () => {
     const ledger = new Ledger()
     const pin = ledger.begin('a', 'x', '1')
     acknowledged(ledger, 'b', 'x', undefined)
@@ -29,18 +29,18 @@ describe('the ledger', () => {
     for (const value of ['1', undefined]) expect(doubtful.judge('x', value)).toBeUndefined()
   })
 
-  it('wants a pin that came after every unpin', () => {
+  it('requires a pin that was made after every unpin', () => {
     const ledger = new Ledger()
     acknowledged(ledger, 'a', 'x', '1')
     acknowledged(ledger, 'b', 'x', undefined)
     acknowledged(ledger, 'a', 'x', '2')
     expect(ledger.judge('x', undefined)).toMatch(/pin 2 .* is missing/)
-    // b need not have known of 1; a did.
+    // Peer b may not have seen pin 1, but peer a did.
     expect(ledger.judge('x', '1')).toMatch(/in place of the later pin 2/)
     expect(ledger.judge('x', '2')).toBeUndefined()
   })
 
-  it('does not take back a pin that was unpinned where it was known', () => {
+  it('reports a pin that reappears after a peer that had seen it unpinned it', () => {
     const ledger = new Ledger()
     acknowledged(ledger, 'a', 'x', '1')
     acknowledged(ledger, 'a', 'x', undefined)
@@ -53,7 +53,7 @@ describe('the ledger', () => {
     expect(elsewhere.judge('x', '1')).toMatch(/although unpinned/)
   })
 
-  it('orders pins through what a peer showed, over other CIDs, too', () => {
+  it('derives the order of pins from what a peer has read, including other CIDs', () => {
     const ledger = new Ledger()
     acknowledged(ledger, 'a', 'x', '1')
     acknowledged(ledger, 'a', 'y', '2')
@@ -67,7 +67,7 @@ describe('the ledger', () => {
     for (const value of ['1', '2']) expect(apart.judge('x', value)).toBeUndefined()
   })
 
-  it('knows a pin again that comes back because a later one was unpinned', () => {
+  it('accepts an older pin that reappears because a later one may have been unpinned', () => {
     const ledger = new Ledger()
     acknowledged(ledger, 'a', 'x', '1')
     read(ledger, 'b', 'x', '1')
@@ -76,7 +76,7 @@ describe('the ledger', () => {
     for (const value of ['1', '2', undefined]) expect(ledger.judge('x', value)).toBeUndefined()
   })
 
-  it('takes doubtful pins or leaves them, and no invented ones', () => {
+  it('accepts either outcome of an unacknowledged pin, and reports pins that were never requested', () => {
     const ledger = new Ledger()
     ledger.doubt(ledger.begin('a', 'x', '1'))
     for (const value of ['1', undefined]) expect(ledger.judge('x', value)).toBeUndefined()
@@ -92,7 +92,7 @@ describe('the ledger', () => {
     expect(ledger.judge('x', undefined)).toMatch(/is missing/)
   })
 
-  it('sees a peer forget what it showed or acknowledged', () => {
+  it('reports a peer that loses a pin it has returned or acknowledged', () => {
     const ledger = new Ledger()
     acknowledged(ledger, 'a', 'x', '1')
     expect(read(ledger, 'b', 'x', undefined)).toBeUndefined()
@@ -101,7 +101,7 @@ describe('the ledger', () => {
     expect(read(ledger, 'a', 'x', undefined)).toMatch(/is missing/)
   })
 
-  it('a read that began before an answer need not show it', () => {
+  it('allows a read to miss a pin that was acknowledged after the read began', () => {
     const ledger = new Ledger()
     const seen = ledger.look('a', 'x')
     acknowledged(ledger, 'a', 'x', '1')
@@ -109,7 +109,7 @@ describe('the ledger', () => {
     expect(read(ledger, 'a', 'x', undefined)).toMatch(/is missing/)
   })
 
-  it('forgives what a store lost that had not promised to survive it', () => {
+  it('tolerates the loss of writes that were not yet durable', () => {
     const ledger = new Ledger()
     for (const [value, mark] of [['1', 1], ['2', 2]] as const) {
       ledger.acknowledge(ledger.begin('a', `cid ${value}`, value), mark)
@@ -120,7 +120,7 @@ describe('the ledger', () => {
     expect(read(ledger, 'a', 'cid 2', undefined)).toBeUndefined()
   })
 
-  it('judges a whole pinset', () => {
+  it('checks a whole pinset', () => {
     const ledger = new Ledger()
     acknowledged(ledger, 'a', 'x', '1')
     acknowledged(ledger, 'a', 'y', '2')

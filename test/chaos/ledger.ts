@@ -1,10 +1,10 @@
 /**
- * Keeps every operation that was asked of a cluster, and judges what the cluster shows against what it acknowledged.
- * Each CID is a register. What an operation had surely been merged after is known from the outside: what its peer had acknowledged
- * or shown before. From that follow the rules, which hold for every add-wins set with priorities:
- *  - a pin never beats one that came after it, unless the later one may have been unpinned;
- *  - a pin that its peer had when it acknowledged an unpin is gone for good;
- *  - an acknowledged pin is there, or a later one is, unless an unpin may have met it.
+ * Records every operation requested of a cluster, and checks reads against the acknowledged operations. Each CID is a
+ * register. An operation is known to follow everything that its peer had acknowledged or returned before. These rules
+ * hold for every add-wins set with priorities:
+ * - A pin never wins over a later one, unless the later one may have been unpinned.
+ * - A pin that a peer had seen when it acknowledged an unpin never reappears.
+ * - An acknowledged pin or a later one is present, unless an unpin may have removed it.
  */
 
 /** A pin writes `value`; an unpin has none. */
@@ -13,11 +13,14 @@ export interface Operation {
   readonly peer: string
   readonly cid: string
   readonly value: string | undefined
-  /** `open`: no answer yet; `acknowledged`: the peer promised it; `doubtful`: it may or may not come true; `refused`: it did nothing. */
+  /**
+   * `open`: no response yet. `acknowledged`: the peer confirmed it. `doubtful`: it may or may not take effect.
+   * `refused`: it had no effect.
+   */
   state: 'open' | 'acknowledged' | 'doubtful' | 'refused'
-  /** Operations surely merged at the peer when this one was asked for. */
+  /** The operations that the peer had certainly merged when this one was requested. */
   readonly seen: ReadonlySet<number>
-  /** The same and everything those came after, as a bit set. */
+  /** The transitive closure of `seen`, as a bit set. */
   readonly past: bigint
   readonly begun: number
   ended: number | undefined
@@ -32,11 +35,11 @@ export class Ledger {
   readonly operations: Operation[] = []
   readonly #byValue = new Map<string, Operation>()
   readonly #byCid = new Map<string, Operation[]>()
-  /** What each peer surely has merged. `mark`: how far its store was then. */
+  /** The operations that each peer has certainly merged. `mark` is the write position of its store at that time. */
   readonly #known = new Map<string, Knowledge[]>()
   #time = 0
 
-  /** Values are unique: the reader of one knows whose it is. */
+  /** Records a new operation. Values must be unique, so that a read identifies the operation. */
   begin (peer: string, cid: string, value: string | undefined): Operation {
     const seen = new Set(this.#knowledge(peer).map(({ id }) => id))
     let past = 0n
@@ -66,17 +69,20 @@ export class Ledger {
     this.#knowledge(operation.peer).push({ id: operation.id, mark })
   }
 
-  /** It failed, or its peer did: it may still come true. */
+  /** Records that the operation or its peer failed. The operation may still take effect. */
   doubt (operation: Operation): void {
     this.#end(operation, 'doubtful')
   }
 
-  /** The peer said no before it changed anything: an unpin of what is not there. */
+  /** Records that the peer rejected the operation without changes, as for an unpin of an unknown CID. */
   refuse (operation: Operation): void {
     this.#end(operation, 'refused')
   }
 
-  /** The peer has lost what its store did after this mark: what it acknowledged since is in doubt, and it no longer knows of it. */
+  /**
+   * Records that the peer lost its writes after `mark`. It no longer knows those operations, and its own become
+   * doubtful.
+   */
   lose (peer: string, mark: number): void {
     const known = this.#knowledge(peer)
     this.#known.set(peer, known.filter((one) => one.mark <= mark))
@@ -86,9 +92,9 @@ export class Ledger {
     }
   }
 
-  /** A read of the CID at the peer begins. What it shows then goes into the function returned, which says what is wrong with it. */
+  /** Starts a read of a CID on a peer. The returned function takes the value read, and returns any violation. */
   look (peer: string, cid: string): (value: string | undefined, mark?: number) => string | undefined {
-    // What still waits in the peer's memory need not be shown yet.
+    // Changes that are still buffered in the peer's memory need not be visible yet.
     const before = new Set(this.#knowledge(peer).filter(({ mark }) => mark < Infinity).map(({ id }) => id))
     return (value, mark = 0) => {
       const shown = value === undefined ? undefined : this.#byValue.get(value)
@@ -99,7 +105,9 @@ export class Ledger {
     }
   }
 
-  /** What is wrong with this value, where it is known that the operations for which `merged` holds have been merged. */
+  /**
+   * Returns the rule that this value violates, if any, given that the operations matching `merged` have been merged.
+   */
   judge (
     cid: string,
     value: string | undefined,
@@ -126,13 +134,13 @@ export class Ledger {
     return newer === undefined ? undefined : `${describe(shown)} is shown in place of the later ${describe(newer)}`
   }
 
-  /** Judges a whole pinset: value by CID. */
+  /** Checks a whole pinset, given as values by CID. */
   judgeAll (pinset: ReadonlyMap<string, string>): readonly string[] {
     const cids = new Set([...this.#byCid.keys(), ...pinset.keys()])
     return [...cids].flatMap((cid) => this.judge(cid, pinset.get(cid)) ?? [])
   }
 
-  /** An unpin of the CID may have met it: it was not over before the pin was asked for. */
+  /** Returns true if some unpin of the CID had not completed before the pin was requested. */
   #mayBeUnpinned (pin: Operation): boolean {
     return this.#of(pin.cid).some((operation) =>
       operation.value === undefined && operation.state !== 'refused' && !isOver(operation, pin.begun)

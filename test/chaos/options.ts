@@ -4,16 +4,16 @@ import { parseArgs } from 'node:util'
 export type Suite = 'sim' | 'processes'
 
 export interface ChaosOptions {
-  /** How many seeds of each suite. */
+  /** Number of seeds per suite. */
   readonly seeds: Readonly<Record<Suite, number>>
   readonly suites: readonly Suite[]
-  /** Only this one. */
+  /** Runs only this seed. */
   readonly seed: number | undefined
-  /** The first of those that were not kept from earlier failures. */
+  /** The first seed to run after the previously failed ones. */
   readonly from: number
-  /** Go on with new seeds until so many minutes have passed; no new ones begin after. */
+  /** Keeps starting new seeds until this many minutes have passed. */
   readonly minutes: number | undefined
-  /** Print what each seed did. */
+  /** Prints the trace of each seed. */
   readonly trace: boolean
 }
 

@@ -1,14 +1,14 @@
-/** What a seed came to, whichever suite ran it. */
+/** The result of running one seed in either suite. */
 export interface Outcome {
-  /** What is wrong; empty when all is well. */
+  /** The detected failures. Empty if the seed passed. */
   readonly failures: readonly string[]
-  /** What was done, in order. */
+  /** The actions taken, in order. */
   readonly trace: readonly string[]
   readonly operations: number
   readonly acknowledged: number
   readonly pins: number
-  /** Ms from the end of all faults until everybody agreed. */
+  /** Time in ms from the end of all faults until all peers converged. */
   readonly agreedAfter: number
-  /** What the seed made of the cluster. */
+  /** A description of the cluster that the seed generated. */
   readonly text: string
 }

@@ -1,6 +1,6 @@
 /**
- * npm run test:chaos [-- options, see options.ts]: clusters under random faults, in simulation and as real processes.
- * Prints a line a seed and at the end `N seeds passed, N failed`. Exit code 0 only when none failed and some passed.
+ * `npm run test:chaos` (see options.ts) runs clusters under random faults, in simulation and as real processes. Prints
+ * one line per seed, and finally `N seeds passed, N failed`. Exits with 0 only if some seeds passed and none failed.
  */
 import { failedSeeds, keepFailedSeed } from './failed-seeds.ts'
 import { type ChaosOptions, readOptions, type Suite, usage } from './options.ts'
@@ -12,7 +12,7 @@ const suites: Readonly<Record<Suite, (seed: number) => Promise<Outcome>>> = {
   processes: async (seed) => await (await import('./processes/process-run.ts')).runProcesses(seed)
 }
 
-/** Those kept from earlier failures, then new ones. */
+/** Yields the previously failed seeds, then new ones. */
 async function* seedsFor (suite: Suite, { seed, seeds, from, minutes }: ChaosOptions): AsyncGenerator<number> {
   if (seed !== undefined) {
     yield seed
@@ -76,7 +76,7 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
   })
 }
 
-// The simulation's own time holds no process; an error that nobody handles is a failure of its seed, and ends the run.
+// Simulated timers do not keep the process alive. An unhandled error counts as a failure of its seed, and ends the run.
 const alive = setInterval(() => {}, 60_000)
 try {
   process.exitCode = await main()

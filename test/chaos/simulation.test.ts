@@ -2,9 +2,9 @@
 import { describe, expect, it } from 'vitest'
 import { simulate } from './simulation/simulation.ts'
 
-describe('a cluster under faults, simulated', () => {
+describe('a simulated cluster under faults', () => {
   it.each([1, 3, 5, 7, 20, 30])(
-    'seed %i: all members agree, and nothing that was acknowledged is lost',
+    'seed %i: all peers converge and lose no acknowledged write',
     async (seed) => {
       const { failures, trace, acknowledged } = await simulate(seed)
       expect(failures, trace.join('\n')).toEqual([])

@@ -1,4 +1,4 @@
-/** What a peer kept for the cluster that it was in before. */
+/** Tests for the pins that a peer keeps from its previous cluster. */
 import { describe, expect, onTestFinished, test } from 'vitest'
 import type { FormerChoice } from '../../src/cluster/former-pins.ts'
 import { addFormerPins, chooseForFormer, formerPins, openFormerPins } from '../../src/cluster/former-pins.ts'
@@ -17,7 +17,7 @@ const old = [1, 2, 3].map((number) =>
   pinWith(testCid(number), { name: `old ${number}`, replicationFactorMin: 1, replicationFactorMax: 1 })
 ).map((pin) => ({ ...pin, allocations: [testPeer(77)] }))
 
-/** Two members; the second has left a cluster with three pins, which its IPFS still holds. */
+/** Starts two peers. The second has left a cluster with three pins, which its IPFS still holds. */
 async function afterJoining (choice?: FormerChoice) {
   const cluster = new TestCluster()
   const store = new MemoryStore()
@@ -34,7 +34,7 @@ async function afterJoining (choice?: FormerChoice) {
   if (former === undefined) throw new Error('nothing is kept')
   const first = cluster.create()
   const second = cluster.create({ store, components: { connector: former.connector } })
-  // The other members may pin and unpin the same before the newcomer is there.
+  // The other peers may pin and unpin the same CIDs before the new peer joins.
   await cluster.start()
   const settling = former.settling(second.peer)
   onTestFinished(async () => {
@@ -49,7 +49,7 @@ const texts = (numbers: readonly number[]): readonly string[] =>
   numbers.map((number) => testCid(number).toString()).toSorted()
 
 describe('pins of a former cluster', () => {
-  test('are none where there are none', async () => {
+  test('opens nothing if no former pins are stored', async () => {
     expect(
       await openFormerPins({
         store: new MemoryStore(),
@@ -60,7 +60,7 @@ describe('pins of a former cluster', () => {
     ).toBeUndefined()
   })
 
-  test('stay pinned while nobody has decided, whatever the new cluster unpins or gives to others', async () => {
+  test('keeps the content pinned until the user decides, even if the new cluster unpins or moves it', async () => {
     const { cluster, store, first, second, held } = await afterJoining()
     expect(second.peer.pinCount()).toBe(0)
     await first.peer.pin(testCid(1))
@@ -78,7 +78,7 @@ describe('pins of a former cluster', () => {
     expect(await collect(formerPins(store))).toHaveLength(3)
   })
 
-  test('go into the new cluster, where they are wanted, and what it says of one of them counts', async () => {
+  test('keep adds them to the new cluster without overwriting its pins', async () => {
     const { cluster, store, first, second, held } = await afterJoining('keep')
     await first.peer.pin(testCid(3), { name: 'new 3' })
     await cluster.until(async () => {
@@ -89,7 +89,7 @@ describe('pins of a former cluster', () => {
     expect(await held()).toEqual(texts([1, 2, 3]))
   })
 
-  test('go into an empty cluster although the clock is put back', async () => {
+  test('keep adds them to an empty cluster even if the clock is set back', async () => {
     const { cluster, store, first } = await afterJoining('keep')
     await cluster.clock.advance(5_000)
     const { now } = cluster.clock
@@ -100,7 +100,7 @@ describe('pins of a former cluster', () => {
     }, 300_000)
   })
 
-  test('are given up, but for what the new cluster wants here', async () => {
+  test('drop unpins them unless the new cluster allocates them to this peer', async () => {
     const { cluster, store, first, held } = await afterJoining('drop')
     await first.peer.pin(testCid(2))
     await cluster.until(async () => {

@@ -3,14 +3,14 @@ import { collect, testCid } from '../contract/values.ts'
 import type { TestCluster } from './test-cluster.ts'
 import { runningCluster, seeded } from './test-cluster.ts'
 
-/** Pins, re-pins, unpins, cut networks and lost content, by chance. */
+/** Randomly pins, re-pins, unpins, partitions the network and drops content. */
 async function disturb (cluster: TestCluster, random: () => number): Promise<void> {
   const any = (count: number): number => Math.floor(random() * count)
   for (let step = 0; step < 40; step++) {
     const { peer, connector } = cluster.at(any(4))
     const cid = testCid(any(12))
     const chance = random()
-    // Too few allocation candidates, or nothing to unpin, are answers like any other here.
+    // Ignore expected errors, such as too few allocation candidates or nothing to unpin.
     if (chance < 0.5) {
       await peer.pin(cid, { name: `step ${step}`, replicationFactorMin: 1 + any(2), replicationFactorMax: 2 + any(2) })
         .catch(() => {})
@@ -25,29 +25,33 @@ async function disturb (cluster: TestCluster, random: () => number): Promise<voi
   for (const { connector } of cluster.members) connector.fail('pin')
 }
 
-it.each([1, 2, 3, 4, 5, 6])('everybody ends with the same pins, each where it should be (seed %i)', async (seed) => {
-  const cluster = await runningCluster(4, {
-    replicationFactorMin: 2,
-    replicationFactorMax: 2,
-    pinRecoverInterval: 60_000,
-    disableRepinning: false
-  })
-  await disturb(cluster, seeded(seed))
-  await cluster.network.connectAll()
-  await cluster.until(async () => {
-    const [first = [], ...others] = await Promise.all(
-      cluster.members.map(async ({ peer }) => await collect(peer.pins()))
-    )
-    for (const pins of others) expect(pins).toEqual(first)
-    for (const { id, connector } of cluster.members) {
-      const mine = first.filter(({ allocations }) => allocations.some((peer) => peer.equals(id))).map(({ cid }) =>
-        cid.toString()
+it.each([1, 2, 3, 4, 5, 6])(
+  'all peers converge on the same pinset, and each holds its allocated pins (seed %i)',
+  async (seed) => {
+    const cluster = await runningCluster(4, {
+      replicationFactorMin: 2,
+      replicationFactorMax: 2,
+      pinRecoverInterval: 60_000,
+      disableRepinning: false
+    })
+    await disturb(cluster, seeded(seed))
+    await cluster.network.connectAll()
+    await cluster.until(async () => {
+      const [first = [], ...others] = await Promise.all(
+        cluster.members.map(async ({ peer }) => await collect(peer.pins()))
       )
-      expect((await collect(connector.pins())).map(({ cid }) => cid.toString()).toSorted()).toEqual(mine.toSorted())
-    }
-    // It may be more than the maximum: holders that were out of reach when a pin changed are not dropped.
-    for (const { allocations, replicationFactorMin } of first) {
-      expect(allocations.length).toBeGreaterThanOrEqual(replicationFactorMin)
-    }
-  }, 600_000)
-}, 60_000)
+      for (const pins of others) expect(pins).toEqual(first)
+      for (const { id, connector } of cluster.members) {
+        const mine = first.filter(({ allocations }) => allocations.some((peer) => peer.equals(id))).map(({ cid }) =>
+          cid.toString()
+        )
+        expect((await collect(connector.pins())).map(({ cid }) => cid.toString()).toSorted()).toEqual(mine.toSorted())
+      }
+      // Allocations may exceed the maximum, because holders that were unreachable when a pin changed are not dropped.
+      for (const { allocations, replicationFactorMin } of first) {
+        expect(allocations.length).toBeGreaterThanOrEqual(replicationFactorMin)
+      }
+    }, 600_000)
+  },
+  60_000
+)

@@ -1,7 +1,7 @@
 /**
- * Makes the parts of a peer, each from parts that exist already. Two ends stay open at first: the hooks that the
- * consensus is made with, and the table of handlers in which RPC calls to this peer itself end. Both are connected here,
- * and nothing uses them before the start.
+ * Builds the components of a peer in dependency order. Two links are filled in late: the pinset hooks passed to the
+ * consensus, and the handler table for RPC calls to the local peer. Both are connected here, and neither is used before
+ * the peer starts.
  */
 import type { Adder } from '../../adder/adder.ts'
 import { balancedAllocator } from '../../allocator/balanced.ts'
@@ -40,7 +40,7 @@ import { pinsetChanges } from './pinset-changes.ts'
 import { rpcHandlers } from './rpc-handlers.ts'
 import { rpcService } from './rpc-service.ts'
 
-/** The parts that answer the users of a peer. */
+/** The services that implement the peer's API. */
 export interface PeerServices {
   readonly context: PeerContext
   readonly adder: Adder
@@ -52,7 +52,7 @@ export interface PeerServices {
   readonly pipeline: PinPipeline
   readonly repinner: Repinner
   readonly status: StatusService
-  /** What is started, in this order, and stopped in the other one. */
+  /** Started in this order, and stopped in reverse order. */
   readonly startables: readonly Startable[]
 }
 
@@ -121,7 +121,7 @@ export function assemblePeer (components: PeerComponents, chosen: PeerOptions): 
 
   return {
     context,
-    adder: components.adder(adderParts(context, pipeline, logger)),
+    adder: components.adder(adderComponents(context, pipeline, logger)),
     background,
     events,
     members,
@@ -136,7 +136,7 @@ export function assemblePeer (components: PeerComponents, chosen: PeerOptions): 
       monitor,
       rpcService({ context, handlers, logger, tracer: tracing?.tracer }),
       connector,
-      // Its work begins when the IPFS has answered. What is tracked before waits.
+      // The tracker starts later, once IPFS has responded. Pins tracked before then are queued.
       { start: async () => {}, stop: async () => await tracker.stop() },
       consensus,
       peerEvents({ context, background, events }),
@@ -145,7 +145,7 @@ export function assemblePeer (components: PeerComponents, chosen: PeerOptions): 
   }
 }
 
-/** What all other parts are made of, and the one that tells the members of this peer. */
+/** Builds the context that all other components share, the metrics publisher and the replica check. */
 function foundation (
   components: PeerComponents,
   options: ResolvedPeerOptions,
@@ -200,7 +200,7 @@ function foundation (
   }
 }
 
-const adderParts = (
+const adderComponents = (
   { self, rpc, connector, clock, consensus: { log } }: PeerContext,
   pipeline: PinPipeline,
   logger: ComponentLogger

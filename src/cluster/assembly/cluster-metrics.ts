@@ -1,15 +1,15 @@
-/** The figures of a peer by their Prometheus names, and how to read them: kept numbers only, nothing is counted for it. */
+/** The Prometheus metrics of a peer. A scrape only reads existing counters, and computes nothing. */
 import type { Measures } from '../../observations/measures.ts'
 import type { Bandwidth } from '../../transport/transport.ts'
 import type { SyncState } from '../types.ts'
 
-/** All that one scrape looks at. */
+/** The values that one scrape reads. */
 export interface Readings {
   readonly measures: Readonly<Measures>
   readonly sync: SyncState
-  /** By protocol. */
+  /** Bandwidth by protocol. */
   readonly bandwidth: ReadonlyMap<string, Bandwidth>
-  /** Unix ms. */
+  /** The current Unix time in ms. */
   readonly now: number
 }
 
@@ -17,7 +17,7 @@ export interface ClusterMetric {
   readonly name: string
   readonly type: 'gauge' | 'counter'
   readonly help: string
-  /** One value, or one for each protocol. */
+  /** Returns a single value, or one value per protocol. */
   readonly read: (from: Readings) => number | ReadonlyMap<string, number>
 }
 
@@ -30,7 +30,7 @@ const metric = (
 const byProtocol = ({ bandwidth }: Readings, of: (bandwidth: Bandwidth) => bigint): ReadonlyMap<string, number> =>
   new Map(Array.from(bandwidth, ([protocol, passed]) => [protocol, Number(of(passed))]))
 
-/** Names, types and texts of Go. */
+/** Metrics with the same names, types and help texts as in the Go implementation. */
 const goMetrics: readonly ClusterMetric[] = [
   metric('gauge', 'pins', 'Total number of cluster pins', ({ sync }) => sync.pins),
   metric('gauge', 'pins_pin_queued', 'Current number of pins queued for pinning', ({ sync }) => sync.pinQueued),
@@ -51,7 +51,7 @@ const goMetrics: readonly ClusterMetric[] = [
   )
 ]
 
-/** What Go does not tell. */
+/** Metrics that only pinswarm exports. */
 const ownMetrics: readonly ClusterMetric[] = [
   metric(
     'gauge',

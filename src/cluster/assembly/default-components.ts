@@ -1,4 +1,4 @@
-/** The components that every member of ours has, in Node and in a tab: one place that puts them together. */
+/** Builds the components that all pinswarm peers share, in Node.js and in the browser. */
 import { createAdder } from '../../adder/unixfs.ts'
 import type { BalancedOptions } from '../../allocator/balanced.ts'
 import { balancedAllocator } from '../../allocator/balanced.ts'
@@ -16,18 +16,18 @@ import type { MemberNetwork } from './network-components.ts'
 
 export interface MemberComponents {
   readonly network: MemberNetwork
-  /** Keeps the CRDT state; stays the caller's. */
+  /** Stores the CRDT state. The caller keeps ownership. */
   readonly store: Store
-  /** What drives this peer's own IPFS. It asks members for content by `network.content`. */
+  /** Drives this peer's IPFS. Fetches content from other peers through `network.content`. */
   readonly connector: IpfsConnector
   readonly contentStore: NonNullable<PeerComponents['contentStore']>
   readonly informers: readonly InformerFactory[]
   readonly bootstrap: Bootstrapping
-  /** Started before everything that fetches. */
+  /** Started before any component that fetches blocks. */
   readonly services?: PeerComponents['services']
-  /** @default nobody reads them */
+  /** Counters for Prometheus metrics. If omitted, they are not exposed. */
   readonly measures?: Measures | undefined
-  /** @default nothing is traced */
+  /** If omitted, tracing is disabled. */
   readonly tracing?: PeerTracing | undefined
   readonly logger: ComponentLogger
 }
@@ -37,7 +37,7 @@ export interface MemberOptions {
   readonly allocator?: BalancedOptions | undefined
 }
 
-/** Nothing is started yet. */
+/** Creates the default components of a peer without starting them. */
 export function memberComponents (
   {
     network: { transport, monitor, content, served, stateBlocks, stateExchange: exchange },

@@ -1,4 +1,4 @@
-/** What a member has before its IPFS: the private network, who else is in it, and the content that they give each other. */
+/** The components that a peer creates before its IPFS: the private network, the monitor and the block exchanges. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { ComponentLogger } from '../../component.ts'
 import { bitswapExchange } from '../../exchange/bitswap.ts'
@@ -14,13 +14,13 @@ import { ipfsSources } from '../ipfs/ipfs-sources.ts'
 export interface MemberNetwork {
   readonly transport: Libp2pTransport
   readonly monitor: Monitor
-  /** Fetches content from members, and serves them what is in `served`. */
+  /** Fetches content from other peers, and serves them the blocks in `served`. */
   readonly content: ContentExchange
   readonly served: ServedBlocks
-  /** The same for the blocks of replicas. */
+  /** Fetches and serves the blocks of the CRDT state. */
   readonly stateExchange: BlockExchange
   readonly stateBlocks: ServedBlocks
-  /** Where members say that their IPFS listens. */
+  /** Returns the IPFS addresses that other peers announce. */
   readonly ipfsAddresses: () => readonly Multiaddr[]
 }
 
@@ -29,7 +29,7 @@ export interface MemberNetworkComponents {
   readonly logger: ComponentLogger
 }
 
-/** Nothing is started yet. */
+/** Creates the network components without starting them. */
 export function memberNetwork (
   { transport, logger }: MemberNetworkComponents,
   options: { readonly monitor?: PubsubMonitorOptions | undefined } = {}

@@ -1,4 +1,4 @@
-/** Turns what the parts of a peer tell into the events of its users. */
+/** Converts notifications from a peer's components into public cluster events. */
 import type { Startable } from '../../component.ts'
 import type { PeerContext } from '../components.ts'
 import type { ClusterEmitter } from '../events.ts'
@@ -13,7 +13,7 @@ export interface EventSources {
   readonly events: ClusterEmitter
 }
 
-/** Emits from its start to its stop. */
+/** Returns a service that emits cluster events while it runs. */
 export function peerEvents ({ context, background, events }: EventSources): Startable {
   const { transport, tracker, monitor, consensus, connector, clock, options } = context
   const totals = new PinTotals({
@@ -56,7 +56,7 @@ export function peerEvents ({ context, background, events }: EventSources): Star
       )
     },
     stop: async () => {
-      for (const forget of undo.splice(0)) forget()
+      for (const unsubscribe of undo.splice(0)) unsubscribe()
     }
   }
 }

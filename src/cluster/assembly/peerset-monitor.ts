@@ -1,4 +1,4 @@
-/** Where members are named, as with Raft, the metrics of everybody else do not count. */
+/** Hides the metrics and alerts of non-members if the consensus has explicit membership, as Raft does. */
 import { replacing } from '../../collections/override-methods.ts'
 import type { Peerset } from '../../consensus/consensus.ts'
 import type { Monitor } from '../../monitor/monitor.ts'

@@ -1,7 +1,7 @@
-/** Hands each change of the pinset to what follows it. */
+/** Forwards each pinset change to its subscribers. */
 import type { PinsetHooks } from '../../consensus/consensus.ts'
 
-/** A consensus is made with these hooks, before the parts that follow the changes. */
+/** Hooks that can be passed to the consensus before their subscribers exist. */
 export interface PinsetChanges extends PinsetHooks {
   follow: (follower: PinsetHooks) => void
 }

@@ -1,4 +1,4 @@
-/** What this peer does when others call it. Who may call is decided before. */
+/** Handlers for incoming RPC calls. Authorization happens before they run. */
 import { inOrder } from '../../async/map-in-batches.ts'
 import { InvalidValueError } from '../../errors.ts'
 import type { BlockPutOptions } from '../../ipfs/ipfs.ts'
@@ -18,7 +18,7 @@ export interface ServedComponents extends RemovalComponents {
   readonly status: StatusService
 }
 
-/** Every open and trusted method. */
+/** Returns the handlers of all open and trusted RPC methods. */
 export function rpcHandlers (components: ServedComponents): RpcHandlers {
   const { context: { connector, consensus, monitor, tracker }, peers, status } = components
   return {
@@ -76,7 +76,7 @@ export function rpcHandlers (components: ServedComponents): RpcHandlers {
   }
 }
 
-/** Stores blocks as they come; nothing is answered but that it worked. */
+/** Stores blocks as they arrive. The response is empty and only signals success. */
 async function putBlocks (
   { context: { connector }, background }: ServedComponents,
   blocks: AsyncIterable<NodeWithMeta>,

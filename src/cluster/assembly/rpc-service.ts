@@ -12,7 +12,7 @@ export interface RpcServiceComponents {
   readonly tracer: Tracer | undefined
 }
 
-/** Followers keep garbage collection to themselves. */
+/** Creates the RPC service. Followers reject remote garbage collection requests. */
 export function rpcService ({ context, handlers, logger, tracer }: RpcServiceComponents): Startable {
   const { transport, consensus, clock, options, log } = context
   let end: (() => Promise<void>) | undefined

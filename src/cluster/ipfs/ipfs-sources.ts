@@ -1,4 +1,4 @@
-/** Where content may be had outside the cluster: the IPFS of members, as their pings announce it. */
+/** Content sources outside the cluster network: the IPFS addresses that peers announce in their pings. */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Metric } from '../../monitor/metric.ts'
@@ -6,14 +6,14 @@ import type { Monitor } from '../../monitor/monitor.ts'
 import { decodePingValue } from '../../monitor/ping-value.ts'
 import { peerOf, withPeer } from '../../transport/addresses.ts'
 
-/** Fetches and answers of the Pinning Service API ask often, and checking an address is slow. */
+/** Caches decoded addresses. Fetches and Pinning Service API responses need them often, and parsing is slow. */
 const known = new WeakMap<Metric, readonly Multiaddr[]>()
 
-/** Addresses of the members' IPFS, without this peer's own; each ends in /p2p/<id>. */
+/** Returns the IPFS addresses of all other peers. Each ends in /p2p/<id>. */
 export const ipfsSources = (monitor: Pick<Monitor, 'latestValid'>, self: PeerId): readonly Multiaddr[] =>
   monitor.latestValid('ping').flatMap((ping) => ping.peer.equals(self) ? [] : ipfsAddressesIn(ping))
 
-/** What a ping says of its member's IPFS; each ends in /p2p/<id>. None where it cannot be read. */
+/** Returns the IPFS addresses in a ping, each ending in /p2p/<id>. Returns none if the ping is malformed. */
 export function ipfsAddressesIn (ping: Metric): readonly Multiaddr[] {
   const addresses = known.get(ping) ?? decodeAddresses(ping.value)
   known.set(ping, addresses)

@@ -1,7 +1,7 @@
 /**
- * Lets the kubo of Go members fetch from an embedded store, which no kubo finds by itself (docs/design.md). It connects
- * to the kubo of a member once a pin is allocated to that member, stays connected, and serves it. Members of ours ask
- * for content themselves.
+ * Lets the kubo nodes of Go peers fetch from an embedded store, which kubo cannot discover by itself (docs/design.md).
+ * Once a pin is allocated to a Go peer, the feeder connects to its kubo, stays connected and serves blocks. pinswarm
+ * peers request content themselves.
  */
 import type { PeerId } from '@libp2p/interface'
 import { within } from '../../async/signals.ts'
@@ -16,24 +16,24 @@ import { withPeer } from '../../transport/addresses.ts'
 import { isOwnVersion } from '../../version.ts'
 import type { PeerContext } from '../components.ts'
 
-/** Ms between looks at who is there, and whose kubo has to be connected again. */
-const lookInterval = 2_000
-/** Ms that a member has to say what it is, and until it is asked again where it did not. */
-const askTimeout = 5_000
-const askInterval = 30_000
-/** Addresses of one kubo that are dialled: members may name as many as they like. */
+/** Interval in ms between checks for new peers and for kubo nodes to reconnect to. */
+const pollInterval = 2_000
+/** Timeout of a peer's ID request, and delay before a failed request is retried, in ms. */
+const idTimeout = 5_000
+const retryInterval = 30_000
+/** Maximum number of addresses dialed per kubo node. Peers can announce any number. */
 const maxAddresses = 32
 
 interface Member {
   readonly peer: PeerId
-  /** Its ping, as it was when it was asked. */
+  /** The peer's ping value at the time of the ID request. */
   readonly ping: string
   readonly askedAt: number
-  /** The kubo of a Go member. `unknown`: it did not say, or its kubo did not answer. */
+  /** The kubo node of a Go peer. `unknown` if the peer or its kubo did not respond. */
   readonly kubo: IpfsId | 'none' | 'unknown'
-  /** A pin is allocated to it. */
+  /** True if a pin is allocated to this peer. */
   isHolder: boolean
-  /** The pinset was searched for such a pin; of new ones we hear. */
+  /** True once the pinset was scanned for this peer's pins. Later pins arrive through `pinned`. */
   isSearched: boolean
 }
 
@@ -49,11 +49,11 @@ export class KuboFeeder {
     this.#components = components
   }
 
-  /** Until the signal fires. */
+  /** Runs until the signal aborts. */
   async run (signal: AbortSignal): Promise<void> {
     const { clock, log } = this.#components
-    await every(clock, lookInterval, async (options) => {
-      await this.#look(options)
+    await every(clock, pollInterval, async (options) => {
+      await this.#poll(options)
     }, {
       signal,
       onError: (error) => {
@@ -62,7 +62,7 @@ export class KuboFeeder {
     })
   }
 
-  /** The pin is new, or has changed. */
+  /** Handles a new or changed pin. */
   pinned (pin: Pin): void {
     if (pin.type === 'meta-pin') return
     const holders = [...this.#members.values()].filter((member) => !member.isHolder && isAllocatedTo(pin, member.peer))
@@ -70,22 +70,22 @@ export class KuboFeeder {
     if (holders.length > 0) this.#feed()
   }
 
-  async #look (options: AbortOptions): Promise<void> {
+  async #poll (options: AbortOptions): Promise<void> {
     const { self, monitor } = this.#components
     const pings = monitor.latestValid('ping').filter(({ peer }) => !peer.equals(self))
     const names = new Set(pings.map(({ peer }) => peer.toString()))
     for (const name of this.#members.keys()) if (!names.has(name)) this.#members.delete(name)
-    await Promise.all(pings.map((ping) => this.#meet(ping, options)))
+    await Promise.all(pings.map((ping) => this.#identify(ping, options)))
     await this.#search(options)
     this.#feed()
   }
 
-  /** Asks who is new, or says something new. */
-  async #meet ({ peer, value: ping }: Metric, options: AbortOptions): Promise<void> {
+  /** Requests the kubo identity of a peer that is new or whose ping has changed. */
+  async #identify ({ peer, value: ping }: Metric, options: AbortOptions): Promise<void> {
     const { clock } = this.#components
     const name = peer.toString()
     const known = this.#members.get(name)
-    if (known?.ping === ping && (known.kubo !== 'unknown' || timeSince(clock, known.askedAt) < askInterval)) return
+    if (known?.ping === ping && (known.kubo !== 'unknown' || timeSince(clock, known.askedAt) < retryInterval)) return
     const askedAt = clock.now()
     const kubo = await this.#kuboOf(peer, ping, options)
     this.#members.set(name, {
@@ -99,17 +99,18 @@ export class KuboFeeder {
   }
 
   /**
-   * Only possible Go members are asked. Each question needs a connection, and tabs should not connect to everybody. The
-   * answer is needed because a ping names no loopback addresses, and these work where both run on one machine.
+   * Returns the kubo node of a peer. Only possible Go peers are queried, because each request needs a connection and
+   * tabs should not connect to every peer. The request is needed because pings omit loopback addresses, which work when
+   * both peers run on one machine.
    */
   async #kuboOf (peer: PeerId, ping: string, options: AbortOptions): Promise<Member['kubo']> {
     const { monitor, rpc, clock, log } = this.#components
-    const told = monitor.latestPing(peer)
-    if (told?.light === true || told?.instance !== undefined) return 'none'
+    const latest = monitor.latestPing(peer)
+    if (latest?.light === true || latest?.instance !== undefined) return 'none'
     try {
       const { version, ipfs } = await within(
         clock,
-        askTimeout,
+        idTimeout,
         options,
         async (limited) => await rpc.call(peer, 'Cluster.ID', {}, limited)
       )
@@ -127,7 +128,7 @@ export class KuboFeeder {
     }
   }
 
-  /** Pins that were there before the member. They are read until one is found for each member. */
+  /** Scans the pinset for pins that predate newly seen peers. Stops once each of them has one. */
   async #search ({ signal }: AbortOptions): Promise<void> {
     const { consensus: { log: { pinset } } } = this.#components
     const searched = [...this.#members.values()].filter(({ kubo, isHolder, isSearched }) =>

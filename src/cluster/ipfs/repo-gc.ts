@@ -1,4 +1,7 @@
-/** Garbage collection of the IPFS of each member, one after another. Millions of blocks may go: reports come in parts. */
+/**
+ * Runs IPFS garbage collection on each peer in turn. Reports are streamed in parts, because they can list millions of
+ * blocks.
+ */
 import { Channel } from '../../async/bounded-queue.ts'
 import { anySignal } from '../../async/signals.ts'
 import { errorText } from '../../component.ts'
@@ -12,14 +15,14 @@ import type { RepoGcOptions } from '../types.ts'
 
 type Components = Pick<PeerContext, 'self' | 'options' | 'connector' | 'consensus' | 'monitor' | 'rpc' | 'log'>
 
-/** Keys in one part. */
+/** Number of keys per report part. */
 const partKeys = 1000
-/** Keys of one peer that a whole report may have, some 8 GB of memory. */
+/** Maximum number of keys per peer in a non-streamed report (about 8 GB of memory). */
 const maxWholeKeys = 1 << 24
 
 type Waiting = Channel<readonly RepoGcKey[] | Uint8Array>
 
-/** Hands on all keys; those that wait behind others are packed. */
+/** Moves all keys into the queue. Batches that must wait behind others are packed. */
 async function takeAll (keys: AsyncIterable<RepoGcKey>, waiting: Waiting): Promise<void> {
   let pushed = 0
   let batch: RepoGcKey[] = []
@@ -41,17 +44,17 @@ async function takeAll (keys: AsyncIterable<RepoGcKey>, waiting: Waiting): Promi
 }
 
 /**
- * Collects garbage here, and reports in parts. The last part has the error. Kubo lets nobody pin or add until all keys
- * are read from it, so they are read at once, however slowly the caller takes the parts.
+ * Runs local garbage collection and yields the report in parts. The last part carries any error. Kubo blocks pins and
+ * adds until all keys have been read, so they are read eagerly, however slow the caller is.
  */
 export async function* repoGcHere (
   { self, options: { peername }, connector }: Pick<Components, 'self' | 'options' | 'connector'>,
   { signal, force }: Omit<RepoGcOptions, 'local'> = {}
 ): AsyncGenerator<RepoGc, void> {
   const part = (keys: readonly RepoGcKey[], error = ''): RepoGc => ({ peer: self, peerName: peername, keys, error })
-  const left = new AbortController()
+  const closed = new AbortController()
   const waiting: Waiting = new Channel(Infinity)
-  const either = anySignal([signal, left.signal])
+  const either = anySignal([signal, closed.signal])
   const taking = takeAll(connector.repoGc({ signal: either, force }), waiting)
   try {
     for await (const keys of waiting) yield part(keys instanceof Uint8Array ? unpackKeys(keys) : keys)
@@ -59,15 +62,15 @@ export async function* repoGcHere (
   } catch (error) {
     yield part([], errorText(error))
   } finally {
-    left.abort(new Error('nobody reads the report'))
+    closed.abort(new Error('nobody reads the report'))
     await taking
     either.clear()
   }
 }
 
 /**
- * Collects on every member, or only here. Parts of one peer follow each other; its error is in its last part. No time
- * limit: it may take hours.
+ * Runs garbage collection on every peer, or only locally. The parts of one peer are consecutive, and the last carries
+ * its error. There is no timeout, because it can take hours.
  */
 export async function* repoGcParts (
   components: Components,
@@ -75,7 +78,7 @@ export async function* repoGcParts (
 ): AsyncGenerator<RepoGc, void> {
   const { self, consensus, monitor, rpc, log } = components
   const members = local ? [self] : await consensus.peerset.peers()
-  // As Go sorts its answer.
+  // Same order as in the Go implementation's response.
   for (const peer of members.toSorted((a, b) => a.toString() < b.toString() ? -1 : 1)) {
     signal?.throwIfAborted()
     try {
@@ -92,7 +95,7 @@ export async function* repoGcParts (
   }
 }
 
-/** Whole reports by text peer ID. */
+/** Merges report parts into one report per peer ID string. */
 export async function wholeReports (parts: AsyncIterable<RepoGc>): Promise<ReadonlyMap<string, RepoGc>> {
   const whole = new Map<string, RepoGc & { readonly keys: RepoGcKey[] }>()
   for await (const part of parts) {
@@ -107,6 +110,6 @@ export async function wholeReports (parts: AsyncIterable<RepoGc>): Promise<Reado
   return whole
 }
 
-/** Collects as `repoGcParts` does, and tells at the end. */
+/** Like `repoGcParts`, but returns the complete reports at the end. */
 export const repoGc = async (components: Components, options?: RepoGcOptions): Promise<ReadonlyMap<string, RepoGc>> =>
   await wholeReports(repoGcParts(components, options))

@@ -1,4 +1,4 @@
-/** The space of the IPFS of all members together. */
+/** The combined IPFS storage of all peers. */
 import type { PeerId } from '@libp2p/interface'
 import { within } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
@@ -10,7 +10,7 @@ import { isAuthorizationError } from '../errors.ts'
 
 type Components = Pick<PeerContext, 'self' | 'connector' | 'consensus' | 'rpc' | 'clock' | 'log'>
 
-/** Members that do not tell are left out. */
+/** Sums the repository size and storage limit of all peers that respond. */
 export async function repoStat (
   { self, connector, consensus, rpc, clock, log }: Components,
   { signal }: AbortOptions = {}

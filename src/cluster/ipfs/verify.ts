@@ -21,27 +21,27 @@ import { BlockRepair } from './block-repair.ts'
 type Components = Pick<PeerContext, 'self' | 'connector' | 'consensus' | 'tracker' | 'clock'>
 
 export interface VerifyOptions extends AbortOptions {
-  /** Read what is pinned as well: all of it. @default false */
+  /** Also reads every block of the content that is pinned. @default false */
   readonly full?: boolean | undefined
   /** @default false */
   readonly repair?: boolean | undefined
 }
 
-/** A pin that is not as it should be, or was not until now. */
+/** The result for a pin that is damaged or was just repaired. */
 export interface PinCheck {
   readonly cid: CID
   readonly name: string
   readonly status: TrackerStatus
-  /** Blocks that were not here; there may be more beneath them. Undefined where nobody looked. */
+  /** Number of missing blocks; more may be missing below them. Undefined if the blocks were not read. */
   readonly missing?: number | undefined
-  /** Blocks whose stored bytes do not match their CID. Undefined if none were found. */
+  /** Number of blocks whose stored bytes do not match their CID. Undefined if none were found. */
   readonly corrupt?: number | undefined
-  /** Undefined where nobody tried. */
+  /** Whether the repair succeeded. Undefined if none was attempted. */
   readonly mended?: boolean | undefined
   readonly error: string
 }
 
-/** Counts so far; once a second, and at the end. */
+/** Running totals, reported once per second and at the end. */
 export interface VerifyProgress {
   readonly pins: number
   readonly checked: number
@@ -62,25 +62,25 @@ interface Damage extends Pick<PinCheck, 'missing' | 'corrupt' | 'error'> {
 /** A pin whose repair is in progress. */
 interface Repair {
   readonly pin: Pin
-  /** Its status if the repair fails. */
+  /** The pin's status if the repair fails. */
   readonly status: TrackerStatus
   readonly damage?: Damage | undefined
   /** The corrupt blocks for which another peer has supplied a copy. */
   readonly replaced: readonly CID[]
 }
 
-/** Pins looked at together, and blocks of each. */
-const pinsTogether = 8
-const blocksTogether = 8
+/** Number of pins checked concurrently, and of blocks read concurrently per pin. */
+const pinConcurrency = 8
+const blockConcurrency = 8
 /**
- * Pins that are waited for together. They are more than are pinned at once, so that pins which nobody has do not hold
- * back the good news.
+ * Number of repairs awaited concurrently. Higher than the pinning concurrency, so that pins with unavailable content do
+ * not delay reports of successful repairs.
  */
-const outcomesTogether = 64
-/** Ms that a missing block has to come. */
+const repairConcurrency = 64
+/** Timeout in ms for fetching a missing block. */
 const blockTimeout = 120_000
 const tick = 1000
-/** What is done, or not this peer's to do. */
+/** Statuses of pins that this peer does not need to hold. */
 const settled: ReadonlySet<TrackerStatus> = new Set([
   'remote',
   'sharded',
@@ -95,17 +95,17 @@ export async function* verifyPins (
   components: Components,
   { signal, ...wanted }: VerifyOptions = {}
 ): AsyncGenerator<VerifyStep, void> {
-  const left = new AbortController()
+  const closed = new AbortController()
   signal?.throwIfAborted()
-  const part = abortWith(left, signal)
-  const verification = new Verification(components, wanted, left.signal)
+  const unlink = abortWith(closed, signal)
+  const verification = new Verification(components, wanted, closed.signal)
   const running = verification.run()
   try {
     yield* verification.steps
     signal?.throwIfAborted()
   } finally {
-    part()
-    left.abort(new Error('nobody reads what is found'))
+    unlink()
+    closed.abort(new Error('nobody reads what is found'))
     await running
   }
 }
@@ -129,39 +129,39 @@ class Verification {
     this.#blocks = new BlockRepair(components.connector, signal)
   }
 
-  /** Never rejects: what ends it ends the steps. */
+  /** Runs the verification. Never rejects: errors are delivered through `steps`. */
   async run (): Promise<void> {
     const { clock, connector, consensus: { log: { pinset } } } = this.#components
     const done = new AbortController()
-    const part = abortWith(done, this.#signal)
-    const telling = every(clock, tick, async () => {
-      await this.#tell()
+    const unlink = abortWith(done, this.#signal)
+    const reporting = every(clock, tick, async () => {
+      await this.#reportProgress()
     }, { signal: done.signal, onError: () => {} })
     try {
-      // An IPFS that does not answer is one error, not one for each pin.
+      // Report an unreachable IPFS once, not once per pin.
       await connector.id({ signal: this.#signal })
-      await forEachConcurrently(pinset.pins({ signal: this.#signal }), pinsTogether, async (pin) => {
+      await forEachConcurrently(pinset.pins({ signal: this.#signal }), pinConcurrency, async (pin) => {
         this.#signal.throwIfAborted()
         await this.#check(pin)
         this.#checked++
       })
       await this.#blocks.flush()
       this.#signal.throwIfAborted()
-      await forEachConcurrently(this.#repairs, outcomesTogether, async (repair) => {
+      await forEachConcurrently(this.#repairs, repairConcurrency, async (repair) => {
         await this.#outcome(repair)
       })
-      await this.#tell()
+      await this.#reportProgress()
       this.steps.end()
     } catch (error) {
       this.steps.end(error)
     } finally {
-      part()
+      unlink()
       done.abort()
-      await telling
+      await reporting
     }
   }
 
-  async #tell (): Promise<void> {
+  async #reportProgress (): Promise<void> {
     await this.steps.push({
       progress: {
         pins: this.#components.consensus.log.pinset.count(),
@@ -185,7 +185,7 @@ class Verification {
       return
     }
     const isRecovering = repair && found.status !== 'pinned'
-    // At once: until it is pinned, a collection may take what is still here.
+    // Recover immediately: until the content is pinned, garbage collection may remove the remaining blocks.
     if (isRecovering) await tracker.recover(pin.cid, { signal: this.#signal })
     // Pinning is a complete repair only if the IPFS checks the blocks by itself.
     const damage: Damage = isRecovering && connector.markDamaged === undefined ? { error: '' } : await this.#read(pin)
@@ -226,7 +226,7 @@ class Verification {
     await this.steps.push({ pin: { cid, name, ...found } })
   }
 
-  /** Waits until the tracker has pinned it, or has not been able to. */
+  /** Waits until the tracker has pinned the CID or failed, and reports the result. */
   async #outcome ({ pin, status: failed, damage, replaced }: Repair): Promise<void> {
     const { clock, connector, tracker } = this.#components
     const counts = { missing: damage?.missing, corrupt: damage?.corrupt }
@@ -239,14 +239,14 @@ class Verification {
       connector.markDamaged?.(pin.cid, undefined)
       await tracker.recover(pin.cid, { signal: this.#signal })
     }
-    for (let looks = 1;; looks++) {
+    for (let polls = 1;; polls++) {
       const { status, error } = await tracker.status(pin.cid, { signal: this.#signal })
       if (status !== 'pinning' && status !== 'pin_queued') {
-        // Somebody may have unpinned it meanwhile.
+        // The CID may have been unpinned in the meantime.
         await this.#report(pin, { ...counts, status, mended: status === 'pinned' || settled.has(status), error })
         return
       }
-      await clock.sleep(backoffTime(looks, 50, tick), { signal: this.#signal })
+      await clock.sleep(backoffTime(polls, 50, tick), { signal: this.#signal })
     }
   }
 
@@ -279,7 +279,7 @@ class Verification {
       error ||= local?.message ?? ''
       if (block === undefined || block.code === raw.code) block = cid
       return undefined
-    }, { maxDepth, signal: this.#signal, concurrency: blocksTogether, ignoreBroken: true })
+    }, { maxDepth, signal: this.#signal, concurrency: blockConcurrency, ignoreBroken: true })
     return { missing, corrupt, error, block }
   }
 
@@ -301,19 +301,19 @@ class Verification {
           )
         })
       if (local === undefined) {
-        // What comes from members has not been stored by being read.
+        // Reading a block from another peer does not store it, so store it explicitly.
         for await (const _ of connector.blockPutStream(
           (async function* () {
             yield { cid, bytes }
           })(),
           options
-        )) { /* until it is */ }
+        )) { /* drain */ }
       } else {
         replaced.push(cid)
         await this.#blocks.add({ cid, bytes })
       }
       return bytes
-    }, { maxDepth, signal: this.#signal, concurrency: blocksTogether, ignoreBroken: true })
+    }, { maxDepth, signal: this.#signal, concurrency: blockConcurrency, ignoreBroken: true })
     return replaced
   }
 }

@@ -1,19 +1,18 @@
 /**
- * Finds wrong clocks. A peer whose clock is ahead would remove pins that have not expired, and take all others for
- * gone.
+ * Detects clock skew. A peer whose clock is ahead would remove unexpired pins, and consider all other peers offline.
  */
 import type { PeerClock } from '../../monitor/peer-clocks.ts'
 import type { PeerContext } from '../components.ts'
 
 type Components = Pick<PeerContext, 'self' | 'consensus' | 'monitor' | 'log'>
 
-/** Ms that a clock may differ from the others. Delays of pings, and their unknown lifetime, can look like less. */
+/** Tolerated clock skew in ms. Ping latency and unknown ping TTLs can look like a smaller skew. */
 const tolerance = 60_000
 const kind = 'clock'
 
 /**
- * The median clock; of two, the one that is behind. Members that are not trusted are ignored, since they may say
- * anything.
+ * Returns the peers' clock offsets and their median (the lower one for an even count). Untrusted peers are ignored,
+ * because they can report any time.
  */
 function clocksOf (
   { self, consensus: { trust }, monitor }: Components
@@ -25,8 +24,8 @@ function clocksOf (
 }
 
 /**
- * Ms that this peer's clock is ahead of most. 0 where it is about right or behind; undefined while it is too early to
- * know.
+ * Returns how many ms this peer's clock is ahead of the median. Returns 0 if it is within tolerance or behind, and
+ * undefined if it is too early to know.
  */
 export function clockLead (components: Components): number | undefined {
   const known = clocksOf(components)
@@ -34,10 +33,10 @@ export function clockLead (components: Components): number | undefined {
   return -known.middle > tolerance ? -known.middle : 0
 }
 
-/** Says once whose clock is off, until it is right again. */
+/** Reports each peer with a skewed clock once, until that clock is correct again. */
 export class ClockTeller {
   readonly #components: Components
-  #told: ReadonlySet<string> = new Set()
+  #reported: ReadonlySet<string> = new Set()
 
   constructor (components: Components) {
     this.#components = components
@@ -48,9 +47,9 @@ export class ClockTeller {
     const { clocks, middle } = clocksOf(this.#components) ?? { clocks: [], middle: 0 }
     const wrong = clocks.filter(({ ahead }) => Math.abs(ahead - middle) > tolerance)
     for (const { peer, ahead } of wrong) {
-      if (this.#told.has(peer.toString())) continue
+      if (this.#reported.has(peer.toString())) continue
       const off = ahead - middle
-      const value = `its clock is ${spoken(Math.abs(off))} ${
+      const value = `its clock is ${formatDuration(Math.abs(off))} ${
         off > 0 ? 'ahead of' : 'behind'
       } the clocks of the other members`
       monitor.raise({ peer, name: kind, value })
@@ -61,11 +60,11 @@ export class ClockTeller {
           : 'Set the clock there.'
       )
     }
-    this.#told = new Set(wrong.map(({ peer }) => peer.toString()))
+    this.#reported = new Set(wrong.map(({ peer }) => peer.toString()))
   }
 }
 
-function spoken (ms: number): string {
+function formatDuration (ms: number): string {
   const minutes = Math.round(ms / 60_000)
   return minutes < 120
     ? `${minutes} min`

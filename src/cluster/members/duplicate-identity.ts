@@ -1,6 +1,6 @@
 /**
- * Reports identities that two machines use. The two cannot connect to each other, and gossip reaches only one of them.
- * So each asks the other members.
+ * Detects an identity that two machines use. The two cannot connect to each other, and gossip reaches only one of them,
+ * so each queries other peers.
  */
 import { within } from '../../async/signals.ts'
 import { shuffled } from '../../collections/shuffle.ts'
@@ -12,18 +12,18 @@ import { MemberVersions } from './versions.ts'
 
 type Components = Pick<PeerContext, 'self' | 'transport' | 'monitor' | 'rpc' | 'clock' | 'random' | 'log' | 'identity'>
 
-/** Ms between two looks. */
+/** Interval between checks, in ms. */
 export const doublesInterval = 60_000
-/** Members that are asked each time. */
-const asked = 2
-const trouble = 'another machine uses the same identity: one configuration folder is a copy of the other'
-const wayOut = 'Stop the peer on one of the two machines, and run `ipfs-cluster-service identity new` there'
+/** Number of peers queried per check. */
+const sampleSize = 2
+const problem = 'another machine uses the same identity: one configuration folder is a copy of the other'
+const remedy = 'Stop the peer on one of the two machines, and run `ipfs-cluster-service identity new` there'
 
 export class Doubles {
   readonly #components: Components
   readonly #versions: MemberVersions
-  /** Said already, and still so. */
-  #told: ReadonlySet<string> = new Set()
+  /** Peers that have been reported and are still duplicated. */
+  #reported: ReadonlySet<string> = new Set()
 
   constructor (components: Components) {
     this.#components = components
@@ -32,19 +32,21 @@ export class Doubles {
 
   async look (options: AbortOptions = {}): Promise<void> {
     const { self, monitor, log } = this.#components
-    const doubled = [...monitor.doubled(), ...await this.#isDouble(options) ? [self] : []]
+    const doubled = [...monitor.doubled(), ...await this.#isDuplicated(options) ? [self] : []]
     for (const peer of doubled) {
-      if (this.#told.has(peer.toString())) continue
-      monitor.raise({ peer, name: 'identity', value: trouble })
-      log.error(`${peer.equals(self) ? 'this peer' : peer.toString()}: ${trouble}. ${wayOut}`)
+      if (this.#reported.has(peer.toString())) continue
+      monitor.raise({ peer, name: 'identity', value: problem })
+      log.error(`${peer.equals(self) ? 'this peer' : peer.toString()}: ${problem}. ${remedy}`)
     }
-    this.#told = new Set(doubled.map(String))
+    this.#reported = new Set(doubled.map(String))
   }
 
-  /** Whether a member hears a second peer with our identity. Go members do not tell. */
-  async #isDouble (options: AbortOptions): Promise<boolean> {
+  /**
+   * Returns true if another peer sees a second instance with this peer's identity. Go peers do not support the query.
+   */
+  async #isDuplicated (options: AbortOptions): Promise<boolean> {
     const { transport, rpc, clock, random, log, identity } = this.#components
-    for (const peer of shuffled(transport.connectedPeers(), random).slice(0, asked)) {
+    for (const peer of shuffled(transport.connectedPeers(), random).slice(0, sampleSize)) {
       try {
         if (
           await this.#versions.isOurs(peer, options)

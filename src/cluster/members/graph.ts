@@ -1,4 +1,4 @@
-/** Who sees whom. */
+/** Builds the connectivity graph of the cluster. */
 import type { PeerId } from '@libp2p/interface'
 import { within } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
@@ -13,27 +13,27 @@ type Components = Pick<PeerContext, 'self' | 'connector' | 'consensus' | 'rpc' |
   readonly peers: PeersService
 }
 
-/** What one member told of the others. */
+/** One peer's view of the cluster. */
 interface View {
   readonly member: PeerId
-  /** Undefined when it failed. */
+  /** The peers that it reported. Undefined if the request failed. */
   readonly seen: readonly PeerInfo[] | undefined
-  /** Its own entry. */
+  /** The peer's own entry in `seen`. */
   readonly own: PeerInfo | undefined
-  /** Peers of its IPFS; undefined when the IPFS did not tell. */
+  /** The swarm peers of its IPFS node. Undefined if that request failed. */
   readonly swarm: readonly PeerId[] | undefined
 }
 
-/** Ms for a member to say whom it sees. It waits for one that hangs as long as for any answer, and then has to tell. */
+/** Timeout in ms for a peer's view. The peer itself may wait a full RPC timeout for a hung peer before it responds. */
 const viewTimeout = 2 * answerTimeout
 
-/** Asks every member whom it sees. Only members are in the answer, and every one of them is a key of `clusterLinks`. */
+/** Queries every peer for the peers it sees. The result has only cluster peers, and each is a key of `clusterLinks`. */
 export async function connectGraph (components: Components, options: AbortOptions = {}): Promise<ConnectGraph> {
   const members = await components.consensus.peerset.peers()
   const views = await Promise.all(members.map((member) => viewOf(components, member, options)))
   options.signal?.throwIfAborted()
   const isMember = new Set(members.map(String))
-  const told = views.flatMap(({ own, swarm }) =>
+  const withIpfs = views.flatMap(({ own, swarm }) =>
     own?.ipfs?.id === undefined || own.ipfs.error !== '' ? [] : [{ own, ipfs: own.ipfs.id, swarm }]
   )
   return {
@@ -54,8 +54,8 @@ export async function connectGraph (components: Components, options: AbortOption
         ) => id)
       ])
     ),
-    clusterToIpfs: new Map(told.map(({ own, ipfs }) => [own.id.toString(), ipfs])),
-    ipfsLinks: new Map(told.map(({ ipfs, swarm = [] }) => [ipfs.toString(), swarm]))
+    clusterToIpfs: new Map(withIpfs.map(({ own, ipfs }) => [own.id.toString(), ipfs])),
+    ipfsLinks: new Map(withIpfs.map(({ ipfs, swarm = [] }) => [ipfs.toString(), swarm]))
   }
 }
 
@@ -90,7 +90,7 @@ async function viewOf (components: Components, member: PeerId, options: AbortOpt
   }
 }
 
-/** A member cannot see more peers than this. */
+/** Maximum number of peers accepted in one peer's response. */
 const maxPeers = 10_000
 
 async function collect (infos: AsyncIterable<PeerInfo>): Promise<readonly PeerInfo[]> {

@@ -1,17 +1,17 @@
-/** What the store remembers of a server, so that a restart forgets nobody. */
+/** The stored record of a full peer, which keeps the peer known across restarts. */
 import { maxTime } from '../../encoding/go/time.ts'
 
 export interface MemberRecord {
   readonly name: string
-  /** Unix ms; undefined where it was never heard. */
+  /** Unix time in ms. Undefined if no ping was ever received. */
   readonly lastSeen?: number | undefined
-  /** Pins were allocated to it. */
+  /** True if pins were allocated to the peer. */
   readonly isHolder: boolean
-  /** An operator has removed it. */
+  /** True if an operator removed the peer. */
   readonly isRemoved?: boolean | undefined
 }
 
-/** UTF-16 units. */
+/** Maximum length of a peer name, in UTF-16 code units. */
 export const maxName = 256
 
 export const encodeMember = ({ name, lastSeen, isHolder, isRemoved }: MemberRecord): Uint8Array =>
@@ -24,7 +24,7 @@ export const encodeMember = ({ name, lastSeen, isHolder, isRemoved }: MemberReco
     })
   )
 
-/** Undefined where it cannot be read: the member is heard again, or was lost long ago. */
+/** Returns undefined for a malformed record. That is safe: the peer either pings again or is long gone. */
 export function decodeMember (bytes: Uint8Array): MemberRecord | undefined {
   let value: unknown
   try {

@@ -1,7 +1,7 @@
 /**
- * Who is in the cluster, and who was until lately, for the API, its events and the dashboard. Go's answers have only
- * those with a valid ping. Here a server that falls silent stays a member for a week, and longer while pins are
- * allocated to it. A tab is gone at once.
+ * Tracks current and recent peers for the API, its events and the dashboard. The Go implementation lists only peers
+ * with a valid ping. Here, an unresponsive full peer stays listed for a week, or longer while pins are allocated to it.
+ * A tab is removed immediately.
  */
 import type { PeerId } from '@libp2p/interface'
 import { within } from '../../async/signals.ts'
@@ -20,11 +20,11 @@ import { decodeMember, encodeMember, maxName } from './member-records.ts'
 
 interface Known extends Member {
   readonly state: 'present' | 'awaited' | 'silent'
-  /** Unix ms since when it is awaited, silent or present. */
+  /** Unix time in ms since which the peer has been in this state. */
   readonly since: number
-  /** Pins are allocated to it, as far as was seen. */
+  /** True if pins are known to be allocated to the peer. */
   readonly isHolder: boolean
-  /** The `lastSeen` that the store has; 0 where it has none. */
+  /** The stored value of `lastSeen`, or 0 if there is none. */
   readonly savedSeen: number
 }
 
@@ -36,25 +36,25 @@ export type MembersComponents =
   }
 
 const prefix = '/member/'
-/** Ms between two looks at the pings. */
-const lookInterval = 1_000
-/** Pings in which everybody is heard. */
-const patience = 3
-/** Ms that a connection may be closed before the peer is asked whether it is there. */
-const reconnecting = 2_000
-/** Ms after which a server without pins is no member any more. */
-const remembered = 7 * 24 * 3_600_000
-/** Ms after which the store learns again that a member is still there. */
+/** Interval in ms between checks of the pings. */
+const pollInterval = 1_000
+/** Number of ping intervals to wait for an expected peer before marking it silent. */
+const awaitedPings = 3
+/** Time in ms that a disconnected peer has to reconnect before it is probed. */
+const reconnectGrace = 2_000
+/** Time in ms after which a silent full peer without pins is forgotten. */
+const retention = 7 * 24 * 3_600_000
+/** Interval in ms at which a live peer's `lastSeen` is written to the store. */
 const saveInterval = 3_600_000
-/** Ms after which it is looked up again whether a lost server still has pins. */
+/** Interval in ms between pinset scans that check whether a lost peer still has pins. */
 const searchInterval = 24 * 3_600_000
-/** Anybody may ping in the name of new peers. */
+/** Bounds the list, because any peer can send pings under new peer IDs. */
 const maxMembers = 4096
 
 export class Members {
   readonly #components: MembersComponents
   readonly #known = new Map<string, Known>()
-  /** Removed by an operator, and not heard since. */
+  /** Peers that an operator removed and that have not pinged since. */
   readonly #removed = new Set<string>()
   readonly #unsaved = new Map<string, StoreOperation>()
   #searchedAt = -Infinity
@@ -63,7 +63,7 @@ export class Members {
     this.#components = components
   }
 
-  /** This peer first. */
+  /** Lists all known peers, starting with the local one. */
   all (): readonly Member[] {
     const { self, options: { peername, lightPeer }, clock } = this.#components
     return [{
@@ -75,28 +75,28 @@ export class Members {
     }, ...[...this.#known.values()].map(plain)]
   }
 
-  /** Until the signal fires. */
+  /** Runs until the signal aborts. */
   async run (signal: AbortSignal): Promise<void> {
     const { clock, log } = this.#components
     const onError = (error: unknown): void => {
       log.warn('could not see who is in the cluster:', errorText(error))
     }
     await this.#load({ signal }).catch(onError)
-    await every(clock, lookInterval, async (options) => {
+    await every(clock, pollInterval, async (options) => {
       await this.look(options)
     }, { signal, onError })
   }
 
-  /** The pin is new, or has changed. */
+  /** Handles a new or changed pin. */
   pinned ({ allocations }: Pick<Pin, 'allocations'>): void {
     for (const peer of allocations) this.#holds(peer)
   }
 
-  /** Its connection has closed. Its ping stays valid for a while, so it is asked whether it is still there. */
+  /** Handles a closed connection. Probes the peer, because its ping stays valid for a while after it has gone. */
   async left (peer: PeerId, options: AbortOptions = {}): Promise<void> {
     const { clock, rpc, transport } = this.#components
     const since = clock.now()
-    await clock.sleep(reconnecting, options)
+    await clock.sleep(reconnectGrace, options)
     const member = this.#known.get(peer.toString())
     if (member?.state !== 'present' || transport.connectedPeers().some((other) => other.equals(peer))) return
     try {
@@ -108,14 +108,14 @@ export class Members {
       )
     } catch (error) {
       options.signal?.throwIfAborted()
-      // It answers, and does not trust us.
+      // The peer responded, but does not trust this one.
       if (isAuthorizationError(error)) return
       this.#missed(peer.toString(), { ...member, since })
       await this.#save(options)
     }
   }
 
-  /** An operator does not expect it back. It is a member again once it is heard. False where it is there. */
+  /** Forgets an absent peer until its next ping. Returns false if the peer is present or unknown. */
   async forget (peer: PeerId, options: AbortOptions = {}): Promise<boolean> {
     const key = peer.toString()
     const member = this.#known.get(key)
@@ -128,7 +128,7 @@ export class Members {
     return true
   }
 
-  /** Compares what was known with the pings that are valid now. */
+  /** Updates the known peers from the currently valid pings. */
   async look (options: AbortOptions = {}): Promise<void> {
     const { self, monitor, clock } = this.#components
     const now = clock.now()
@@ -137,7 +137,7 @@ export class Members {
       const key = peer.toString()
       const at = Number(receivedAt / 1_000_000n)
       const before = this.#known.get(key)
-      // After that ping its connection closed, and it did not answer.
+      // Skip a stale ping: the peer disconnected after sending it, and failed the probe.
       if (peer.equals(self) || (before?.state === 'silent' && before.since >= at && before.since <= now)) continue
       heard.add(key)
       this.#removed.delete(key)
@@ -165,13 +165,13 @@ export class Members {
     }
     if (member.state === 'present') return this.#missed(key, { ...member, since: clock.now() })
     if (member.state === 'awaited') {
-      if (timeSince(clock, member.since) >= patience * monitorPingInterval) {
+      if (timeSince(clock, member.since) >= awaitedPings * monitorPingInterval) {
         this.#put(key, { ...member, state: 'silent' })
       }
       return
     }
-    // A voter stays one until it is removed.
-    if (has !== undefined || clock.now() - (member.lastSeen ?? -Infinity) < remembered) return
+    // A Raft voter stays a member until it is removed.
+    if (has !== undefined || clock.now() - (member.lastSeen ?? -Infinity) < retention) return
     if (member.isHolder && timeSince(clock, this.#searchedAt) >= searchInterval) await this.#search(options)
     if (this.#known.get(key)?.isHolder === false) this.#drop(key, member)
   }
@@ -181,7 +181,7 @@ export class Members {
     else this.#put(key, { ...member, state: 'silent' })
   }
 
-  /** A server that holds pins is a member, whether it was ever heard here or not. */
+  /** Marks a peer as holding pins. It is then listed even if no ping from it was ever received. */
   #holds (peer: PeerId): void {
     const key = peer.toString()
     const member = this.#known.get(key)
@@ -202,7 +202,7 @@ export class Members {
     )
   }
 
-  /** Reads all pins: whose they are was only seen where they changed. */
+  /** Scans the whole pinset for allocations, because `pinned` only sees pins that change. */
   async #search ({ signal }: AbortOptions): Promise<void> {
     const { clock, consensus: { log: { pinset } } } = this.#components
     this.#searchedAt = clock.now()
@@ -220,16 +220,16 @@ export class Members {
   #put (key: string, member: Known): void {
     const before = this.#known.get(key)
     if (before === undefined && this.#known.size >= maxMembers) return
-    const isNews = before === undefined || before.name !== member.name || before.kind !== member.kind
+    const isChanged = before === undefined || before.name !== member.name || before.kind !== member.kind
       || before.state !== member.state
     const { lastSeen = 0 } = member
-    const isSaved = !isNews && before.isHolder === member.isHolder
+    const isSaved = !isChanged && before.isHolder === member.isHolder
       && Math.abs(lastSeen - member.savedSeen) < saveInterval
     this.#known.set(key, isSaved ? member : { ...member, savedSeen: lastSeen })
     if (!isSaved && member.kind === 'server') {
       this.#unsaved.set(key, { type: 'put', key: prefix + key, value: encodeMember(member) })
     }
-    if (isNews) this.#components.onChange(plain(member))
+    if (isChanged) this.#components.onChange(plain(member))
   }
 
   #drop (key: string, member: Known): void {
@@ -272,10 +272,10 @@ export class Members {
         }
       }
     }
-    // An older version has remembered nobody.
+    // Scan the pinset only if the store has no records, as after an upgrade from an older version.
     if (!isFirst) return
     await this.#search(options)
-    // Written even if there is nobody to remember: otherwise a peer that is alone would read all pins at each start.
+    // Write a marker even if there are no peers. Otherwise a lone peer would scan all pins at every start.
     this.#unsaved.set('', { type: 'put', key: prefix, value: new Uint8Array(0) })
   }
 }

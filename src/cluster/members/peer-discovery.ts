@@ -1,7 +1,7 @@
 /**
- * Connects a light peer to the full members that its join link does not name. It has no DHT. So it asks members near it
- * for the addresses of those whose pings it hears, and dials them. The others cannot do that, because nobody can dial a
- * tab. Tabs find each other in the transport.
+ * Connects a light peer to the full peers that its join link does not list. A light peer has no DHT, so it queries
+ * connected peers for the addresses of the peers whose pings it receives, and dials them. Full peers cannot dial a tab.
+ * Tabs discover each other in the transport.
  */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
@@ -14,13 +14,13 @@ import { answerTimeout } from '../../rpc/rpc.ts'
 import type { AddressBook } from '../../transport/transport.ts'
 import type { PeerContext } from '../components.ts'
 
-/** Ms between looks for members that are not near. */
+/** Interval in ms between checks for peers that are not connected. */
 export const introductionInterval = 1_000
-/** Members asked for addresses in one round. */
-const askedAtOnce = 3
-/** Members dialled in one round: pings may be made up. */
-const dialledAtOnce = 16
-/** Ms for one dial. */
+/** Number of peers queried for addresses per round. */
+const maxQueries = 3
+/** Maximum number of peers dialed per round, because pings can be forged. */
+const maxDials = 16
+/** Dial timeout in ms. */
 const dialTimeout = 10_000
 const firstRetry = 2_000
 const lastRetry = 60_000
@@ -42,14 +42,14 @@ export class Introductions {
     this.#book = book
   }
 
-  /** One look: asks for and dials those members that are not near and whose turn it is. */
+  /** Looks up and dials the unconnected peers whose backoff has elapsed. */
   async round (options: AbortOptions = {}): Promise<void> {
     const { transport, clock } = this.#components
-    const near = transport.connectedPeers()
-    const strangers = this.#strangers(near)
-    const due = near.length === 0 ? [] : this.#due(strangers)
+    const connected = transport.connectedPeers()
+    const unconnected = this.#unconnected(connected)
+    const due = connected.length === 0 ? [] : this.#due(unconnected)
     if (due.length === 0) return
-    await this.#book.remember(await this.#ask(near, new Set(due.map(String)), options))
+    await this.#book.remember(await this.#lookUp(connected, new Set(due.map(String)), options))
     await Promise.all(due.map(async (peer) => {
       try {
         await withTimeout(clock, dialTimeout, options, async (limited) => await transport.connect(peer, limited))
@@ -59,27 +59,27 @@ export class Introductions {
     }))
   }
 
-  /** Full members heard of that are not near. Those that are near, or gone, are forgotten. */
-  #strangers (near: readonly PeerId[]): readonly PeerId[] {
+  /** Returns the live full peers that are not connected, and resets the backoff of all other peers. */
+  #unconnected (connected: readonly PeerId[]): readonly PeerId[] {
     const { self, monitor } = this.#components
-    const nearby = new Set(near.map(String))
-    const strangers = monitor.latestValid('ping').map(({ peer }) => peer).filter((peer) =>
-      !peer.equals(self) && !nearby.has(peer.toString()) && !this.#isLight(peer)
+    const connectedIds = new Set(connected.map(String))
+    const unconnected = monitor.latestValid('ping').map(({ peer }) => peer).filter((peer) =>
+      !peer.equals(self) && !connectedIds.has(peer.toString()) && !this.#isLight(peer)
     )
-    const names = new Set(strangers.map(String))
+    const names = new Set(unconnected.map(String))
     for (const name of this.#attempts.keys()) if (!names.has(name)) this.#attempts.delete(name)
-    return strangers
+    return unconnected
   }
 
-  #due (strangers: readonly PeerId[]): readonly PeerId[] {
+  #due (unconnected: readonly PeerId[]): readonly PeerId[] {
     const { clock } = this.#components
-    // Who was tried least often comes first.
+    // Peers with the fewest attempts come first.
     const tried = (peer: PeerId): number => this.#attempts.get(peer.toString())?.count ?? 0
-    let room = dialledAtOnce
-    return strangers.toSorted((one, other) => tried(one) - tried(other)).filter((peer) => {
+    let slots = maxDials
+    return unconnected.toSorted((one, other) => tried(one) - tried(other)).filter((peer) => {
       const name = peer.toString()
       const { count, at } = this.#attempts.get(name) ?? { count: 0, at: -Infinity }
-      if (timeSince(clock, at) < backoffTime(count, firstRetry, lastRetry) || room-- <= 0) return false
+      if (timeSince(clock, at) < backoffTime(count, firstRetry, lastRetry) || slots-- <= 0) return false
       this.#attempts.set(name, { count: count + 1, at: clock.now() })
       return true
     })
@@ -89,16 +89,16 @@ export class Introductions {
     return this.#components.monitor.latestPing(peer)?.light === true
   }
 
-  /** What some neighbours know of these peers; light ones are asked last. */
-  async #ask (
-    near: readonly PeerId[],
+  /** Queries a few connected peers for the addresses of `wanted`. Prefers full peers over light ones. */
+  async #lookUp (
+    connected: readonly PeerId[],
     wanted: ReadonlySet<string>,
     options: AbortOptions
   ): Promise<readonly Multiaddr[]> {
     const { random, rpc, clock, log } = this.#components
-    const ranked = shuffled(near, random).toSorted((a, b) => Number(this.#isLight(a)) - Number(this.#isLight(b)))
+    const ranked = shuffled(connected, random).toSorted((a, b) => Number(this.#isLight(a)) - Number(this.#isLight(b)))
     const answers = await Promise.all(
-      ranked.slice(0, askedAtOnce).map(async (peer) => {
+      ranked.slice(0, maxQueries).map(async (peer) => {
         try {
           return (await within(
             clock,

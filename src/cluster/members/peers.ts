@@ -1,4 +1,4 @@
-/** Who is in the cluster, and becoming one of them. */
+/** Lists, adds and joins cluster peers. */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { within } from '../../async/signals.ts'
@@ -14,9 +14,9 @@ import { version } from '../../version.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
 
-/** Addresses of one member's IPFS that ours is connected to: members may name as many as they like. */
+/** Maximum number of IPFS addresses dialed per peer. Peers can announce any number. */
 const maxIpfsAddresses = 32
-/** Ms that our own IPFS has to tell who it is. */
+/** Timeout in ms of the ID request to the local IPFS. */
 const ipfsIdTimeout = 10_000
 
 type Components = Pick<
@@ -27,12 +27,12 @@ type Components = Pick<
 export class PeersService {
   readonly #components: Components
 
-  /** For what any member can cause. */
-  readonly #told: Logger
+  /** Rate-limited log for messages that any peer can trigger. */
+  readonly #limitedLog: Logger
 
   constructor (components: Components) {
     this.#components = components
-    this.#told = limitedLog(components.log)
+    this.#limitedLog = limitedLog(components.log)
   }
 
   async id (options: AbortOptions = {}): Promise<PeerInfo> {
@@ -56,8 +56,8 @@ export class PeersService {
   }
 
   /**
-   * Yields each member as soon as it answers. Members that do not allow the call are left out. A peer that is alone
-   * also names those that refuse its secret.
+   * Yields each peer as soon as it responds. Peers that deny the call are left out. If this peer is alone, also yields
+   * the peers that rejected its cluster secret.
    */
   async *all (options: AbortOptions = {}): AsyncGenerator<PeerInfo> {
     const members = await this.#components.consensus.peerset.peers()
@@ -78,20 +78,20 @@ export class PeersService {
     }
   }
 
-  /** As a member: let another one in and ask it who it is, over the connection it has. */
+  /** Adds a peer to the cluster, and requests its identity over the existing connection. */
   async add (peer: PeerId, options: AbortOptions = {}): Promise<PeerInfo> {
     const { self, consensus, rpc, clock } = this.#components
     await consensus.peerset.add(peer, options)
     const info = peer.equals(self)
       ? await this.id(options)
       : await within(clock, answerTimeout, options, async (limited) => await rpc.call(peer, 'Cluster.ID', {}, limited))
-    this.#told.info('peer added', peer.toString())
+    this.#limitedLog.info('peer added', peer.toString())
     return info.clusterPeers.some((member) => member.equals(self))
       ? info
       : { ...info, clusterPeers: [...info.clusterPeers, self] }
   }
 
-  /** As a newcomer: reach a member and have it add us. Undefined when the address is our own. */
+  /** Dials a cluster peer and requests to be added. Returns its ID, or undefined if the address is this peer's own. */
   async join (address: Multiaddr, options: AbortOptions = {}): Promise<PeerId | undefined> {
     const { self, transport, consensus, rpc, clock } = this.#components
     if (consensus.name === 'raft') throw new Error('a peer with Raft joins at its start: use bootstrap')
@@ -108,7 +108,7 @@ export class PeersService {
     return member
   }
 
-  /** Connects our IPFS to those of the other members, as far as it goes. */
+  /** Connects the local IPFS to the IPFS nodes of the other peers, on a best-effort basis. */
   async connectSwarms (options: AbortOptions = {}): Promise<void> {
     const { self, connector, log } = this.#components
     for await (const { id, error, ipfs } of this.all(options)) {
@@ -151,7 +151,7 @@ export class PeersService {
   }
 }
 
-/** Also for who only sees `peers ls`. */
+/** Includes the remedy, because the user may see only the output of `peers ls`. */
 const otherSecret =
   'it has another cluster secret than this peer, and they refuse each other. To be a member there, stop this peer and run `ipfs-cluster-service join` with what `ipfs-cluster-service invite` prints there'
 

@@ -1,4 +1,4 @@
-/** Which members are of this implementation: they list in the order of keys, and answer for several pins in one call. */
+/** Detects which peers run pinswarm. Those peers list statuses in key order, and accept several pins in one call. */
 import type { PeerId } from '@libp2p/interface'
 import { within } from '../../async/signals.ts'
 import { LruMap } from '../../collections/bounded-map.ts'
@@ -7,7 +7,7 @@ import { answerTimeout } from '../../rpc/rpc.ts'
 import { isOwnVersion } from '../../version.ts'
 import type { PeerContext } from '../components.ts'
 
-/** Members that are remembered. */
+/** Maximum number of cached peer versions. */
 const maxVersions = 4096
 
 export class MemberVersions {
@@ -18,7 +18,7 @@ export class MemberVersions {
     this.#components = components
   }
 
-  /** Asks the member once. */
+  /** Returns true if the peer runs pinswarm. The version is requested once and cached. */
   async isOurs (peer: PeerId, options: AbortOptions): Promise<boolean> {
     const { rpc, clock } = this.#components
     const key = peer.toString()
@@ -35,7 +35,7 @@ export class MemberVersions {
     return isOwnVersion(version)
   }
 
-  /** It failed: another program may be there when it is back. */
+  /** Drops the cached version after a failure, because the peer may come back as another implementation. */
   forget (peer: PeerId): void {
     this.#versions.delete(peer.toString())
   }

@@ -1,4 +1,4 @@
-/** Why each peer may hold a pin or not: told where too few can. */
+/** Explains why each peer can or cannot hold a pin, for the error raised when too few peers can. */
 import type { PeerId } from '@libp2p/interface'
 import type { AllocationRequest, Allocator } from '../../allocator/allocator.ts'
 import type { Candidates } from '../../errors.ts'
@@ -9,12 +9,12 @@ interface Components {
   readonly allocator: Pick<Allocator, 'metricNames'>
 }
 
-/** Peers that are named for one reason; the others are counted. */
+/** Maximum number of peers listed per reason. The rest are only counted. */
 const maxNamed = 20
 
 /**
- * Why each known peer, and each one that the request names, cannot take the pin. `unfit`: what the settings have
- * against a peer.
+ * Groups the known peers, and those in the request, by the reason why they can or cannot take the pin. `unfit` returns
+ * the reason why the settings exclude a peer.
  */
 export function candidatesFor (
   { monitor, allocator }: Components,

@@ -1,12 +1,12 @@
-/** Who acts where one must. */
+/** Selects the one peer that handles a CID: the closest trusted peer, or the Raft leader. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { closestAmong } from '../../pin/distance.ts'
 import type { PeerContext } from '../components.ts'
 
 /**
- * Whether this peer is the closest to a CID among the trusted members, leaving some out. Light peers do not count: one
- * that sleeps or only reads would leave the work undone. A Raft leader of ours is in charge of every CID.
+ * Returns a predicate that is true if this peer is the trusted peer closest to a CID, ignoring `except`. Light peers
+ * are ignored, because a sleeping or read-only one would not do the work. A pinswarm Raft leader handles every CID.
  */
 export async function closestFor (
   { self, consensus, monitor }: Pick<PeerContext, 'self' | 'consensus' | 'monitor'>,

@@ -1,11 +1,11 @@
-/** Whether what was added is on as many peers as its pin promises. */
+/** Checks that added content reached as many peers as its pin requires. */
 import type { PeerId } from '@libp2p/interface'
 import type { Delivery } from '../../adder/adder.ts'
 import { FewerCopiesError } from '../../errors.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { isEverywhere } from '../../pin/pin.ts'
 
-/** No peer is there that could take blocks. */
+/** No peer is available to receive the blocks. */
 export class NoDestinationsError extends Error {
   override name = 'NoDestinationsError'
   constructor (reason: string) {
@@ -14,11 +14,11 @@ export class NoDestinationsError extends Error {
 }
 
 /**
- * Throws FewerCopiesError where fewer peers have the content than the pin's minimum.
+ * Throws FewerCopiesError if fewer peers have the content than the pin's minimum replication factor.
  *
- * A pin everywhere has no minimum. There one copy is too few if other members are present and could not take it, and
- * two are enough, so that one broken peer stops nobody. Absent members get it when they are back. To a tab without a
- * network all are absent.
+ * Content pinned everywhere has no minimum. For it, one copy is too few if other online peers failed to store it, and
+ * two are enough, so that one broken peer does not block adds. Offline peers fetch the content when they return. For a
+ * tab without a network, all peers are offline.
  */
 export function requireCopies (pin: Pin, { delivered, failed }: Delivery, nameOf: (peer: PeerId) => string): void {
   const needed = isEverywhere(pin)

@@ -1,4 +1,4 @@
-/** The way of a pin into the pinset, and out of it. */
+/** Validates, allocates and commits pins and unpins. */
 import * as dagCbor from '@ipld/dag-cbor'
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
@@ -32,15 +32,15 @@ type Components = Pick<
 /** Pins, updates, unpins and allocates. */
 export class PinPipeline {
   readonly #components: Components
-  /** For what users can cause. */
-  readonly #told: Logger
+  /** Rate-limited log for messages that users can trigger. */
+  readonly #limitedLog: Logger
 
   constructor (components: Components) {
     this.#components = components
-    this.#told = limitedLog(components.log, components.clock.now)
+    this.#limitedLog = limitedLog(components.log, components.clock.now)
   }
 
-  /** Pins, or updates what `pinUpdate` names. */
+  /** Pins a CID. With `pinUpdate`, copies the settings of that existing pin. */
   async pin (cid: CID, options: Partial<PinOptions> = {}, abort: AbortOptions = {}): Promise<Pin> {
     const pin = pinWith(cid, options)
     if (pin.pinUpdate === undefined || pin.pinUpdate.equals(cid)) return await this.submit(pin, abort)
@@ -75,14 +75,14 @@ export class PinPipeline {
     return { ...prepared, allocations, timestamp: this.#components.clock.now() }
   }
 
-  /** Where the blocks of a pin to come should go: its allocations, or every peer that is alive. */
+  /** Returns the peers that should receive the blocks of a future pin: its allocations, or all live peers. */
   async allocate (requested: Pin, abort: AbortOptions = {}): Promise<readonly PeerId[]> {
     this.#refuseFollower()
     const existing = await this.#components.consensus.log.pinset.get(requested.cid, abort)
     return this.#destinations(this.#prepare(requested, existing), existing)
   }
 
-  /** The same for content whose CID is not known yet. */
+  /** Like `allocate`, for content whose CID is not known yet. */
   allocateNew (options: Partial<PinOptions>): readonly PeerId[] {
     this.#refuseFollower()
     return this.#destinations(this.#prepare(pinWith(unknownCid, options), undefined), undefined)
@@ -96,7 +96,7 @@ export class PinPipeline {
       case 'pin':
         break
       case 'meta-pin':
-        // From here on it cannot be aborted: a root without its shards would look pinned.
+        // Ignore the abort signal from here on, because a root without its shards would still look pinned.
         for (const part of await this.#partsOf(pin, abort)) await log.delete(part)
         await log.delete(cid, { unlessChanged })
         return pin
@@ -115,7 +115,7 @@ export class PinPipeline {
     return await this.unpin(await this.#resolve(path, abort), abort)
   }
 
-  /** With Raft, a pin that another member has just acknowledged may be on its way here. */
+  /** Returns the pin or throws. With Raft, first waits for writes that another member has just acknowledged. */
   async #existing (cid: CID, abort: AbortOptions): Promise<Pin> {
     const { log } = this.#components.consensus
     let pin = await log.pinset.get(cid, abort)
@@ -124,7 +124,7 @@ export class PinPipeline {
     return pin
   }
 
-  /** The new pin is a copy of the old one; nothing is allocated, and the old one stays. */
+  /** Creates a pin as a copy of the pin `from`, with the same allocations. The old pin stays. */
   async #update (requested: Pin, from: CID, abort: AbortOptions): Promise<Pin> {
     this.#refuseFollower()
     const { consensus: { log }, clock } = this.#components
@@ -164,7 +164,7 @@ export class PinPipeline {
 
   #destinations (pin: Pin, existing: Pin | undefined): readonly PeerId[] {
     if (!isEverywhere(pin)) return this.#place(pin, existing)
-    // Tabs fetch by themselves what they keep. The tab that adds keeps its own blocks.
+    // Skip other tabs, which fetch content themselves. The tab that adds keeps its own blocks.
     const { monitor, self } = this.#components
     const alive = monitor.latestValid('ping').map(({ peer }) => peer).filter((peer) =>
       peer.equals(self) || !this.#isLight(peer)
@@ -175,14 +175,14 @@ export class PinPipeline {
     return alive
   }
 
-  /** Allocates what somebody asks for; who asked is told to see the log. */
+  /** Allocates a user's pin. Logs the candidates on failure, because the error refers the user to the log. */
   #place (pin: Pin, existing: Pin | undefined): readonly PeerId[] {
     try {
       return this.#allocate(pin, existing, [])
     } catch (error) {
       const candidates = candidatesIn(error)
       if (candidates !== undefined) {
-        this.#told.warn(
+        this.#limitedLog.warn(
           `${pin.name === '' ? pin.cid.toString() : JSON.stringify(pin.name)}: ${errorText(error)}`,
           candidatesText(candidates)
         )
@@ -224,7 +224,7 @@ export class PinPipeline {
     }
   }
 
-  /** What the settings here have against a peer as a holder. */
+  /** Returns the reason why the local settings exclude a peer from allocations, if any. */
   #unfit (peer: PeerId): string | undefined {
     const { consensus: { trust }, options: { pinOnlyOnTrustedPeers, pinOnlyOnUntrustedPeers, allowLightPeers } } =
       this.#components
@@ -233,7 +233,7 @@ export class PinPipeline {
     return pinOnlyOnUntrustedPeers && trust.isTrusted(peer) ? 'trusted' : undefined
   }
 
-  /** Refuses the same root in other shards, because nothing would ever remove the old ones. */
+  /** Unpins the old shards when a root is added again with different shards, because nothing else would remove them. */
   async #dropParts (before: Pin, now: Pin, abort: AbortOptions): Promise<void> {
     if (before.reference === undefined || now.reference?.equals(before.reference) === true) return
     try {
@@ -246,7 +246,7 @@ export class PinPipeline {
     }
   }
 
-  /** Shards and cluster DAG below a meta pin, in the order they are to go. */
+  /** Returns the shards and the cluster DAG of a meta pin, in unpin order. */
   async #partsOf (meta: Pin, abort: AbortOptions): Promise<readonly CID[]> {
     if (meta.reference === undefined) throw new PinRefusedError('metaPin.Reference is unset')
     const clusterDag = await this.#components.consensus.log.pinset.get(meta.reference, abort)
@@ -279,7 +279,7 @@ export class PinPipeline {
   }
 }
 
-/** Stands for content that is still being added. */
+/** Placeholder CID for content that is still being added. */
 const unknownCid = CID.parse('bafkqaaa')
 
 const samePeers = (one: readonly PeerId[], other: readonly PeerId[]): boolean =>

@@ -1,15 +1,15 @@
-/** Which pins the cluster accepts. Texts are those of Go. */
+/** Validation rules for pins. The error messages match the Go implementation. */
 import { PinRefusedError } from '../../errors.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { isEverywhere } from '../../pin/pin.ts'
 
-/** The cluster's replication factors, for pins that name none. */
+/** The cluster's default replication factors, for pins that set none. */
 export interface ReplicationDefaults {
   readonly replicationFactorMin: number
   readonly replicationFactorMax: number
 }
 
-/** The pin with factors filled in and checked against itself and the pin it replaces. Throws PinRefusedError. */
+/** Fills in the default replication factors, and validates the pin and any pin it replaces. Throws PinRefusedError. */
 export function preparePin (
   requested: Pin,
   existing: Pin | undefined,

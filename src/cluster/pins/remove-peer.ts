@@ -1,4 +1,4 @@
-/** Takes a member out of the cluster for good. */
+/** Removes a peer from the cluster permanently. */
 import type { PeerId } from '@libp2p/interface'
 import type { RemoveOptions } from '../cluster.ts'
 import type { PeerContext } from '../components.ts'
@@ -21,6 +21,6 @@ export async function removePeer (
   if (!followerMode) await repinner.vacate(peer, options)
   // Moving the pins can take long, and another voter may have failed meanwhile.
   await check?.(peer, options)
-  // With the CRDT, who is silent is removed by being forgotten.
+  // With CRDT consensus, removing an unresponsive peer only means forgetting it.
   if (consensus.name === 'raft' || !await members.forget(peer, options)) await consensus.peerset.remove(peer, options)
 }

@@ -1,4 +1,4 @@
-/** New holders for the pins of peers that are gone. */
+/** Re-allocates the pins of peers that went offline. */
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import { backoffTime } from '../../async/backoff.ts'
@@ -13,28 +13,28 @@ import { closestFor } from './closest-peer.ts'
 import type { PinPipeline } from './pin-pipeline.ts'
 import type { ReplicaCheck } from './replica-check.ts'
 
-/** Pins re-allocated at a time; their commits join. */
+/** Number of pins re-allocated concurrently. Their commits are batched. */
 const concurrency = 64
-/** Ms between two lines of the log that tell of progress. */
+/** Interval in ms between progress log lines. */
 const progressInterval = 10_000
-/** Peers that are remembered as gone; those that are gone longest are forgotten first. */
+/** Maximum number of lost peers to track. The oldest are evicted first. */
 const maxGone = 4096
-/** Peers that are remembered as holders. If there are more, anybody may be one. */
+/** Maximum number of pin holders to track. Beyond it, every peer is assumed to hold pins. */
 const maxHolders = 4096
-/** Ms until what could not be re-allocated is tried again: twice as long each time, up to the longest. */
+/** Initial and maximum backoff, in ms, for retrying failed re-allocations. */
 const firstRetry = 60_000
 const longestRetry = 3_600_000
-/** Peers that the log names. */
+/** Maximum number of peers listed in a log line. */
 const namedPeers = 10
-/** Pins that could not be re-allocated of which the log tells each. */
-const toldFailures = 10
+/** Maximum number of failed re-allocations that are logged individually. */
+const loggedFailures = 10
 
 type Components = Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'clock' | 'log'> & {
   readonly pipeline: PinPipeline,
   readonly replicas: ReplicaCheck
 }
 
-/** `lost`: who is gone now; some may come back while it goes on. */
+/** The state of one pass over the pinset. `lost` returns the peers that are still offline, since some may return. */
 interface Round {
   readonly lost: () => readonly PeerId[]
   looked: number
@@ -45,14 +45,14 @@ interface Round {
 
 export class Repinner {
   readonly #components: Components
-  /** Rounds follow one another; true where something is left. */
+  /** The latest round; rounds run sequentially. Resolves to true if pins remain to be re-allocated. */
   #working: Promise<boolean> = Promise.resolve(false)
-  /** The round that has not begun. Peers that are lost until then join it. */
+  /** The queued round. It also covers peers that are lost before it starts. */
   #next: Promise<boolean> | undefined
   #isRetrying = false
-  /** Lost peers that have not come back. Another loss may make this peer the closest to what they held. */
+  /** Lost peers that have not returned. Losing another peer may make this one the closest to their pins. */
   readonly #gone = new LruMap<string, PeerId>(maxGone)
-  /** Peers that pins are or were allocated to. Those from before the start are known once all pins were read. */
+  /** Peers that have or had allocations. Complete only after the first full scan of the pinset. */
   readonly #holders = new Set<string>()
   #areAllRead = false
 
@@ -60,19 +60,19 @@ export class Repinner {
     this.#components = components
   }
 
-  /** The pin is new, or has changed. */
+  /** Handles a new or changed pin. */
   pinned ({ allocations }: Pick<Pin, 'allocations'>): void {
     for (const peer of allocations) this.#holds(peer.toString())
   }
 
   /**
-   * A peer's ping expired. Re-allocates those of its pins to which this peer is the closest. All lost peers share one
-   * pass over the pinset. Pins that nobody can take now are tried again later. Resolves when it is done.
+   * Handles an expired ping by re-allocating the lost peer's pins for which this peer is the closest. All lost peers
+   * share one pass over the pinset. Pins that no peer can take are retried with backoff. Resolves when done.
    */
   async peerLost (peer: PeerId, options: AbortOptions): Promise<void> {
     const { self, options: { disableRepinning, followerMode }, clock, monitor } = this.#components
     if (disableRepinning || followerMode || peer.equals(self)) return
-    // Tabs come and go all day. Nobody becomes the closest to a pin by that.
+    // Ignore a tab without pins: tabs come and go often, and losing one does not change the closest peer.
     if (monitor.latestPing(peer)?.light === true && !this.#mayHold(peer)) return
     this.#gone.set(peer.toString(), peer)
     let isLeft = await this.#round(options)
@@ -85,7 +85,7 @@ export class Repinner {
     this.#isRetrying = false
   }
 
-  /** True where something could not be re-allocated. Never rejects. */
+  /** Runs one round. Returns true if some pins could not be re-allocated. Never rejects. */
   async #round (options: AbortOptions): Promise<boolean> {
     this.#next ??= this.#working = this.#working.then(async () => {
       this.#next = undefined
@@ -98,7 +98,7 @@ export class Repinner {
       }
       const lost = this.#stillGone()
       if (!lost.some((peer) => this.#mayHold(peer))) return false
-      // A follower of Raft looks again later, when it may be the leader.
+      // A Raft follower retries later, because it may have become the leader by then.
       return this.#components.consensus.isInCharge?.() === false
         || await this.#repinFrom(() => this.#stillGone(), await closestFor(this.#components, lost), options)
     }).catch((error: unknown) => {
@@ -130,7 +130,7 @@ export class Repinner {
     return !this.#areAllRead || this.#holders.size >= maxHolders || this.#holders.has(peer.toString())
   }
 
-  /** True where something could not be re-allocated. */
+  /** Re-allocates the pins of the lost peers. Returns true if any of them failed. */
   async #repinFrom (lost: Round['lost'], isMine: (cid: CID) => boolean, options: AbortOptions): Promise<boolean> {
     const { consensus: { log: { pinset } }, clock, log } = this.#components
     const names = new Set(lost().map(String))
@@ -155,7 +155,7 @@ export class Repinner {
         const cid = CID.parse(text)
         if (isMine(cid) && group.push(cid) >= concurrency) await flush()
       }
-      this.#tell(round)
+      this.#logProgress(round)
     }
     this.#areAllRead = true
     await flush()
@@ -163,7 +163,7 @@ export class Repinner {
     return round.failed > 0
   }
 
-  #tell (round: Round): void {
+  #logProgress (round: Round): void {
     const { clock, consensus: { log: { pinset } }, log } = this.#components
     if (timeSince(clock, round.toldAt) < progressInterval) return
     round.toldAt = clock.now()
@@ -180,7 +180,8 @@ export class Repinner {
       if (pin === undefined || !pin.allocations.some((holder) => lost.some((peer) => peer.equals(holder)))) return
       const moved = pipeline.reallocate(pin, lost)
       if (moved === undefined) return
-      // New holders could not fetch it, and a Go peer that returns would unpin the only copy.
+      // Without a reachable copy, new holders could not fetch the content, and a returning Go peer would unpin the only
+      // copy.
       if (!await replicas.canReallocate(pin, options)) {
         throw new Error('no reachable holder confirms that it has the content')
       }
@@ -189,7 +190,7 @@ export class Repinner {
       log.debug('re-allocated', cid.toString())
     } catch (error) {
       options.signal?.throwIfAborted()
-      if (round.failed++ >= toldFailures) return
+      if (round.failed++ >= loggedFailures) return
       const candidates = candidatesIn(error)
       log.warn(
         `${cid.toString()} could not be re-allocated:`,

@@ -15,7 +15,7 @@ type Components = Pick<PeerContext, 'monitor' | 'rpc' | 'clock' | 'log'>
 /** A holder's response, or the reason why there is none. */
 type Replica = { readonly pinned: boolean } | { readonly unknown: string }
 
-/** Milliseconds in which a peer whose request failed is not queried again. Thousands of pins may have moved there. */
+/** Time in ms before a peer is queried again after a failed request. Thousands of pins may have moved to that peer. */
 const failureBackoff = 60_000
 const maxPeers = 4096
 

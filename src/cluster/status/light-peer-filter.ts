@@ -1,16 +1,17 @@
 /**
- * Leaves silent tabs out of the status of a pin, where a server reports on it. Tabs close without notice, and nobody
- * counts on them. Programs that wait for a pin would take the missing answer for a failure, Go's included.
+ * Omits unresponsive tabs from a pin's status if a full peer reports on the pin. Tabs close without notice, and the
+ * cluster does not rely on them. Clients that wait for a pin, including the Go ones, would treat the missing response
+ * as a failure.
  */
 import type { PeerId } from '@libp2p/interface'
 import type { PeerContext } from '../components.ts'
 
 type Monitor = Pick<PeerContext['monitor'], 'latestPing'>
 
-/** Of peers that say nothing of a copy of their own. */
+/** Statuses that give no information about a copy on the reporting peer. */
 const elsewhere: ReadonlySet<string | undefined> = new Set([undefined, 'remote', 'unpinned', 'cluster_error'])
 
-/** Those of `failed` that are reported. `answers`: the status on each peer that answered. */
+/** Returns the entries of `failed` that should be reported. `answers` gives the status on each peer that responded. */
 export function toldFailures<T> (
   monitor: Monitor,
   failed: Iterable<readonly [PeerId, T]>,

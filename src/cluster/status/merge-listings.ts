@@ -1,36 +1,36 @@
-/** Joins the listings of all peers by CID without holding them: they come in the order of keys. */
+/** Merges the listings of all peers by CID. The listings are sorted by key, so they need not be held in memory. */
 import type { PeerId } from '@libp2p/interface'
 import { isAuthorizationError } from '../errors.ts'
 
-/** What one peer says of one pin; `key` is the pin's (`cidKey`). */
+/** One peer's entry for one pin. `key` is the pin's `cidKey`. */
 export interface Keyed {
   readonly key: string
 }
 
 export interface Listing<T extends Keyed> {
   readonly peer: PeerId
-  /** In chunks. */
+  /** The entries, in chunks. */
   readonly items: AsyncIterable<readonly T[]>
-  /** False: it comes in any order and is held until it is complete. */
+  /** If false, the entries arrive in any order and are buffered until the listing is complete. */
   readonly sorted: boolean
-  /** A peer with more items than this is not believed. */
+  /** A listing with more entries than this is rejected. */
   readonly limit: number
 }
 
 export type Answers<T> = ReadonlyArray<readonly [peer: PeerId, item: T]>
 
 export interface MergeOptions<T extends Keyed, R> {
-  /** One answer from what peers say of one CID (never nothing) and from the peers whose listings failed. */
+  /** Builds one result from the peers' entries for a CID (at least one) and from the peers whose listings failed. */
   readonly join: (answers: Answers<T>, failures: ReadonlyMap<PeerId, unknown>) => R
-  /** A peer's listing failed; peers that do not let us ask are not told of. */
+  /** Called when a peer's listing fails, unless the peer denied authorization. */
   readonly onFailure: (peer: PeerId, error: unknown) => void
 }
 
-/** Answers that are handed on together, at most. */
+/** Maximum number of results per chunk. */
 const chunkSize = 1000
 const noFailures: ReadonlyMap<PeerId, unknown> = new Map()
 
-/** One listing, at its current item. */
+/** A position in one peer's listing. */
 class Cursor<T extends Keyed> {
   readonly peer: PeerId
   readonly #chunks: AsyncIterator<readonly T[]>
@@ -50,7 +50,7 @@ class Cursor<T extends Keyed> {
     return this.#chunk[this.#at]
   }
 
-  /** Goes to the next item of what has come already; false where more must come first. */
+  /** Advances to the next buffered item. Returns false if another chunk must be loaded first. */
   step (): boolean {
     this.#last = this.head?.key ?? this.#last
     this.#at++
@@ -72,7 +72,7 @@ class Cursor<T extends Keyed> {
     }
   }
 
-  /** There is nothing more to say. */
+  /** Marks the listing as exhausted. */
   end (): void {
     this.#chunk = []
   }
@@ -87,8 +87,8 @@ class Cursor<T extends Keyed> {
 }
 
 /**
- * Chunks of one answer per CID. A peer whose listing failed is in every answer from then on. Throws when no listing
- * worked at all.
+ * Yields chunks with one result per CID. A peer whose listing failed appears in every later result. Throws if all
+ * listings fail.
  */
 export async function* mergeListings<T extends Keyed, R> (
   listings: ReadonlyArray<Listing<T>>,
@@ -96,7 +96,7 @@ export async function* mergeListings<T extends Keyed, R> (
 ): AsyncGenerator<readonly R[]> {
   const [only] = listings
   if (only !== undefined && listings.length === 1) {
-    // Nothing to join, and any order will do.
+    // A single listing needs no merging, so its order does not matter.
     for await (const chunk of only.items) yield chunk.map((item) => join([[only.peer, item]], noFailures))
     return
   }
@@ -142,7 +142,7 @@ export async function* mergeListings<T extends Keyed, R> (
   }
 }
 
-/** The cursors at the lowest key. */
+/** Returns the cursors that are at the lowest key. */
 function lowest<T extends Keyed> (cursors: ReadonlyArray<Cursor<T>>): ReadonlyArray<Cursor<T>> {
   let key: string | undefined
   for (const { head } of cursors) if (head !== undefined && (key === undefined || head.key < key)) key = head.key
@@ -151,7 +151,7 @@ function lowest<T extends Keyed> (cursors: ReadonlyArray<Cursor<T>>): ReadonlyAr
 
 const tooLong = (limit: number): Error => new Error(`listing of more than ${limit} pins`)
 
-/** All of them, then by key; the last of a CID counts. */
+/** Buffers all items and yields them sorted by key. The last item for a CID wins. */
 async function* sortedByKey<T extends Keyed> (
   chunks: AsyncIterable<readonly T[]>,
   limit: number

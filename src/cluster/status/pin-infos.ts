@@ -1,4 +1,4 @@
-/** Answers about pins, joined over peers. */
+/** Combines the per-peer statuses of a pin. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { PingValue } from '../../monitor/metric.ts'
@@ -6,7 +6,7 @@ import type { GlobalPinInfo, PinInfo, PinInfoShort, PinSummary } from '../../pin
 import type { Pin } from '../../pin/pin.ts'
 import type { TrackerStatus } from '../../pin/status.ts'
 
-/** Collects what peers say of one CID: the last that is not an error describes the pin. */
+/** Collects the peers' statuses for one CID. The last one that is not an error provides the pin's details. */
 export class GlobalInfoBuilder {
   readonly #peers = new Map<string, PinInfoShort>()
   #summary: PinSummary | undefined
@@ -42,7 +42,7 @@ export interface StandIn {
   readonly now: number
 }
 
-/** What we say of a peer that was not asked or did not answer. */
+/** Builds a placeholder status for a peer that was not queried or did not respond. */
 export function standInInfo (about: Pin | CID, { peer, ping, status, error = '', now }: StandIn): PinInfo {
   const summary = 'type' in about
     ? {
@@ -66,7 +66,7 @@ export function standInInfo (about: Pin | CID, { peer, ping, status, error = '',
   }
 }
 
-/** One peer's answer as that of the cluster. */
+/** Wraps one peer's status as a cluster-wide status. */
 export function globalOf (info: PinInfo): GlobalPinInfo {
   const { cid, name, allocations, origins, created, metadata, peer, ...short } = info
   return { cid, name, allocations, origins, created, metadata, peerMap: new Map([[peer.toString(), short]]) }

@@ -1,4 +1,4 @@
-/** Adds to the progress of pins how much there is in all, where the root of the content says so. */
+/** Adds the total size to pin progress events, if the root block states it. */
 import type { CID } from 'multiformats/cid'
 import { LruMap } from '../../collections/bounded-map.ts'
 import type { AbortOptions } from '../../component.ts'
@@ -6,44 +6,44 @@ import { dagSize } from '../../ipfs/dag/dag-size.ts'
 import type { IpfsConnector } from '../../ipfs/ipfs.ts'
 import type { PinProgress } from '../../tracker/tracker.ts'
 
-/** Pins whose total is remembered. */
+/** Maximum number of cached totals. */
 const maxKnown = 1000
 
 export interface PinTotalsComponents {
   readonly connector: Pick<IpfsConnector, 'blockGetLocal'>
-  /** Runs work that belongs to the peer. */
+  /** Runs a background task owned by the peer. */
   readonly spawn: (name: string, work: (options: AbortOptions) => Promise<void>) => void
 }
 
 export class PinTotals {
   readonly #components: PinTotalsComponents
-  /** Undefined: being asked, or not told by the root. */
+  /** Total bytes by CID. Undefined while the root is being read, or if it states no size. */
   readonly #totals = new LruMap<string, number | undefined>(maxKnown)
 
   constructor (components: PinTotalsComponents) {
     this.#components = components
   }
 
-  /** The progress with its total, once that is known. */
+  /** Returns the progress with `totalBytes` added, once that is known. */
   complete (progress: PinProgress): PinProgress {
     if (progress.bytes === undefined) return progress
     const key = progress.cid.toString()
-    if (!this.#totals.has(key)) this.#ask(progress.cid, key)
+    if (!this.#totals.has(key)) this.#readTotal(progress.cid, key)
     const totalBytes = this.#totals.get(key)
     return totalBytes === undefined ? progress : { ...progress, totalBytes }
   }
 
-  /** The pin makes no more progress. */
+  /** Drops the cached total of a pin that is no longer in progress. */
   forget (cid: CID): void {
     this.#totals.delete(cid.toString())
   }
 
-  #ask (cid: CID, key: string): void {
+  #readTotal (cid: CID, key: string): void {
     this.#totals.set(key, undefined)
     this.#components.spawn('reading a root', async (options) => {
       const root = await this.#components.connector.blockGetLocal(cid, options).catch(() => undefined)
       if (!this.#totals.has(key)) return
-      // It may come yet: the next progress asks again.
+      // The root may arrive later, so let the next progress event retry.
       if (root === undefined) this.#totals.delete(key)
       else this.#totals.set(key, dagSize(cid, root))
     })

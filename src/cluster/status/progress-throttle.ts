@@ -1,19 +1,19 @@
-/** Tells how far the pinset has come, a few times a second while it changes. */
+/** Throttles sync progress events to a few per second. */
 import type { Clock } from '../../component.ts'
 
-/** Ms between two events. */
+/** Minimum time between two events, in ms. */
 const interval = 250
 
-/** Calls `tell` within a moment of each `changed`, once for all of that moment. */
+/** Calls `emit` shortly after `changed`, once for all changes within the interval. */
 export class ProgressTeller {
   readonly #clock: Clock
-  readonly #tell: () => void
+  readonly #emit: () => void
   readonly #stopped = new AbortController()
   #planned = false
 
-  constructor (clock: Clock, tell: () => void) {
+  constructor (clock: Clock, emit: () => void) {
     this.#clock = clock
-    this.#tell = tell
+    this.#emit = emit
   }
 
   changed (): void {
@@ -21,7 +21,7 @@ export class ProgressTeller {
     this.#planned = true
     this.#clock.sleep(interval, { signal: this.#stopped.signal }).then(() => {
       this.#planned = false
-      this.#tell()
+      this.#emit()
     }, () => {})
   }
 

@@ -1,6 +1,6 @@
 /**
- * The status of some pins. For a listing every member lists its whole IPFS and sends all its pins. Where few are
- * wanted, asking for them one by one costs less.
+ * Gets the status of selected pins. A full listing makes every peer list its whole IPFS and send all its pins, so a few
+ * pins are cheaper to query individually.
  */
 import { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../component.ts'
@@ -13,17 +13,17 @@ import type { PinsetReader } from '../../pinset/pinset.ts'
 
 export interface SelectedComponents {
   readonly pinset: Pick<PinsetReader, 'count' | 'listed'>
-  /** What is said of each of these pins. */
+  /** Queries the status of each of these pins. */
   readonly ask: (cids: readonly CID[]) => Promise<readonly GlobalPinInfo[]>
-  /** What is said of all of them, as lines in the order of keys. */
+  /** Lists the status of all pins in the range, as lines in key order. */
   readonly list: (range: PinRange) => AsyncIterable<readonly string[]>
 }
 
-/** Pins that a listing gets through while one question is answered. */
-const listedPerQuestion = 20
-const askedTogether = 100
+/** Number of pins that a listing covers in the time of one individual query. */
+const listedPerQuery = 20
+const queryBatchSize = 100
 
-/** Lines of JSON, without ends, in the order of keys. */
+/** Yields JSON lines without newlines, in key order. */
 export async function* selectedLines (
   { pinset, ask, list }: SelectedComponents,
   filter: StatusFilter,
@@ -31,19 +31,20 @@ export async function* selectedLines (
 ): AsyncGenerator<readonly string[]> {
   let { after } = range
   let left = limit
-  let asked = 0
-  const mostQuestions = Math.floor(pinset.count() / listedPerQuestion)
-  // Operations are few, and listed without the IPFS.
+  let queried = 0
+  const maxQueries = Math.floor(pinset.count() / listedPerQuery)
+  // Skip the queries for operation statuses: operations are few, and listing them does not involve IPFS.
   while (!isOfOperations(filter)) {
-    // If few pins have a wanted status, many must be asked for. Each round is therefore as long as all before it.
-    const wanted = Math.min(Math.max(left, asked), mostQuestions - asked + 1)
+    // If few pins match the filter, many must be queried. Each round is therefore as large as all previous rounds
+    // together.
+    const wanted = Math.min(Math.max(left, queried), maxQueries - queried + 1)
     const cids: CID[] = []
     for await (const pins of pinset.listed({ ...range, after, limit: wanted, signal })) {
       cids.push(...pins.map(({ cid }) => CID.parse(cid)))
     }
-    if (asked + cids.length > mostQuestions) break
-    for (let at = 0; at < cids.length; at += askedTogether) {
-      const infos = await ask(cids.slice(at, at + askedTogether))
+    if (queried + cids.length > maxQueries) break
+    for (let at = 0; at < cids.length; at += queryBatchSize) {
+      const infos = await ask(cids.slice(at, at + queryBatchSize))
       signal?.throwIfAborted()
       const lines = infos.flatMap((info) => lineOf(info, filter)).slice(0, left)
       if (lines.length > 0) yield lines
@@ -51,7 +52,7 @@ export async function* selectedLines (
       if (left === 0) return
     }
     if (cids.length < wanted) return
-    asked += cids.length
+    queried += cids.length
     after = cids.at(-1)
   }
   for await (const lines of list({ ...range, after })) {
@@ -62,8 +63,8 @@ export async function* selectedLines (
 }
 
 /**
- * One line as in a listing. Peers with an unwanted status are left out, those that failed are in it. Empty if the pin
- * has gone meanwhile.
+ * Formats a status as a listing line. Omits peers that do not match the filter, but keeps those that failed. Returns no
+ * line if the pin was removed in the meantime.
  */
 function lineOf (info: GlobalPinInfo, filter: StatusFilter): readonly string[] {
   const peers = [...info.peerMap]

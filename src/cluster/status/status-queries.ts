@@ -1,4 +1,4 @@
-/** Asks members about single pins. */
+/** Queries peers for the status of individual pins. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { inOrder } from '../../async/map-in-batches.ts'
@@ -17,14 +17,14 @@ import { toldFailures } from './light-peer-filter.ts'
 import { GlobalInfoBuilder, standInInfo } from './pin-infos.ts'
 
 type Components = Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'tracker' | 'rpc' | 'clock' | 'log'>
-type Question = 'PinTracker.Status' | 'PinTracker.Recover'
-interface Asked {
+type Method = 'PinTracker.Status' | 'PinTracker.Recover'
+interface Query {
   readonly cid: CID
   readonly pin: Pin | undefined
 }
-/** The answers of a peer about pins that it should hold, by CID, or why there are none. */
-type Answer = { readonly infos: ReadonlyMap<CID, PinInfo> } | { readonly error: unknown }
-/** Why peers did not answer, by ID. They are not asked again for the same listing. */
+/** A peer's statuses for the pins it should hold, by CID, or the error of the request. */
+type PeerResponse = { readonly infos: ReadonlyMap<CID, PinInfo> } | { readonly error: unknown }
+/** The errors of peers that did not respond, by peer ID. They are not queried again in the same listing. */
 export type LostPeers = Map<string, unknown>
 
 const has = (peers: readonly PeerId[], peer: PeerId): boolean => peers.some((each) => each.equals(peer))
@@ -43,49 +43,49 @@ export class Questions {
     return options.followerMode ? [self] : await consensus.peerset.peers()
   }
 
-  /** What the cluster says of one CID. */
-  async one (question: Question, cid: CID, options: AbortOptions): Promise<GlobalPinInfo> {
-    const asked = await this.#find(cid, options)
+  /** Returns the cluster-wide status of one CID. */
+  async one (method: Method, cid: CID, options: AbortOptions): Promise<GlobalPinInfo> {
+    const query = await this.#find(cid, options)
     const members = await this.members()
-    const { pin } = asked
+    const { pin } = query
     const others = pin?.allocations.filter((peer) => !has(members, peer) && this.#isHeldBy(pin, peer, members)) ?? []
-    const answers = await this.#askAll(question, [asked], members, [...members, ...others], options)
-    return this.#join(asked, members, answers)
+    const answers = await this.#queryAll(method, [query], members, [...members, ...others], options)
+    return this.#join(query, members, answers)
   }
 
-  /** The same of several, for a listing: only members are in its lines. */
+  /** Returns the cluster-wide statuses of several CIDs for a listing. Includes only peers in the peerset. */
   async many (cids: readonly CID[], options: AbortOptions, lost: LostPeers): Promise<readonly GlobalPinInfo[]> {
     const all = await Promise.all(cids.map(async (cid) => await this.#find(cid, options)))
     const members = await this.members()
-    const answers = await this.#askAll('PinTracker.Status', all, members, members, options, lost)
-    return all.map((asked) => this.#join(asked, members, answers))
+    const answers = await this.#queryAll('PinTracker.Status', all, members, members, options, lost)
+    return all.map((query) => this.#join(query, members, answers))
   }
 
-  async #find (cid: CID, options: AbortOptions): Promise<Asked> {
+  async #find (cid: CID, options: AbortOptions): Promise<Query> {
     return { cid, pin: await this.#components.consensus.log.pinset.get(cid, options) }
   }
 
   #isHeldBy (pin: Pin, peer: PeerId, members: readonly PeerId[]): boolean {
-    // A meta pin has no allocations: it is sharded wherever it is asked for.
+    // A meta pin has no allocations, and every peer reports it as sharded.
     return isEverywhere(pin) || pin.type === 'meta-pin' || this.#components.options.followerMode
       ? has(members, peer)
       : has(pin.allocations, peer)
   }
 
-  /** Peers that should hold a pin are asked. The status on the others is known from here. */
-  async #askAll (
-    question: Question,
-    all: readonly Asked[],
+  /** Queries each peer for the pins it should hold. Its status for other pins is derived locally. */
+  async #queryAll (
+    method: Method,
+    all: readonly Query[],
     members: readonly PeerId[],
     peers: readonly PeerId[],
     options: AbortOptions,
     lost?: LostPeers
-  ): Promise<ReadonlyArray<readonly [PeerId, Answer]>> {
+  ): Promise<ReadonlyArray<readonly [PeerId, PeerResponse]>> {
     const answers = await Promise.all(peers.map(async (peer) => {
       const held = all.flatMap(({ cid, pin }) => pin !== undefined && this.#isHeldBy(pin, peer, members) ? [cid] : [])
       return [
         peer,
-        held.length === 0 ? { infos: new Map() } : await this.#ask(question, peer, held, options, lost)
+        held.length === 0 ? { infos: new Map() } : await this.#query(method, peer, held, options, lost)
       ] as const
     }))
     options.signal?.throwIfAborted()
@@ -93,22 +93,24 @@ export class Questions {
   }
 
   #join (
-    { cid, pin }: Asked,
+    { cid, pin }: Query,
     members: readonly PeerId[],
-    answers: ReadonlyArray<readonly [PeerId, Answer]>
+    answers: ReadonlyArray<readonly [PeerId, PeerResponse]>
   ): GlobalPinInfo {
     const { monitor, clock } = this.#components
     const now = clock.now()
     const builder = new GlobalInfoBuilder()
-    const standIn = (peer: PeerId, status: 'unpinned' | 'remote' | 'cluster_error', error?: string): void => {
+    const addPlaceholder = (peer: PeerId, status: 'unpinned' | 'remote' | 'cluster_error', error?: string): void => {
       builder.add(standInInfo(pin ?? cid, { peer, ping: monitor.latestPing(peer), status, error, now }))
     }
-    const wasAsked = ([peer]: readonly [PeerId, Answer]): boolean =>
+    const wasQueried = ([peer]: readonly [PeerId, PeerResponse]): boolean =>
       pin !== undefined && this.#isHeldBy(pin, peer, members)
-    for (const each of answers) if (!wasAsked(each)) standIn(each[0], pin === undefined ? 'unpinned' : 'remote')
+    for (const each of answers) {
+      if (!wasQueried(each)) addPlaceholder(each[0], pin === undefined ? 'unpinned' : 'remote')
+    }
     const infos: Array<readonly [PeerId, PinInfo['status']]> = []
     const failed: Array<readonly [PeerId, unknown]> = []
-    for (const [peer, answer] of answers.filter(wasAsked)) {
+    for (const [peer, answer] of answers.filter(wasQueried)) {
       const info = 'infos' in answer ? answer.infos.get(cid) : undefined
       if (info !== undefined) {
         infos.push([peer, info.status])
@@ -116,18 +118,18 @@ export class Questions {
       } else if ('error' in answer && !isAuthorizationError(answer.error)) failed.push([peer, answer.error])
     }
     for (const [peer, error] of toldFailures(monitor, failed, () => infos)) {
-      standIn(peer, 'cluster_error', errorText(error))
+      addPlaceholder(peer, 'cluster_error', errorText(error))
     }
     return builder.build(cid, now)
   }
 
-  async #ask (
-    question: Question,
+  async #query (
+    method: Method,
     peer: PeerId,
     cids: readonly CID[],
     options: AbortOptions,
     lost: LostPeers = new Map()
-  ): Promise<Answer> {
+  ): Promise<PeerResponse> {
     const { clock, log } = this.#components
     const name = peer.toString()
     if (lost.has(name)) return { error: lost.get(name) }
@@ -137,12 +139,12 @@ export class Questions {
           clock,
           answerTimeout,
           options,
-          async (limited) => await this.#infos(question, peer, cids, limited)
+          async (limited) => await this.#infos(method, peer, cids, limited)
         )
       }
     } catch (error) {
       if (options.signal?.aborted !== true && !isAuthorizationError(error)) {
-        log.warn(`${question} failed on ${name}:`, errorText(error))
+        log.warn(`${method} failed on ${name}:`, errorText(error))
       }
       this.#versions.forget(peer)
       lost.set(name, error)
@@ -151,7 +153,7 @@ export class Questions {
   }
 
   async #infos (
-    question: Question,
+    method: Method,
     peer: PeerId,
     cids: readonly CID[],
     options: AbortOptions
@@ -159,10 +161,10 @@ export class Questions {
     const { self, tracker, rpc } = this.#components
     const isSelf = peer.equals(self)
     const one = async (cid: CID): Promise<PinInfo> => {
-      if (!isSelf) return await rpc.call(peer, question, cid, options)
-      return question === 'PinTracker.Status' ? await tracker.status(cid, options) : await tracker.recover(cid, options)
+      if (!isSelf) return await rpc.call(peer, method, cid, options)
+      return method === 'PinTracker.Status' ? await tracker.status(cid, options) : await tracker.recover(cid, options)
     }
-    // Go's peers take one CID a call.
+    // Go peers accept only one CID per call.
     const isOneCall = cids.length > 1 && !isSelf && await this.#versions.isOurs(peer, options)
     const infos = new Map<CID, PinInfo>()
     for await (

@@ -1,4 +1,4 @@
-/** Status and recovery, of one pin and of all, here and in the whole cluster. */
+/** Status and recovery of one pin or all pins, locally or across the cluster. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { anySignal } from '../../async/signals.ts'
@@ -25,31 +25,31 @@ import { Questions } from './status-queries.ts'
 
 type Components = Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'tracker' | 'rpc' | 'clock' | 'log'>
 
-/** Items that a member may list, however small our pinset is. */
+/** Number of entries that a peer's listing may always have, however small the local pinset is. */
 const minListed = 100_000
 
-/** Asks trackers, ours and those of the members. */
+/** Queries the local tracker and the trackers of other peers. */
 export class StatusService {
   readonly #components: Components
   readonly #versions: MemberVersions
-  readonly #questions: Questions
+  readonly #queries: Questions
 
   constructor (components: Components) {
     this.#components = components
     this.#versions = new MemberVersions(components)
-    this.#questions = new Questions(components, this.#versions)
+    this.#queries = new Questions(components, this.#versions)
   }
 
   async status (cid: CID, { local = false, signal }: LocalOptions = {}): Promise<GlobalPinInfo> {
     return local
       ? globalOf(await this.#components.tracker.status(cid, { signal }))
-      : await this.#questions.one('PinTracker.Status', cid, { signal })
+      : await this.#queries.one('PinTracker.Status', cid, { signal })
   }
 
   async recover (cid: CID, { local = false, signal }: LocalOptions = {}): Promise<GlobalPinInfo> {
     return local
       ? globalOf(await this.recoverLocal(cid, { signal }))
-      : await this.#questions.one('PinTracker.Recover', cid, { signal })
+      : await this.#queries.one('PinTracker.Recover', cid, { signal })
   }
 
   /** Throws PinNotFoundError for a CID that neither the pinset nor the tracker knows. */
@@ -70,7 +70,7 @@ export class StatusService {
     )
   }
 
-  /** The same, or that of some pins, as lines of JSON, without ends, in chunks. */
+  /** Yields the status of all or selected pins as chunks of JSON lines, without newlines. */
   async *statusLines (
     filter: StatusFilter,
     { local = false, signal, name, namePrefix, metadata, after, limit }: PinSelection & LocalOptions = {}
@@ -85,7 +85,7 @@ export class StatusService {
     const ask = async (cids: readonly CID[]): Promise<readonly GlobalPinInfo[]> =>
       local
         ? await Promise.all(cids.map(async (cid) => await this.status(cid, { local, signal })))
-        : await this.#questions.many(cids, { signal }, lost)
+        : await this.#queries.many(cids, { signal }, lost)
     yield* selectedLines({ pinset: this.#components.consensus.log.pinset, ask, list }, filter, { ...selection, signal })
   }
 
@@ -142,13 +142,13 @@ export class StatusService {
     options: AbortOptions
   ): AsyncGenerator<readonly R[]> {
     const { self, monitor, consensus, log } = this.#components
-    const members = await this.#questions.members()
+    const members = await this.#queries.members()
     const ended = new AbortController()
     const given = anySignal([ended.signal, options.signal])
     const signals = [given]
     const lost = new Map(members.map((peer) => [peer.toString(), new AbortController()]))
-    // A member that dies without a word would hold up the listing for ever.
-    const forget = monitor.onAlert((alert) => {
+    // Abort a peer's listing when its ping expires. Otherwise a crashed peer would block the listing forever.
+    const unsubscribe = monitor.onAlert((alert) => {
       if (alert.name === 'ping') lost.get(alert.peer.toString())?.abort(new Error('the peer is gone: its ping expired'))
     })
     const limit = Math.max(minListed, 4 * consensus.log.pinset.count())
@@ -160,7 +160,7 @@ export class StatusService {
       signals.push(signal)
       try {
         const sorted = await this.#versions.isOurs(peer, { signal })
-        // While the pinset is not complete here, its length is no limit. Sorted answers are not kept in memory anyway.
+        // While the local pinset is incomplete, its size gives no limit. Sorted listings are not buffered anyway.
         return { peer, items: there(peer, { signal }), sorted, limit: sorted && synced < known ? Infinity : limit }
       } catch (error) {
         return { peer, items: failed(error), sorted: true, limit }
@@ -176,14 +176,14 @@ export class StatusService {
         }
       })
     } finally {
-      forget()
+      unsubscribe()
       ended.abort(new Error('listing ended'))
       for (const signal of signals) signal.clear()
     }
   }
 }
 
-/** A listing that did not even begin. */
+/** Returns a listing that fails on the first read. */
 const failed = (error: unknown): AsyncIterable<never> => ({
   [Symbol.asyncIterator]: () => ({
     next: async () => {
@@ -207,7 +207,7 @@ const textOf = (info: PinInfo): StatusText => ({
   isError: info.status === 'cluster_error'
 })
 
-/** Members tell of all their pins, whichever are wanted. */
+/** Filters a remote listing by range, because peers always send all their pins. */
 async function* textsOf (
   chunks: AsyncIterable<readonly PinInfo[]>,
   range: PinRange
@@ -218,7 +218,7 @@ async function* textsOf (
   }
 }
 
-/** The CID that these answers are about. */
+/** Returns the CID that these entries refer to. */
 function cidOf (answers: Answers<Keyed>): CID {
   const [first] = answers
   if (first === undefined) throw new Error('nothing to join')
@@ -227,7 +227,7 @@ function cidOf (answers: Answers<Keyed>): CID {
 
 type Named = Pick<PeerContext, 'monitor' | 'clock'>
 
-const standInFor = ({ monitor, clock }: Named, cid: CID, peer: PeerId, error: unknown): PinInfo =>
+const placeholderFor = ({ monitor, clock }: Named, cid: CID, peer: PeerId, error: unknown): PinInfo =>
   standInInfo(cid, {
     peer,
     ping: monitor.latestPing(peer),
@@ -236,29 +236,29 @@ const standInFor = ({ monitor, clock }: Named, cid: CID, peer: PeerId, error: un
     now: clock.now()
   })
 
-/** Answers count for the peer that was asked, whatever they say. */
+/** Attributes each entry to the peer that was queried, regardless of the peer ID in the entry. */
 const joinInfos =
   (parts: Named) => (answers: Answers<InfoItem>, failures: ReadonlyMap<PeerId, unknown>): GlobalPinInfo => {
     const cid = cidOf(answers)
     const builder = new GlobalInfoBuilder()
     for (const [peer, { info }] of answers) builder.add({ ...info, peer })
-    const told = toldFailures(parts.monitor, failures, () => answers.map(([peer, { info }]) => [peer, info.status]))
-    for (const [peer, error] of told) builder.add(standInFor(parts, cid, peer, error))
+    const reported = toldFailures(parts.monitor, failures, () => answers.map(([peer, { info }]) => [peer, info.status]))
+    for (const [peer, error] of reported) builder.add(placeholderFor(parts, cid, peer, error))
     return builder.build(cid, parts.clock.now())
   }
 
-/** The same as a line: the last that is not an error describes the pin. */
+/** Like `joinInfos`, but builds a JSON line. The last entry that is not an error provides the pin's details. */
 const joinTexts = (parts: Named) => (answers: Answers<StatusText>, failures: ReadonlyMap<PeerId, unknown>): string => {
   const shorts = answers.map(([peer, { short }]) => [peer.toString(), short] as const)
   const described = answers.findLast(([, { isError }]) => isError !== true) ?? answers[0]
   if (described === undefined) throw new Error('nothing to join')
-  const told = toldFailures(
+  const reported = toldFailures(
     parts.monitor,
     failures,
     () => answers.map(([peer, { short }]) => [peer, /"status":"(\w+)"/.exec(short)?.[1]])
   )
-  const stoodIn = told.map(([peer, error]) =>
-    [peer.toString(), shortText(standInFor(parts, cidOf(answers), peer, error))] as const
+  const placeholders = reported.map(([peer, error]) =>
+    [peer.toString(), shortText(placeholderFor(parts, cidOf(answers), peer, error))] as const
   )
-  return globalText(described[1].summary, [...shorts, ...stoodIn])
+  return globalText(described[1].summary, [...shorts, ...placeholders])
 }

@@ -1,4 +1,4 @@
-/** How far this peer has come with the pinset and its own pins. */
+/** Returns this peer's progress in syncing the pinset and in pinning its own pins. */
 import type { PeerContext } from '../components.ts'
 import type { SyncState } from '../types.ts'
 

@@ -1,4 +1,4 @@
-/** What a peer does by itself while it runs; owned, cancelled and awaited in one place. */
+/** Starts, cancels and awaits all background tasks of a peer. */
 import type { AbortOptions, Startable } from '../../component.ts'
 import { errorText, every } from '../../component.ts'
 import type { Informer } from '../../informer/informer.ts'
@@ -14,16 +14,16 @@ import type { Upkeep } from './maintenance.ts'
 import type { MetricsPublisher } from './metrics-publisher.ts'
 import { waitForIpfs } from './readiness.ts'
 
-/** Ms to collect new connections before one more ping greets them. */
+/** Delay in ms before an extra ping is published for new connections, so that they share one. */
 const greetingDelay = 1_000
 
 export interface BackgroundComponents {
   readonly context: PeerContext
   readonly bootstrap: Bootstrapping | undefined
-  /** Of a light peer. */
+  /** Only set on a light peer. */
   readonly introductions: Introductions | undefined
   readonly informers: readonly Informer[]
-  /** Of a peer whose IPFS no kubo finds by itself. */
+  /** Only set if kubo nodes cannot discover this peer's IPFS by themselves. */
   readonly kuboFeeder: KuboFeeder | undefined
   readonly members: Members
   readonly metrics: MetricsPublisher
@@ -33,7 +33,7 @@ export interface BackgroundComponents {
 }
 
 export interface AnnounceOptions extends AbortOptions {
-  /** It will be gone in a moment. @default false */
+  /** Announces that the peer is about to shut down. @default false */
   readonly isLeaving?: boolean | undefined
 }
 
@@ -44,10 +44,10 @@ export class Background implements Startable {
   readonly #ready = Promise.withResolvers<void>()
   readonly #undo: Array<() => void> = []
   #isReady = false
-  #isAgreeing = false
+  #isConsensusReady = false
   #greeting = false
   #triggers = 0
-  #isTelling = false
+  #isPublishing = false
 
   constructor (components: BackgroundComponents) {
     this.#components = components
@@ -57,12 +57,12 @@ export class Background implements Startable {
   get isReady (): boolean {
     return this.#isReady
   }
-  /** The consensus can be read and written. */
+  /** True once the consensus is ready for reads and writes. */
   get isAgreeing (): boolean {
-    return this.#isAgreeing
+    return this.#isConsensusReady
   }
 
-  /** Resolves once the IPFS answered and everything runs; rejects when the peer stops before. */
+  /** Resolves once IPFS has responded and all tasks run. Rejects if the peer stops first. */
   async ready (): Promise<void> {
     await this.#ready.promise
   }
@@ -71,7 +71,7 @@ export class Background implements Startable {
     const { bootstrap, members, metrics, context: { monitor, transport, tracker, options } } = this.#components
     this.#undo.push(
       monitor.onAlert(({ name, peer, value }) => {
-        // A made-up ping has no value. When it expires, the member's own ping may just not have arrived yet.
+        // Ignore the expiry of a fake ping, which has no value: the peer's real ping may not have arrived yet.
         if (name === 'ping' && value !== '') {
           this.spawn('repinning', async (abort) => {
             await this.#components.repinner.peerLost(peer, abort)
@@ -116,7 +116,7 @@ export class Background implements Startable {
     if (this.#components.bootstrap !== undefined) await this.#components.bootstrap.stop()
   }
 
-  /** Runs until it is done or the peer stops; a failure is logged. */
+  /** Runs a task until it finishes or the peer stops. Logs failures. */
   spawn (name: string, work: (options: { readonly signal: AbortSignal }) => Promise<void>): void {
     const { signal } = this.#abort
     if (signal.aborted) return
@@ -128,29 +128,29 @@ export class Background implements Startable {
     this.#tasks.add(task)
   }
 
-  /** Counts pins, unpins and blocks put, for the metrics that follow them. */
+  /** Counts pins, unpins and block puts, and publishes informer metrics when the count reaches the trigger interval. */
   trigger (count: number): void {
     const { context: { options: { informerTriggerInterval } } } = this.#components
     if (informerTriggerInterval === 0 || !this.#isReady) return
     this.#triggers += count
-    if (this.#triggers < informerTriggerInterval || this.#isTelling) return
-    this.#isTelling = true
+    if (this.#triggers < informerTriggerInterval || this.#isPublishing) return
+    this.#isPublishing = true
     this.spawn('metrics', async (abort) => {
-      // A slow IPFS may take long to report its space. Changes in that time are published together afterwards.
+      // A slow IPFS may take long to report its free space. Changes during that time are published together afterwards.
       while (this.#triggers >= informerTriggerInterval && !abort.signal.aborted) {
         this.#triggers = 0
         await this.publishInformers(abort)
       }
-      this.#isTelling = false
+      this.#isPublishing = false
     })
   }
 
-  /** Every informer's metrics, now. */
+  /** Publishes the metrics of all informers immediately. */
   async publishInformers (options: AbortOptions): Promise<void> {
     await this.#components.metrics.publishInformers(this.#components.informers, options)
   }
 
-  /** Tells everybody of this peer now, or that it leaves. A peer that is not ready publishes nothing. */
+  /** Publishes this peer's metrics and ping immediately, or a farewell ping. No-op until the peer is ready. */
   async announce ({ isLeaving = false, ...options }: AnnounceOptions): Promise<void> {
     if (!this.#isReady) return
     if (isLeaving) return await this.#components.metrics.publishFarewell(options)
@@ -158,9 +158,9 @@ export class Background implements Startable {
     await this.#components.metrics.publishPing(options)
   }
 
-  /** After joining: tell everybody of us now, and catch up. */
+  /** Announces this peer after it has joined a cluster, then connects its IPFS and recovers pins. */
   async joined (options: AbortOptions): Promise<void> {
-    // A peer that is not ready publishes nothing; all of this then follows with readiness.
+    // A peer that is not ready does all of this when it becomes ready.
     if (!this.#isReady) return
     const { upkeep, peers, context: { clock, options: { monitorPingInterval } } } = this.#components
     await this.announce(options)
@@ -173,9 +173,9 @@ export class Background implements Startable {
     })
   }
 
-  /** A restarted IPFS has no connections, and pins that failed meanwhile are in error. */
+  /** Handles an IPFS restart: its connections are gone, and pins attempted in the meantime have failed. */
   #ipfsIsBack (): void {
-    // What follows readiness does all of this.
+    // A peer that is not ready does all of this when it becomes ready.
     if (!this.#isReady) return
     const { context: { log, options }, peers, upkeep } = this.#components
     log.info('IPFS answers again')
@@ -193,7 +193,7 @@ export class Background implements Startable {
     try {
       for (const peer of await bootstrap.bootstrap(options)) this.#components.metrics.logFakePing(peer)
     } finally {
-      // Whatever went wrong at first, members are looked for from time to time.
+      // Start the periodic reconnection even if the initial bootstrap failed.
       if (options.signal?.aborted !== true) await bootstrap.start()
     }
   }
@@ -201,8 +201,8 @@ export class Background implements Startable {
   async #becomeReady (signal: AbortSignal): Promise<void> {
     const { context, metrics } = this.#components
     const { consensus, tracker, log } = context
-    // Both at once, so that a peer that waits for the consensus knows whether its IPFS responds.
-    const agreeing = consensus.ready({ signal }).then(() => this.#isAgreeing = true)
+    // Wait for both in parallel, so that a peer that is waiting for the consensus knows whether its IPFS responds.
+    const agreeing = consensus.ready({ signal }).then(() => this.#isConsensusReady = true)
     await Promise.all([agreeing, waitForIpfs(context, metrics, signal)])
     await tracker.start()
     this.#isReady = true
@@ -252,9 +252,9 @@ export class Background implements Startable {
     repeat('ping', options.monitorPingInterval, true, async (abort) => {
       await metrics.publishPing(abort)
     })
-    const doubles = new Doubles(this.#components.context)
+    const duplicates = new Doubles(this.#components.context)
     repeat('looking for a copy of this peer', doublesInterval, false, async (abort) => {
-      await doubles.look(abort)
+      await duplicates.look(abort)
     })
     if (introductions !== undefined) {
       repeat('meeting members', introductionInterval, false, async (abort) => {
@@ -269,7 +269,7 @@ export class Background implements Startable {
     })
     if (options.connectSwarmsDelay > 0) {
       this.spawn('connecting swarms', async (abort) => {
-        // Members may come later: the machine can be up before its network.
+        // Wait for other peers, because the machine may start before its network is up.
         do await clock.sleep(options.connectSwarmsDelay, abort)
         while ((await consensus.peerset.peers()).length === 1)
         await peers.connectSwarms(abort)
@@ -277,7 +277,7 @@ export class Background implements Startable {
     }
   }
 
-  /** A newcomer should not wait for our next ping to know us. */
+  /** Publishes an extra ping, so that a newly connected peer need not wait for the next regular one. */
   #greet (): void {
     if (this.#greeting || !this.#isReady) return
     this.#greeting = true

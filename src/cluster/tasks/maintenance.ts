@@ -1,4 +1,4 @@
-/** What keeps the cluster in shape by itself: recovery and expiry, never both at once. */
+/** Periodic maintenance: recovers failed pins and removes expired ones. The two never run concurrently. */
 import { within } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
@@ -12,14 +12,14 @@ type Components = Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor'
 }
 
 export interface UpkeepOptions {
-  /** Pins that a recovery queues before it waits for them. @default 50_000 */
+  /** Number of pins that a recovery queues before it waits for the queue to drain. @default 50_000 */
   readonly recoveredAtOnce?: number | undefined
 }
 
-/** Ms between two looks at what waits. */
-const lookInterval = 5000
+/** Interval in ms between checks of the pin queue length. */
+const pollInterval = 5000
 /**
- * Ms for one expired pin, before the next has its turn. The list of its shards may not be found. If it is found later,
+ * Timeout in ms for unpinning one expired pin, because its shard list may be unavailable. If the list turns up later,
  * the shards are removed then.
  */
 const unpinTimeout = 15_000
@@ -29,7 +29,7 @@ export class Upkeep {
   readonly #recoveredAtOnce: number
   readonly #clocks: ClockTeller
   #turn: Promise<unknown> = Promise.resolve()
-  /** Recoveries follow one another; the one that has not begun. */
+  /** The latest recovery, and the one that is queued. Recoveries run sequentially. */
   #recovery: Promise<void> = Promise.resolve()
   #nextRecovery: Promise<void> | undefined
 
@@ -40,8 +40,8 @@ export class Upkeep {
   }
 
   /**
-   * Queues everything again that is in error or lost here. Of very many pins it takes some, and the others when those
-   * are done. A call before it has begun joins it.
+   * Re-queues all local pins that failed or went missing, in batches if there are many. Calls share a recovery that has
+   * not started yet.
    */
   async recover (options: AbortOptions = {}): Promise<void> {
     if (this.#nextRecovery === undefined) {
@@ -66,11 +66,11 @@ export class Upkeep {
         begun = Math.min(begun, clock.now())
         return await this.#recoverSome(before, options)
       })
-      while (isLeft && tracker.pinQueueSize() > this.#recoveredAtOnce / 50) await clock.sleep(lookInterval, options)
+      while (isLeft && tracker.pinQueueSize() > this.#recoveredAtOnce / 50) await clock.sleep(pollInterval, options)
     }
   }
 
-  /** True when there may be more. What failed later waits for the next recovery. */
+  /** Recovers one batch, and returns true if more may remain. Later failures wait for the next recovery. */
   async #recoverSome (failedBefore: number, options: AbortOptions): Promise<boolean> {
     const { tracker, consensus: { log: { pinset } } } = this.#components
     if (pinset.count() === 0) return false
@@ -82,8 +82,8 @@ export class Upkeep {
   }
 
   /**
-   * Unpins what has expired, where this peer is the closest. If this clock is ahead of the others, it waits until the
-   * pin has expired for them.
+   * Unpins the expired pins for which this peer is the closest. If the local clock is ahead, waits until a pin has
+   * expired for the other peers too.
    */
   async syncState (options: AbortOptions = {}): Promise<void> {
     const { options: { followerMode }, consensus, clock, pipeline, log } = this.#components
@@ -97,7 +97,7 @@ export class Upkeep {
         options.signal?.throwIfAborted()
         if (!isMine(cid)) continue
         try {
-          // It may have been renewed while others were unpinned.
+          // Read the pin again, because it may have been renewed while others were unpinned.
           const pin = await pinset.get(cid, options)
           if (pin?.expireAt === undefined || pin.expireAt > clock.now() - ahead) continue
           await within(

@@ -1,4 +1,4 @@
-/** What this peer publishes of itself: its ping and its informers' metrics. */
+/** Publishes this peer's ping and informer metrics. */
 import type { PeerId } from '@libp2p/interface'
 import { withTimeout } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
@@ -9,16 +9,16 @@ import { encodePingValue } from '../../monitor/ping-value.ts'
 import { isReachable } from '../../transport/addresses.ts'
 import type { PeerContext } from '../components.ts'
 
-/** Ms between runs of an informer whose metrics name no time to live. */
+/** Interval in ms for an informer that has no metric TTL. */
 const defaultInformerInterval = 30_000
-/** Ms that the farewell ping of a peer is valid. It must arrive, also where a clock is a little off. */
-const farewellLife = 10_000
-/** Ms that our IPFS has to tell who it is, before its last answer is repeated. */
+/** TTL of the farewell ping, in ms. Long enough for it to arrive despite a small clock skew. */
+const farewellTtl = 10_000
+/** Timeout in ms of the ID request to the local IPFS. After it, the previous identity is reused. */
 const ipfsIdTimeout = 5_000
 
 type Components = Pick<PeerContext, 'self' | 'options' | 'connector' | 'monitor' | 'clock' | 'log'>
 
-/** Publishes, and remembers what was last published of the IPFS. */
+/** Publishes metrics, and caches the last known IPFS identity. */
 export class MetricsPublisher {
   readonly #components: Components
   readonly #instance = crypto.getRandomValues(new Uint32Array(2)).reduce((text, part) => text + part.toString(36), '')
@@ -31,22 +31,22 @@ export class MetricsPublisher {
     this.#identity = { ...this.#self(), ipfsAddresses: [] }
   }
 
-  /** The value of our pings; the last good answer of the IPFS when it is down. */
+  /** The value of this peer's pings. Keeps the last known IPFS identity while IPFS is down. */
   get identity (): PingValue {
     return this.#identity
   }
 
-  /** Whether the IPFS told who it is when it was last asked. */
+  /** True if the last IPFS ID request succeeded. */
   get ipfsAnswers (): boolean {
     return this.#ipfsAnswers
   }
 
-  /** Calls the listener when the IPFS answers, and did not when it was last asked. */
+  /** Sets the listener that is called when IPFS responds again after a failed request. */
   onIpfsBack (listener: () => void): void {
     this.#onIpfsBack = listener
   }
 
-  /** Asks the IPFS who it is, and remembers it. Rejects when it does not answer. */
+  /** Requests and caches the IPFS identity. Rejects if IPFS does not respond. */
   async refreshIdentity (options: AbortOptions = {}): Promise<void> {
     try {
       const { id, addresses, error } = await withTimeout(
@@ -71,26 +71,26 @@ export class MetricsPublisher {
       this.#components.log.debug('IPFS does not tell its ID', errorText(error))
     })
     options.signal?.throwIfAborted()
-    await this.#publishPing(Math.max(this.#usualLife, this.#components.options.leastMetricTtl()), options)
+    await this.#publishPing(Math.max(this.#defaultTtl, this.#components.options.leastMetricTtl()), options)
   }
 
   /**
-   * Publishes a ping of short validity, so that nobody waits for this peer as long as its last one says. It asks nobody
-   * first, since a page that closes has no time.
+   * Publishes a ping with a short TTL, so that other peers soon notice the departure. Skips the IPFS ID request,
+   * because a closing page has no time for it.
    */
   async publishFarewell (options: AbortOptions = {}): Promise<void> {
-    await this.#publishPing(farewellLife, options)
+    await this.#publishPing(farewellTtl, options)
   }
 
-  /** Counts a peer as a member at once, until its own ping comes. */
+  /** Stores a fake ping, so that a peer counts as live until its real ping arrives. */
   logFakePing (peer: PeerId): void {
     if (this.#components.monitor.latestValid('ping').some((metric) => metric.peer.equals(peer))) return
-    this.#components.monitor.log(this.#ping(peer, '', this.#usualLife))
+    this.#components.monitor.log(this.#ping(peer, '', this.#defaultTtl))
   }
 
   async publishInformer (informer: Informer, options: AbortOptions = {}): Promise<void> {
     const metrics = await informer.metrics(options)
-    // From now: a busy IPFS may take long to tell its space.
+    // Compute the expiry only now, because a busy IPFS may take long to report its free space.
     const expire = this.#after(Math.max(informer.metricTtl, this.#components.options.leastMetricTtl()))
     for (const { name, value, weight, partitionable, valid } of metrics) {
       if (valid) {
@@ -108,7 +108,7 @@ export class MetricsPublisher {
     }
   }
 
-  /** Every informer once; a failing one does not stop the others. */
+  /** Publishes the metrics of every informer once. One failure does not stop the others. */
   async publishInformers (informers: readonly Informer[], options: AbortOptions = {}): Promise<void> {
     await Promise.all(informers.map(async (informer) => {
       try {
@@ -119,7 +119,7 @@ export class MetricsPublisher {
     }))
   }
 
-  /** Publishes now and again until the signal fires: every half of its time to live, sooner after a failure. */
+  /** Publishes an informer's metrics now and every half TTL until the signal aborts. Retries sooner after a failure. */
   async runInformer (informer: Informer, signal: AbortSignal): Promise<void> {
     const { clock, log } = this.#components
     const ttl = informer.metricTtl > 0 ? informer.metricTtl : defaultInformerInterval
@@ -146,12 +146,12 @@ export class MetricsPublisher {
     return { peerName: peername, instance: this.#instance, ...lightPeer === undefined ? {} : { light: true } }
   }
 
-  get #usualLife (): number {
+  get #defaultTtl (): number {
     return 2 * this.#components.options.monitorPingInterval
   }
 
   async #publishPing (life: number, options: AbortOptions): Promise<void> {
-    const value = life === this.#usualLife ? this.#identity : { ...this.#identity, life }
+    const value = life === this.#defaultTtl ? this.#identity : { ...this.#identity, life }
     await this.#components.monitor.publish(this.#ping(this.#components.self, encodePingValue(value), life), options)
   }
 

@@ -1,14 +1,14 @@
-/** A peer is ready once its IPFS has answered. */
+/** A peer is ready once its IPFS has responded. */
 import { errorText } from '../../component.ts'
 import type { PeerContext } from '../components.ts'
 import type { MetricsPublisher } from './metrics-publisher.ts'
 
-/** Ms between two tries. */
+/** Delay between attempts, in ms. */
 const retryInterval = 1_000
-/** Tries between two lines in the log. */
+/** Number of attempts between log lines. */
 const logEvery = 60
 
-/** Resolves once the IPFS told who it is; rejects with the signal's reason. There is no time limit. */
+/** Resolves once IPFS responds to an ID request. Has no timeout, and rejects with the signal's reason on abort. */
 export async function waitForIpfs (
   { clock, log }: Pick<PeerContext, 'clock' | 'log'>,
   metrics: MetricsPublisher,

@@ -1,10 +1,11 @@
 /**
- * Reserves room for copies that are being made. Several that grow together would use it up, and none would be complete.
+ * Reserves storage for downloads in progress. Otherwise concurrent downloads could fill the store, and none would
+ * complete.
  */
 import type { CID } from 'multiformats/cid'
 import { dagSize } from '../../ipfs/dag/dag-size.ts'
 
-/** It would not fit, as its root says. */
+/** The size stated in the root block exceeds the free space. */
 export class TooLargeError extends Error {
   override name = 'TooLargeError'
   constructor (cid: CID, size: number, room: number) {
@@ -13,30 +14,30 @@ export class TooLargeError extends Error {
 }
 
 export class Bookings {
-  readonly #room: () => Promise<number>
-  /** Bytes that are still to come, by the text of the CID. */
+  readonly #freeSpace: () => Promise<number>
+  /** The total and remaining bytes of each download, by CID string. */
   readonly #coming = new Map<string, { readonly size: number, left: number }>()
 
-  /** `room`: bytes that more copies may take. */
-  constructor (room: () => Promise<number>) {
-    this.#room = room
+  /** `freeSpace` returns the bytes available for more copies. */
+  constructor (freeSpace: () => Promise<number>) {
+    this.#freeSpace = freeSpace
   }
 
   has (key: string): boolean {
     return this.#coming.has(key)
   }
 
-  /** Throws a TooLargeError where it does not fit beside those that have begun. */
+  /** Reserves space for a DAG. Throws TooLargeError if it does not fit beside the downloads in progress. */
   async begin (cid: CID, root: Uint8Array): Promise<void> {
     const size = dagSize(cid, root) ?? root.length
-    let room = await this.#room()
+    let room = await this.#freeSpace()
     for (const { left } of this.#coming.values()) room -= left
     const left = size - root.length
     if (left > room) throw new TooLargeError(cid, size, room)
     this.#coming.set(cid.toString(), { size, left })
   }
 
-  /** So many bytes of it are here. */
+  /** Records how many bytes of a download have arrived. */
   came (key: string, bytes: number): void {
     const coming = this.#coming.get(key)
     if (coming !== undefined) coming.left = Math.max(0, coming.size - bytes)

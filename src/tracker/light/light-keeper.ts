@@ -1,9 +1,9 @@
 /**
- * Keeps pins that are pinned everywhere on a light peer: as many as it has room for, a few at a time. Nobody counts on
- * a light peer, so a pin that it does not keep is no error.
+ * Stores content that is pinned everywhere on a light peer: as much as fits, a few pins at a time. The cluster does not
+ * rely on light peers, so a pin that is not stored is not an error.
  *
- * There is no list of what is missing. The pinset is compared with the IPFS, and only recent pins and recent failures
- * are remembered.
+ * There is no list of missing pins. The pinset is compared with the IPFS pins, and only recent pins and recent failures
+ * are tracked.
  */
 import { CID } from 'multiformats/cid'
 import { abortWith, pauseFor } from '../../async/signals.ts'
@@ -24,46 +24,51 @@ import { RetryLater } from '../retry-later.ts'
 import type { RoomMaker } from '../space-reclaimer.ts'
 import { Bookings, TooLargeError } from './bookings.ts'
 
-/** This peer is light: others do not count on it. Times in ms. */
+/** Options of a light peer, which other peers do not rely on. Times are in ms. */
 export interface LightOptions {
-  /** Keep what is pinned everywhere, as far as there is room; otherwise nothing of it. */
+  /** If true, stores content that is pinned everywhere as far as space allows. If false, stores none of it. */
   readonly keepEverywhere: boolean
   /** Pins fetched at the same time. @default 4 */
   readonly concurrency?: number | undefined
-  /** An attempt that gets no block for this long makes way. @default 20_000 */
+  /** An attempt is abandoned if it receives no block for this long. @default 20_000 */
   readonly patience?: number | undefined
   /**
-   * Called before each block that is fetched. It waits while others need the machine, and throws a StorageFullError
-   * when there are enough copies.
-   * @default as fast as they come
+   * Called before each block is fetched. Waits while the machine is needed for other work, and throws StorageFullError
+   * once enough copies are stored. If omitted, fetching is not throttled.
    */
   readonly pace?: PinProgressOptions['pace']
-  /** With `pace`: bytes that more copies may take. One that is larger is not begun. @default it shows when they are here */
+  /**
+   * Returns the bytes available for more copies, so that larger DAGs are not started. Requires `pace`. If omitted, a
+   * lack of space shows only during the download.
+   */
   readonly room?: (() => Promise<number>) | undefined
-  /** Pause where there is no room; it doubles, up to 128 times, while there is none. @default a minute */
+  /**
+   * Delay before retrying when storage is full. Doubles while it stays full, up to 128 times this value.
+   * @default 60_000
+   */
   readonly fullPause?: number | undefined
 }
 
-/** A pin that is this peer's own choice where it is light. */
+/** Returns true for a pin that a light peer may choose not to store. */
 const isVoluntary = (pin: Pin): boolean => isEverywhere(pin) && pin.type !== 'meta-pin'
 
 /**
- * New pins that are tried at once, before they have to wait for their turn. One that gets no block for this long (ms)
- * must wait.
+ * Number of new pins that are tried immediately instead of being queued, and the time in ms without a block after which
+ * such a pin is queued too.
  */
-const looksAtOnce = 16
-const hurry = 1000
-/** Ms between two looks at the whole pinset where not everything could be remembered, and after one that failed. */
+const maxQuickChecks = 16
+const quickTimeout = 1000
+/** Interval in ms between full pinset scans after the retry list overflowed, and after a failed scan. */
 const rescanInterval = 3_600_000
 const failedInterval = 60_000
-/** Most ms between two looks for what is here already. The machine may have slept in the middle of one. */
-const longestPause = 10_000
-/** Of so many pins in a row none was small enough: there is no room. */
+/** Maximum delay in ms between checks for local content. The cap matters if the machine slept during a check. */
+const maxDelay = 10_000
+/** Number of consecutive oversized pins after which storage counts as full. */
 const maxMisfits = 16
-/** Ms between two progress events of one pin. */
+/** Minimum time in ms between two progress events for one pin. */
 const progressInterval = 250
 
-/** `found`: by comparing, so that it may be outdated. */
+/** A pin to fetch. `found` is true if it comes from a pinset scan, and may therefore be outdated. */
 interface Candidate {
   readonly pin: Pin
   readonly found: boolean
@@ -85,19 +90,19 @@ export class LightKeeper implements Keeper {
       >
     }
     & Pick<LightOptions, 'pace'>
-  /** Not looked at yet, and those that have to be fetched. */
+  /** New pins that have not been checked yet, and checked pins that must be fetched. */
   readonly #fresh = new FreshPins()
   readonly #recent = new FreshPins()
   readonly #later: RetryLater
   readonly #running = new Map<string, Attempt>()
   #rescan = true
-  /** What the IPFS held when the comparison with the pinset began, and what was kept since. */
+  /** The IPFS pins at the start of the current pinset scan, plus those pinned since. */
   #held: IpfsPins | undefined
   readonly #waiting: Wakeable
   readonly #waitingForFresh: Wakeable
-  readonly #room: RoomMaker
-  readonly #bookings: Bookings
-  /** Pins in a row that were too large. */
+  readonly #reclaimer: RoomMaker
+  readonly #reservations: Bookings
+  /** Number of consecutive pins that were too large. */
   #misfits = 0
 
   constructor (
@@ -106,23 +111,23 @@ export class LightKeeper implements Keeper {
   ) {
     this.#components = components
     this.#options = { keepEverywhere, concurrency, patience, pace }
-    this.#bookings = new Bookings(room)
+    this.#reservations = new Bookings(room)
     this.#later = new RetryLater(components.clock)
     this.#waiting = new Wakeable(components.clock)
     this.#waitingForFresh = new Wakeable(components.clock)
-    this.#room = components.roomMaker
+    this.#reclaimer = components.roomMaker
   }
 
-  /** Until the signal fires; never rejects. */
+  /** Runs until the signal aborts. Never rejects. */
   async run (signal: AbortSignal): Promise<void> {
     const source = this.#candidates(signal)
     const { keepEverywhere, concurrency } = this.#options
     await Promise.all(
       keepEverywhere
-        ? [this.#keepWhatIsHere(signal), ...Array.from({ length: concurrency }, () => this.#work(source, signal))]
+        ? [this.#pinLocalContent(signal), ...Array.from({ length: concurrency }, () => this.#work(source, signal))]
         : [this.#release(signal)]
     )
-    await this.#room.ready()
+    await this.#reclaimer.ready()
   }
 
   has (): boolean {
@@ -140,7 +145,7 @@ export class LightKeeper implements Keeper {
     if (pin !== undefined && isVoluntary(pin)) this.#add(pin)
   }
 
-  /** A voluntary pin; `after`: work on it that must end first. */
+  /** Queues a voluntary pin. `after` is earlier work on the pin that must finish first. */
   #add (pin: Pin, after?: Promise<void>): void {
     if (!this.#options.keepEverywhere) return
     const running = this.#running.get(pin.cid.toString())
@@ -164,7 +169,7 @@ export class LightKeeper implements Keeper {
     void this.makeWay(cid)
   }
 
-  /** The attempt that was cancelled ends with the promise. */
+  /** Cancels any attempt on the CID. The promise resolves when that attempt has ended. */
   makeWay (cid: CID): Promise<void> | undefined {
     const key = cid.toString()
     this.#fresh.delete(key)
@@ -182,7 +187,7 @@ export class LightKeeper implements Keeper {
     for (const key of this.#running.keys()) yield CID.parse(key)
   }
 
-  /** Where something was unpinned, there may be room. */
+  /** Retries pins that lacked space after an unpin, which may have freed some. */
   ended (_cid: CID, result: 'pinned' | 'unpinned'): void {
     if (result === 'pinned') return
     this.#later.roomWasMade()
@@ -200,14 +205,14 @@ export class LightKeeper implements Keeper {
       if (next.done === true || signal.aborted) return
       const { pin: candidate, found } = next.value
       const pin = found ? await this.#current(candidate.cid) : candidate
-      // Others may have tried it since the candidate was found.
+      // Another worker may have tried the pin since the scan found it.
       if (pin !== undefined && (!found || this.#isMissing(pin))) await this.#try(pin, this.#options.patience, signal)
-      await this.#room.ready()
+      await this.#reclaimer.ready()
     }
   }
 
-  /** Pins whose content was added here do not wait. */
-  async #keepWhatIsHere (signal: AbortSignal): Promise<void> {
+  /** Pins locally added content immediately, ahead of the queue. */
+  async #pinLocalContent (signal: AbortSignal): Promise<void> {
     const { connector, clock } = this.#components
     while (!signal.aborted) {
       if (this.#fresh.size === 0) await this.#waitingForFresh.sleep(Infinity, signal)
@@ -217,14 +222,14 @@ export class LightKeeper implements Keeper {
         const cid = this.#fresh.pop()
         if (cid === undefined) break
         const begun = clock.now()
-        const isHere = looks < looksAtOnce
+        const isHere = looks < maxQuickChecks
           && await connector.blockGetLocal(cid, { signal }).catch(() => undefined) !== undefined
         const pin = isHere ? await this.#current(cid) : undefined
         looking += clock.now() - begun
-        if (pin === undefined || !await this.#try(pin, hurry, signal)) this.#remember(cid)
+        if (pin === undefined || !await this.#try(pin, quickTimeout, signal)) this.#remember(cid)
       }
-      // While many come (the pinset is fetched), others need the store more.
-      if (looking > 0) await pauseFor(clock, Math.min(4 * looking, longestPause), signal)
+      // Back off while many pins arrive, as in a pinset sync, because other work needs the store more.
+      if (looking > 0) await pauseFor(clock, Math.min(4 * looking, maxDelay), signal)
     }
   }
 
@@ -233,7 +238,7 @@ export class LightKeeper implements Keeper {
     this.#waiting.wake()
   }
 
-  /** True where it is kept now; one that somebody is at already is left to them. */
+  /** Attempts a pin unless an attempt is already running. Returns true if this call pinned it. */
   async #try (pin: Pin, patience: number, signal: AbortSignal): Promise<boolean> {
     const key = pin.cid.toString()
     if (this.#running.has(key)) return false
@@ -248,9 +253,9 @@ export class LightKeeper implements Keeper {
     return kept
   }
 
-  /** Never rejects; true where it is kept now. */
+  /** Returns true if the pin is now stored. Never rejects. */
   async #attempt (pin: Pin, patience: number, abort: AbortController, signal: AbortSignal): Promise<boolean> {
-    const part = abortWith(abort, signal)
+    const unlink = abortWith(abort, signal)
     const watch = new ProgressWatch(pin.cid, patience, abort.signal)
     const key = pin.cid.toString()
     const { pace } = this.#options
@@ -260,14 +265,14 @@ export class LightKeeper implements Keeper {
       await this.#components.connector.pin(pin, {
         signal: watch.signal,
         pace: pace && (async (given) => {
-          await this.#book(pin.cid, given)
+          await this.#reserve(pin.cid, given)
           await pace(given)
         }),
-        onBytes: patience === hurry ? undefined : () => {
+        onBytes: patience === quickTimeout ? undefined : () => {
           watch.moved()
         },
         onProgress: (blocks, bytes) => {
-          this.#bookings.came(key, bytes ?? 0)
+          this.#reservations.came(key, bytes ?? 0)
           if (!watch.grew(blocks) || timeSince(clock, shownAt) < progressInterval) return
           shownAt = clock.now()
           this.#components.announce(pin, 'remote', { cid: pin.cid, blocks, bytes })
@@ -275,7 +280,7 @@ export class LightKeeper implements Keeper {
       })
       this.#later.delete(key)
       this.#misfits = 0
-      this.#room.fitted()
+      this.#reclaimer.fitted()
       this.#held?.add(cidKey(pin.cid), pin.maxDepth === 0 ? 'direct' : 'recursive')
       if (!abort.signal.aborted) this.#components.onKept(pin)
       return true
@@ -283,27 +288,27 @@ export class LightKeeper implements Keeper {
       if (abort.signal.aborted) return false
       this.#components.log.debug('%s is not kept here: %s', pin.cid, errorText(error))
       const isTooLarge = error instanceof TooLargeError
-      const lacksRoom = isTooLarge || isStorageFull(error)
-      if (patience !== hurry) {
-        this.#later.add(pin, lacksRoom)
-        // Who looks for the next one may be asleep for longer.
+      const lacksSpace = isTooLarge || isStorageFull(error)
+      if (patience !== quickTimeout) {
+        this.#later.add(pin, lacksSpace)
+        // Wake the candidate loop, which may be sleeping past the new retry time.
         this.#waiting.wake()
       }
-      // A smaller one may fit.
-      if (lacksRoom && !(isTooLarge && ++this.#misfits < maxMisfits)) this.#room.full(signal)
+      // One oversized pin does not mean that storage is full, because a smaller one may fit.
+      if (lacksSpace && !(isTooLarge && ++this.#misfits < maxMisfits)) this.#reclaimer.full(signal)
       return false
     } finally {
-      this.#bookings.end(key)
+      this.#reservations.end(key)
       watch.clear()
-      part()
+      unlink()
     }
   }
 
-  /** Before a block is fetched. The root, which is fetched first, tells how many will follow. */
-  async #book (cid: CID, { signal }: AbortOptions): Promise<void> {
-    if (this.#bookings.has(cid.toString())) return
+  /** Reserves space before a block is fetched. The root block, which is fetched first, gives the total size. */
+  async #reserve (cid: CID, { signal }: AbortOptions): Promise<void> {
+    if (this.#reservations.has(cid.toString())) return
     const root = await this.#components.connector.blockGetLocal(cid, { signal })
-    if (root !== undefined) await this.#bookings.begin(cid, root)
+    if (root !== undefined) await this.#reservations.begin(cid, root)
   }
 
   async *#candidates (signal: AbortSignal): AsyncGenerator<Candidate, void> {
@@ -330,7 +335,7 @@ export class LightKeeper implements Keeper {
     }
   }
 
-  /** Those whose time has come again, and always recent ones before them; as the pinset has them now. */
+  /** Yields the current version of each pin that is due for a retry. Recent pins always come first. */
   async *#known (): AsyncGenerator<Candidate, void> {
     yield* this.#newest()
     for (const { cid } of this.#later.due()) {
@@ -340,7 +345,7 @@ export class LightKeeper implements Keeper {
     }
   }
 
-  /** Recent pins. Those that were tried since they came wait for their time. */
+  /** Yields recent pins, except those that have already failed and are waiting for a retry. */
   async *#newest (): AsyncGenerator<Candidate, void> {
     for (let cid = this.#recent.pop(); cid !== undefined; cid = this.#recent.pop()) {
       const pin = await this.#current(cid)
@@ -348,7 +353,7 @@ export class LightKeeper implements Keeper {
     }
   }
 
-  /** The voluntary pin that the pinset holds now. */
+  /** Returns the current pin from the pinset, if it is voluntary. */
   async #current (cid: CID): Promise<Pin | undefined> {
     try {
       const pin = await this.#components.pinset.get(cid)
@@ -376,12 +381,12 @@ export class LightKeeper implements Keeper {
     }
   }
 
-  /** Neither held nor tried lately. */
+  /** Returns true if the pin is neither held nor waiting for a retry. */
   #isMissing ({ cid, maxDepth }: Pin): boolean {
     return this.#held?.has(cidKey(cid), maxDepth) !== true && !this.#later.has(cid.toString())
   }
 
-  /** Gives up what was kept before; never rejects. */
+  /** Unpins all previously stored voluntary pins. Never rejects. */
   async #release (signal: AbortSignal): Promise<void> {
     const { connector, pinset, log } = this.#components
     try {

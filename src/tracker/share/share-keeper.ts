@@ -1,6 +1,6 @@
 /**
- * Chooses which pins this peer keeps within its budget. It finds out the size of every pin before it fetches the
- * content. Of a pin that does not fit it reads only the root, and nothing when the budget is used up.
+ * Chooses which pins this peer stores within its storage budget. The size of every pin is determined before its content
+ * is fetched. For a pin that does not fit, only the root is read, and nothing once the budget is used up.
  */
 import { CID } from 'multiformats/cid'
 import { pauseFor, withTimeout } from '../../async/signals.ts'
@@ -18,27 +18,27 @@ import { taskOf } from '../keeper.ts'
 import { RetryLater } from '../retry-later.ts'
 import { StorageShare } from './storage-share.ts'
 
-/** Pins in the order of ranks that are held at a time, and looked at at the same time. */
+/** Number of ranked candidates held in memory, and number sized concurrently. */
 const batchSize = 4096
 const concurrency = 8
-/** Ms for a root to come. */
-const rootPatience = 30_000
-/** After so many in a row that do not fit the budget counts as used up. */
-const misfits = 32
-/** Part of the budget that is not left unused. */
+/** Timeout in ms for fetching a root block. */
+const rootTimeout = 30_000
+/** The budget counts as used up after this many consecutive pins do not fit. */
+const maxMisfits = 32
+/** Fraction of the budget that triggers a rescan if it is free after an eviction. */
 const worthwhile = 0.05
 /**
- * Ms in which new pins are collected first. Otherwise the first of many would be fetched and then displaced by better
- * ones.
+ * Time in ms for which new pins are collected. Otherwise the first of many would be fetched and then displaced by
+ * better-ranked ones.
  */
 const gathering = 500
-/** Ms between two looks at the whole pinset. */
-const scanPause = 1000
-/** The same where more roots were out of reach than could be remembered. */
-const overflowPause = 3_600_000
+/** Minimum time in ms between two full pinset scans. */
+const scanDelay = 1000
+/** Interval in ms between scans if more roots were unreachable than the retry list can hold. */
+const overflowDelay = 3_600_000
 const never = 2 ** 31 - 1
 
-/** Others count on this peer for it. */
+/** Returns true for an owed pin: one with explicit allocations, for which the cluster relies on this peer. */
 const isOwed = (pin: Pin): boolean => !isEverywhere(pin)
 
 interface Candidate {
@@ -46,7 +46,7 @@ interface Candidate {
   readonly rank: number
 }
 
-/** For the tracker of a peer that has so many bytes for everything pinned here. */
+/** Returns a keeper factory for a peer with a total storage budget of `budget` bytes. */
 export const shareWithin = (budget: number) => (components: KeeperComponents): Keeper =>
   new ShareKeeper(components, budget)
 
@@ -57,15 +57,15 @@ class ShareKeeper implements Keeper {
   readonly #fresh = new FreshPins()
   readonly #later: RetryLater
   readonly #waiting: Wakeable
-  /** Those that are being considered, without what was dropped meanwhile: a root may take long to come. */
+  /** CIDs being sized. Removed pins are deleted from this set, because fetching a root can take long. */
   readonly #considered = new Set<string>()
-  /** Larger than their roots say. */
+  /** Known minimum sizes of pins that are larger than their roots state. */
   readonly #larger = new Map<string, number>()
-  /** Nothing of this rank or a higher one fits. */
+  /** No pin with this rank or a higher one fits. */
   #closedAt = Infinity
-  /** Something did not fit, and may once there is room. */
+  /** True if some pin did not fit, and may fit once space is freed. */
   #hasMissed = false
-  /** Something did not fit that is allocated to this peer. */
+  /** True if a pin allocated to this peer did not fit. */
   #owesMore = false
   #rescan = true
   #checked = false
@@ -78,8 +78,8 @@ class ShareKeeper implements Keeper {
   }
 
   /**
-   * Bytes that others may still allocate to this peer. Pins everywhere do not count, since they make way. It is 0 once
-   * something did not fit and less is left than an average pin takes.
+   * Bytes that can still be allocated to this peer. Content pinned everywhere does not count, because it can be
+   * evicted. The value is 0 once an allocated pin did not fit and less than the average pin size is left.
    */
   get budgetLeft (): number {
     const left = this.#share.budget - this.#share.owed
@@ -104,7 +104,7 @@ class ShareKeeper implements Keeper {
     const { clock, log } = this.#components
     let scannedAt = 0
     const rescanIn = (): number =>
-      this.#later.overflowed ? Math.max(0, overflowPause - timeSince(clock, scannedAt)) : never
+      this.#later.overflowed ? Math.max(0, overflowDelay - timeSince(clock, scannedAt)) : never
     while (!signal.aborted) {
       try {
         if (this.#fresh.size > 0) await clock.sleep(gathering, { signal })
@@ -114,13 +114,13 @@ class ShareKeeper implements Keeper {
           this.#later.forgetOverflow()
           await this.#scan(signal)
           scannedAt = clock.now()
-          await clock.sleep(scanPause, { signal })
+          await clock.sleep(scanDelay, { signal })
         }
       } catch (error) {
         if (signal.aborted) return
         log.warn('what is to be kept could not be found out: %s', errorText(error))
         this.#rescan = true
-        await pauseFor(clock, 10 * scanPause, signal)
+        await pauseFor(clock, 10 * scanDelay, signal)
       }
       if (this.#fresh.size > 0 || this.#rescan) continue
       await this.#waiting.sleep(Math.min(this.#later.wait() ?? never, rescanIn()), signal)
@@ -135,7 +135,7 @@ class ShareKeeper implements Keeper {
     }
     const key = cid.toString()
     if (this.#share.has(key)) {
-      // Others may come before it now.
+      // The pin is no longer owed, so other pins may now outrank it.
       if (this.#share.owes(key) && !isOwed(pin)) this.#reopen()
       this.#write(this.#share.owe(cid, isOwed(pin)))
       return 'pin'
@@ -157,10 +157,10 @@ class ShareKeeper implements Keeper {
     if (this.#share.has(key)) this.#release(key)
   }
 
-  /** What does not fit after all is left to others. */
+  /** Accounts for the bytes fetched so far. Drops the pin and returns false if it turns out not to fit. */
   takes (cid: CID, bytes: number): boolean {
     const key = cid.toString()
-    // what is not kept any more somebody else sees to
+    // A pin that has left the share is cleaned up elsewhere.
     if (!this.#share.has(key)) return true
     const gone = this.#share.inTheWayOf(key, bytes)
     for (const each of gone) this.#write(this.#share.remove(each))
@@ -190,12 +190,12 @@ class ShareKeeper implements Keeper {
     this.#waiting.wake()
   }
 
-  /** The pinset wants it here, budget or not. */
+  /** Returns true if the pinset assigns the pin to this peer, regardless of the budget. */
   #isWanted (pin: Pin): boolean {
     return pin.type !== 'meta-pin' && isAllocatedTo(pin, this.#components.peerId)
   }
 
-  /** It is not this peer's any more: to be unpinned if it is here. */
+  /** Queues an unpin for a CID that this peer no longer stores. */
   #leave (cid: CID): void {
     this.#components.enqueue('remote', pinWith(cid))
   }
@@ -205,13 +205,13 @@ class ShareKeeper implements Keeper {
     this.#reopen()
   }
 
-  /** They made way for others, and may come back once there is room. */
+  /** Unpins evicted CIDs. They may return once space is freed. */
   #giveUp (keys: readonly string[]): void {
     if (keys.length > 0) this.#hasMissed = true
     for (const key of keys) this.#leave(CID.parse(key))
   }
 
-  /** What did not fit may fit now. */
+  /** Schedules a rescan, because pins that did not fit may fit now. */
   #reopen (): void {
     if (!this.#hasMissed) return
     this.#owesMore = false
@@ -226,21 +226,21 @@ class ShareKeeper implements Keeper {
     })
   }
 
-  /** Those that came since, and those whose time has come again. */
+  /** Considers new pins and pins that are due for a retry. */
   async #newcomers (signal: AbortSignal): Promise<void> {
     const rank = (cid: CID): number => this.#share.rankOf(cid, false)
     const missed = await this.#consider([
       ...this.#fresh.take().toSorted((a, b) => rank(a) - rank(b)),
       ...this.#later.due().map(({ cid }) => cid)
     ], signal)
-    // What was left out may come before all others: it may be owed.
-    if (missed >= misfits) this.#rescan = true
+    // Rescan, because a skipped pin may be owed and outrank all others.
+    if (missed >= maxMisfits) this.#rescan = true
   }
 
-  /** In this order; the number of those at the end that did not fit. */
+  /** Sizes and places the pins in order. Returns the number of consecutive pins at the end that did not fit. */
   async #consider (cids: readonly CID[], signal: AbortSignal, before = 0): Promise<number> {
     let missed = before
-    for (let at = 0; at < cids.length && missed < misfits; at += concurrency) {
+    for (let at = 0; at < cids.length && missed < maxMisfits; at += concurrency) {
       signal.throwIfAborted()
       const next = cids.slice(at, at + concurrency)
       for (const cid of next) this.#considered.add(cid.toString())
@@ -250,7 +250,7 @@ class ShareKeeper implements Keeper {
         const gone = await this.#share.place(found.pin.cid, found.size, isOwed(found.pin))
         if (gone === undefined) {
           this.#hasMissed = true
-          // What fits nowhere says nothing of the room that is left.
+          // A pin larger than the whole budget does not indicate how much space is left.
           if (found.size <= this.#share.budget) missed++
           if (isOwed(found.pin)) {
             this.#owesMore = true
@@ -260,11 +260,11 @@ class ShareKeeper implements Keeper {
         }
         missed = 0
         this.#giveUp(gone)
-        // a large one made way for a small one: others may fit beside it
+        // A small pin evicted a large one, so others may fit too.
         if (gone.length > 0 && this.#share.budget - this.#share.used > this.#share.budget * worthwhile) {
           this.#rescan = true
         }
-        // It may have made way again while that was stored.
+        // The pin may have been evicted again during the store write.
         if (this.#considered.has(found.pin.cid.toString()) && this.#share.has(found.pin.cid.toString())) {
           this.#components.enqueue('pin', found.pin)
         }
@@ -288,13 +288,13 @@ class ShareKeeper implements Keeper {
     try {
       const root = await withTimeout(
         this.#components.clock,
-        rootPatience,
+        rootTimeout,
         { signal },
         async (options) => await this.#components.connector.blockGet(cid, options)
       )
       this.#later.delete(key)
-      const said = pin.maxDepth === 0 ? root.length : dagSize(cid, root) ?? root.length
-      return { pin, size: Math.max(said, this.#larger.get(key) ?? 0) }
+      const stated = pin.maxDepth === 0 ? root.length : dagSize(cid, root) ?? root.length
+      return { pin, size: Math.max(stated, this.#larger.get(key) ?? 0) }
     } catch (error) {
       signal.throwIfAborted()
       this.#components.log.debug('the size of %s is not known: %s', cid, errorText(error))
@@ -305,7 +305,7 @@ class ShareKeeper implements Keeper {
   }
 
   /**
-   * Goes through everything that is not kept, by rank, until nothing fits. Then gives up what is here beyond the share.
+   * Considers all pins outside the share in rank order until none fits. Then unpins local content outside the share.
    */
   async #scan (signal: AbortSignal): Promise<void> {
     const held = await listIpfs(this.#components.connector, { signal })
@@ -316,13 +316,13 @@ class ShareKeeper implements Keeper {
     let missed = 0
     for (let last = -1;;) {
       const batch = await this.#best(last, { signal })
-      for (let at = 0; at < batch.length && missed < misfits; at += concurrency) {
-        // Many roots may be out of reach, which takes hours.
+      for (let at = 0; at < batch.length && missed < maxMisfits; at += concurrency) {
+        // Handle new pins during the scan, which can take hours if many roots are unreachable.
         if (this.#fresh.size > 0) await this.#newcomers(signal)
         missed = await this.#consider(batch.slice(at, at + concurrency).map(({ cid }) => cid), signal, missed)
       }
       last = batch.at(-1)?.rank ?? Infinity
-      if (missed >= misfits) {
+      if (missed >= maxMisfits) {
         this.#closedAt = this.#share.worstRank() ?? Infinity
         break
       }
@@ -333,13 +333,13 @@ class ShareKeeper implements Keeper {
       if (this.#share.has(key) || !this.#isWanted(pin)) continue
       if (isOwed(pin)) {
         // The scan stopped before it reached this pin.
-        if (missed >= misfits && this.#owesMore && !this.#fresh.has(key)) this.#components.refuse(pin)
+        if (missed >= maxMisfits && this.#owesMore && !this.#fresh.has(key)) this.#components.refuse(pin)
       } else if (held.includes(cidKey(pin.cid))) this.#leave(pin.cid)
     }
     this.#components.log.info('this peer keeps %d of %d bytes', this.#share.used, this.#share.budget)
   }
 
-  /** What is kept and not wanted any more: the pinset may have changed while nobody looked. */
+  /** Removes unwanted pins from the share, because the pinset may have changed while the tracker was stopped. */
   async #check (signal: AbortSignal): Promise<void> {
     for (const key of this.#share.keys()) {
       signal.throwIfAborted()
@@ -348,7 +348,7 @@ class ShareKeeper implements Keeper {
     }
   }
 
-  /** Those that come first, of the ranks above `last`. */
+  /** Returns the batch of candidates with the lowest ranks above `last`. */
   async #best (last: number, options: AbortOptions): Promise<readonly Candidate[]> {
     let best: Candidate[] = []
     let limit = Infinity

@@ -1,7 +1,7 @@
 /**
- * Which pins a peer with a storage budget keeps, and how large each is. Pins that are allocated to this peer come
- * first, since others count on it. The order within each kind comes from a hash of peer ID and CID (rendezvous
- * hashing). So peers with the same pinset keep different shares, and a peer always comes to the same share.
+ * Tracks which pins a peer with a storage budget stores, and their sizes. Owed pins (those allocated to this peer) come
+ * first, because the cluster relies on them. Within each kind, pins are ranked by a hash of peer ID and CID (rendezvous
+ * hashing). Peers with the same pinset therefore store different shares, and each peer's share is deterministic.
  */
 import type { PeerId } from '@libp2p/interface'
 import { blake2b } from '@noble/hashes/blake2.js'
@@ -16,10 +16,10 @@ const prefix = '/storage-share/'
 const encoder = new TextEncoder()
 const decoder = new TextDecoder()
 
-/** Entries of the heap beyond twice as many as are kept. */
+/** Number of heap entries allowed beyond twice the number of stored pins. */
 const spareEntries = 1024
 
-/** 48 bits; the lower, the rather this peer keeps it. */
+/** Returns a function that gives a CID's 48-bit rank for this peer. Lower ranks are preferred. */
 export function rankFor (peer: PeerId): (cid: CID) => number {
   const own = blake2b.create({ dkLen: 8 }).update(peerIdToBytes(peer))
   return (cid) => {
@@ -28,7 +28,7 @@ export function rankFor (peer: PeerId): (cid: CID) => number {
   }
 }
 
-/** Added to the rank of what is not owed. */
+/** Added to the rank of pins that are not owed, so that they sort last. */
 const last = 2 ** 48
 
 interface Kept {
@@ -47,18 +47,18 @@ export class StorageShare {
   #used = 0
   #owed = 0
 
-  /** `budget` in bytes. Without a store nothing is remembered. */
+  /** `budget` is in bytes. Without a store, the share is not persisted. */
   constructor ({ peerId, store }: { readonly peerId: PeerId, readonly store?: Store | undefined }, budget: number) {
     this.#budget = budget
     this.#store = store
     this.#rankOf = rankFor(peerId)
   }
 
-  /** Bytes of everything that is kept, fetched or yet to be. Never more than the budget. */
+  /** Total bytes of the pins in the share, whether fetched or not. Never exceeds the budget. */
   get used (): number {
     return this.#used
   }
-  /** Those of what is owed. */
+  /** Total bytes of the owed pins in the share. */
   get owed (): number {
     return this.#owed
   }
@@ -69,7 +69,7 @@ export class StorageShare {
     return this.#used / Math.max(1, this.#kept.size)
   }
 
-  /** Number of entries in memory. It depends on what is kept, not on what came and went. */
+  /** Number of heap entries in memory. Bounded by the number of stored pins, regardless of churn. */
   get remembered (): number {
     return this.#worst.size
   }
@@ -87,7 +87,7 @@ export class StorageShare {
     return [...this.#kept.keys()]
   }
 
-  /** Of what is kept, the rank that would have to go first; undefined where nothing is. */
+  /** Returns the rank of the pin that would be evicted first, or undefined if the share is empty. */
   worstRank (): number | undefined {
     for (let worst = this.#worst.peek(); worst !== undefined; worst = this.#worst.peek()) {
       if (this.#isCurrent(worst)) return worst.rank
@@ -96,7 +96,7 @@ export class StorageShare {
     return undefined
   }
 
-  /** What was kept before; where the budget has shrunk, the texts of the CIDs that had to go. */
+  /** Loads the persisted share. Returns the CID strings evicted because the budget has shrunk. */
   async load (): Promise<readonly string[]> {
     if (this.#store === undefined) return []
     for await (const entries of this.#store.entries(prefixRange(prefix))) {
@@ -119,8 +119,8 @@ export class StorageShare {
   }
 
   /**
-   * Makes room for it. Returns the texts of the CIDs that had to go; undefined, and nothing changes, if pins that come
-   * before it need the room.
+   * Adds a pin, and returns the CID strings evicted for it. Returns undefined and changes nothing if better-ranked pins
+   * need the space.
    */
   async place (cid: CID, size: number, owed = false): Promise<readonly string[] | undefined> {
     const key = cid.toString()
@@ -138,21 +138,24 @@ export class StorageShare {
     return gone
   }
 
-  /** What must go so that this one can grow so much: texts of CIDs that come after it. None if that would not help. */
+  /**
+   * Returns the worse-ranked CIDs that must be evicted for this pin to grow to `size`. Returns none if that would not
+   * be enough.
+   */
   inTheWayOf (key: string, size: number): readonly string[] {
     const kept = this.#kept.get(key)
     return kept === undefined ? [] : this.#after(kept.rank, size - kept.size) ?? []
   }
 
   /**
-   * Those of higher ranks that need so many bytes more, the last first; undefined where they are too small. They are
-   * taken off the heap. What is owed never makes way, since this peer may have the only copy.
+   * Pops worse-ranked pins off the heap, worst first, until `size` bytes are free. Returns undefined if they are not
+   * enough. Owed pins are never evicted, because this peer may have the only copy.
    */
   #after (rank: number, size: number): readonly string[] | undefined {
     if (size > this.#budget) return undefined
     const gone: Ranked[] = []
-    let room = this.#budget - this.#used
-    while (room < size) {
+    let free = this.#budget - this.#used
+    while (free < size) {
       const worst = this.#worst.peek()
       if (worst === undefined || ((worst.rank <= rank || isOwed(worst)) && this.#isCurrent(worst))) {
         for (const each of gone) this.#worst.push(each)
@@ -162,12 +165,12 @@ export class StorageShare {
       const kept = this.#kept.get(worst.key)
       if (kept === undefined || !this.#isCurrent(worst) || gone.some((each) => each.key === worst.key)) continue
       gone.push(worst)
-      room += kept.size
+      free += kept.size
     }
     return gone.map((each) => each.key)
   }
 
-  /** It is kept, and owed from now on, or not any more. */
+  /** Sets whether a pin in the share is owed. */
   async owe (cid: CID, owed: boolean): Promise<void> {
     const key = cid.toString()
     const kept = this.#kept.get(key)
@@ -177,7 +180,7 @@ export class StorageShare {
     await this.settle(key)
   }
 
-  /** It has turned out to be this large. False where that does not fit. */
+  /** Raises the recorded size of a pin. Returns false if the new size does not fit. */
   grows (key: string, size: number): boolean {
     const kept = this.#kept.get(key)
     if (kept === undefined) return false
@@ -189,13 +192,13 @@ export class StorageShare {
     return true
   }
 
-  /** Writes what `grows` has changed. */
+  /** Persists the size that `grows` recorded. */
   async settle (key: string): Promise<void> {
     const kept = this.#kept.get(key)
     if (kept !== undefined) await this.#write([{ type: 'put', key: prefix + key, value: recordOf(kept) }])
   }
 
-  /** True where it was kept. */
+  /** Removes a pin. Returns true if it was in the share. */
   async remove (key: string): Promise<boolean> {
     if (!this.#forget(key)) return false
     await this.#write([{ type: 'del', key: prefix + key }])
@@ -207,13 +210,13 @@ export class StorageShare {
     this.#worst.push({ key, rank })
     this.#used += size
     if (isOwed({ rank })) this.#owed += size
-    // What is unpinned again and again would pile up below those that stay.
+    // Compact the heap, or the stale entries of unpinned CIDs would accumulate below the live ones.
     if (this.#worst.size > 2 * this.#kept.size + spareEntries) {
       this.#worst.keep([...this.#kept].map(([each, kept]) => ({ key: each, rank: kept.rank })))
     }
   }
 
-  /** Not left over from when it was kept before, or in the other way. */
+  /** Returns false for a stale heap entry, whose pin was removed or has changed rank. */
   #isCurrent ({ key, rank }: Ranked): boolean {
     return this.#kept.get(key)?.rank === rank
   }

@@ -1,4 +1,4 @@
-/** Loaded into a peer's process before everything else: its clock is wrong by CHAOS_CLOCK_SKEW ms. */
+/** Preloaded into a peer's process to shift its clock by CHAOS_CLOCK_SKEW ms. */
 const skew = Number(process.env['CHAOS_CLOCK_SKEW'] ?? 0)
 const RealDate = Date
 const now = (): number => RealDate.now() + skew

@@ -1,4 +1,4 @@
-/** The kubo stand-in, which may hang, be slow, fail, or say that it pinned what it did not. */
+/** A mock kubo that can hang, respond slowly, fail, or falsely report a successful pin. */
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
 import type { KuboAnswer } from '../../kubo/pins.ts'
@@ -10,17 +10,17 @@ export type KuboFault = 'none' | 'hangs' | 'slow' | 'fails' | 'lies'
 export interface FaultyKubo {
   readonly port: number
   fault: KuboFault
-  /** Whether it really has this pin. */
+  /** Returns true if the CID is really pinned. */
   readonly has: (cid: string) => boolean
   readonly stop: () => Promise<void>
 }
 
 export async function startFaultyKubo (random: () => number): Promise<FaultyKubo> {
   let fault: KuboFault = 'none'
-  let mended = Promise.withResolvers<void>()
+  let faultChanged = Promise.withResolvers<void>()
 
-  async function suffer (): Promise<void> {
-    if (fault === 'hangs') await mended.promise
+  async function injectFault (): Promise<void> {
+    if (fault === 'hangs') await faultChanged.promise
     if (fault === 'slow') {
       await new Promise((resolve) => {
         setTimeout(resolve, 1_500 * random())
@@ -30,14 +30,14 @@ export async function startFaultyKubo (random: () => number): Promise<FaultyKubo
   }
 
   async function before (call: string, query: URLSearchParams): Promise<KuboAnswer | undefined> {
-    // Its trouble is in the walk, when the pin is gone already.
+    // For `pin/add`, the other faults are injected in the DAG walk, when the pin is already gone.
     if (call === 'pin/add') {
       return fault === 'lies' && random() < 0.5 ? answerOf({ Pins: query.getAll('arg') }) : undefined
     }
-    return await suffer().then(() => undefined, (error: Error) => refusal(error.message))
+    return await injectFault().then(() => undefined, (error: Error) => refusal(error.message))
   }
 
-  const { server, pins } = kuboStandIn({ walk: suffer, before })
+  const { server, pins } = kuboStandIn({ walk: injectFault, before })
   server.listen(0, '127.0.0.1')
   await once(server, 'listening')
   return {
@@ -47,8 +47,8 @@ export async function startFaultyKubo (random: () => number): Promise<FaultyKubo
     },
     set fault (next: KuboFault) {
       fault = next
-      mended.resolve()
-      mended = Promise.withResolvers<void>()
+      faultChanged.resolve()
+      faultChanged = Promise.withResolvers<void>()
     },
     has: (cid) => pins.has(cid),
     stop: async () => {

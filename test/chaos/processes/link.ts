@@ -1,17 +1,17 @@
-/** The only way from one peer to another: a TCP proxy that can be cut, slow, narrow, or dead without a word. */
+/** The only route between two peers: a TCP proxy that can be cut, delayed, throttled or silently stalled. */
 import { once } from 'node:events'
 import type { AddressInfo, Server, Socket } from 'node:net'
 import { connect, createServer } from 'node:net'
 import { Transform } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 
-/** `cut`: connections end and none is taken. `silent`: nothing passes, and nobody is told. */
+/** `cut` closes and refuses connections. `silent` stalls all traffic without closing them. */
 export type LinkState = 'open' | 'cut' | 'silent'
 
 export class Link {
-  /** Ms that bytes take more, each way. */
+  /** Added latency in ms, in each direction. */
   delay = 0
-  /** Bytes a second, each way. */
+  /** Bytes per second, in each direction. */
   bandwidth = Infinity
   readonly #target: () => number
   readonly #server: Server
@@ -26,7 +26,7 @@ export class Link {
     })
   }
 
-  /** `target`: the port that it leads to. */
+  /** Opens a link. `target` returns the destination port. */
   static async open (target: () => number): Promise<Link> {
     const link = new Link(target)
     link.#server.listen(0, '127.0.0.1')
@@ -69,14 +69,14 @@ export class Link {
       })
     }
     for (const [from, to] of [[near, far], [far, near]] as const) {
-      pipeline(from, this.#weather(), to).catch(() => {
+      pipeline(from, this.#shaper(), to).catch(() => {
         from.destroy()
         to.destroy()
       })
     }
   }
 
-  #weather (): Transform {
+  #shaper (): Transform {
     return new Transform({
       transform: (chunk: Buffer, _encoding, done) => {
         void this.#pass(chunk.length).finally(() => {

@@ -1,4 +1,4 @@
-/** One peer of the suite with all that belongs to it: its process, its kubo, its disk, its clock, and the links to the others. */
+/** One peer of the process suite: its process, kubo, disk, clock and links to other peers. */
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -22,18 +22,18 @@ export interface ProcMemberOptions {
   readonly name: string
   readonly secret: string
   readonly go: boolean
-  /** Its folder is on a small file system of its own, where this user may mount one. */
+  /** Puts the peer's folder on its own small file system, if the user may mount one. */
   readonly smallDisk: boolean
   readonly random: () => number
 }
 
-/** Nobody listens there: members reach each other by their links only. */
+/** An address without a listener, so that peers reach each other only through their links. */
 const nowhere = '/ip4/127.0.0.1/tcp/1'
 const skewed = pathToFileURL(join(import.meta.dirname, 'clock-skew.ts')).href
 
 const open = new Set<ProcMember>()
 
-/** Ends what runs now: for a run that is interrupted. */
+/** Removes all running peers when a run is interrupted. */
 export const removeAll = async (): Promise<void> => {
   await Promise.allSettled([...open].map(async (member) => {
     await member.remove()
@@ -46,10 +46,10 @@ export class ProcMember {
   readonly kubo: FaultyKubo
   readonly disk: SmallDisk | undefined
   readonly port: number
-  /** Links that lead here, by who uses them. */
+  /** Inbound links, by the name of the dialing peer. */
   readonly links = new Map<string, Link>()
   readonly #program: Program
-  /** Settings of the next start. */
+  /** Environment variables for the next start. */
   readonly #env: NodeJS.ProcessEnv
   #life: 'down' | 'up' | 'paused' = 'down'
   #starting: Promise<void> = Promise.resolve()
@@ -118,7 +118,7 @@ export class ProcMember {
     return this.#program.log()
   }
 
-  /** Links to the others; known from its next start on. Go is dialled by ours. */
+  /** Creates links to the other peers, effective at the next start. Go peers do not dial; pinswarm peers dial them. */
   async linkTo (others: readonly ProcMember[]): Promise<void> {
     const addresses: string[] = []
     for (const other of others) {
@@ -130,13 +130,13 @@ export class ProcMember {
     this.#env['CLUSTER_PEERADDRESSES'] = addresses.join(',')
   }
 
-  /** Ms that its clock is ahead from the next start on; only ours can be wrong. */
+  /** Sets the clock offset in ms for the next start. Only works for pinswarm peers. */
   set skew (ms: number) {
     this.#env['NODE_OPTIONS'] = `--import ${skewed}`
     this.#env['CHAOS_CLOCK_SKEW'] = String(ms)
   }
 
-  /** Begins to start; it may take long, or never succeed while its kubo or disk is faulty. */
+  /** Starts the peer without waiting. The start may be slow or never succeed while its kubo or disk is faulty. */
   start (): void {
     if (this.isUp) return
     this.#life = 'up'
@@ -146,7 +146,7 @@ export class ProcMember {
     this.#starting = starting
   }
 
-  /** Answers. */
+  /** Returns true if the peer's API responds. */
   async isThere (): Promise<boolean> {
     const id = await idOf(this.base)
     if (id !== undefined) this.id = id

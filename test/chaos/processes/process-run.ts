@@ -1,4 +1,7 @@
-/** One seed with real processes: peers of ours (and Go's, where they are installed) behind links, a schedule of work and faults, the judgement. */
+/**
+ * Runs one seed with real processes: pinswarm peers (and a Go peer, if installed) behind proxies, a schedule of writes
+ * and faults, and a final check.
+ */
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { testCid } from '../../contract/values.ts'
@@ -12,9 +15,9 @@ import type { LinkState } from './link.ts'
 import { ProcMember } from './proc-member.ts'
 import { type Listed, nameOf, pin, pinset, unpin } from './rest.ts'
 
-/** Ms in which healed members must agree, and every kubo hold its pins. */
-const patience = 240_000
-/** What Go acknowledged may be lost when it is killed. */
+/** Time in ms within which healed peers must converge, and every kubo must hold its pins. */
+const convergeTimeout = 240_000
+/** A Go peer may lose acknowledged writes when it is killed. */
 const fragile = Infinity
 
 export const runProcesses = async (seed: number): Promise<Outcome> => await new ProcessRun(seed).run()
@@ -112,7 +115,7 @@ class ProcessRun {
         )
       )
     )
-    // Only a Go peer that runs tells who it is.
+    // A Go peer's ID is only known once it runs.
     await Promise.all(this.#members.map(async (member) => {
       if (member.isGo) await this.#bringUp(member)
     }))
@@ -124,7 +127,7 @@ class ProcessRun {
 
   async #bringUp (member: ProcMember): Promise<void> {
     if (
-      !await within(patience, async () => {
+      !await within(convergeTimeout, async () => {
         member.start()
         return await member.isThere()
       })
@@ -196,7 +199,7 @@ class ProcessRun {
       }
       case 'join':
         this.#note('links are well')
-        this.#mendLinks()
+        this.#healLinks()
         return
       case 'disk':
         if (member.disk === undefined) return
@@ -222,7 +225,7 @@ class ProcessRun {
     this.#spawn('change', this.#change(member, cid, this.#dice.chance(0.7) ? 'pin' : 'unpin'))
   }
 
-  /** A read by REST, checked. False: no answer. */
+  /** Reads a pin through the REST API and checks the result. Returns false if there was no response. */
   async #look (member: ProcMember, cid: string): Promise<boolean> {
     const seen = this.#ledger.look(member.name, cid)
     const answer = await nameOf(member.base, cid)
@@ -246,7 +249,7 @@ class ProcessRun {
     this.#note(`${text}: ${operation.state}`)
   }
 
-  #mendLinks (): void {
+  #healLinks (): void {
     for (const { links } of this.#members) {
       for (const link of links.values()) Object.assign(link, { state: 'open', delay: 0, bandwidth: Infinity })
     }
@@ -254,7 +257,7 @@ class ProcessRun {
 
   async #heal (): Promise<void> {
     this.#note('all heals')
-    this.#mendLinks()
+    this.#healLinks()
     for (const member of this.#members) {
       member.resume()
       member.kubo.fault = 'none'
@@ -272,7 +275,7 @@ class ProcessRun {
     let pinsets: ReadonlyArray<readonly Listed[] | undefined> = []
     const texts = (pins: readonly Listed[] | undefined): string =>
       pins === undefined ? 'no answer' : pins.map(({ text }) => text).join('\n')
-    const same = await within(patience, async () => {
+    const same = await within(convergeTimeout, async () => {
       pinsets = await Promise.all(this.#members.map(async ({ base }) => await pinset(base)))
       return pinsets[0] !== undefined && new Set(pinsets.map(texts)).size === 1
     })
@@ -294,7 +297,7 @@ class ProcessRun {
   async #hold (pins: readonly Listed[]): Promise<void> {
     for (const { name, kubo } of this.#members) {
       let lacking: readonly Listed[] = []
-      const holds = await within(patience, async () => {
+      const holds = await within(convergeTimeout, async () => {
         lacking = pins.filter(({ cid }) => !kubo.has(cid))
         return lacking.length === 0
       })
@@ -326,7 +329,7 @@ class ProcessRun {
   }
 }
 
-/** False when the check does not hold in time. */
+/** Polls until the check passes. Returns false on timeout. */
 async function within (ms: number, check: () => Promise<boolean>): Promise<boolean> {
   const end = performance.now() + ms
   for (;;) {

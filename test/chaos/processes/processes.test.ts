@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { runProcesses } from './process-run.ts'
 
-test('processes under faults agree, and lose nothing that was acknowledged', async () => {
+test('peer processes converge under faults and lose no acknowledged write', async () => {
   const { failures, trace, acknowledged } = await runProcesses(9)
   expect(failures, trace.join('\n')).toEqual([])
   expect(acknowledged).toBeGreaterThan(0)

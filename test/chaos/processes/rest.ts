@@ -1,19 +1,19 @@
-/** The calls of the REST API that the suite makes. Go and ours answer alike. */
+/** The REST API calls that the suite makes. Go and pinswarm peers respond identically. */
 
-/** `absent`: there is no such pin. `unknown`: no answer, or one that says nothing. */
+/** `absent` means that there is no such pin. `unknown` means no response, or an inconclusive one. */
 export type Said = 'done' | 'absent' | 'unknown'
 
-const patience = 30_000
+const timeout = 30_000
 
 async function call (base: string, method: string, path: string): Promise<Response | undefined> {
   try {
-    return await fetch(new URL(path, base), { method, signal: AbortSignal.timeout(patience) })
+    return await fetch(new URL(path, base), { method, signal: AbortSignal.timeout(timeout) })
   } catch {
     return undefined
   }
 }
 
-const saidBy = async (response: Response | undefined): Promise<Said> => {
+const resultOf = async (response: Response | undefined): Promise<Said> => {
   if (response === undefined) return 'unknown'
   const text = await response.text().catch(() => undefined)
   if (text === undefined) return 'unknown'
@@ -21,13 +21,13 @@ const saidBy = async (response: Response | undefined): Promise<Said> => {
 }
 
 export const pin = async (base: string, cid: string, name: string): Promise<Said> =>
-  await saidBy(
+  await resultOf(
     await call(base, 'POST', `/pins/${cid}?name=${encodeURIComponent(name)}&meta-value=${encodeURIComponent(name)}`)
   )
 export const unpin = async (base: string, cid: string): Promise<Said> =>
-  await saidBy(await call(base, 'DELETE', `/pins/${cid}`))
+  await resultOf(await call(base, 'DELETE', `/pins/${cid}`))
 
-/** Name of the pin; `absent` and `unknown` as above. */
+/** Returns the name of a pin, or `absent` or `unknown`. */
 export async function nameOf (
   base: string,
   cid: string
@@ -45,7 +45,7 @@ export interface Listed {
   readonly text: string
 }
 
-/** The whole pinset; undefined where it cannot be had. */
+/** Returns the whole pinset, or undefined if the request fails. */
 export async function pinset (base: string): Promise<readonly Listed[] | undefined> {
   const response = await call(base, 'GET', '/allocations?filter=all')
   if (response?.status !== 200) return undefined
@@ -72,7 +72,7 @@ function listed (line: string): Listed {
   return { cid, name, text: JSON.stringify([cid, name, metadata, allocations, type, mode, timestamp, min, max]) }
 }
 
-/** Its peer ID; undefined while it does not answer. */
+/** Returns the peer ID, or undefined if the peer does not respond. */
 export async function idOf (base: string): Promise<string | undefined> {
   const response = await call(base, 'GET', '/id')
   const body = await response?.json().catch(() => undefined) as { readonly id?: unknown } | undefined

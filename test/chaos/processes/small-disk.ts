@@ -1,4 +1,4 @@
-/** A file system of a few MiB for one peer's folder, which can be filled and emptied; where this user may mount one. */
+/** A small file system for one peer's folder, which can be filled and freed. Requires permission to mount. */
 import { spawnSync } from 'node:child_process'
 import { mkdtemp, open, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -7,7 +7,7 @@ import { mountSmall } from '../../small-file-system.ts'
 
 export interface SmallDisk {
   readonly folder: string
-  /** Not another byte fits. */
+  /** Fills the file system completely. */
   readonly fill: () => Promise<void>
   readonly free: () => Promise<void>
   readonly remove: () => Promise<void>
@@ -15,7 +15,7 @@ export interface SmallDisk {
 
 const mebibytes = 64
 
-/** Undefined where this user may not mount. */
+/** Mounts a small disk. Returns undefined if the user may not mount. */
 export async function mountSmallDisk (): Promise<SmallDisk | undefined> {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-chaos-disk-'))
   if (!mountSmall(folder, mebibytes)) {

@@ -1,4 +1,6 @@
-/** An IPFS that may hang, be slow, fail, or say that it did what it did not. What it holds survives its peer. */
+/**
+ * An in-memory IPFS that can hang, respond slowly, fail, or falsely report success. Its content survives peer restarts.
+ */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { Clock } from '../../../src/component.ts'
@@ -15,7 +17,7 @@ export class FaultyIpfs extends MemoryConnector {
   readonly #clock: Clock
   readonly #random: () => number
   #fault: IpfsFault = 'none'
-  #mended = Promise.withResolvers<void>()
+  #faultChanged = Promise.withResolvers<void>()
 
   constructor (id: PeerId, clock: Clock, random: () => number) {
     super({ id })
@@ -23,7 +25,7 @@ export class FaultyIpfs extends MemoryConnector {
     this.#random = random
     for (const operation of operations) {
       this.before(operation, async (_cid, options) => {
-        await this.#suffer(options)
+        await this.#injectFault(options)
       })
     }
   }
@@ -35,8 +37,8 @@ export class FaultyIpfs extends MemoryConnector {
   set fault (fault: IpfsFault) {
     if (fault === this.#fault) return
     this.#fault = fault
-    this.#mended.resolve()
-    this.#mended = Promise.withResolvers<void>()
+    this.#faultChanged.resolve()
+    this.#faultChanged = Promise.withResolvers<void>()
   }
 
   override async pin (pin: Pin, options?: PinProgressOptions): Promise<void> {
@@ -53,8 +55,8 @@ export class FaultyIpfs extends MemoryConnector {
     return this.#fault === 'lies' && this.#random() < 0.5
   }
 
-  async #suffer (options: AbortOptions): Promise<void> {
-    if (this.#fault === 'hangs') await this.#mended.promise
+  async #injectFault (options: AbortOptions): Promise<void> {
+    if (this.#fault === 'hangs') await this.#faultChanged.promise
     else if (this.#fault === 'slow') await this.#clock.sleep(2_000 * this.#random(), options)
     else if (this.#fault === 'fails') throw new Error('the stand-in fails')
   }

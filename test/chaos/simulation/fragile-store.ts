@@ -1,4 +1,6 @@
-/** A store with a disk of its own: it survives its peer's crashes, loses what was not synced when the power goes, and may be full or slow. */
+/**
+ * A store on a simulated disk, which survives crashes, loses unsynced writes on power loss, and can be full or slow.
+ */
 import type { Clock } from '../../../src/component.ts'
 import { StoreError } from '../../../src/store/errors.ts'
 import { MemoryStore } from '../../../src/store/memory.ts'
@@ -11,15 +13,15 @@ interface Write {
 }
 
 export class Disk {
-  /** Writes fail. */
+  /** If true, writes fail. */
   full = false
-  /** Ms that a write takes at most. */
+  /** Maximum duration of a write, in ms. */
   writeTime = 0
   readonly #clock: Clock
   readonly #random: () => number
-  /** What survives anything. */
+  /** The data that survives a power loss. */
   readonly #synced = new Map<string, Uint8Array>()
-  /** Writes that only the operating system has, in order. */
+  /** Unsynced writes in the operating system's cache, in order. */
   #unsynced: Array<readonly StoreOperation[]> = []
   #pending: Write[] = []
   #content = new MemoryStore()
@@ -34,15 +36,15 @@ export class Disk {
   get content (): Store {
     return this.#content
   }
-  /** Writes done so far. */
+  /** Number of completed writes. */
   get mark (): number {
     return this.#writes
   }
-  /** Writes that were done went with the power: blocks among them that others have heard of may be nowhere. */
+  /** True if a power loss dropped completed writes. Blocks that other peers know of may then exist nowhere. */
   get hasLostWrites (): boolean {
     return this.#hasLostWrites
   }
-  /** Writes that survive anything. */
+  /** Number of writes that survive a power loss. */
   get syncedMark (): number {
     return this.#writes - this.#unsynced.length
   }
@@ -62,7 +64,7 @@ export class Disk {
     }
   }
 
-  /** The process dies: each write under way is there as a whole or not at all. */
+  /** Simulates a process crash: each write in flight is applied completely or not at all. */
   async kill (): Promise<void> {
     for (const write of this.#pending) {
       if (this.full || this.#random() < 0.5) return
@@ -70,7 +72,9 @@ export class Disk {
     }
   }
 
-  /** The power goes: a number of the last writes that were not synced are gone, too. Returns how many writes survived. */
+  /**
+   * Simulates a power loss, which also drops some of the last unsynced writes. Returns the number of surviving writes.
+   */
   async cutPower (): Promise<number> {
     await this.kill()
     const lost = Math.floor(this.#random() * (Math.min(20, this.#unsynced.length) + 1))
@@ -99,7 +103,7 @@ export class Disk {
   }
 }
 
-/** The disk as one life of its peer has it open. */
+/** The disk as opened by one run of its peer. */
 export class FragileStore implements Store {
   readonly #disk: Disk
   readonly #life: Life

@@ -1,4 +1,4 @@
-/** A place in the network as one life of its peer has it: still while the peer is paused, silent once it is dead. */
+/** The transport of one run of a peer. It stalls while the peer is paused, and is silent once the peer is killed. */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { AbortOptions } from '../../../src/component.ts'
@@ -50,7 +50,7 @@ export class FragileTransport implements Transport, AddressBook {
     if (!this.#life.isDead) await this.#inner.stop()
   }
 
-  /** The process is gone, and with it its connections and all that listened. */
+  /** Simulates process death by closing all connections and removing all listeners. */
   async die (): Promise<void> {
     await this.#inner.stop()
     for (const undo of this.#undo) undo()
@@ -129,7 +129,7 @@ export class FragileTransport implements Transport, AddressBook {
     return [...this.#known.values()]
   }
 
-  /** Now, or after the pause, in order; never when dead. */
+  /** Delivers now, or in order after a pause. Never delivers to a dead peer. */
   #later (deliver: () => void): void {
     if (this.#life.isPaused) this.#life.pass().then(deliver, () => {})
     else if (!this.#life.isDead) deliver()

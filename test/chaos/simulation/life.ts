@@ -1,4 +1,4 @@
-/** What a peer's life depends on: it runs, is paused (nothing of it moves, nothing is lost), or is dead. */
+/** The state of a simulated process: running, paused (frozen without losing anything) or dead. */
 export class Life {
   #dead = false
   #paused: PromiseWithResolvers<void> | undefined
@@ -24,7 +24,7 @@ export class Life {
     this.resume()
   }
 
-  /** Waits out a pause. Throws when the peer is dead: what is left of it does nothing any more. */
+  /** Waits until the process is not paused. Throws if it is dead, so that leftover tasks stop. */
   async pass (): Promise<void> {
     while (this.#paused !== undefined) await this.#paused.promise
     this.check()

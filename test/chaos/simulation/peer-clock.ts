@@ -1,9 +1,9 @@
-/** The clock of one peer: wrong by a skew that may change, and still while the peer is paused. */
+/** The clock of one peer. It has an adjustable skew, and its timers stall while the peer is paused. */
 import type { AbortOptions, Clock } from '../../../src/component.ts'
 import type { Life } from './life.ts'
 
 export class PeerClock implements Clock {
-  /** Ms that this peer is ahead. */
+  /** How far this peer's clock is ahead, in ms. */
   skew = 0
   readonly #base: Clock
   readonly #life: () => Life
@@ -18,7 +18,7 @@ export class PeerClock implements Clock {
   sleep = async (ms: number, options?: AbortOptions): Promise<void> => {
     const life = this.#life()
     await this.#base.sleep(ms, options)
-    await life.pass().catch(() => {}) // what is dead is being stopped
+    await life.pass().catch(() => {}) // a dead peer is already being stopped
     options?.signal?.throwIfAborted()
   }
 }

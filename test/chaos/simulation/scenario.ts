@@ -1,8 +1,8 @@
-/** What a seed makes of the cluster: its size, its settings and the weather it begins with. */
+/** Derives a cluster's size, settings and initial network conditions from a seed. */
 import type { CrdtConsensusOptions } from '../../../src/consensus/crdt/crdt-consensus.ts'
 import { seededRandom } from '../../doubles/random.ts'
 
-/** Draws of one seed. */
+/** A seeded source of random choices. */
 export class Dice {
   readonly number: () => number
 
@@ -10,7 +10,7 @@ export class Dice {
     this.number = seededRandom(seed)
   }
 
-  /** From 0 to `limit`, exclusive. */
+  /** Returns an integer from 0 up to but excluding `limit`. */
   below (limit: number): number {
     return Math.floor(this.number() * limit)
   }
@@ -27,7 +27,7 @@ export class Dice {
     return choice
   }
 
-  /** One of the names, as often as its weight says. */
+  /** Picks a name with a probability proportional to its weight. */
   weighted<T extends string> (...choices: ReadonlyArray<readonly [name: T, weight: number]>): T {
     let left = this.number() * choices.reduce((sum, [, weight]) => sum + weight, 0)
     for (const [name, weight] of choices) {
@@ -38,7 +38,7 @@ export class Dice {
   }
 }
 
-/** What the network does at the moment; changed while it runs. */
+/** The current network conditions, which change during a run. */
 export interface Weather {
   latency: readonly [number, number]
   loss: number
@@ -58,7 +58,7 @@ export const drawWeather = (dice: Dice): Weather => ({
 export interface Scenario {
   readonly members: number
   readonly steps: number
-  /** CIDs that everybody fights over. */
+  /** Number of CIDs that all peers write concurrently. */
   readonly cids: number
   /** Deltas are fsynced. */
   readonly sync: boolean

@@ -1,4 +1,4 @@
-/** One whole peer of the simulation, through all of its lives: its identity, its disk and its IPFS outlast them. */
+/** One simulated peer. Its identity, disk and IPFS persist across restarts. */
 import type { PeerId } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
 import { createAdder } from '../../../src/adder/unixfs.ts'
@@ -27,7 +27,7 @@ export interface SimMemberOptions {
   readonly clock: ManualClock
   readonly network: MemoryNetwork
   readonly crdt: CrdtConsensusOptions
-  /** Members of the cluster, this one included: their numbers are 1 to this. */
+  /** The cluster size. Peers are numbered from 1 to this value. */
   readonly members: number
 }
 
@@ -37,18 +37,18 @@ export class SimMember {
   readonly disk: Disk
   readonly ipfs: FaultyIpfs
   readonly clock: PeerClock
-  /** An acknowledged change may still wait in memory. */
+  /** True if acknowledged changes may still be buffered in memory. */
   readonly isBatching: boolean
   readonly isSyncing: boolean
   readonly #options: SimMemberOptions
-  readonly #place: Transport
+  readonly #endpoint: Transport
   readonly #random: () => number
   #life = new Life()
   #transport: FragileTransport | undefined
   #peer: Peer | undefined
   #consensus: CrdtConsensus | undefined
-  /** The end of earlier lives. */
-  #burial: Promise<unknown> = Promise.resolve()
+  /** Resolves when all crashed instances have been cleaned up. */
+  #cleanup: Promise<unknown> = Promise.resolve()
 
   constructor (options: SimMemberOptions) {
     const { number, seed, clock, network, crdt } = options
@@ -59,7 +59,7 @@ export class SimMember {
     this.clock = new PeerClock(clock, () => this.#life)
     this.disk = new Disk(clock, this.#random)
     this.ipfs = new FaultyIpfs(testPeer(1000 + number), clock, this.#random)
-    this.#place = network.join(this.id)
+    this.#endpoint = network.join(this.id)
     this.isBatching = crdt.batching !== undefined
     this.isSyncing = crdt.sync === true
   }
@@ -71,7 +71,7 @@ export class SimMember {
     return this.#peer !== undefined
   }
 
-  /** The running peer; throws when there is none. */
+  /** The running peer. Throws if it is not running. */
   get peer (): Peer {
     if (this.#peer === undefined) throw new Error(`${this.name} does not run`)
     return this.#peer
@@ -82,7 +82,7 @@ export class SimMember {
     return this.#consensus
   }
 
-  /** How far the disk surely is with what was acknowledged now. */
+  /** The disk write position that certainly covers everything acknowledged so far. */
   get promise (): number {
     return this.isBatching ? Infinity : this.isSyncing ? this.disk.syncedMark : this.disk.mark
   }
@@ -90,27 +90,27 @@ export class SimMember {
   async start (): Promise<void> {
     if (this.#peer !== undefined) return
     this.#life = new Life()
-    this.#transport = new FragileTransport(this.#place, this.#life)
+    this.#transport = new FragileTransport(this.#endpoint, this.#life)
     const peer = this.#create(this.#transport, new FragileStore(this.disk, this.#life))
     this.#peer = peer
-    await this.#burial
+    await this.#cleanup
     try {
       await peer.start()
     } catch (error) {
-      // A daemon that cannot start ends.
+      // A daemon that fails to start exits.
       if (this.#peer === peer) this.#peer = undefined
       throw error
     }
   }
 
-  /** Stops in order. */
+  /** Shuts the peer down gracefully. */
   async stop (): Promise<void> {
     const peer = this.#peer
     this.#peer = undefined
     await peer?.stop()
   }
 
-  /** The process is gone at once, or the whole machine: then what was not synced may be, too. Returns how far the disk is. */
+  /** Kills the process. With `machine`, also simulates a power loss. Returns the disk's write position. */
   async crash (machine: boolean): Promise<number> {
     const peer = this.#peer
     const transport = this.#transport
@@ -118,13 +118,13 @@ export class SimMember {
     this.#life.kill()
     await transport?.die()
     const mark = machine ? await this.disk.cutPower() : await this.disk.kill().then(() => this.disk.mark)
-    // What is left of the dead process in ours must end; it can do nothing any more.
-    this.#burial = Promise.allSettled([this.#burial, peer?.stop()])
+    // Stop the tasks that the dead peer left in the test process. They can no longer have any effect.
+    this.#cleanup = Promise.allSettled([this.#cleanup, peer?.stop()])
     return mark
   }
 
   async buried (): Promise<void> {
-    await this.#burial
+    await this.#cleanup
   }
 
   #create (transport: FragileTransport, store: FragileStore): Peer {

@@ -1,4 +1,4 @@
-/** One seed of the simulation: a cluster in one process, a schedule of work and faults, and in the end the judgement. */
+/** Simulates one seed: a cluster in one process, a schedule of writes and faults, and a final check. */
 import type { Peer } from '../../../src/cluster/peer.ts'
 import { errorText } from '../../../src/component.ts'
 import type { PinOptions } from '../../../src/pin/pin.ts'
@@ -10,11 +10,11 @@ import type { IpfsFault } from './faulty-ipfs.ts'
 import { calm, Dice, drawScenario, drawWeather, type Scenario, type Weather } from './scenario.ts'
 import { SimMember } from './sim-member.ts'
 
-/** Errors that say that nothing was changed. */
+/** Errors that guarantee that nothing was changed. */
 const refusals = new Set(['PinNotFoundError', 'PinRefusedError', 'InsufficientAllocationsError'])
-/** Ms of the simulation's time in which healed members must agree, and their IPFS hold everything. */
-const patience = 30 * 60_000
-/** More than any batch takes to be written. */
+/** Simulated time in ms within which healed peers must converge, and their IPFS must hold all pins. */
+const convergeTimeout = 30 * 60_000
+/** Longer than any batch takes to be written, in ms. */
 const longestBatch = 15_000
 
 export const simulate = async (seed: number): Promise<Outcome> => await new Simulation(seed).run()
@@ -23,7 +23,7 @@ class Simulation {
   readonly #dice: Dice
   readonly #scenario: Scenario
   readonly #clock = new ManualClock()
-  readonly #weather: Weather
+  readonly #conditions: Weather
   readonly #network: MemoryNetwork
   readonly #members: readonly SimMember[]
   readonly #ledger = new Ledger()
@@ -37,7 +37,7 @@ class Simulation {
     this.#dice = dice
     this.#scenario = drawScenario(dice)
     const weather = drawWeather(dice)
-    this.#weather = weather
+    this.#conditions = weather
     const network = new Dice(seed + 0x10000).number
     this.#network = createMemoryNetwork({
       clock: this.#clock,
@@ -160,7 +160,7 @@ class Simulation {
       case 'stop':
         if (!member.isUp || member.life.isPaused) return
         this.#note(`stop ${name}`)
-        // What waits in memory is written at the stop, unless the disk is full.
+        // Buffered changes are written at shutdown, unless the disk is full.
         if (member.isBatching && member.disk.full) this.#ledger.lose(name, member.disk.mark)
         this.#spawn('stop', member.stop())
         return
@@ -196,8 +196,8 @@ class Simulation {
         return
       }
       case 'weather':
-        Object.assign(this.#weather, drawWeather(dice))
-        this.#note(`weather ${JSON.stringify(this.#weather)}`)
+        Object.assign(this.#conditions, drawWeather(dice))
+        this.#note(`weather ${JSON.stringify(this.#conditions)}`)
         return
       case 'disk':
         member.disk.full = dice.chance(0.4)
@@ -215,7 +215,7 @@ class Simulation {
     }
   }
 
-  /** One change by this member, chosen now and answered some time. */
+  /** Starts one random change on this peer, without waiting for the response. */
   #write (member: SimMember, cids: number): void {
     if (!member.isUp) return
     const dice = this.#dice
@@ -234,7 +234,7 @@ class Simulation {
     )
   }
 
-  /** Many changes one after the other, each a delta of its own. */
+  /** Makes many sequential changes, each in its own delta. */
   async #burst (member: SimMember, count: number): Promise<void> {
     if (!member.isUp) return
     const { life } = member
@@ -287,10 +287,10 @@ class Simulation {
     this.#failures.push(text)
   }
 
-  /** Everything is well again: nobody is down, nothing is cut, slow, full or wrong. Clocks stay as they are. */
+  /** Removes all faults and restarts stopped peers. Clock skews remain. */
   async #heal (): Promise<void> {
     this.#note('all heals')
-    Object.assign(this.#weather, calm(), { latency: [1, 50] })
+    Object.assign(this.#conditions, calm(), { latency: [1, 50] })
     this.#network.heal()
     for (const { disk, ipfs, life } of this.#members) {
       disk.full = false
@@ -299,17 +299,18 @@ class Simulation {
       life.resume()
     }
     await this.#until('work in flight', () => this.#work.size === 0)
-    // What waits in memory for its batch is written.
+    // Let pending batches be written.
     if (this.#members.some(({ isBatching }) => isBatching)) await this.#clock.advance(longestBatch)
     for (const member of this.#members) this.#spawn('start', member.start())
     await this.#until('starts', () => this.#work.size === 0 && this.#up().length === this.#members.length)
   }
 
-  /** Waits until everybody has the same pinset, judges it, and waits until every IPFS holds it. */
+  /** Waits until all peers have the same pinset, checks it, and waits until every IPFS holds it. */
   async #agree (): Promise<number> {
     const begun = this.#clock.now()
     let pinsets: ReadonlyArray<readonly string[]> = []
-    // Without fsync a delta that others build on can be gone for ever: they go on looking for it, with the same pinset.
+    // Without fsync, a delta that others build on can be lost for good. Peers then keep searching for it, but have the
+    // same pinset.
     const mayLack = !this.#scenario.sync && this.#members.some(({ disk }) => disk.hasLostWrites)
     const same = await this.#within(async () => {
       pinsets = await Promise.all(this.#members.map(async ({ peer }) => await linesOf(peer)))
@@ -368,7 +369,7 @@ class Simulation {
     }
   }
 
-  /** Stops everything; what does not end is a failure, too. */
+  /** Stops all peers. A peer that does not stop counts as a failure. */
   async #end (): Promise<void> {
     const stopping = Promise.allSettled(this.#members.map(async (member) => {
       member.life.resume()
@@ -387,12 +388,14 @@ class Simulation {
   }
 
   async #until (what: string, check: () => boolean): Promise<void> {
-    if (!await this.#within(async () => check())) throw new Error(`${what}: not done within ${patience / 60_000} min`)
+    if (!await this.#within(async () => check())) {
+      throw new Error(`${what}: not done within ${convergeTimeout / 60_000} min`)
+    }
   }
 
-  /** Lets time pass until the check holds; false when it does not in time. */
+  /** Advances the clock until the check passes. Returns false on timeout. */
   async #within (check: () => Promise<boolean>): Promise<boolean> {
-    const end = this.#clock.now() + patience
+    const end = this.#clock.now() + convergeTimeout
     for (;;) {
       await settle()
       if (await check()) return true

@@ -23,25 +23,25 @@ const nothing: Readings = {
   now: 5000
 }
 
-it('has names, types and texts of Go', () => {
+it('uses the same metric names, types and help texts as the Go implementation', () => {
   const ours = new Map(clusterMetrics.map(({ name, type, help }) => [name, { name, type, help }]))
   expect(goMetrics).toHaveLength(12)
   for (const metric of goMetrics) expect(ours.get(metric.name)).toEqual(metric)
 })
 
-it('names each metric once, as Prometheus allows', () => {
+it('gives each metric a unique, valid Prometheus name', () => {
   expect(new Set(clusterMetrics.map(({ name }) => name)).size).toBe(clusterMetrics.length)
   for (const { name, help } of clusterMetrics) expect([name, help].join(' ')).toMatch(/^ipfscluster_[a-z_]+ [^\n\\]+$/)
 })
 
-it('starts at zero', () => {
+it('starts every metric at zero', () => {
   for (const { name, read } of clusterMetrics) {
     const now = read(nothing)
     expect(typeof now === 'number' ? now : now.size, name).toBe(0)
   }
 })
 
-it('shows each figure under one name', () => {
+it('exposes each value under exactly one metric name', () => {
   const measures = {
     pinRequests: 1,
     pinErrors: 2,

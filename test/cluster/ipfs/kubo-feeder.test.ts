@@ -1,4 +1,4 @@
-/** Whose kubo an embedded store connects to, and when. */
+/** Tests which kubo nodes an embedded store connects to, and when. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect, it } from 'vitest'
 import { silentLogger } from '../../../src/component.ts'
@@ -16,7 +16,7 @@ import { TestCluster } from '../test-cluster.ts'
 
 const pinOf = (number: number): Pin => pinWith(testCid(number), { replicationFactorMin: 1, replicationFactorMax: 1 })
 
-/** A member, and the kubos that its store was last told to feed. */
+/** A peer, and the kubo nodes that its store currently feeds. */
 interface Feeding {
   readonly member: Member
   readonly fed: () => string[]
@@ -40,7 +40,7 @@ interface GoMember {
   readonly ping: () => Promise<void>
 }
 
-/** A member with a kubo, by default one of Go; it pings once. */
+/** Creates a mock peer with a kubo node, by default a Go peer. Each `ping` call publishes one ping. */
 async function goMember (
   cluster: TestCluster,
   number: number,
@@ -92,7 +92,7 @@ async function goMember (
   return { address: address.toString(), asked: () => asked, ping }
 }
 
-it('the kubo of a Go member is fed from the first pin that is allocated to the member, and for as long as it is one', async () => {
+it("feeds a Go peer's kubo from its first allocated pin until the peer leaves", async () => {
   const cluster = new TestCluster()
   const { member, fed } = await feeding(cluster)
   const [one, other] = [await goMember(cluster, 101), await goMember(cluster, 102, { announces: false })]
@@ -114,7 +114,7 @@ it('the kubo of a Go member is fed from the first pin that is allocated to the m
   expect([one.asked(), other.asked()]).toEqual([1, 1])
 })
 
-it('pins that were there before the member count', async () => {
+it("feeds a Go peer's kubo for pins that predate the peer", async () => {
   const cluster = new TestCluster()
   const { member, fed } = await feeding(cluster)
   await member.peer.consensus.log.put({ ...pinOf(1), allocations: [testPeer(101)] })
@@ -127,7 +127,7 @@ it('pins that were there before the member count', async () => {
   expect(fed()).toHaveLength(2)
 })
 
-it('members of ours ask by themselves, and only those whose pings do not show it are asked who they are', async () => {
+it('does not feed pinswarm peers, and requests the ID only if the ping does not identify them', async () => {
   const cluster = new TestCluster()
   const { member, fed } = await feeding(cluster)
   const version = '1.1.6+pinswarm.0.1.0'

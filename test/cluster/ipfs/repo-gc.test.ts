@@ -11,7 +11,7 @@ const peerWith = (
     typeof repoGcHere
   >[0]
 
-it('takes all keys from the IPFS at once, however slowly its report is read, and loses none', async () => {
+it('reads all keys from IPFS eagerly and loses none, however slowly the report is read', async () => {
   let freed = 0
   const report = repoGcHere(peerWith(async function* () {
     while (freed < count) yield { key: testCid(freed++), error: freed === 7 ? 'busy' : '' }
@@ -27,7 +27,7 @@ it('takes all keys from the IPFS at once, however slowly its report is read, and
   expect(keys.findIndex(({ error }) => error === 'busy')).toBe(6)
 })
 
-it('tells what went before the IPFS failed, and why it did', async () => {
+it('reports the keys removed before an IPFS failure, and the error', async () => {
   const parts = repoGcHere(peerWith(async function* () {
     yield { key: testCid(1), error: '' }
     throw new Error('the disk failed')
@@ -40,7 +40,7 @@ it('tells what went before the IPFS failed, and why it did', async () => {
   }])
 })
 
-it('ends the collection when nobody reads the report any more', async () => {
+it('aborts garbage collection when the reader stops', async () => {
   let signal: AbortSignal | undefined
   for await (const { keys } of repoGcHere(peerWith(async function* (options) {
     signal = options.signal

@@ -17,14 +17,14 @@ import { MemoryConnector } from '../../doubles/memory-connector.ts'
 const self = testPeer(1)
 const everywhere = { replicationFactorMin: -1, replicationFactorMax: -1 }
 
-/** A root with two leaves of its own. */
+/** Builds a DAG of one root and two unique leaves. */
 async function tree (name: string): Promise<readonly [root: Block, ...leaves: Block[]]> {
   const leaves = [await rawBlock(`${name} one`), await rawBlock(`${name} two`)]
   const bytes = dagCbor.encode(leaves.map(({ cid }) => cid))
   return [{ cid: CID.createV1(dagCbor.code, await sha256.digest(bytes)), bytes }, ...leaves]
 }
 
-/** A peer that kept these pins, and what its IPFS can get from others. */
+/** Creates a peer that holds the named pins. `others` selects the pins that it can fetch from other peers. */
 async function open (names: readonly string[], others: (name: string) => boolean = () => true) {
   const trees = new Map(await Promise.all(names.map(async (name) => [name, await tree(name)] as const)))
   const elsewhere = new Map(
@@ -86,7 +86,7 @@ async function open (names: readonly string[], others: (name: string) => boolean
 
 type Opened = Awaited<ReturnType<typeof open>>
 
-/** Without its pin, with its pin, and two of three blocks taken away. */
+/** Creates a peer with a lost pin, a lost pin with missing leaves, and an intact pin with missing leaves. */
 async function damaged (others?: (name: string) => boolean): Promise<Opened> {
   const peer = await open(['whole', 'unpinned', 'gone', 'hollow'], others)
   peer.connector.losePin(peer.cidOf('unpinned'))
@@ -96,10 +96,10 @@ async function damaged (others?: (name: string) => boolean): Promise<Opened> {
   }
   return peer
 }
-const asked = ({ connector }: Opened, operation: string): number =>
+const callCount = ({ connector }: Opened, operation: string): number =>
   connector.calls.filter((call) => call.startsWith(`${operation} `)).length
 
-it('a peer that has everything is told so', async () => {
+it('reports no damage if all content is present', async () => {
   const peer = await open(['a', 'b'])
   expect(await peer.verify({ full: true })).toEqual({
     found: [],
@@ -107,7 +107,7 @@ it('a peer that has everything is told so', async () => {
   })
 })
 
-it('lists pins that the IPFS lost, with what is missing of them, and fetches and pins nothing', async () => {
+it('lists lost pins and their missing blocks without fetching or pinning', async () => {
   const peer = await damaged()
   const lost = { status: 'unexpectedly_unpinned', error: expect.any(String) as string }
   expect((await peer.verify()).found).toEqual([
@@ -121,10 +121,10 @@ it('lists pins that the IPFS lost, with what is missing of them, and fetches and
     { name: 'unpinned', missing: 0, ...lost }
   ])
   expect(last).toMatchObject({ checked: 4, damaged: 3, mended: 0 })
-  expect([asked(peer, 'pin'), asked(peer, 'unpin'), peer.fetched.length]).toEqual([0, 0, 0])
+  expect([callCount(peer, 'pin'), callCount(peer, 'unpin'), peer.fetched.length]).toEqual([0, 0, 0])
 })
 
-it('mends what somebody has, names what nobody has, and pins nothing that is pinned', async () => {
+it('repairs available content, reports unavailable content and does not re-pin existing pins', async () => {
   const peer = await damaged((name) => name !== 'gone')
   const { found, last } = await peer.verify({ full: true, repair: true })
   expect(found).toMatchObject([
@@ -136,11 +136,11 @@ it('mends what somebody has, names what nobody has, and pins nothing that is pin
   expect(peer.connector.calls.filter((call) => call.startsWith('pin '))).toEqual(
     expect.not.arrayContaining([`pin ${peer.cidOf('whole')}`, `pin ${peer.cidOf('hollow')}`]) as string[]
   )
-  expect(asked(peer, 'unpin')).toBe(0)
+  expect(callCount(peer, 'unpin')).toBe(0)
   expect((await peer.verify({ full: true })).found.map(({ name }) => name)).toEqual(['gone'])
 })
 
-it('a block that the disk cannot read counts as missing, and an IPFS that is gone ends it all', async () => {
+it('counts an unreadable block as missing, and fails if IPFS becomes unreachable', async () => {
   const peer = await open(['a', 'b'])
   const bad = peer.blocksOf('b')[1]?.cid
   const fails = (error: Error): void => {
@@ -160,13 +160,13 @@ it('a block that the disk cannot read counts as missing, and an IPFS that is gon
   await expect(peer.verify({ full: true })).rejects.toThrow('connection refused')
 })
 
-it('an IPFS that does not answer is one error', async () => {
+it('fails with a single error if IPFS does not respond', async () => {
   const peer = await damaged()
   peer.connector.fail('id', new Error('connection refused'))
   await expect(peer.verify()).rejects.toThrow('connection refused')
 })
 
-it('ends when it is told to', async () => {
+it('stops verifying when the signal aborts', async () => {
   const peer = await damaged()
   peer.connector.before('pinStatus', async () => {
     await new Promise(() => {})
@@ -175,22 +175,22 @@ it('ends when it is told to', async () => {
   await expect(peer.verify({ signal })).rejects.toMatchObject({ name: 'TimeoutError' })
 })
 
-it('says at once what is mended, also while another pin waits for content', async () => {
+it('reports each repair immediately while another pin waits for content', async () => {
   const peer = await open(['a', 'b', 'c'])
   for (const name of ['a', 'b', 'c']) peer.connector.losePin(peer.cidOf(name))
   const pin = peer.connector.pin.bind(peer.connector)
-  const told: string[] = []
-  const isTold = Promise.withResolvers<void>()
+  const reported: string[] = []
+  const isReported = Promise.withResolvers<void>()
   const waiting: string[] = []
   peer.connector.pin = async (wanted, options) => {
     waiting.push(wanted.name)
-    if (waiting.length === 1) await isTold.promise
+    if (waiting.length === 1) await isReported.promise
     await pin(wanted, options)
   }
   for await (const step of peer.steps({ repair: true })) {
     if (!('pin' in step)) continue
-    told.push(step.pin.name)
-    if (told.length === 2) isTold.resolve()
+    reported.push(step.pin.name)
+    if (reported.length === 2) isReported.resolve()
   }
-  expect([told.length, told.at(-1)]).toEqual([3, waiting[0]])
+  expect([reported.length, reported.at(-1)]).toEqual([3, waiting[0]])
 })

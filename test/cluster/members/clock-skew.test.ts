@@ -1,4 +1,4 @@
-/** Members whose clocks are minutes off: nothing is removed before its time, and everybody knows whose clock it is. */
+/** Tests peers whose clocks are minutes off: no pin is removed early, and every peer identifies the wrong clock. */
 import { expect, it } from 'vitest'
 import type { Clock } from '../../../src/component.ts'
 import { testCid } from '../../contract/values.ts'
@@ -7,7 +7,7 @@ import { runningCluster, TestCluster } from '../test-cluster.ts'
 
 const minute = 60_000
 
-/** Members whose clocks are so many ms ahead. */
+/** Starts a cluster whose peers' clocks are ahead by the given numbers of ms. */
 async function clusterWith (...ahead: readonly number[]): Promise<TestCluster> {
   const cluster = new TestCluster()
   for (const lead of ahead) {
@@ -29,7 +29,7 @@ async function clusterWith (...ahead: readonly number[]): Promise<TestCluster> {
 const clockAlerts = ({ peer }: Member): readonly string[] =>
   peer.alerts().filter(({ name }) => name === 'clock').map(({ peer: whose, value }) => `${whose.toString()}: ${value}`)
 
-it('a member whose clock is ahead removes no pin before it has expired for the others, and names itself', async () => {
+it('a peer whose clock is ahead removes no pin early and reports its own skew', async () => {
   const cluster = await clusterWith(20 * minute, 0, 0)
   const [fast, one] = [cluster.at(0), cluster.at(1)]
   const numbers = Array.from({ length: 12 }, (_, index) => index + 1)
@@ -47,7 +47,7 @@ it('a member whose clock is ahead removes no pin before it has expired for the o
   }, 20 * minute)
 })
 
-it('what another member removed is merged, whatever its clock', async () => {
+it("merges another peer's removal of an unexpired pin", async () => {
   const cluster = await clusterWith(0, 0, 0)
   const [one, two] = [cluster.at(0), cluster.at(1)]
   await one.peer.pin(testCid(1), { expireAt: cluster.clock.now() + 60 * minute })
@@ -60,7 +60,7 @@ it('what another member removed is merged, whatever its clock', async () => {
   })
 })
 
-it('a clock that is put forward while the peer runs removes nothing, and moves nothing: the others only seem gone', async () => {
+it('a forward clock jump neither removes nor re-allocates pins, although other peers appear offline', async () => {
   const cluster = new TestCluster()
   const factors = { replicationFactorMin: 1, replicationFactorMax: 1, disableRepinning: false }
   let lead = 0
@@ -93,7 +93,7 @@ it('a clock that is put forward while the peer runs removes nothing, and moves n
   }
 })
 
-it('right clocks raise no alert, whatever their ping intervals', async () => {
+it('correct clocks raise no alert, regardless of ping intervals', async () => {
   const cluster = new TestCluster()
   for (const monitorPingInterval of [1000, 15_000, 4 * minute]) cluster.create({ monitorPingInterval })
   for (const { peer } of cluster.members) await peer.start()
@@ -102,7 +102,7 @@ it('right clocks raise no alert, whatever their ping intervals', async () => {
   for (const member of cluster.members) expect(clockAlerts(member)).toEqual([])
 })
 
-it('a peer alone removes what has expired', async () => {
+it('a lone peer removes expired pins', async () => {
   const cluster = await runningCluster(1)
   await cluster.at(0).peer.pin(testCid(1), { expireAt: cluster.clock.now() + minute })
   await cluster.until(() => {
@@ -110,7 +110,7 @@ it('a peer alone removes what has expired', async () => {
   }, 10 * minute)
 })
 
-it('a tab that is hidden, seen again and closed has no wrong clock', async () => {
+it('raises no clock alert for a tab that is hidden, shown and closed', async () => {
   const cluster = new TestCluster()
   let least = 0
   cluster.create({ stateSyncInterval: 5000 })

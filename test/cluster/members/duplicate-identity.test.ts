@@ -1,16 +1,19 @@
-/** Two machines with one identity. In memory there is one connection a peer, so that the copy is played by calls in its name. */
+/**
+ * Tests two machines with one identity. The memory network has one connection per peer, so RPC calls under that
+ * identity simulate the copy.
+ */
 import { expect, it } from 'vitest'
 import { createRpcClient } from '../../../src/rpc/client.ts'
 import type { Member } from '../test-cluster.ts'
 import { runningCluster } from '../test-cluster.ts'
 
 const minute = 60_000
-const said = ({ peer }: Member): readonly string[] =>
+const identityAlerts = ({ peer }: Member): readonly string[] =>
   peer.alerts().filter(({ name }) => name === 'identity').map(({ peer: whose, value }) =>
     `${whose.toString()}: ${value}`
   )
 
-it('are named, by the other members and by themselves', async () => {
+it('all peers raise an alert for a duplicated identity, including the affected peer', async () => {
   const cluster = await runningCluster(3)
   const [copied, ...others] = cluster.members
   if (copied === undefined) throw new Error('three members run')
@@ -23,15 +26,15 @@ it('are named, by the other members and by themselves', async () => {
   await cluster.clock.advance(minute)
   const sentence =
     `${copied.id.toString()}: another machine uses the same identity: one configuration folder is a copy of the other`
-  for (const member of cluster.members) expect(said(member)).toEqual([sentence])
+  for (const member of cluster.members) expect(identityAlerts(member)).toEqual([sentence])
 })
 
-it('are no members that run on, or start again', async () => {
+it('raises no duplicate identity alert for peers that keep running or restart', async () => {
   const cluster = await runningCluster(2)
   await cluster.clock.advance(10 * minute)
   const copy = createRpcClient({ transport: cluster.at(1).transport, local: {}, clock: cluster.clock })
-  // The former process was heard last; the next one begins now.
+  // This is the last sign of the old process; the new one starts now.
   await copy.call(cluster.at(0).id, 'PeerMonitor.IsDoubled', 'a former process')
   await cluster.clock.advance(10 * minute)
-  for (const member of cluster.members) expect(said(member)).toEqual([])
+  for (const member of cluster.members) expect(identityAlerts(member)).toEqual([])
 })

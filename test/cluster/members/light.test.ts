@@ -1,4 +1,4 @@
-/** Light peers among full ones: members like any other, but nobody's copies are counted on them. */
+/** Tests light peers among full peers. They are regular peers, but their copies do not count as replicas. */
 import { describe, expect, it } from 'vitest'
 import { waitForStatus } from '../../../src/api/client/wait.ts'
 import { globalPinInfoToJson } from '../../../src/api/json/status.ts'
@@ -18,7 +18,7 @@ async function clusterWithTab (options: MemberOptions = {}): Promise<TestCluster
 }
 
 describe('a light peer', () => {
-  it('says so in its pings, and the list of members shows it', async () => {
+  it('identifies itself as light in its pings and in the peer list', async () => {
     const cluster = await clusterWithTab()
     const light = new Map<string, boolean>()
     for await (const { peerName, light: isLight } of cluster.at(0).peer.peers()) light.set(peerName, isLight === true)
@@ -26,7 +26,7 @@ describe('a light peer', () => {
     expect((await cluster.at(2).peer.id()).light).toBe(true)
   })
 
-  it('gets no allocation unless the cluster allows it; who asks for it by name is told why', async () => {
+  it('gets no allocations by default, and an explicit allocation fails with the reason', async () => {
     const cluster = await clusterWithTab()
     const tab = cluster.at(2).id
     for (let n = 1; n <= 10; n++) {
@@ -45,7 +45,7 @@ describe('a light peer', () => {
       .toThrow(/allocat/)
   })
 
-  it('counts where the cluster says so', async () => {
+  it('gets allocations if allowLightPeers is set', async () => {
     const cluster = await clusterWithTab({ allowLightPeers: true })
     const { allocations } = await cluster.at(0).peer.pin(testCid(1), {
       replicationFactorMin: 3,
@@ -54,7 +54,7 @@ describe('a light peer', () => {
     expect(allocations.map(String)).toContain(cluster.at(2).id.toString())
   })
 
-  it('is closed without a word, and no pin that a server holds has failed', async () => {
+  it('does not fail pins that a full peer holds when it closes without notice', async () => {
     const cluster = await clusterWithTab({ monitorPingInterval: 600_000, allowLightPeers: true })
     const [{ peer }, tab] = [cluster.at(0), cluster.at(2)]
     await peer.pin(testCid(1))
@@ -93,14 +93,14 @@ describe('a light peer', () => {
         )
       ).toSorted()
     ).toEqual(servers)
-    // Nobody else has this one.
+    // Only the tab holds this pin.
     expect(listed.get(testCid(2).toString())).toHaveLength(3)
     await expect(waitForStatus(async () => await status(2), 'pinned', { clock: cluster.clock })).rejects.toThrow(
       'error has occurred'
     )
   })
 
-  it('leaves no work undone that others think is its own', async () => {
+  it('is never responsible for removing expired pins', async () => {
     const cluster = new TestCluster()
     cluster.create({ stateSyncInterval: 60_000 })
     cluster.create({ lightPeer: { keepEverywhere: true }, followerMode: true })
@@ -113,7 +113,7 @@ describe('a light peer', () => {
   })
 })
 
-it('who leaves says so: its ping is not waited for', async () => {
+it('a peer that announces its departure is dropped before its regular ping would expire', async () => {
   const cluster = await clusterWithTab({ monitorPingInterval: 600_000 })
   const [{ peer }, tab] = [cluster.at(0), cluster.at(2)]
   await tab.peer.announce({ isLeaving: true })
@@ -122,7 +122,7 @@ it('who leaves says so: its ping is not waited for', async () => {
   expect(peer.metrics('ping')).toHaveLength(2)
 })
 
-it('what a slowed-down tab says of itself holds for longer', async () => {
+it('a throttled tab publishes pings with a longer TTL', async () => {
   let least = 0
   const cluster = new TestCluster()
   cluster.create()

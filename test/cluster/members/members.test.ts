@@ -1,4 +1,4 @@
-/** Who counts as a member: present, awaited, silent, gone. */
+/** Tests the peer states: present, awaited, silent and gone. */
 import type { PeerId } from '@libp2p/interface'
 import { expect, it, vi } from 'vitest'
 import { decodeMember, encodeMember } from '../../../src/cluster/members/member-records.ts'
@@ -11,7 +11,7 @@ import { runningCluster, seeded, TestCluster } from '../test-cluster.ts'
 
 const day = 24 * 3_600_000
 
-/** The others, as a member sees them. */
+/** Returns the other peers as this peer sees them. */
 const seenBy = (
   { peer, id }: Running
 ): ReadonlyArray<readonly [name: string, state: Member['state'], kind: Member['kind']]> =>
@@ -27,7 +27,7 @@ function changesAt ({ peer }: Running): string[] {
   return changes
 }
 
-it('a server that is lost is silent at once where its connection closes, says since when, and comes back', async () => {
+it('marks a full peer silent soon after it disconnects, with its last-seen time, and present when it returns', async () => {
   const cluster = await runningCluster(3)
   const one = cluster.at(0)
   const lost = cluster.at(2)
@@ -44,7 +44,7 @@ it('a server that is lost is silent at once where its connection closes, says si
   expect(lastSeen).toBeGreaterThan(left - 16_000)
   expect(lastSeen).toBeLessThanOrEqual(left)
   await cluster.clock.advance(40_000)
-  // Go's answers know nothing of it.
+  // The Go-compatible peerset no longer includes the peer.
   expect((await one.peer.consensus.peerset.peers()).map(String)).not.toContain(lost.id.toString())
   expect(seenBy(one)).toContainEqual(['peer-3', 'silent', 'server'])
   cluster.network.heal()
@@ -54,7 +54,7 @@ it('a server that is lost is silent at once where its connection closes, says si
   expect(changes.filter((change) => change.startsWith('peer-3'))).toEqual(['peer-3 silent', 'peer-3 present'])
 })
 
-it('a tab that closes is gone', async () => {
+it('removes a tab that closes from the peer list', async () => {
   const cluster = new TestCluster()
   const [server, tab] = [cluster.create(), cluster.create({ lightPeer: { keepEverywhere: false } })]
   await cluster.start()
@@ -69,7 +69,7 @@ it('a tab that closes is gone', async () => {
   expect(changes.at(-1)).toBe('peer-2 gone')
 })
 
-it('a restart forgets nobody: they are awaited, then silent', async () => {
+it('remembers peers across a restart as awaited, and then as silent', async () => {
   const cluster = new TestCluster()
   const store = new MemoryStore()
   const [first] = [cluster.create({ components: { store } }), cluster.create()]
@@ -90,7 +90,7 @@ it('a restart forgets nobody: they are awaited, then silent', async () => {
   }, 50_000)
 })
 
-it('all pins are read at the first start of a peer that is alone, and at no later one', async () => {
+it('a lone peer scans the pinset only at its first start', async () => {
   const store = new MemoryStore()
   const reads = async (): Promise<number> => {
     const cluster = new TestCluster()
@@ -105,7 +105,7 @@ it('all pins are read at the first start of a peer that is alone, and at no late
   expect(await reads()).toBe(0)
 })
 
-it('after a week a silent server is gone, unless pins are allocated to it', async () => {
+it('forgets a silent full peer after a week unless pins are allocated to it', async () => {
   const cluster = new TestCluster()
   const store = new MemoryStore()
   const [idle, holder] = [testPeer(71), testPeer(72)]
@@ -128,7 +128,7 @@ it('after a week a silent server is gone, unless pins are allocated to it', asyn
   })
 })
 
-it('members are saved, and their pins searched, in time although the clock is put back', async () => {
+it('saves peers and scans their pins on schedule even if the clock is set back', async () => {
   const cluster = new TestCluster()
   const store = new MemoryStore()
   const silent = testPeer(71)
@@ -156,7 +156,7 @@ it('members are saved, and their pins searched, in time although the clock is pu
   })
 })
 
-it('a newcomer knows of servers that it never heard, by their pins, and an operator removes them', async () => {
+it('learns of unseen peers from pin allocations, and lets an operator remove them', async () => {
   const cluster = await runningCluster(1)
   const one = cluster.at(0)
   const changes = changesAt(one)
@@ -175,7 +175,7 @@ it('a newcomer knows of servers that it never heard, by their pins, and an opera
   expect(changes).toEqual([' awaited', ' silent', ' gone'])
 })
 
-it('what the store remembers is read whatever it is', () => {
+it('decodes stored peer records and tolerates corrupt ones', () => {
   const random = seeded(7)
   expect(decodeMember(encodeMember({ name: 'é"', lastSeen: 5, isHolder: true }))).toEqual({
     name: 'é"',

@@ -7,8 +7,8 @@ import { runningCluster, TestCluster } from '../test-cluster.ts'
 
 const texts = (items: ReadonlyArray<{ toString: () => string }>): readonly string[] => items.map(String).toSorted()
 
-describe('members', () => {
-  it('tell who they are', async () => {
+describe('cluster peers', () => {
+  it('report their identities', async () => {
     const cluster = await runningCluster(3)
     const ids = texts(cluster.members.map(({ id }) => id))
     for (const { peer } of cluster.members) {
@@ -33,7 +33,7 @@ describe('members', () => {
     }
   })
 
-  it('say when their IPFS does not answer', async () => {
+  it('report an error when their IPFS does not respond', async () => {
     const cluster = await runningCluster(1)
     cluster.at(0).connector.fail('id', new Error('connection refused'))
     expect(await cluster.at(0).peer.id()).toMatchObject({
@@ -42,7 +42,7 @@ describe('members', () => {
     })
   })
 
-  it('let newcomers join', async () => {
+  it('accept a joining peer', async () => {
     const cluster = await runningCluster(2)
     const newcomer = cluster.create()
     await newcomer.peer.start()
@@ -50,7 +50,7 @@ describe('members', () => {
     const [address] = cluster.at(0).transport.addresses()
     if (address === undefined) throw new Error('no address')
     await newcomer.peer.join(address)
-    // Known at once, by a ping made up for it.
+    // A fake ping makes the peer known immediately.
     expect(texts(newcomer.peer.metrics('ping').map(({ peer }) => peer))).toContain(cluster.at(0).id.toString())
     await cluster.until(async () => {
       for (const { peer } of cluster.members) expect(await collect(peer.peers())).toHaveLength(3)
@@ -64,7 +64,7 @@ describe('members', () => {
     )
   })
 
-  it('are added by their ID, and removed by none in a CRDT', async () => {
+  it('can be added by ID but not removed with CRDT consensus', async () => {
     const cluster = await runningCluster(2)
     const info = await cluster.at(0).peer.peerAdd(cluster.at(1).id)
     expect(info.id.equals(cluster.at(1).id)).toBe(true)
@@ -75,7 +75,7 @@ describe('members', () => {
     )
   })
 
-  it('give away the pins of one that is to be removed', async () => {
+  it('re-allocate the pins of a peer that is being removed', async () => {
     const cluster = await runningCluster(3, {
       replicationFactorMin: 1,
       replicationFactorMax: 1,
@@ -86,7 +86,7 @@ describe('members', () => {
     expect(texts((await cluster.at(0).peer.pinGet(testCid(1))).allocations)).not.toContain(cluster.at(2).id.toString())
   })
 
-  it('draw the graph of who sees whom', async () => {
+  it('build the connectivity graph', async () => {
     const cluster = await runningCluster(3)
     cluster.at(0).connector.addSwarmPeer(testPeer(500))
     cluster.at(2).connector.fail('id', new Error('down'))
@@ -103,7 +103,7 @@ describe('members', () => {
     expect(texts(ipfsLinks.get(cluster.at(0).ipfsId.toString()) ?? [])).toEqual([testPeer(500).toString()])
   })
 
-  it('keep those that do not answer in the graph', async () => {
+  it('keep unresponsive peers in the connectivity graph', async () => {
     const cluster = await runningCluster(3)
     await cluster.at(2).peer.stop()
     const { clusterLinks } = await cluster.at(0).peer.graph()
@@ -111,7 +111,7 @@ describe('members', () => {
     for (const seen of clusterLinks.values()) for (const id of seen) expect(clusterLinks.has(id.toString())).toBe(true)
   })
 
-  it('tell whom they see although one of them hangs', async () => {
+  it('build the connectivity graph even if one peer hangs', async () => {
     const cluster = await runningCluster(3)
     const [one, other, hanging] = [cluster.at(0), cluster.at(1), cluster.at(2)]
     const answer = Promise.withResolvers<readonly PeerId[]>()
@@ -127,7 +127,7 @@ describe('members', () => {
     ])
   })
 
-  it('collect garbage one after another, and tell what failed', async () => {
+  it('collect garbage one peer at a time and report failures', async () => {
     const cluster = await runningCluster(2)
     cluster.at(0).connector.addBlock({ cid: testCid(5), bytes: new Uint8Array(1) })
     cluster.at(1).connector.fail('repoGc', new Error('locked'))
@@ -142,7 +142,7 @@ describe('members', () => {
   })
 
   it.each([['after joining', 0], ['although they meet long after they started', 60_000]])(
-    'connect their IPFS to each other %s',
+    'connect their IPFS nodes to each other %s',
     async (_when, alone) => {
       const cluster = new TestCluster()
       cluster.create({ connectSwarmsDelay: 1_000 })
@@ -165,7 +165,7 @@ describe('members', () => {
 })
 
 describe('a peer', () => {
-  it('answers before its IPFS does, and publishes nothing until then', async () => {
+  it('serves requests before its IPFS responds, but publishes no metrics until then', async () => {
     const cluster = new TestCluster()
     const waiting = cluster.create()
     const other = cluster.create()
@@ -192,7 +192,7 @@ describe('a peer', () => {
     })
   })
 
-  it('keeps telling the last identity of an IPFS that went down, but offers no space', async () => {
+  it('keeps announcing the last known identity of a failed IPFS, but no free space', async () => {
     const cluster = await runningCluster(1)
     const { peer, connector, ipfsId } = cluster.at(0)
     connector.fail('id', new Error('gone'))
@@ -205,7 +205,7 @@ describe('a peer', () => {
     expect(peer.metrics('freespace')).toHaveLength(1)
   })
 
-  it('offers its space, too, when its IPFS takes long to tell it', async () => {
+  it('publishes its free space even if IPFS is slow to report it', async () => {
     const cluster = new TestCluster()
     const { peer, connector } = cluster.create()
     connector.before('repoStat', () => cluster.clock.sleep(40_000))
@@ -217,7 +217,7 @@ describe('a peer', () => {
     expect(peer.metrics('freespace')).toHaveLength(1)
   })
 
-  describe('recovers at once when its IPFS is back', () => {
+  describe('recovers pins as soon as its IPFS is back', () => {
     async function expectRecovery (
       cluster: TestCluster,
       { peer, connector }: Member,
@@ -238,19 +238,19 @@ describe('a peer', () => {
       }, 20_000)
     }
 
-    it('as it notices with its next ping', async () => {
+    it('recovers when the next regular ping detects IPFS', async () => {
       const cluster = await runningCluster(1)
       await expectRecovery(cluster, cluster.at(0))
     })
 
-    it('or when it greets a newcomer before that', async () => {
+    it('recovers when an earlier ping for a new connection detects IPFS', async () => {
       const cluster = await runningCluster(1)
       const newcomer = cluster.create()
       await newcomer.peer.start()
       await expectRecovery(cluster, cluster.at(0), () => newcomer.transport.connect(cluster.at(0).id))
     })
 
-    it('although it cannot be connected to that of another member', async () => {
+    it("recovers even if connecting to another peer's IPFS hangs", async () => {
       const cluster = new TestCluster()
       const member = cluster.create({ connectSwarmsDelay: 1_000 })
       const other = cluster.create()
@@ -265,7 +265,7 @@ describe('a peer', () => {
     })
   })
 
-  it('tells of pins, statuses, peers and alerts', async () => {
+  it('emits pin, status, peer and alert events', async () => {
     const cluster = await runningCluster(2)
     const seen: string[] = []
     const { peer } = cluster.at(0)
@@ -304,7 +304,7 @@ describe('a peer', () => {
     })
   })
 
-  it('tells how much there is to fetch, once the root is here', async () => {
+  it('includes the total size in progress events once the root block is local', async () => {
     const cluster = await runningCluster(1)
     const { peer, connector } = cluster.at(0)
     const seen: Array<readonly [bytes: number | undefined, total: number | undefined]> = []
@@ -324,7 +324,7 @@ describe('a peer', () => {
     })
   })
 
-  it('stops in the middle of everything, twice, and leaves no timer behind', async () => {
+  it('stops during pending work, can be stopped twice and leaves no timers', async () => {
     const cluster = await runningCluster(2)
     cluster.at(0).connector.before('pin', () => new Promise<void>(() => {}))
     await cluster.at(0).peer.pin(testCid(1))
@@ -342,27 +342,27 @@ describe('a peer', () => {
     await expect(cluster.at(0).peer.start()).rejects.toThrow('started once')
   })
 
-  it('a service gets the parts of its peer', async () => {
+  it('passes its context to service factories', async () => {
     const cluster = new TestCluster()
-    const told: string[] = []
+    const calls: string[] = []
     const { peer, id } = cluster.create({
       components: {
         services: [({ self, rpc, consensus }) => ({
           start: async () => {
-            told.push(await rpc.call(self, 'Cluster.Version', {}), consensus.name)
+            calls.push(await rpc.call(self, 'Cluster.Version', {}), consensus.name)
           },
           stop: async () => {
-            told.push('stopped')
+            calls.push('stopped')
           }
         })]
       }
     })
     await peer.start()
     await peer.stop()
-    expect([told, id.equals(peer.peerId)]).toEqual([[peer.version(), 'crdt', 'stopped'], true])
+    expect([calls, id.equals(peer.peerId)]).toEqual([[peer.version(), 'crdt', 'stopped'], true])
   })
 
-  it('is stopped as a whole when that is asked for while it starts', async () => {
+  it('stops completely when stop is called during startup', async () => {
     const cluster = new TestCluster()
     const { promise, resolve } = Promise.withResolvers<void>()
     let running = false
@@ -385,7 +385,7 @@ describe('a peer', () => {
     await expect(transport.connect(testPeer(9))).rejects.toThrow('not started')
   })
 
-  it('undoes a start that fails', async () => {
+  it('stops the started components when startup fails', async () => {
     const cluster = new TestCluster()
     const stopped: string[] = []
     const service = {
@@ -404,7 +404,7 @@ describe('a peer', () => {
     expect(cluster.clock.waiting).toBe(0)
   })
 
-  it('finds what it had after a restart', async () => {
+  it('keeps its pins across a restart', async () => {
     const cluster = await runningCluster(1)
     await cluster.at(0).peer.pin(testCid(1), { name: 'kept' })
     await cluster.at(0).peer.stop()
@@ -417,7 +417,7 @@ describe('a peer', () => {
     })
   })
 
-  it('reaches known members by itself', async () => {
+  it('connects to known peers at startup', async () => {
     const cluster = await runningCluster(1)
     let running = false
     const bootstrap = {
@@ -440,7 +440,7 @@ describe('a peer', () => {
     expect(running).toBe(false)
   })
 
-  it('goes on looking for members where the first look fails', async () => {
+  it('keeps looking for peers if the initial bootstrap fails', async () => {
     const cluster = new TestCluster()
     let running = false
     const bootstrap = {
@@ -461,7 +461,7 @@ describe('a peer', () => {
     }, 2_000)
   })
 
-  it('publishes its space after so many changes, and asks a slow IPFS for it once at a time', async () => {
+  it('publishes its free space after the configured number of changes, with one IPFS request at a time', async () => {
     const cluster = await runningCluster(1, { informerTriggerInterval: 3 })
     const { peer, connector } = cluster.at(0)
     const asked = (): number => connector.calls.filter((call) => call === 'repoStat').length

@@ -1,4 +1,4 @@
-/** Members that a light peer hears of and does not know: whom it asks, whom it dials, and when again. */
+/** Tests how a light peer looks up, dials and retries the peers that it knows only from pings. */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
@@ -62,8 +62,8 @@ function setUp (
   return { introductions, clock, dialled, remembered, asked, hub }
 }
 
-describe('introductions', () => {
-  it('ask a neighbour, keep the addresses of those heard of and nobody else, and dial them', async () => {
+describe('peer discovery', () => {
+  it('queries a connected peer, stores only the addresses of peers that pinged, and dials them', async () => {
     const { introductions, dialled, remembered, asked, hub } = setUp({ members: [testPeer(2), testPeer(3)] })
     await introductions.round()
     expect(asked).toEqual([hub.toString()])
@@ -74,7 +74,7 @@ describe('introductions', () => {
     expect(asked).toHaveLength(1)
   })
 
-  it('come back to who could not be reached, ever more rarely', async () => {
+  it('retries unreachable peers with exponential backoff', async () => {
     const { introductions, clock, dialled } = setUp({ members: [testPeer(2)], refused: true })
     const counts: number[] = []
     for (let second = 0; second < 16; second++) {
@@ -85,7 +85,7 @@ describe('introductions', () => {
     expect(counts).toEqual([1, 1, 2, 2, 2, 2, 3, 3, 3, 3, 3, 3, 3, 3, 4, 4])
   })
 
-  it('come back in time although the clock is put back', async () => {
+  it('retries on schedule even if the clock is set back', async () => {
     const { introductions, clock, dialled } = setUp({ members: [testPeer(2)], refused: true })
     await introductions.round()
     const { now } = clock
@@ -95,7 +95,7 @@ describe('introductions', () => {
     expect(dialled).toHaveLength(2)
   })
 
-  it('leave light peers to those who can reach them', async () => {
+  it('does not dial light peers', async () => {
     const [full, tab] = [testPeer(2), testPeer(300)]
     const { introductions, dialled, remembered } = setUp({ members: [full, tab], light: [tab] })
     await introductions.round()
@@ -103,7 +103,7 @@ describe('introductions', () => {
     expect(remembered).toEqual([addressOf(full).toString()])
   })
 
-  it('dial a few of many at a time, each in its turn', async () => {
+  it('dials a limited number of peers per round until all have been tried', async () => {
     const members = Array.from({ length: 100 }, (_, index) => testPeer(index + 200))
     const { introductions, clock, dialled } = setUp({ members, refused: true })
     await introductions.round()
@@ -115,7 +115,7 @@ describe('introductions', () => {
     expect(new Set(dialled)).toEqual(new Set(members.map(String)))
   })
 
-  it('have nobody to ask, and dial nobody, while nobody is near', async () => {
+  it('neither queries nor dials while no peer is connected', async () => {
     const { introductions, dialled, asked } = setUp({ members: [testPeer(2)], isAlone: true })
     await introductions.round()
     expect([dialled, asked]).toEqual([[], []])

@@ -19,8 +19,8 @@ async function* files (...names: readonly string[]): AsyncGenerator<AddEntry> {
   }
 }
 
-describe('a cluster adds', () => {
-  it('files to the peers that are to hold them, and to no other', async () => {
+describe('adding content to a cluster', () => {
+  it('sends blocks only to the allocated peers', async () => {
     const cluster = await runningCluster(3, { replicationFactorMin: 2, replicationFactorMax: 2 })
     const added = await collect(
       cluster.at(0).peer.add(files('a', 'b', 'c'), { pin: { ...defaultPinOptions, name: 'folder' } })
@@ -43,7 +43,7 @@ describe('a cluster adds', () => {
     }
   })
 
-  it('what any member can read back', async () => {
+  it('lets every peer read added content', async () => {
     const cluster = new TestCluster()
     const contents: AsyncIterable<Uint8Array>[] = []
     const fetch = async (cid: CID): Promise<Uint8Array | undefined> => {
@@ -75,7 +75,7 @@ describe('a cluster adds', () => {
     }
   })
 
-  it('everywhere, leaving the allocations empty', async () => {
+  it('leaves the allocations empty for content pinned everywhere', async () => {
     const cluster = await runningCluster(2)
     const added = await collect(cluster.at(0).peer.add(files('a'), { pin: defaultPinOptions }))
     const cid = added.at(-1)?.cid ?? testCid(0)
@@ -83,7 +83,7 @@ describe('a cluster adds', () => {
     expect(cluster.at(0).connector.blockCount).toBe(cluster.at(1).connector.blockCount)
   })
 
-  it('in shards, each on its own peers, and takes them back with the root', async () => {
+  it('allocates each shard separately, and unpins the shards with the root', async () => {
     const cluster = await runningCluster(3, { replicationFactorMin: 1, replicationFactorMax: 1 })
     const { peer } = cluster.at(0)
     const shardSize = 600_000
@@ -117,7 +117,7 @@ describe('a cluster adds', () => {
         })
       }
     }
-    // In other shards: those of before would be nobody's.
+    // Add the content again with different shards. The old shards must not be orphaned.
     const again = await collect(
       peer.add(files('a', 'b', 'c', 'd', 'e'), {
         shard: true,
@@ -138,7 +138,7 @@ describe('a cluster adds', () => {
     }
   })
 
-  it('no shards of an add that is given up, but leaves those that another member has added since', async () => {
+  it('removes the shards of an aborted add, except those that another peer has added since', async () => {
     const cluster = await runningCluster(2, { replicationFactorMin: 1, replicationFactorMax: 1 })
     const [one, other] = [cluster.at(0).peer, cluster.at(1).peer]
     const options: AddOptions = { shard: true, pin: { ...defaultPinOptions, shardSize: 600_000 } }
@@ -172,7 +172,7 @@ describe('a cluster adds', () => {
     expect([one.pinCount(), other.pinCount()]).toEqual([pinned, pinned])
   })
 
-  it('what some can store, and says who cannot where that leaves too few copies', async () => {
+  it('succeeds if enough peers store the content, and otherwise names the peers that failed', async () => {
     const add = async (
       cluster: TestCluster,
       options: Partial<AddOptions> = {}
@@ -188,7 +188,7 @@ describe('a cluster adds', () => {
       }
     }
     const cases = [
-      // Everywhere there is no minimum, but one copy is none too many.
+      // Content pinned everywhere has no minimum, but a single copy is too few.
       { members: 3, replicationFactorMin: -1, replicationFactorMax: -1, copies: undefined },
       { members: 2, replicationFactorMin: -1, replicationFactorMax: -1, copies: '1 of at least 2' },
       { members: 3, replicationFactorMin: 2, replicationFactorMax: 3, copies: undefined },
@@ -217,7 +217,7 @@ describe('a cluster adds', () => {
     }
   })
 
-  it('what nobody else can have now, where the others are away: they get it when they are back', async () => {
+  it('succeeds while the other peers are offline, and they receive the pin when they return', async () => {
     const cluster = await runningCluster(2)
     cluster.network.partition([cluster.at(0).id])
     const added = await collect(cluster.at(0).peer.add(files('a'), { pin: defaultPinOptions }))
@@ -228,7 +228,7 @@ describe('a cluster adds', () => {
     })
   })
 
-  it('nothing where nobody can store it, and names each peer with its reason', async () => {
+  it("fails if no peer can store the content, and lists each peer's error", async () => {
     const cluster = await runningCluster(2)
     for (const { connector } of cluster.members) {
       connector.fail(
@@ -245,7 +245,7 @@ describe('a cluster adds', () => {
     )
   })
 
-  it('nothing while its IPFS has not answered, and says so', async () => {
+  it('fails with a clear error until the local IPFS has responded', async () => {
     const cluster = new TestCluster()
     const { id, peer, connector } = cluster.create()
     connector.fail('id', new Error('no IPFS'))

@@ -1,4 +1,4 @@
-/** Why too few peers can hold a pin: each with its reason, in the error and in the log. */
+/** Tests that a failed allocation gives each peer's reason, in the error and in the log. */
 import { expect, it } from 'vitest'
 import { balancedAllocator } from '../../../src/allocator/balanced.ts'
 import { candidatesFor } from '../../../src/cluster/pins/candidates.ts'
@@ -25,7 +25,7 @@ function keptLog (): { readonly logger: ComponentLogger, readonly warnings: stri
   }
 }
 
-it('tells of every known peer why it can hold the pin or not', async () => {
+it('explains for every known peer why it can or cannot hold the pin', async () => {
   const cluster = new TestCluster()
   const { logger, warnings } = keptLog()
   const tags = { group: 'default', region: 'eu' }
@@ -84,7 +84,7 @@ it('tells of every known peer why it can hold the pin or not', async () => {
   ])
 })
 
-it('an add and a new allocation that fail say it in the log, too', async () => {
+it('logs the candidates when an add or a re-allocation fails', async () => {
   const { logger, warnings } = keptLog()
   const cluster = await runningCluster(2, {
     replicationFactorMin: 2,
@@ -121,7 +121,7 @@ it('an add and a new allocation that fail say it in the log, too', async () => {
   }, 300_000)
 })
 
-it('names some of very many, and counts the others', () => {
+it('lists a limited number of peers per reason and counts the rest', () => {
   const peers = testPeers(300)
   const metrics = peers.map((peer) => testMetric('ping', peer))
   const monitor = { newest: () => metrics, latestValid: () => metrics, latestPing: () => undefined }

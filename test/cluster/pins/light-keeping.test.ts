@@ -1,4 +1,4 @@
-/** Light peers in a cluster: what they keep or do not keep holds up nobody. */
+/** Tests that light peers never block a cluster, whichever pins they store. */
 import { expect, it } from 'vitest'
 import { StorageFullError } from '../../../src/ipfs/errors.ts'
 import type { GlobalPinInfo } from '../../../src/pin/pin-info.ts'
@@ -21,7 +21,7 @@ async function withLight (
 }
 
 it.each([[false], [true]])(
-  'a light peer that finds no room says remote, whoever asks (follower: %s)',
+  'a light peer without free space reports remote to every caller (follower: %s)',
   async (follower) => {
     const { cluster, whole, light } = await withLight(true, follower)
     light.connector.fail('pin', new StorageFullError(10n, 10n))
@@ -39,7 +39,7 @@ it.each([[false], [true]])(
     expect(await collect(whole.peer.statusAll(parseStatusFilter('error')))).toEqual([])
     const recovered = await whole.peer.recover(testCid(1))
     expect(statusOf(recovered, light)).toBe('remote')
-    // There is room later: it keeps the pin after all, without anybody asking.
+    // Once space is available, the light peer stores the pin without a recover request.
     light.connector.fail('pin')
     await cluster.until(async () => {
       expect(statusOf(await whole.peer.status(testCid(1)), light)).toBe('pinned')
@@ -47,7 +47,7 @@ it.each([[false], [true]])(
   }
 )
 
-it('a light peer that does not keep what is everywhere still keeps what is allocated to it', async () => {
+it('a light peer with keepEverywhere off still stores the pins allocated to it', async () => {
   const { cluster, whole, light } = await withLight(false)
   await whole.peer.pin(testCid(1))
   await whole.peer.pin(testCid(2), { replicationFactorMin: 2, replicationFactorMax: 2 })

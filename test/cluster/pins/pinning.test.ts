@@ -10,8 +10,8 @@ const statuses = (info: GlobalPinInfo): readonly string[] =>
 const statusAt = (info: GlobalPinInfo, { id }: Member): string | undefined => info.peerMap.get(id.toString())?.status
 const texts = (items: ReadonlyArray<{ toString: () => string }>): readonly string[] => items.map(String).toSorted()
 
-describe('a cluster pins', () => {
-  it('everywhere', async () => {
+describe('pinning in a cluster', () => {
+  it('pins on every peer by default', async () => {
     const cluster = await runningCluster(3)
     const pin = await cluster.at(0).peer.pin(testCid(1), { name: 'one', metadata: { a: 'b' } })
     expect(pin).toMatchObject({
@@ -36,7 +36,7 @@ describe('a cluster pins', () => {
     expect(cluster.at(2).peer.pinCount()).toBe(1)
   })
 
-  it('on as many peers as it should, and says remote of the others', async () => {
+  it('pins on as many peers as the replication factor requires, and reports remote for the others', async () => {
     const cluster = await runningCluster(3, { replicationFactorMin: 2, replicationFactorMax: 2 })
     const { allocations } = await cluster.at(1).peer.pin(testCid(1))
     expect(allocations).toHaveLength(2)
@@ -52,7 +52,7 @@ describe('a cluster pins', () => {
     }
   })
 
-  it('where the user prefers', async () => {
+  it("prefers the user's allocations", async () => {
     const cluster = await runningCluster(3, { replicationFactorMin: 1, replicationFactorMax: 1 })
     for (const { id } of cluster.members) {
       expect(
@@ -64,7 +64,7 @@ describe('a cluster pins', () => {
     }
   })
 
-  it('in different groups', async () => {
+  it('spreads allocations across groups', async () => {
     const cluster = new TestCluster()
     for (const group of ['eu', 'eu', 'us']) {
       cluster.create({ tags: { group }, replicationFactorMin: 2, replicationFactorMax: 2 })
@@ -75,7 +75,7 @@ describe('a cluster pins', () => {
     }
   })
 
-  it('nothing more on a peer whose storage budget is used up, however much room its IPFS has', async () => {
+  it('allocates nothing to a peer whose storage budget is used up, even if its IPFS has free space', async () => {
     const cluster = new TestCluster()
     const small = cluster.create({ tracker: { share: shareWithin(100) } })
     const large = cluster.create()
@@ -100,7 +100,7 @@ describe('a cluster pins', () => {
     ])
   })
 
-  it('not at all when too few can', async () => {
+  it('rejects a pin if too few peers are available', async () => {
     const cluster = await runningCluster(2, { replicationFactorMin: 3, replicationFactorMax: 3 })
     await expect(cluster.at(0).peer.pin(testCid(1))).rejects.toThrow(
       'not enough peers to allocate CID. Needed at least: 3. Wanted at most: 3. Available candidates: 2. See logs for more info.'
@@ -108,7 +108,7 @@ describe('a cluster pins', () => {
     await expect(cluster.at(0).peer.pinGet(testCid(1))).rejects.toThrow('pin is not part of the pinset')
   })
 
-  it('again with new options, keeping where it is', async () => {
+  it("keeps existing allocations when a pin's options change", async () => {
     const cluster = await runningCluster(3, { replicationFactorMin: 1, replicationFactorMax: 1 })
     const first = await cluster.at(0).peer.pin(testCid(1), { name: 'old', metadata: { a: 'b' } })
     const second = await cluster.at(0).peer.pin(testCid(1), { replicationFactorMax: 2 })
@@ -122,7 +122,7 @@ describe('a cluster pins', () => {
     expect(everywhere.allocations).toEqual([])
   })
 
-  it('and unpins', async () => {
+  it('unpins on every peer', async () => {
     const cluster = await runningCluster(2)
     await cluster.at(0).peer.pin(testCid(1), { name: 'gone' })
     await cluster.until(async () => {
@@ -138,7 +138,7 @@ describe('a cluster pins', () => {
     await expect(cluster.at(0).peer.unpin(testCid(1))).rejects.toThrow('pin is not part of the pinset')
   })
 
-  it('an update of a pin, where the old one is', async () => {
+  it('gives a pin update the allocations of the old pin', async () => {
     const cluster = await runningCluster(3, { replicationFactorMin: 1, replicationFactorMax: 1 })
     const { peer } = cluster.at(0)
     const old = await peer.pin(testCid(1), {
@@ -165,7 +165,7 @@ describe('a cluster pins', () => {
     await expect(peer.pin(testCid(5), { pinUpdate: testCid(4) })).rejects.toThrow('pin is not part of the pinset')
   })
 
-  it('what a path leads to', async () => {
+  it('pins and unpins by IPFS path', async () => {
     const cluster = await runningCluster(1)
     const { peer } = cluster.at(0)
     expect((await peer.pinPath(`/ipfs/${testCid(1)}`)).cid.equals(testCid(1))).toBe(true)
@@ -174,7 +174,7 @@ describe('a cluster pins', () => {
     expect((await peer.unpinPath(`/ipld/${testCid(1)}`)).cid.equals(testCid(1))).toBe(true)
   })
 
-  it('nothing that the rules refuse', async () => {
+  it('rejects pins that violate the validation rules', async () => {
     const cluster = await runningCluster(1)
     const { peer } = cluster.at(0)
     const refused = async (number: number, options: Parameters<typeof peer.pin>[1], reason: string): Promise<void> => {
@@ -203,8 +203,8 @@ describe('a cluster pins', () => {
   })
 })
 
-describe('statuses of a cluster', () => {
-  it('are joined by CID, each member once, by filter', async () => {
+describe('cluster-wide status', () => {
+  it('merges statuses by CID with one entry per peer, and applies the filter', async () => {
     const cluster = await runningCluster(3, { replicationFactorMin: 2, replicationFactorMax: 2 })
     for (let number = 1; number <= 20; number++) {
       await cluster.at(number % 3).peer.pin(testCid(number), { name: `pin ${number}` })
@@ -222,7 +222,7 @@ describe('statuses of a cluster', () => {
     for (const info of local) expect([...info.peerMap.keys()]).toEqual([cluster.at(2).id.toString()])
   })
 
-  it('can be left in the middle', async () => {
+  it('allows a listing to be abandoned early', async () => {
     const cluster = await runningCluster(2)
     for (let number = 1; number <= 5; number++) await cluster.at(0).peer.pin(testCid(number))
     for await (const info of cluster.at(0).peer.statusAll(0)) {
@@ -231,7 +231,7 @@ describe('statuses of a cluster', () => {
     }
   })
 
-  it('name the member that fails, in every line', async () => {
+  it('reports a failing peer in every entry', async () => {
     const cluster = await runningCluster(3)
     for (const number of [1, 2]) await cluster.at(0).peer.pin(testCid(number), { name: 'named' })
     await cluster.until(async () => {
@@ -251,7 +251,7 @@ describe('statuses of a cluster', () => {
     })
   })
 
-  it('leave out a member that does not trust us', async () => {
+  it('omits a peer that does not trust the caller', async () => {
     const cluster = new TestCluster()
     cluster.create()
     cluster.create({ crdt: { trustedPeers: [] } })
@@ -264,14 +264,14 @@ describe('statuses of a cluster', () => {
     expect(cluster.at(1).peer.pinCount()).toBe(0)
   })
 
-  it('of all: an error when nobody at all can tell', async () => {
+  it('fails a listing if no peer can provide one', async () => {
     const cluster = await runningCluster(1)
     await cluster.at(0).peer.pin(testCid(1))
     cluster.at(0).connector.fail('pins', new Error('no IPFS'))
     await expect(collect(cluster.at(0).peer.statusAll(0))).rejects.toThrow('no IPFS')
   })
 
-  it('come back by recovery', async () => {
+  it('recovers failed and lost pins on request', async () => {
     const cluster = await runningCluster(2)
     cluster.at(1).connector.fail('pin', new Error('no content'))
     await cluster.at(0).peer.pin(testCid(1))
@@ -301,7 +301,7 @@ describe('statuses of a cluster', () => {
     expect(statuses(await cluster.at(0).peer.recover(testCid(9)))).toEqual(['unpinned', 'unpinned'])
   })
 
-  it('come back by themselves after the recovery interval', async () => {
+  it('recovers failed pins automatically after the recovery interval', async () => {
     const cluster = await runningCluster(1, { pinRecoverInterval: 60_000 })
     cluster.at(0).connector.fail('pin', new Error('no content'))
     await cluster.at(0).peer.pin(testCid(1))

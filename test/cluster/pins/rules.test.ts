@@ -14,8 +14,8 @@ const defaults = { replicationFactorMin: 2, replicationFactorMax: 3 }
 const now = 1_000_000
 const pin = (change: Partial<Pin> = {}): Pin => ({ ...pinWith(testCid(1), everywhere), ...change })
 
-describe('rules of pins', () => {
-  it("fill in the cluster's factors, each by itself", () => {
+describe('pin validation', () => {
+  it('fills in each default replication factor independently', () => {
     expect(preparePin(pinWith(testCid(1)), undefined, defaults, now)).toMatchObject(defaults)
     expect(preparePin(pinWith(testCid(1), { replicationFactorMax: 5 }), undefined, defaults, now)).toMatchObject({
       replicationFactorMin: 2,
@@ -30,7 +30,7 @@ describe('rules of pins', () => {
       .toThrow('cluster.replication_factor_min is wrong')
   })
 
-  it('keep preset allocations unless the pin is everywhere', () => {
+  it('keeps preset allocations unless the pin is replicated everywhere', () => {
     expect(preparePin(pin({ allocations: [testPeer(1)] }), undefined, defaults, now).allocations).toEqual([])
     expect(preparePin(pin({ ...defaults, allocations: [testPeer(1)] }), undefined, defaults, now).allocations)
       .toHaveLength(1)
@@ -57,13 +57,13 @@ describe('rules of pins', () => {
       { type: 'meta-pin' }
     ],
     ['unrecognized pin type', { type: 'bad-type' }, { type: 'bad-type' }]
-  ])('refuse: %s', (reason, requested, existing) => {
+  ])('rejects with: %s', (reason, requested, existing) => {
     expect(() => preparePin(pin(requested), pin(existing), defaults, now)).toThrow(reason)
   })
 })
 
 describe('sharded content', () => {
-  it('goes as a whole, and no part of it by itself', async () => {
+  it('can only be unpinned as a whole, through its root', async () => {
     const cluster = await runningCluster(1)
     const { peer, connector } = cluster.at(0)
     const shards = [testCid(10), testCid(11)]
@@ -93,7 +93,7 @@ describe('sharded content', () => {
     expect((await peer.unpin(root)).type).toBe('meta-pin')
     expect(await collect(peer.pins())).toEqual([])
 
-    // Who leaves in the middle leaves no pin whose shards are gone.
+    // Aborting midway must not leave a root whose shards are gone.
     await pinParts()
     const leaving = new AbortController()
     peer.addEventListener('pin:removed', () => {
@@ -104,8 +104,8 @@ describe('sharded content', () => {
   })
 })
 
-describe('what a peer serves', () => {
-  it('is every open and trusted method', async () => {
+describe('the RPC service of a peer', () => {
+  it('serves every open and trusted method', async () => {
     const cluster = await runningCluster(2)
     const [caller, served] = [cluster.at(0), cluster.at(1)]
     const rpc = createRpcClient({ transport: caller.transport, local: {}, clock: cluster.clock })
@@ -154,7 +154,7 @@ describe('what a peer serves', () => {
     )
   })
 
-  it('is little for who is not trusted, and no garbage collection on followers', async () => {
+  it('denies trusted methods to untrusted peers, and garbage collection on followers', async () => {
     const cluster = await runningCluster(2, { followerMode: true, crdt: { trustedPeers: [] } })
     const rpc = createRpcClient({ transport: cluster.at(0).transport, local: {}, clock: cluster.clock })
     const to = cluster.at(1).id

@@ -15,7 +15,7 @@ const item = (number: number): Item => ({ key: cidKey(testCid(number)), number }
 const inOrder = (numbers: readonly number[]): readonly number[] =>
   [...numbers].sort((a, b) => item(a).key < item(b).key ? -1 : 1)
 
-/** Yields the numbers in chunks of up to three, then throws if told to. */
+/** Yields the numbers in chunks of up to three, then throws `error` if it is given. */
 async function* itemsOf (numbers: readonly number[], error?: Error): AsyncGenerator<readonly Item[]> {
   for (let at = 0; at < numbers.length; at += 1 + at % 3) yield numbers.slice(at, at + 1 + at % 3).map(item)
   yield []
@@ -46,8 +46,8 @@ async function merged (listings: ReadonlyArray<Listing<Item>>) {
   return { failed, lines: chunks.flat() }
 }
 
-describe('joined listings', () => {
-  it('have each CID once with everybody who knows it, whatever the orders', async () => {
+describe('mergeListings', () => {
+  it('yields each CID once with all peers that list it, whether or not the listings are sorted', async () => {
     const numbers = fc.uniqueArray(fc.nat(60), { maxLength: 30 })
     const peers = fc.array(fc.record({ numbers, sorted: fc.boolean() }), { minLength: 1, maxLength: 3 })
     await fc.assert(fc.asyncProperty(peers, async (list) => {
@@ -69,7 +69,7 @@ describe('joined listings', () => {
     }))
   })
 
-  it('show a peer that failed in every line from then on', async () => {
+  it('reports a failed peer in every later entry', async () => {
     const [first, second, third] = inOrder([1, 2, 3])
     const { lines, failed } = await merged([
       listing(1, itemsOf(inOrder([1, 2, 3]))),
@@ -84,7 +84,7 @@ describe('joined listings', () => {
     ])
   })
 
-  it('do not believe a peer that says it is in order and is not, or lists without end', async () => {
+  it('rejects a listing that falsely claims to be sorted, or exceeds the limit', async () => {
     const backwards = inOrder([1, 2, 3]).toReversed()
     const { lines, failed } = await merged([
       listing(1, itemsOf(inOrder([1, 2, 3]))),
@@ -95,7 +95,7 @@ describe('joined listings', () => {
     expect(lines).toHaveLength(3)
   })
 
-  it('do not follow a peer in order without end', async () => {
+  it('cuts off an endless sorted listing', async () => {
     async function* endless (): AsyncGenerator<readonly Item[]> {
       for (let number = 0;; number++) yield [{ key: String(number).padStart(9, '0'), number }]
     }
@@ -104,7 +104,7 @@ describe('joined listings', () => {
     expect(lines.length).toBeLessThanOrEqual(103)
   })
 
-  it('leave out a peer that does not let us ask, and fail when nobody answers', async () => {
+  it('omits a peer that denies authorization, and throws if all listings fail', async () => {
     const denied = new RpcError('no', 'authorization')
     expect((await merged([listing(1, itemsOf([1])), listing(2, itemsOf([], denied))])).lines).toEqual([
       'pin 1: 1 has 1'
@@ -113,7 +113,7 @@ describe('joined listings', () => {
       .toThrow(/one|two/)
   })
 
-  it('close every listing when they are left', async () => {
+  it('closes every listing when the consumer stops', async () => {
     const closed: number[] = []
     async function* endless (peer: number): AsyncGenerator<readonly Item[]> {
       try {

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { PinTotals } from '../../../src/cluster/status/pin-totals.ts'
 import { testCid } from '../../contract/values.ts'
 
-/** Totals over roots that can be added later; `settled` resolves when every question is answered. */
+/** Creates a PinTotals whose root blocks can be added later. `settled` resolves when all root reads are done. */
 function setUp () {
   const blocks = new Map<string, Uint8Array>()
   const asked: string[] = []
@@ -31,7 +31,7 @@ function setUp () {
 }
 const rawCid = (number: number): CID => CID.createV1(raw.code, testCid(number).multihash)
 
-test('the total comes with the first progress after the root is here, and the root is read once', async () => {
+test('adds the total to the first progress event after the root arrives, and caches it', async () => {
   const { blocks, asked, totals, settled } = setUp()
   const cid = rawCid(1)
   expect(totals.complete({ cid, blocks: 1, bytes: 10 })).toEqual({ cid, blocks: 1, bytes: 10 })
@@ -52,7 +52,7 @@ test('the total comes with the first progress after the root is here, and the ro
   expect(totals.complete({ cid, blocks: 6, bytes: 60 }).totalBytes).toBeUndefined()
 })
 
-test('progress without bytes asks for nothing, and many pins are not remembered for ever', async () => {
+test('reads no root for progress without bytes, and bounds the cache', async () => {
   const { asked, blocks, totals, settled } = setUp()
   totals.complete({ cid: rawCid(1), blocks: 1 })
   expect(asked).toEqual([])

@@ -25,7 +25,7 @@ const parsed = (chunks: readonly (readonly string[])[]): readonly Line[] =>
 const statusesOf = ({ cid, peer_map: peers }: Line): string =>
   `${cid} ${Object.entries(peers).map(([peer, { status }]) => `${peer.slice(-4)}=${status}`).join(' ')}`
 
-/** The whole list, filtered in memory: peers that say something else are left out, and so are pins of which nobody is left. */
+/** Filters the full listing in memory. Drops peers with other statuses, and then pins without any peers. */
 const filtered = (
   lines: readonly Line[],
   filter: StatusFilter,
@@ -47,7 +47,7 @@ describe('the status of selected pins', () => {
   const settled = ['pinned', 'remote', 'sharded', 'unexpectedly_unpinned'] as const
   const statuses = fc.tuple(...[1, 2].map(() => fc.constantFrom(...settled, 'pinning', 'pin_error' as const)))
 
-  it('is what filtering the whole list gives, however much of it is asked for one by one', async () => {
+  it('equals the filtered full listing, however many pins are queried individually', async () => {
     const pins = fc.array(fc.record({ name: fc.constantFrom('a', 'b'), said: statuses }), {
       minLength: 1,
       maxLength: 60
@@ -114,7 +114,7 @@ describe('the status of selected pins', () => {
     )
   })
 
-  it('is told by all members, in pages and by name, by filter and by owner', async () => {
+  it('supports paging and selection by name, status and metadata across all peers', async () => {
     const cluster = await runningCluster(3, { replicationFactorMin: 2, replicationFactorMax: 2 })
     const count = 160
     for (let number = 0; number < count; number++) {
@@ -131,7 +131,7 @@ describe('the status of selected pins', () => {
       )
       return lines
     })
-    // Lost by an IPFS without anybody's knowing.
+    // Remove a pin from one IPFS node without the cluster noticing.
     const lost = testCid(8)
     const holder =
       cluster.members.find(({ id }) =>
@@ -162,7 +162,7 @@ describe('the status of selected pins', () => {
     }
   }, 60_000)
 
-  it('does not wait again for a member that did not answer', async () => {
+  it('does not query an unresponsive peer again in the same listing', async () => {
     const cluster = await runningCluster(2)
     for (let number = 0; number < 200; number++) await cluster.at(0).peer.pin(testCid(number))
     let calls = 0
@@ -176,7 +176,7 @@ describe('the status of selected pins', () => {
       Array.from({ length: 4 }, () => 'cluster_error')
     )
     calls = 0
-    // Eight pins are asked for in four rounds, then there is a listing.
+    // Eight pins are queried in four rounds, followed by one listing.
     expect(await collect(cluster.at(0).peer.statusLines(parseStatusFilter('unexpectedly_unpinned'), { limit: 1 })))
       .toEqual([])
     expect(calls).toBe(2)

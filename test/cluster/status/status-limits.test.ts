@@ -8,7 +8,7 @@ import { testCid, testPeer } from '../../contract/values.ts'
 
 const [self, other] = [testPeer(1), testPeer(2)]
 
-/** More pins than anybody is believed to have who is not known to have them. */
+/** Exceeds the listing limit that applies when the local pinset is small. */
 const count = 101_000
 const cids = Array.from({ length: count }, (_, number) => testCid(number)).map((cid) => ({ cid, key: cidKey(cid) }))
   .sort((one, two) => one.key < two.key ? -1 : 1).map(({ cid }) => cid)
@@ -23,7 +23,7 @@ async function* infos (): AsyncGenerator<readonly PinInfo[]> {
   }
 }
 
-/** Lines of a status of everything, and how many of them tell of an error, where this peer has no pin yet and the other one has many. */
+/** Counts the lines and the errors of a full status listing, when this peer has no pins yet and the other has many. */
 async function listed (known: number): Promise<{ readonly lines: number, readonly errors: number }> {
   const service = new StatusService(
     {
@@ -49,7 +49,7 @@ async function listed (known: number): Promise<{ readonly lines: number, readonl
   return { lines, errors }
 }
 
-it('believes long listings while the pinset is on its way here, and no longer ones than it knows of afterwards', async () => {
+it('accepts long listings while the pinset is syncing, and applies the limit afterwards', async () => {
   expect(await listed(5)).toEqual({ lines: count, errors: 0 })
   expect((await listed(0)).lines).toBe(100_000)
 })

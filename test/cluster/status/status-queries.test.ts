@@ -9,10 +9,10 @@ import { testPin } from '../../contract/consensus.ts'
 import { ManualClock, testCid, testPeer } from '../../contract/values.ts'
 
 const [self, member] = [testPeer(1), testPeer(2)]
-const saying = (cid: CID): PinInfo =>
+const infoFor = (cid: CID): PinInfo =>
   standInInfo(testPin(0, {}), { peer: testPeer(9), ping: undefined, status: 'pinned', now: 0, error: cid.toString() })
 
-/** Three pins of which one member of ours says this. */
+/** Queries three pins on a mock pinswarm peer that responds with `answers`. */
 async function ask (answers: (cids: readonly CID[]) => readonly PinInfo[]) {
   const clock = new ManualClock()
   const calls: string[] = []
@@ -33,7 +33,7 @@ async function ask (answers: (cids: readonly CID[]) => readonly PinInfo[]) {
     options: { followerMode: false },
     log: silentLogger.forComponent('cluster'),
     monitor: { latestPing: () => undefined },
-    tracker: { status: async (cid: CID) => ({ ...saying(cid), cid, peer: self }) },
+    tracker: { status: async (cid: CID) => ({ ...infoFor(cid), cid, peer: self }) },
     consensus: {
       peerset: { peers: async () => [self, member] },
       log: { pinset: { get: async (cid: CID) => ({ ...testPin(0), cid }) } }
@@ -50,17 +50,17 @@ async function ask (answers: (cids: readonly CID[]) => readonly PinInfo[]) {
   }
 }
 
-test('a member of ours is asked once about all pins; answers count for the pins and the peer that were asked for', async () => {
-  expect(await ask((cids) => cids.map(saying))).toEqual({
+test('queries a pinswarm peer once for all pins, and attributes the responses to the requested pins and peer', async () => {
+  expect(await ask((cids) => cids.map(infoFor))).toEqual({
     calls: ['Cluster.Version', 'PinTracker.StatusMany'],
     lost: [],
     said: ['2 pinned', '2 pinned', '2 pinned']
   })
-  expect((await ask((cids) => [...cids, ...cids].map(saying))).said).toEqual(['2 pinned', '2 pinned', '2 pinned'])
+  expect((await ask((cids) => [...cids, ...cids].map(infoFor))).said).toEqual(['2 pinned', '2 pinned', '2 pinned'])
 })
 
-test('one that does not answer for all of them is asked no more', async () => {
-  expect(await ask((cids) => cids.slice(1).map(saying))).toMatchObject({
+test('stops querying a peer that returns too few statuses', async () => {
+  expect(await ask((cids) => cids.slice(1).map(infoFor))).toMatchObject({
     lost: [member.toString()],
     said: ['2 cluster_error', '2 cluster_error', '2 cluster_error']
   })
