@@ -51,7 +51,7 @@ export const createPeer = (components: PeerComponents, options: PeerOptions): Pe
   new ClusterPeer(components, options)
 
 class ClusterPeer implements Peer {
-  readonly #services: PeerServices
+  readonly #parts: PeerServices
   readonly #context: PeerContext
   readonly #components: Pick<PeerComponents, 'bootstrap' | 'contentStore' | 'tracing'>
   #state: 'new' | 'started' | 'stopped' = 'new'
@@ -59,8 +59,8 @@ class ClusterPeer implements Peer {
 
   constructor (components: PeerComponents, options: PeerOptions) {
     this.#components = components
-    this.#services = assemblePeer(components, options)
-    this.#context = this.#services.context
+    this.#parts = assemblePeer(components, options)
+    this.#context = this.#parts.context
   }
 
   get peerId (): PeerId {
@@ -70,13 +70,13 @@ class ClusterPeer implements Peer {
     return this.#context.consensus
   }
   get isReady (): boolean {
-    return this.#services.background.isReady
+    return this.#parts.background.isReady
   }
 
   async start (options?: AbortOptions): Promise<void> {
     if (this.#state !== 'new') throw new Error('a peer is started once')
     this.#state = 'started'
-    this.#starting = startAll(this.#services.startables, options)
+    this.#starting = startAll(this.#parts.startables, options)
     await this.#starting
   }
 
@@ -85,14 +85,14 @@ class ClusterPeer implements Peer {
     this.#state = 'stopped'
     // Wait for the start to finish, or a component started later would never stop. `start()` reports its own errors.
     await this.#starting.catch(() => {})
-    await stopAll(this.#services.startables)
+    await stopAll(this.#parts.startables)
   }
 
   async ready (): Promise<void> {
-    await this.#services.background.ready()
+    await this.#parts.background.ready()
   }
   async announce (options: AnnounceOptions = {}): Promise<void> {
-    await this.#services.background.announce(options)
+    await this.#parts.background.announce(options)
   }
 
   version (): string {
@@ -100,51 +100,51 @@ class ClusterPeer implements Peer {
   }
 
   async id (options?: AbortOptions): Promise<PeerInfo> {
-    return await this.#services.peers.id(options)
+    return await this.#parts.peers.id(options)
   }
   peers (options?: AbortOptions): AsyncIterable<PeerInfo> {
-    return this.#services.peers.all(options)
+    return this.#parts.peers.all(options)
   }
   members (): readonly Member[] {
-    return this.#services.members.all()
+    return this.#parts.members.all()
   }
   async peerAdd (peer: PeerId, options?: AbortOptions): Promise<PeerInfo> {
-    return await this.#services.peers.add(peer, options)
+    return await this.#parts.peers.add(peer, options)
   }
 
   async peerRemove (peer: PeerId, options?: RemoveOptions): Promise<void> {
-    await removePeer(this.#services, peer, options)
+    await removePeer(this.#parts, peer, options)
   }
 
   async join (address: Multiaddr, options: AbortOptions = {}): Promise<void> {
-    const member = await this.#services.peers.join(address, options)
+    const member = await this.#parts.peers.join(address, options)
     if (member === undefined) return
     await this.#components.bootstrap?.add([address], options)
-    this.#services.metrics.logFakePing(member)
-    await this.#services.background.joined(options)
+    this.#parts.metrics.logFakePing(member)
+    await this.#parts.background.joined(options)
     this.#context.log.info('joined the cluster of', member.toString())
   }
 
   async pin (cid: CID, options?: Partial<PinOptions>, abort?: AbortOptions): Promise<Pin> {
     await this.#writable(abort)
-    return await this.#traced('cluster/Pin', cid, async () => await this.#services.pipeline.pin(cid, options, abort))
+    return await this.#traced('cluster/Pin', cid, async () => await this.#parts.pipeline.pin(cid, options, abort))
   }
   async pinPath (path: string, options?: Partial<PinOptions>, abort?: AbortOptions): Promise<Pin> {
     await this.#writable(abort)
     return await this.#traced(
       'cluster/PinPath',
       path,
-      async () => await this.#services.pipeline.pinPath(path, options, abort)
+      async () => await this.#parts.pipeline.pinPath(path, options, abort)
     )
   }
   async unpin (cid: CID, options?: AbortOptions): Promise<Pin> {
-    return await this.#traced('cluster/Unpin', cid, async () => await this.#services.pipeline.unpin(cid, options))
+    return await this.#traced('cluster/Unpin', cid, async () => await this.#parts.pipeline.unpin(cid, options))
   }
   async unpinPath (path: string, options?: AbortOptions): Promise<Pin> {
     return await this.#traced(
       'cluster/UnpinPath',
       path,
-      async () => await this.#services.pipeline.unpinPath(path, options)
+      async () => await this.#parts.pipeline.unpinPath(path, options)
     )
   }
 
@@ -191,19 +191,19 @@ class ClusterPeer implements Peer {
   }
 
   async status (cid: CID, options?: LocalOptions): Promise<GlobalPinInfo> {
-    return await this.#services.status.status(cid, options)
+    return await this.#parts.status.status(cid, options)
   }
   statusAll (filter: StatusFilter, options?: LocalOptions): AsyncIterable<GlobalPinInfo> {
-    return this.#services.status.statusAll(filter, options)
+    return this.#parts.status.statusAll(filter, options)
   }
   statusLines (filter: StatusFilter, options?: PinSelection & LocalOptions): AsyncIterable<readonly string[]> {
-    return this.#services.status.statusLines(filter, options)
+    return this.#parts.status.statusLines(filter, options)
   }
   async recover (cid: CID, options?: LocalOptions): Promise<GlobalPinInfo> {
-    return await this.#services.status.recover(cid, options)
+    return await this.#parts.status.recover(cid, options)
   }
   recoverAll (options?: LocalOptions): AsyncIterable<GlobalPinInfo> {
-    return this.#services.status.recoverAll(options)
+    return this.#parts.status.recoverAll(options)
   }
   retained (): Iterable<RetainedCopy> {
     return this.#context.tracker.retained()
@@ -215,16 +215,11 @@ class ClusterPeer implements Peer {
   async *add (entries: AsyncIterable<AddEntry>, options: AddOptions): AsyncGenerator<Added> {
     if (this.#context.options.followerMode) throw new FollowerModeError()
     if (options.noPin !== true || !this.isReady) await this.#writable(options)
-    yield* tracedEach(
-      this.#components.tracing?.tracer,
-      'adder/Add',
-      {},
-      () => this.#services.adder.add(entries, options)
-    )
+    yield* tracedEach(this.#components.tracing?.tracer, 'adder/Add', {}, () => this.#parts.adder.add(entries, options))
     // Free space has changed, so publish new metrics for the next allocation.
     if (this.#context.options.informerTriggerInterval > 0) {
-      this.#services.background.spawn('metrics', async (abort) => {
-        await this.#services.background.publishInformers(abort)
+      this.#parts.background.spawn('metrics', async (abort) => {
+        await this.#parts.background.publishInformers(abort)
       })
     }
   }
@@ -238,7 +233,7 @@ class ClusterPeer implements Peer {
   }
 
   async graph (options?: AbortOptions): Promise<ConnectGraph> {
-    return await connectGraph({ ...this.#context, peers: this.#services.peers }, options)
+    return await connectGraph({ ...this.#context, peers: this.#parts.peers }, options)
   }
   /** Returns recent alerts. Followers report none. */
   alerts (): readonly Alert[] {
@@ -250,7 +245,7 @@ class ClusterPeer implements Peer {
 
   lacking (): readonly Lacking[] {
     const { consensus } = this.#context
-    const { background, metrics } = this.#services
+    const { background, metrics } = this.#parts
     const { dirty, synced, known } = consensus.progress()
     const lacks: Readonly<Record<Lacking, boolean>> = {
       // With Raft, `dirty` means that there is no leader.
@@ -291,9 +286,9 @@ class ClusterPeer implements Peer {
   }
 
   addEventListener<K extends keyof ClusterEvents> (type: K, listener: (event: ClusterEvents[K]) => void): void {
-    this.#services.events.addEventListener(type, listener)
+    this.#parts.events.addEventListener(type, listener)
   }
   removeEventListener<K extends keyof ClusterEvents> (type: K, listener: (event: ClusterEvents[K]) => void): void {
-    this.#services.events.removeEventListener(type, listener)
+    this.#parts.events.removeEventListener(type, listener)
   }
 }

@@ -25,33 +25,29 @@ async function disturb (cluster: TestCluster, random: () => number): Promise<voi
   for (const { connector } of cluster.members) connector.fail('pin')
 }
 
-it.each([1, 2, 3, 4, 5, 6])(
-  'all peers converge on the same pinset, and each holds its allocated pins (seed %i)',
-  async (seed) => {
-    const cluster = await runningCluster(4, {
-      replicationFactorMin: 2,
-      replicationFactorMax: 2,
-      pinRecoverInterval: 60_000,
-      disableRepinning: false
-    })
-    await disturb(cluster, seeded(seed))
-    await cluster.network.connectAll()
-    await cluster.until(async () => {
-      const [first = [], ...others] = await Promise.all(
-        cluster.members.map(async ({ peer }) => await collect(peer.pins()))
+it.each([1, 2, 3, 4, 5, 6])('all peers converge and hold their allocated pins (seed %i)', async (seed) => {
+  const cluster = await runningCluster(4, {
+    replicationFactorMin: 2,
+    replicationFactorMax: 2,
+    pinRecoverInterval: 60_000,
+    disableRepinning: false
+  })
+  await disturb(cluster, seeded(seed))
+  await cluster.network.connectAll()
+  await cluster.until(async () => {
+    const [first = [], ...others] = await Promise.all(
+      cluster.members.map(async ({ peer }) => await collect(peer.pins()))
+    )
+    for (const pins of others) expect(pins).toEqual(first)
+    for (const { id, connector } of cluster.members) {
+      const mine = first.filter(({ allocations }) => allocations.some((peer) => peer.equals(id))).map(({ cid }) =>
+        cid.toString()
       )
-      for (const pins of others) expect(pins).toEqual(first)
-      for (const { id, connector } of cluster.members) {
-        const mine = first.filter(({ allocations }) => allocations.some((peer) => peer.equals(id))).map(({ cid }) =>
-          cid.toString()
-        )
-        expect((await collect(connector.pins())).map(({ cid }) => cid.toString()).toSorted()).toEqual(mine.toSorted())
-      }
-      // Allocations may exceed the maximum, because holders that were unreachable when a pin changed are not dropped.
-      for (const { allocations, replicationFactorMin } of first) {
-        expect(allocations.length).toBeGreaterThanOrEqual(replicationFactorMin)
-      }
-    }, 600_000)
-  },
-  60_000
-)
+      expect((await collect(connector.pins())).map(({ cid }) => cid.toString()).toSorted()).toEqual(mine.toSorted())
+    }
+    // Allocations may exceed the maximum, because holders that were unreachable when a pin changed are not dropped.
+    for (const { allocations, replicationFactorMin } of first) {
+      expect(allocations.length).toBeGreaterThanOrEqual(replicationFactorMin)
+    }
+  }, 600_000)
+}, 60_000)

@@ -1,4 +1,4 @@
-/** Several whole peers in one process: a network, a block exchange and a clock in memory. */
+/** Runs several complete peers in one process, with an in-memory network, block exchange and clock. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { onTestFinished } from 'vitest'
@@ -26,7 +26,7 @@ export interface MemberOptions extends Partial<PeerOptions> {
   readonly storageMax?: bigint | undefined
   readonly store?: Store | undefined
   readonly components?: Partial<PeerComponents> | undefined
-  /** Where the IPFS gets blocks that it does not hold. */
+  /** Supplies the blocks that the peer's IPFS does not hold. */
   readonly fetch?: ((cid: CID) => Promise<Uint8Array | undefined>) | undefined
 }
 
@@ -51,14 +51,14 @@ export class TestCluster {
     })
   }
 
-  /** The member with this index. */
+  /** Returns the peer at this index. */
   at (index: number): Member {
     const member = this.members[index]
     if (member === undefined) throw new Error(`no member ${index}`)
     return member
   }
 
-  /** A new member, not started. Numbers become stable identities. */
+  /** Creates a peer without starting it. Its identity is derived from its number. */
   create (
     { crdt, tags, storageMax, store = new MemoryStore(), components, fetch, ...options }: MemberOptions = {}
   ): Member {
@@ -91,7 +91,7 @@ export class TestCluster {
             random: seeded(number),
             tracer: components?.tracing?.tracer
           }, crdt)
-          // The exchange lives as long as the consensus that serves through it.
+          // Start and stop the exchange together with the consensus that uses it.
           const { start, stop } = consensus
           return Object.assign(consensus, {
             start: async () => {
@@ -113,7 +113,7 @@ export class TestCluster {
     return member
   }
 
-  /** Starts members, connects everybody and waits until all know each other. */
+  /** Starts and connects the peers, and waits until all have each other's metrics. */
   async start (members: readonly Member[] = this.members): Promise<void> {
     for (const { peer } of members) await peer.start()
     await this.network.connectAll()
@@ -128,7 +128,7 @@ export class TestCluster {
     })
   }
 
-  /** Lets time pass until the check no longer throws; at most `limit` ms of it. */
+  /** Advances the clock until the check stops throwing, for at most `limit` ms. */
   async until<T> (check: () => T | Promise<T>, limit = 120_000): Promise<T> {
     const end = this.clock.now() + limit
     for (;;) {
@@ -136,7 +136,7 @@ export class TestCluster {
         return await check()
       } catch (error) {
         if (this.clock.now() >= end) throw error
-        // Digests and the like take real time.
+        // Hashing and similar work takes real time.
         await new Promise((resolve) => {
           setTimeout(resolve, 1)
         })
@@ -152,7 +152,7 @@ export class TestCluster {
   }
 }
 
-/** A cluster of `count` members with the same options, running. */
+/** Starts a cluster of `count` peers with the same options. */
 export async function runningCluster (count: number, options: MemberOptions = {}): Promise<TestCluster> {
   const cluster = new TestCluster()
   for (let index = 0; index < count; index++) cluster.create(options)
@@ -160,7 +160,7 @@ export async function runningCluster (count: number, options: MemberOptions = {}
   return cluster
 }
 
-/** Numbers in [0, 1) that are the same in every run. */
+/** Returns a deterministic generator of numbers in [0, 1). */
 export function seeded (seed: number): () => number {
   let state = seed
   return () => {

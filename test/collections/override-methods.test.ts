@@ -12,7 +12,7 @@ class Counter {
   }
 }
 
-it('replaces what is given, and leaves all else to the object itself', () => {
+it('replaces the given methods and passes all other members through', () => {
   const inner = new Counter()
   inner.optional = () => 'here'
   const outer = replacing(inner, { up: () => -1 })

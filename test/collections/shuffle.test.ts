@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { shuffled } from '../../src/collections/shuffle.ts'
 import { seededRandom } from '../doubles/random.ts'
 
-it('gives every order as often as any other, and leaves the items as they are', () => {
+it('produces all permutations uniformly and does not modify the input', () => {
   const random = seededRandom(1)
   const items = ['a', 'b', 'c']
   const counts = new Map<string, number>()

@@ -18,7 +18,7 @@ for (const [name, factory] of Object.entries(informers)) informerContract(name, 
 informerContract('disk by repository size', () => informers.disk({ metricType: 'reposize' })(parts))
 
 describe('disk informer', () => {
-  it('tells the free space', async () => {
+  it('reports the free space', async () => {
     expect(await diskInformer({ connector: disk(40n, 100n) }).metrics()).toEqual([{
       name: 'freespace',
       value: '60',
@@ -28,7 +28,7 @@ describe('disk informer', () => {
     }])
   })
 
-  it('is not valid when nothing is left', async () => {
+  it('reports an invalid metric when the store is full', async () => {
     for (const full of [100n, 130n]) {
       expect(await diskInformer({ connector: disk(full, 100n) }).metrics()).toEqual([{
         name: 'freespace',
@@ -40,7 +40,7 @@ describe('disk informer', () => {
     }
   })
 
-  it('has a weight that can be sent where the IPFS knows no limit', async () => {
+  it('caps the weight at the int64 maximum if IPFS has no storage limit', async () => {
     const [told] = await diskInformer({ connector: disk(40n, 2n ** 64n - 1n) }).metrics()
     expect(decodeMetric(encodeMetric(testMetric('freespace', testPeer(1), told)))).toMatchObject({
       value: String(2n ** 64n - 41n),
@@ -48,7 +48,7 @@ describe('disk informer', () => {
     })
   })
 
-  it('tells the repository size as a burden', async () => {
+  it('reports the repository size with a negative weight', async () => {
     expect(await diskInformer({ connector: disk(40n, 100n) }, { metricType: 'reposize' }).metrics()).toEqual([{
       name: 'reposize',
       value: '40',
@@ -58,7 +58,7 @@ describe('disk informer', () => {
     }])
   })
 
-  it('tells no more than the storage budget has left, and nothing where that is used up', async () => {
+  it('caps the free space at the remaining storage budget, and is invalid once that is used up', async () => {
     const told = async (left: number, metricType: 'freespace' | 'reposize') => {
       const [metric] = await diskInformer({ connector: disk(40n, 100n), budgetLeft: () => left }, { metricType })
         .metrics()
@@ -71,7 +71,7 @@ describe('disk informer', () => {
     expect(await told(0, 'reposize')).toEqual(['40', -40n, false])
   })
 
-  it('fails when the IPFS does', async () => {
+  it('rejects if the IPFS request fails', async () => {
     const connector = {
       repoStat: async () => {
         throw new Error('no IPFS')
@@ -80,7 +80,7 @@ describe('disk informer', () => {
     await expect(diskInformer({ connector }).metrics()).rejects.toThrow('no IPFS')
   })
 
-  it('keeps its last weight as a figure', async () => {
+  it("records its latest weight in the peer's counters", async () => {
     const measures = newMeasures()
     let stat: () => Promise<RepoStat> = disk(40n, 100n).repoStat
     const parts = { connector: { repoStat: async () => await stat() }, measures }
@@ -97,14 +97,14 @@ describe('disk informer', () => {
 })
 
 describe('tags informer', () => {
-  it('gives a partitionable metric per tag', async () => {
+  it('returns one partitionable metric per tag', async () => {
     expect(await tagsInformer({ tags: { group: 'eu', rack: '7' } }).metrics()).toEqual([
       { name: 'tag:group', value: 'eu', weight: 0n, partitionable: true, valid: true },
       { name: 'tag:rack', value: '7', weight: 0n, partitionable: true, valid: true }
     ])
   })
 
-  it('gives none without tags', async () => {
+  it('returns no metrics if there are no tags', async () => {
     expect(await tagsInformer({ tags: {} }).metrics()).toEqual([])
   })
 })
@@ -118,12 +118,12 @@ describe('pin queue informer', () => {
     return [metric?.value, metric?.weight]
   }
 
-  it('weighs in buckets, toward zero', async () => {
+  it('buckets the queue length for the weight, rounding toward zero', async () => {
     expect(await weights(9, 10)).toEqual(['9', 0n])
     expect(await weights(25, 10)).toEqual(['25', -2n])
   })
 
-  it('weighs each pin without buckets', async () => {
+  it('uses the exact queue length if the bucket size is 0', async () => {
     expect(await weights(25, 0)).toEqual(['25', -25n])
   })
 })

@@ -1,4 +1,4 @@
-/** What members can do to each other by metrics, and what not. */
+/** Tests the limits on the harm that a malicious peer can do through metrics. */
 import type { PeerId } from '@libp2p/interface'
 import { expect, it, onTestFinished } from 'vitest'
 import { encodeMetric } from '../../src/monitor/metric-codec.ts'
@@ -32,52 +32,52 @@ async function open () {
   onTestFinished(() => monitor.stop())
   await network.connectAll()
   const nowNs = (): bigint => BigInt(clock.now()) * 1_000_000n
-  const say = async (by: 'evil' | 'honest', metric: Metric): Promise<void> => {
+  const send = async (by: 'evil' | 'honest', metric: Metric): Promise<void> => {
     await (by === 'evil' ? evil : honest).pubsub.publish(metricsTopic, encodeMetric(metric))
     await network.settled()
   }
   const alive = (name = 'ping'): readonly PeerId[] => monitor.latestValid(name).map(({ peer }) => peer)
   const isConnected = (): boolean => self.connectedPeers().some((peer) => peer.equals(evil.peerId))
-  return { clock, network, self, evil, honest, monitor, warnings, infos, nowNs, say, alive, isConnected }
+  return { clock, network, self, evil, honest, monitor, warnings, infos, nowNs, send, alive, isConnected }
 }
 
-it('a metric in the name of somebody else is refused, and costs its author its place', async () => {
-  const { say, nowNs, alive, isConnected, self } = await open()
-  await say(
+it("rejects metrics sent in another peer's name and disconnects the sender", async () => {
+  const { send, nowNs, alive, isConnected, self } = await open()
+  await send(
     'honest',
     testMetric('ping', testPeer(3), { expire: nowNs() + 30n * second, value: '{"peer_name":"honest"}' })
   )
   for (let times = 0; times < 10; times++) {
-    await say('evil', testMetric('ping', testPeer(3), { expire: nowNs() + 60n * second, valid: false, value: '{}' }))
+    await send('evil', testMetric('ping', testPeer(3), { expire: nowNs() + 60n * second, valid: false, value: '{}' }))
   }
   expect(alive()).toHaveLength(1)
   expect(isConnected()).toBe(false)
   expect(self.connectedPeers()).toHaveLength(1)
 })
 
-it('an old metric that is played again neither revives a peer nor makes one that lives look dead', async () => {
-  const { clock, say, nowNs, alive, monitor, warnings } = await open()
+it('ignores a replayed ping, so it neither revives a peer nor marks a live one as offline', async () => {
+  const { clock, send, nowNs, alive, monitor, warnings } = await open()
   const old = testMetric('ping', testPeer(3), { expire: nowNs() + 30n * second })
-  await say('honest', old)
+  await send('honest', old)
   await clock.advance(2 * hour)
   expect(alive()).toEqual([])
-  // The network carries it as the author's: the message is the author's own, signed long ago.
-  await say('honest', old)
+  // The network accepts the replay, because the message has the author's genuine old signature.
+  await send('honest', old)
   expect(alive()).toEqual([])
-  await say('honest', testMetric('ping', testPeer(3), { expire: nowNs() + 30n * second }))
+  await send('honest', testMetric('ping', testPeer(3), { expire: nowNs() + 30n * second }))
   const before = monitor.alerts().length
-  await say('honest', old)
+  await send('honest', old)
   await clock.advance(16_000)
   expect(alive()).toHaveLength(1)
   expect(monitor.alerts()).toHaveLength(before)
   expect(warnings.filter(([message]) => String(message).includes('clock'))).toHaveLength(1)
 })
 
-it('a peer that says it lives until the year 9999 is gone an hour after its last ping; other metrics last a day', async () => {
-  const { clock, say, alive } = await open()
+it('caps the TTL at one hour for pings and one day for other metrics', async () => {
+  const { clock, send, alive } = await open()
   const expire = 2n ** 63n - 1n
-  await say('evil', testMetric('ping', testPeer(2), { expire }))
-  await say('evil', testMetric('freespace', testPeer(2), { expire }))
+  await send('evil', testMetric('ping', testPeer(2), { expire }))
+  await send('evil', testMetric('freespace', testPeer(2), { expire }))
   await clock.advance(hour - 1)
   expect(alive()).toHaveLength(1)
   await clock.advance(2)
@@ -86,22 +86,22 @@ it('a peer that says it lives until the year 9999 is gone an hour after its last
   expect(alive('freespace')).toHaveLength(0)
 })
 
-it('what it may make us remember has an end, in names, in bytes and in peers', async () => {
-  const { say, nowNs, monitor, alive } = await open()
-  await say('honest', testMetric('ping', testPeer(3), { expire: nowNs() + 30n * second }))
+it('limits the number of names and the size of the values stored per peer', async () => {
+  const { send, nowNs, monitor, alive } = await open()
+  await send('honest', testMetric('ping', testPeer(3), { expire: nowNs() + 30n * second }))
   for (let number = 0; number < 1000; number++) {
-    await say(
+    await send(
       'evil',
       testMetric(`name ${number}`, testPeer(2), { expire: nowNs() + 30n * second, value: 'x'.repeat(1000) })
     )
   }
   expect(monitor.metricNames().length).toBeLessThanOrEqual(129)
-  await say('evil', testMetric('large', testPeer(2), { expire: nowNs() + 30n * second, value: 'x'.repeat(100_000) }))
+  await send('evil', testMetric('large', testPeer(2), { expire: nowNs() + 30n * second, value: 'x'.repeat(100_000) }))
   expect(monitor.metricNames()).not.toContain('large')
   expect(alive()).toHaveLength(1)
 })
 
-it('made-up peers fill the store up to its bounds, and leave a place for who is connected', () => {
+it('stays within its limits when flooded with fake peers, and still admits connected peers', () => {
   const now = Date.UTC(2026, 10, 25)
   const [neighbour, newcomer] = [testPeer(100_001), testPeer(100_002)]
   const store = new MetricStore({ peers: 100, length: 20_000, lengthPerPeer: 1000 }, () => [neighbour, newcomer])
@@ -111,7 +111,7 @@ it('made-up peers fill the store up to its bounds, and leave a place for who is 
       store.add(testMetric(name, testPeer(number), { value: 'x'.repeat(300) }), now)
     }
   }
-  // Those that have a place cannot grow beyond it together.
+  // Peers already in the store cannot exceed the total limit together.
   for (let number = 0; number < 1000; number++) {
     for (let times = 0; times < 5; times++) {
       store.add(testMetric('ping', testPeer(number), { value: String(times).padEnd(300) }), now)
@@ -131,7 +131,7 @@ it('made-up peers fill the store up to its bounds, and leave a place for who is 
   expect(alive).toContain(newcomer.toString())
 })
 
-it('a thousand made-up peers that vanish write a few lines and keep a thousand alerts', async () => {
+it('rate-limits the log and keeps 1000 alerts when thousands of fake peers expire', async () => {
   const { clock, monitor, infos, nowNs } = await open()
   for (let number = 1000; number < 3000; number++) {
     monitor.log(testMetric('ping', testPeer(number), { expire: nowNs() + second }))
@@ -145,7 +145,7 @@ it('a thousand made-up peers that vanish write a few lines and keep a thousand a
   expect(infos.at(-1)?.at(-1)).toBe('(1980 lines of this kind were left out)')
 })
 
-it('names of many peers together have an end, at which every peer may still have those that matter', () => {
+it('limits the total number of metric names, but allows each peer eight', () => {
   const now = Date.UTC(2026, 10, 25)
   const store = new MetricStore({ names: 100 })
   for (let number = 0; number < 50; number++) {

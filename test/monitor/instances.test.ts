@@ -5,23 +5,23 @@ import { testPeer } from '../contract/values.ts'
 const [one, two] = [testPeer(1), testPeer(2)]
 const second = 1000
 
-/** Hears these at each time, in seconds. */
-function hear (instances: Instances, heard: ReadonlyArray<readonly [at: number, instance: string]>): void {
+/** Records a ping from each instance at the given time, in seconds. */
+function recordPings (instances: Instances, heard: ReadonlyArray<readonly [at: number, instance: string]>): void {
   for (const [at, instance] of heard) instances.heard(one, instance, at * second)
 }
 
-it('notices two processes that both go on', () => {
+it('detects two processes that keep pinging under one identity', () => {
   const instances = new Instances()
-  hear(instances, [[0, 'a'], [15, 'a'], [20, 'b'], [30, 'a']])
+  recordPings(instances, [[0, 'a'], [15, 'a'], [20, 'b'], [30, 'a']])
   expect(instances.doubled(30 * second)).toEqual([])
-  hear(instances, [[35, 'b'], [45, 'a']])
+  recordPings(instances, [[35, 'b'], [45, 'a']])
   expect(instances.doubled(45 * second).map(String)).toEqual([one.toString()])
   expect(instances.doubled(400 * second)).toEqual([])
 })
 
-it('takes no restart for a copy, however often, even when late pings of the former process come after it', () => {
+it('does not mistake restarts for a duplicate, even with late pings from the old process', () => {
   const instances = new Instances()
-  hear(instances, [
+  recordPings(instances, [
     [0, 'a'],
     [15, 'a'],
     [30, 'a'],
@@ -40,15 +40,15 @@ it('takes no restart for a copy, however often, even when late pings of the form
   expect(instances.doubled(300 * second)).toEqual([])
 })
 
-it('takes no restart for a copy when the clock was put back before it', () => {
+it('does not mistake a restart for a duplicate after the clock was set back', () => {
   const instances = new Instances()
-  hear(instances, [[0, 'a'], [7000, 'a']])
+  recordPings(instances, [[0, 'a'], [7000, 'a']])
   instances.restart()
-  hear(instances, [[3600, 'b'], [3700, 'b']])
+  recordPings(instances, [[3600, 'b'], [3700, 'b']])
   expect(instances.doubled(3700 * second)).toEqual([])
 })
 
-it('keeps peers apart, and a bounded number of them', () => {
+it('tracks peers separately and bounds their number', () => {
   const instances = new Instances()
   for (const at of [0, 20, 40]) {
     instances.heard(one, 'a', at * second)

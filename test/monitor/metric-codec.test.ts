@@ -17,11 +17,11 @@ describe('metric codec', () => {
     ...live.pubsub_from_go.filter(({ topic }) => topic === 'monitor.metrics').map(({ data_hex: hex }) => hex)
   ]
 
-  it('reads and writes the metrics of Go', () => {
+  it('round-trips metrics encoded by the Go implementation', () => {
     for (const hex of golden) expect(toHex(encodeMetric(decodeMetric(fromHex(hex))))).toBe(hex)
   })
 
-  it('reads every value of a live metric', () => {
+  it('decodes every field of metrics captured from a Go peer', () => {
     for (const { metric: json, data_hex: hex } of live.pubsub_from_go) {
       if (json === undefined) continue
       const { name, value, expire, valid, weight, partitionable, peer: id } = decodeMetric(fromHex(hex))
@@ -32,27 +32,27 @@ describe('metric codec', () => {
     }
   })
 
-  it('reads the old prefix', () => {
+  it('accepts the legacy multicodec prefix', () => {
     const prefix = '09' + toHex(new TextEncoder().encode('/msgpack\n'))
     expect(decodeMetric(fromHex(prefix + vectors.metric.data_hex))).toEqual(
       decodeMetric(fromHex(vectors.metric.data_hex))
     )
   })
 
-  it('refuses what is too long', () => {
+  it('rejects an oversized metric', () => {
     expect(() => decodeMetric(new Uint8Array(2 << 20))).toThrow(expect.objectContaining({ name: 'DecodeError' }))
   })
 })
 
 describe('ping value', () => {
-  it('is that of Go, both ways', () => {
+  it('round-trips ping values from the Go implementation', () => {
     for (const text of [vectors.ping_value_json, vectors.ping_value_empty]) {
       expect(encodePingValue(decodePingValue(text))).toBe(text)
     }
     expect(decodePingValue(decodeMetric(fromHex(vectors.metric.data_hex)).value).peerName).toBe('peer-a')
   })
 
-  it('drops what does not parse and refuses what is no object', () => {
+  it('drops invalid fields and rejects values that are not JSON objects', () => {
     expect(decodePingValue('{"peer_name":7,"ipfs_id":"x","ipfs_addresses":["nope",1,"/ip4/1.2.3.4/tcp/1","/nope/1"]}'))
       .toMatchObject({ peerName: '', ipfsId: undefined, ipfsAddresses: [expect.objectContaining({})] })
     for (const text of ['', 'null', '[]', '1', '{', 'x'.repeat(300_000)]) {
@@ -61,14 +61,14 @@ describe('ping value', () => {
   })
 })
 
-describe('pubsub messages of Go', () => {
+describe('pubsub messages from the Go implementation', () => {
   for (const [name, message] of Object.entries({ broadcast: vectors.crdt_broadcast, metric: vectors.metric })) {
-    it(`${name}: id`, () => {
+    it(`${name}: derives the same message ID`, () => {
       expect(toHex(messageId(peer, BigInt('0x' + message.seqno_hex)))).toBe(message.message_id_hex)
       expect(message.message_id_hex).toHaveLength(48)
     })
 
-    it(`${name}: signature over the message without signature and key`, async () => {
+    it(`${name}: is signed without its signature and key fields`, async () => {
       const signature = fromHex(message.message_hex.slice(-128))
       const signed = fromHex(message.signed_bytes_hex)
       expect(message.signed_bytes_hex).toBe(

@@ -5,8 +5,11 @@ import { testPeer } from '../contract/values.ts'
 const minute = 60_000
 const at = (ms: number): bigint => BigInt(ms) * 1_000_000n
 
-/** Pings of a peer whose clock is `ahead`, every `interval` ms; each lives two intervals. Returns the time after the last. */
-function hear (
+/**
+ * Records pings every `interval` ms from a peer whose clock is `ahead`, each with a TTL of two intervals. Returns the
+ * time after the last one.
+ */
+function ping (
   clocks: PeerClocks,
   peer: number,
   { ahead, interval, from = 0, count = 6, late = () => 0 }: {
@@ -27,40 +30,40 @@ function hear (
 const aheadIn = (clocks: PeerClocks, now: number): readonly number[] | undefined =>
   clocks.all(now)?.map(({ ahead }) => ahead)
 
-it.each([1000, 15_000, 5 * minute])('tells how far a clock is off, whatever the ping interval (%i ms)', (interval) => {
+it.each([1000, 15_000, 5 * minute])('estimates the clock offset for a ping interval of %i ms', (interval) => {
   for (const ahead of [0, 7 * minute, -7 * minute]) {
     const clocks = new PeerClocks(0)
-    expect(aheadIn(clocks, hear(clocks, 1, { ahead, interval }))).toEqual([ahead])
+    expect(aheadIn(clocks, ping(clocks, 1, { ahead, interval }))).toEqual([ahead])
   }
 })
 
-it('is not misled by pings that took long', () => {
+it('is not misled by delayed pings', () => {
   const clocks = new PeerClocks(0)
-  expect(aheadIn(clocks, hear(clocks, 1, { ahead: 0, interval: 15_000, late: (index) => index === 3 ? 0 : 9000 })))
+  expect(aheadIn(clocks, ping(clocks, 1, { ahead: 0, interval: 15_000, late: (index) => index === 3 ? 0 : 9000 })))
     .toEqual([0])
 })
 
-it('never takes a clock for further behind than it is, when pings are lost or others greet newcomers', () => {
+it('never overestimates how far a clock is behind when pings are lost or extra pings are sent', () => {
   const clocks = new PeerClocks(0)
   for (const sent of [0, 15_000, 16_000, 60_000]) clocks.heard({ peer: testPeer(1), expire: at(sent + 30_000) }, sent)
   expect(aheadIn(clocks, 61_000)?.[0]).toBeGreaterThanOrEqual(0)
   expect(aheadIn(clocks, 61_000)?.[0]).toBeLessThanOrEqual(30_000)
 })
 
-it('knows nothing after a start or a jump of the own clock until somebody is heard, or nobody is there', () => {
+it('returns undefined after startup or a local clock jump until a ping arrives or a minute passes', () => {
   const clocks = new PeerClocks(0)
   expect(clocks.all(59_000)).toBeUndefined()
   expect(clocks.all(61_000)).toEqual([])
-  const now = hear(clocks, 1, { ahead: 0, interval: 15_000 })
+  const now = ping(clocks, 1, { ahead: 0, interval: 15_000 })
   clocks.restart(now + 5 * minute)
   expect(clocks.all(now + 5 * minute)).toBeUndefined()
-  hear(clocks, 1, { ahead: -5 * minute, interval: 15_000, from: now + 5 * minute })
+  ping(clocks, 1, { ahead: -5 * minute, interval: 15_000, from: now + 5 * minute })
   expect(aheadIn(clocks, now + 7 * minute)).toEqual([-5 * minute])
 })
 
-it('forgets who is silent, and keeps a bounded number', () => {
+it('forgets silent peers and bounds the number of peers', () => {
   const clocks = new PeerClocks(0)
-  const now = hear(clocks, 1, { ahead: 0, interval: 15_000 })
+  const now = ping(clocks, 1, { ahead: 0, interval: 15_000 })
   expect(clocks.all(now + 16 * minute)).toEqual([])
   for (let peer = 0; peer < 1100; peer++) clocks.heard({ peer: testPeer(peer), expire: at(now) }, now)
   expect(clocks.all(now)).toHaveLength(1024)

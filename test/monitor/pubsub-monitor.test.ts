@@ -10,7 +10,7 @@ import { createMemoryNetwork } from '../doubles/memory-network.ts'
 monitorContract('pubsub', (components) => pubsubMonitor(components))
 
 describe('pubsub monitor', () => {
-  it('shrugs off whatever bytes come', async () => {
+  it('survives arbitrary bytes on the metrics topic', async () => {
     const clock = new ManualClock()
     const network = createMemoryNetwork({ clock })
     const [sender, receiver, honest] = [network.join(testPeer(1)), network.join(testPeer(2)), network.join(testPeer(3))]
@@ -40,7 +40,7 @@ describe('pubsub monitor', () => {
   })
 })
 
-/** Somebody who goes on with his pings, somebody who sent one, and the monitor of a third peer. */
+/** Sets up a peer that keeps pinging, a peer that pinged once, and the monitor of a third peer. */
 async function pinging () {
   const clock = new ManualClock()
   const network = createMemoryNetwork({ clock })
@@ -64,7 +64,7 @@ async function pinging () {
     monitor,
     present: () => monitor.latestValid('ping').length,
     dead: dead.peerId.toString(),
-    /** Puts the clock so many ms ahead of what it was at first. */
+    /** Sets the clock's offset from its original time, in ms. */
     setAhead: (ms: number): void => {
       clock.now = () => now() + ms
     },
@@ -77,7 +77,7 @@ async function pinging () {
   }
 }
 
-it.each([25, 600])('takes nobody for gone after a sleep or a jump of %i s, and soon tells who is', async (seconds) => {
+it.each([25, 600])('alerts only for a lost peer after a suspension or clock jump of %i s', async (seconds) => {
   const { monitor, dead, present, setAhead, pass } = await pinging()
   await pass(15)
   setAhead(seconds * 1000)
@@ -88,7 +88,7 @@ it.each([25, 600])('takes nobody for gone after a sleep or a jump of %i s, and s
   expect([monitor.alerts().map(({ peer }) => peer.toString()), present()]).toEqual([[dead], 1])
 })
 
-it('takes nobody for gone after the clock was put back, and soon tells who is', async () => {
+it('raises no false alert after the clock is set back, and still detects a lost peer', async () => {
   const { monitor, dead, present, setAhead, pass } = await pinging()
   setAhead(-3_600_000)
   expect(present()).toBe(2)
@@ -103,7 +103,7 @@ it('takes nobody for gone after the clock was put back, and soon tells who is', 
 describe('metric store', () => {
   const now = Date.UTC(2026, 10, 22)
 
-  it('refuses names, values and numbers of both beyond its limits', () => {
+  it('rejects metrics that exceed the limits on length, names or peers', () => {
     const store = new MetricStore({ namesPerPeer: 2, nameLength: 4, valueLength: 4, peers: 2 })
     expect(store.add(testMetric('', testPeer(1)), now)).toBe(false)
     expect(store.add(testMetric('12345', testPeer(1)), now)).toBe(false)
@@ -117,7 +117,7 @@ describe('metric store', () => {
     expect([2, 3].map((number) => store.add(testMetric('a', testPeer(number)), now))).toEqual([true, false])
   })
 
-  it('forgets a peer that is gone to let a new one in', () => {
+  it('evicts an expired peer to admit a new one', () => {
     const store = new MetricStore({ peers: 2 })
     store.add(testMetric('a', testPeer(1), { expire: 1n }), now)
     store.add(testMetric('a', testPeer(2)), now)
@@ -127,7 +127,7 @@ describe('metric store', () => {
     )
   })
 
-  it('never keeps more of a peer than its limit, and always the newest of what it keeps', () => {
+  it('stays within the per-peer limit and keeps the latest value of each name', () => {
     const additions = fc.array(fc.record({ name: fc.constantFrom('a', 'b', 'c', 'd'), length: fc.nat(40) }), {
       maxLength: 200
     })

@@ -1,4 +1,7 @@
-/** Keeps the spans that it is asked for. What runs around is known only until the work first waits: no runtime of the core can tell more. */
+/**
+ * A tracer that records all spans. The active span is only known until the first await, because the core has no
+ * portable async context.
+ */
 import { errorText } from '../../src/component.ts'
 import type { Span, SpanAttributes, SpanOptions, TracePlace, Tracer } from '../../src/observations/tracer.ts'
 
@@ -8,7 +11,7 @@ export interface Recorded {
   attributes: SpanAttributes
   ended: number
   error: string | undefined
-  /** Name of the span that ran around. */
+  /** The name of the enclosing span. */
   readonly around: string | undefined
 }
 

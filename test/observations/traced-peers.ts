@@ -1,4 +1,4 @@
-/** Peers in memory, and two ends of RPC, that trace. */
+/** In-memory peers and RPC endpoints with tracing enabled. */
 import { onTestFinished } from 'vitest'
 import { peerTracing } from '../../src/cluster/traced-components.ts'
 import { silentLogger } from '../../src/component.ts'
@@ -9,7 +9,7 @@ import { TestCluster } from '../cluster/test-cluster.ts'
 import type { Pair } from '../rpc/peers.ts'
 import { openPair } from '../rpc/peers.ts'
 
-/** One member, ready. */
+/** Starts a cluster of one traced peer. */
 export async function createTestCluster (tracer: Tracer): Promise<TestCluster> {
   const cluster = new TestCluster()
   cluster.create({ components: { tracing: peerTracing(tracer) } })

@@ -21,7 +21,7 @@ const failing = async (): Promise<never> => {
   throw new Error('no')
 }
 
-it('makes a span of what waits and of what does not, failures noted and passed on', async () => {
+it('traces async and synchronous work, and records and rethrows errors', async () => {
   const tracer = new RecordingTracer()
   expect(
     await traced(
@@ -45,13 +45,13 @@ it('makes a span of what waits and of what does not, failures noted and passed o
   ])
 })
 
-it('without a tracer only the work is done', async () => {
+it('only runs the work if there is no tracer', async () => {
   expect([await traced(undefined, 'x', {}, async () => 1), tracedNow(undefined, 'x', {}, () => 2)]).toEqual([1, 2])
   const source = numbers(1)
   expect(tracedEach(undefined, 'x', {}, () => source)).toBe(source)
 })
 
-it('makes a span of what comes piece by piece: to its end, until it fails, or until the reader leaves', async () => {
+it('traces an async iterable until it ends, fails or is abandoned', async () => {
   const tracer = new RecordingTracer()
   const seen: number[] = []
   for await (const number of tracedEach(tracer, 'all', {}, () => numbers(3))) {
@@ -83,7 +83,7 @@ it('makes a span of what comes piece by piece: to its end, until it fails, or un
   expect(tracer.spans).toHaveLength(3)
 })
 
-it('names a request host:path:METHOD, tells its status and not its query, and ends with the last byte', async () => {
+it('names a request span host:path:METHOD, records the status but not the query, and ends it with the last byte', async () => {
   const tracer = new RecordingTracer()
   let body: Body | undefined = 'text'
   let status = 200
@@ -130,7 +130,7 @@ it('names a request host:path:METHOD, tells its status and not its query, and en
   expect(tracedApi(api, undefined)).toBe(api)
 })
 
-it('leads from a change of the pinset to what the IPFS does for it', async () => {
+it('links IPFS requests to the pinset change that caused them', async () => {
   const tracer = new RecordingTracer()
   const places = new ChangePlaces(tracer)
   const connector = tracedConnector(new MemoryConnector({ id: testPeer(1) }), tracer, places)
@@ -152,7 +152,7 @@ it('leads from a change of the pinset to what the IPFS does for it', async () =>
   expect(tracer.spans.every(({ ended }) => ended === 1)).toBe(true)
 })
 
-it('remembers a bounded number of changes', () => {
+it('keeps the span contexts of a bounded number of changes', () => {
   const tracer = new RecordingTracer()
   const places = new ChangePlaces(tracer)
   tracedNow(tracer, 'change', {}, () => {
@@ -163,7 +163,7 @@ it('remembers a bounded number of changes', () => {
   expect(places.take(testCid(5))).toEqual([])
 })
 
-it('a peer traces pins, allocations, commits, the IPFS and adds', async () => {
+it('a peer traces pins, allocations, commits, IPFS requests and adds', async () => {
   const tracer = new RecordingTracer()
   const cluster = await createTestCluster(tracer)
   const { peer } = cluster.at(0)
@@ -203,7 +203,7 @@ it('a peer traces pins, allocations, commits, the IPFS and adds', async () => {
   expect(tracer.spans.filter(({ ended }) => ended !== 1)).toEqual([])
 })
 
-it('an RPC call is a span at both ends; the wire stays as it is', async () => {
+it('traces an RPC call on both ends without changing the wire format', async () => {
   const tracer = new RecordingTracer()
   const nobody = {
     [Symbol.asyncIterator]: () => ({

@@ -19,8 +19,8 @@ const numbered = fc.record({
 })
 const plain = fc.record({ kind: fc.constantFrom('break' as const, 'mend' as const, 'wait' as const) })
 
-/** Pins several in one call, unless the third pin is the second of them: then it stops in the middle. */
-class JointConnector extends MemoryConnector {
+/** Pins several CIDs in one call, but fails midway if the second one is test CID 3. */
+class BatchConnector extends MemoryConnector {
   async pinLocal (cids: readonly CID[], options?: AbortOptions): Promise<void> {
     for (const [index, cid] of cids.entries()) {
       if (index === 1 && cid.bytes.at(-1) === 3) throw new Error('not here')
@@ -29,8 +29,8 @@ class JointConnector extends MemoryConnector {
   }
 }
 
-it.each([['one by one', MemoryConnector], ['several in one call', JointConnector]])(
-  'whatever happens, in the end the IPFS holds what the pinset wants: %s',
+it.each([['one by one', MemoryConnector], ['several in one call', BatchConnector]])(
+  'IPFS converges to the pinset after any sequence of changes and failures: %s',
   async (_, Connector) => {
     await fc.assert(
       fc.asyncProperty(

@@ -1,4 +1,4 @@
-/** Several pins in one call to the IPFS: only where many wait, and seen from outside each is still a pin by itself. */
+/** Tests pin batching. It applies only when many pins are queued, and each pin still has its own status. */
 import { multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
@@ -15,10 +15,10 @@ import { TestPinset } from '../contract/tracker.ts'
 import { collect, ManualClock, testCid, testPeer } from '../contract/values.ts'
 import { MemoryConnector } from '../doubles/memory-connector.ts'
 
-class JointConnector extends MemoryConnector {
-  /** Content that is not here. */
+class BatchConnector extends MemoryConnector {
+  /** CIDs whose content is not local. */
   readonly missing = new Set<string>()
-  /** Pins in each call for several. */
+  /** The size of each batch. */
   readonly joint: number[] = []
   beforeJoint: ((cids: readonly CID[]) => Promise<void>) | undefined
 
@@ -37,7 +37,7 @@ class JointConnector extends MemoryConnector {
 }
 
 async function setup (count: number, change: (number: number) => Partial<Pin> = () => ({})) {
-  const [pinset, connector, clock] = [new TestPinset(), new JointConnector(), new ManualClock()]
+  const [pinset, connector, clock] = [new TestPinset(), new BatchConnector(), new ManualClock()]
   const tracker = statelessTracker(
     { peerId: testPeer(1), pinset, connector, clock, identity: () => ({ peerName: 'one', ipfsAddresses: [] }) },
     { concurrentPins: 2 }
@@ -64,8 +64,11 @@ async function setup (count: number, change: (number: number) => Partial<Pin> = 
   }
 }
 
-/** A tracker before a kubo without pins that answers `pin/add` so; the pins in each call are told. */
-async function beforeKubo (
+/**
+ * Creates a tracker with a mock kubo that has no pins and responds to `pin/add` with `answer`. Records the CIDs of each
+ * call.
+ */
+async function withKubo (
   answer: (cids: readonly string[], request: KuboRequest) => Promise<string>,
   ask = async (_request: KuboRequest): Promise<string> => '{"Message":"path is not pinned"}'
 ) {
@@ -127,9 +130,9 @@ const hung = async ({ signal }: KuboRequest): Promise<never> => {
   return await promise
 }
 
-describe('pins that go together to a kubo', () => {
-  it('that hangs on several: each is pinned by itself', async () => {
-    const { tracker, calls } = await beforeKubo(async (cids, request) =>
+describe('pin batching against kubo', () => {
+  it('pins individually if kubo hangs on batches', async () => {
+    const { tracker, calls } = await withKubo(async (cids, request) =>
       cids.length > 1 ? await hung(request) : '{"Pins":["x"]}'
     )
     await vi.waitFor(() => {
@@ -138,8 +141,8 @@ describe('pins that go together to a kubo', () => {
     expect(calls.map(({ length }) => length)).toEqual([2, 1, 1, 1, 1, 1, 1, 1, 1])
   })
 
-  it('that hangs: each fails by itself, for want of progress', async () => {
-    const { errors } = await beforeKubo(async (_, request) => await hung(request))
+  it('fails each pin with a timeout if kubo hangs', async () => {
+    const { errors } = await withKubo(async (_, request) => await hung(request))
     expect(await errors()).toEqual(
       Array.from(
         { length: 8 },
@@ -148,12 +151,12 @@ describe('pins that go together to a kubo', () => {
     )
   })
 
-  it('that is not there: each fails with what a call for it alone says', async () => {
+  it('fails each pin with its own error if kubo is unreachable', async () => {
     const refused = Object.assign(new Error('connect ECONNREFUSED'), { code: 'ECONNREFUSED' })
     const refuse = async (): Promise<never> => {
       throw refused
     }
-    const { errors } = await beforeKubo(refuse, refuse)
+    const { errors } = await withKubo(refuse, refuse)
     expect(await errors()).toEqual(
       Array.from(
         { length: 8 },
@@ -163,7 +166,7 @@ describe('pins that go together to a kubo', () => {
     )
   })
 
-  it('that does not say whether they are pinned: none is sent', async () => {
+  it('sends no pin if the pin/ls check fails', async () => {
     const question = 'pin/ls?stream=true&arg=CID&type=recursive'
     for (
       const [ask, error] of [
@@ -172,13 +175,13 @@ describe('pins that go together to a kubo', () => {
         [async () => '{"Message":"datastore closed"}', `IPFS error (${question}). Code: 500. Message: datastore closed`]
       ] as const
     ) {
-      const { errors, calls } = await beforeKubo(async () => '{"Pins":["x"]}', ask)
+      const { errors, calls } = await withKubo(async () => '{"Pins":["x"]}', ask)
       expect(await errors()).toEqual(Array.from({ length: 8 }, () => `1 ${error}`))
       expect(calls).toEqual([])
     }
   })
 
-  it('that lies, says nothing or speaks in tongues: no pin is taken for done', async () => {
+  it('marks no pin as done after an empty, malformed or error response', async () => {
     for (
       const [answer, error] of [
         ['{}', 'IPFS ended the pin of CID without an answer'],
@@ -190,18 +193,18 @@ describe('pins that go together to a kubo', () => {
         ]
       ] as const
     ) {
-      const { errors } = await beforeKubo(async () => answer)
+      const { errors } = await withKubo(async () => answer)
       expect(await errors()).toEqual(Array.from({ length: 8 }, () => `1 ${error}`))
     }
   })
 })
 
-describe('pins that go together', () => {
-  it('are more in a call the more of them are here, and alone where few wait', async () => {
+describe('pin batching', () => {
+  it('grows batches while they succeed, and does not batch a short queue', async () => {
     const { connector, tracker, done, held } = await setup(500)
-    const told: string[] = []
+    const reported: string[] = []
     tracker.onChange(({ cid, status, attemptCount }) => {
-      if (cid.equals(testCid(400))) told.push(`${status} ${attemptCount}`)
+      if (cid.equals(testCid(400))) reported.push(`${status} ${attemptCount}`)
     })
     await tracker.start()
     await done()
@@ -209,14 +212,14 @@ describe('pins that go together', () => {
     expect(connector.joint[0]).toBe(2)
     expect(Math.max(...connector.joint)).toBe(32)
     expect(connector.joint.length).toBeLessThan(50)
-    expect(told).toEqual(['pinning 1', 'pinned 0'])
+    expect(reported).toEqual(['pinning 1', 'pinned 0'])
     const few = await setup(2)
     await few.tracker.start()
     await few.done()
     expect(few.connector.joint).toEqual([])
   })
 
-  it('are those that come in one moment, too', async () => {
+  it('batches pins that arrive at the same moment', async () => {
     const { pinset, connector, tracker, pin, done } = await setup(0)
     await tracker.start()
     for (let number = 1; number <= 5; number++) tracker.track(pinset.put(pin(number)))
@@ -224,7 +227,7 @@ describe('pins that go together', () => {
     expect(connector.joint).toEqual([2])
   })
 
-  it('go alone where one is not here, and only that one fails, after one attempt', async () => {
+  it('retries a failed batch individually, so that only the missing pin fails, with one attempt', async () => {
     const { connector, tracker, done, held } = await setup(300)
     connector.missing.add(testCid(100).toString())
     connector.before('pin', async (cid) => {
@@ -240,7 +243,7 @@ describe('pins that go together', () => {
     })
   })
 
-  it('are tried ever less where nothing is here', async () => {
+  it('backs off from batching while no content is local', async () => {
     const { connector, tracker, done, held } = await setup(2000)
     for (let number = 1; number <= 2000; number++) connector.missing.add(testCid(number).toString())
     await tracker.start()
@@ -249,7 +252,7 @@ describe('pins that go together', () => {
     expect(connector.joint.length).toBeLessThan(20)
   })
 
-  it('leave out what is no plain recursive pin', async () => {
+  it('does not batch direct pins or pin updates', async () => {
     const { connector, tracker, done } = await setup(
       300,
       (number) =>
@@ -266,7 +269,7 @@ describe('pins that go together', () => {
     expect((await collect(connector.pins())).filter(({ status }) => status === 'direct')).toHaveLength(42)
   })
 
-  it('wait again when one of them is cancelled, which is then unpinned', async () => {
+  it('re-queues the rest of a batch when one pin is cancelled, and unpins that one', async () => {
     const { pinset, connector, tracker, done, held } = await setup(20)
     const first = Promise.withResolvers<readonly CID[]>()
     connector.beforeJoint = async (cids) => {
@@ -287,7 +290,7 @@ describe('pins that go together', () => {
     expect([await held(), (await tracker.status(other)).status]).toEqual([19, 'pinned'])
   })
 
-  it('are pinned again when their options change meanwhile', async () => {
+  it('pins a CID again if its options change during the batch', async () => {
     const { pinset, connector, tracker, pin, done } = await setup(20)
     connector.beforeJoint = async ([cid]) => {
       connector.beforeJoint = undefined
@@ -302,7 +305,7 @@ describe('pins that go together', () => {
     expect((await collect(connector.pins())).filter(({ status }) => status === 'direct')).toHaveLength(1)
   })
 
-  it('end when the tracker stops', async () => {
+  it('aborts the batch when the tracker stops', async () => {
     const { connector, tracker } = await setup(20)
     const begun = Promise.withResolvers<void>()
     connector.beforeJoint = async () => {

@@ -1,4 +1,7 @@
-/** The rules of a light peer: what is pinned everywhere it keeps as it can, and answers `remote` for the rest. */
+/**
+ * Tests the tracker of a light peer, which stores as much as it can of the content pinned everywhere, and reports the
+ * rest as `remote`.
+ */
 import type { PeerId } from '@libp2p/interface'
 import fc from 'fast-check'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
@@ -66,14 +69,14 @@ async function setup (
 const statuses = async (tracker: PinTracker, filter = ''): Promise<readonly string[]> =>
   (await collect(tracker.statusAll(parseStatusFilter(filter)))).map(({ status }) => status)
 
-describe('what is pinned everywhere', () => {
-  it('is remote until it is held, and then pinned', async () => {
+describe('content pinned everywhere, on a light peer', () => {
+  it('reports remote until the content is held, and then pinned', async () => {
     const { tracker, connector, track, has, pinCalls } = await setup()
     const held = Promise.withResolvers<void>()
     connector.before('pin', () => held.promise)
-    const told: string[] = []
+    const reported: string[] = []
     tracker.onChange(({ status }) => {
-      told.push(status)
+      reported.push(status)
     })
     track(everywhere(1))
     await vi.waitFor(() => {
@@ -94,10 +97,10 @@ describe('what is pinned everywhere', () => {
       [],
       ['pinned']
     ])
-    expect(told).toEqual(['pinned'])
+    expect(reported).toEqual(['pinned'])
   })
 
-  it('is remote, and no error, where it cannot be had; time or a recovery tries again', async () => {
+  it('reports remote instead of an error if the fetch fails, and retries later or on recovery', async () => {
     const { tracker, connector, clock, track, has, pinCalls } = await setup()
     connector.fail('pin', new Error('block was not found'))
     track(everywhere(1))
@@ -123,7 +126,7 @@ describe('what is pinned everywhere', () => {
     await has(1, 'pinned')
   })
 
-  it('is fetched at the pace that is given', async () => {
+  it('calls pace before each block is fetched', async () => {
     const pace = vi.fn(async () => {})
     const { connector, track, has } = await setup({ pace })
     connector.before('pin', async (_cid, options) => {
@@ -134,7 +137,7 @@ describe('what is pinned everywhere', () => {
     expect(pace).toHaveBeenCalledTimes(3)
   })
 
-  it('is kept whole as far as there is room, though several are fetched at once', async () => {
+  it('completes as many pins as fit, even with concurrent fetches', async () => {
     const roots = await Promise.all(
       [1, 2, 3, 4, 5].map(async (pin) =>
         await nodeBlock(
@@ -150,7 +153,7 @@ describe('what is pinned everywhere', () => {
         if (stored >= max) throw full
       }
     })
-    // Block by block, beside the others; what a failure leaves is removed.
+    // Simulate concurrent block-by-block fetches. The blocks of a failed fetch are removed.
     connector.before('pin', async (cid, options) => {
       const root = roots.find((block) => cid?.equals(block.cid))
       if (root === undefined) throw new Error('not a root')
@@ -181,7 +184,7 @@ describe('what is pinned everywhere', () => {
     expect(fetched).toBeLessThan(max)
   })
 
-  it('is tried again in its time after a failure that took long, though nothing else happens', async () => {
+  it('retries on schedule after a slow failure, without other activity', async () => {
     const { connector, clock, track, has, pinCalls } = await setup()
     connector.before('pin', async () => {
       await clock.sleep(5000)
@@ -198,7 +201,7 @@ describe('what is pinned everywhere', () => {
     await has(1, 'pinned')
   })
 
-  it('is fetched although the machine slept while it was looked for', async () => {
+  it('fetches the pin even if the machine slept during the local check', async () => {
     const { connector, clock, track, has } = await setup()
     connector.before('blockGet', async () => {
       await clock.sleep(28_800_000)
@@ -215,11 +218,11 @@ describe('what is pinned everywhere', () => {
     await has(2, 'pinned')
   })
 
-  it('tells how far it is, four times a second at most, also when the clock is put back', async () => {
+  it('emits progress at most four times per second, even if the clock is set back', async () => {
     const { tracker, connector, clock, track, has } = await setup()
-    const told: Array<number | undefined> = []
+    const reported: Array<number | undefined> = []
     tracker.onChange((_info, progress) => {
-      told.push(progress?.blocks)
+      reported.push(progress?.blocks)
     })
     connector.before('pin', async (_cid, { onProgress }) => {
       for (const blocks of [1, 2]) onProgress?.(blocks)
@@ -229,10 +232,10 @@ describe('what is pinned everywhere', () => {
     })
     track(everywhere(1))
     await has(1, 'pinned')
-    expect(told).toEqual([1, 3, undefined])
+    expect(reported).toEqual([1, 3, undefined])
   })
 
-  it('is tried again in its time although the clock is put back', async () => {
+  it('retries on schedule even if the clock is set back', async () => {
     const { connector, clock, track, has, pinCalls } = await setup()
     connector.fail('pin', new Error('block was not found'))
     track(everywhere(1))
@@ -247,7 +250,7 @@ describe('what is pinned everywhere', () => {
     await has(1, 'pinned')
   })
 
-  it('is tried again at once when a peer that was alone for a night finds a member', async () => {
+  it('retries immediately when the peer reconnects after a long time alone', async () => {
     let connect = (): void => {}
     const transport = {
       connectedPeers: () => [testPeer(2)],
@@ -275,7 +278,7 @@ describe('what is pinned everywhere', () => {
     await has(1, 'pinned')
   })
 
-  it('is looked for again a minute after pinset or IPFS could not be read', async () => {
+  it('retries a minute after the pinset or IPFS could not be read', async () => {
     const { connector, clock, pinset, track, has } = await setup({}, (parts) => {
       parts.pinset.put(everywhere(1))
       parts.connector.fail('pins', new Error('the transaction was aborted'))
@@ -301,7 +304,7 @@ describe('what is pinned everywhere', () => {
     await has(2, 'pinned')
   })
 
-  it('is kept as it is wanted at last, although it changed while it was fetched', async () => {
+  it('uses the latest pin mode if it changes during the fetch', async () => {
     const { connector, track, pinCalls } = await setup()
     const late = Promise.withResolvers<void>()
     connector.before('pin', () => late.promise)
@@ -317,7 +320,7 @@ describe('what is pinned everywhere', () => {
     })
   })
 
-  it('makes way for others when it gets no block', async () => {
+  it('moves on to other pins when a fetch receives no blocks', async () => {
     const { connector, track, has } = await setup({ concurrency: 1, patience: 20 })
     connector.before('pin', async (cid) => {
       if (cid?.equals(testCid(1)) === true) await new Promise<void>(() => {})
@@ -328,7 +331,7 @@ describe('what is pinned everywhere', () => {
     await has(1, 'remote')
   })
 
-  it('waits for nobody where its content is here already', async () => {
+  it('pins local content without waiting for other fetches', async () => {
     const { connector, track, has } = await setup({ concurrency: 1 })
     const block = await rawBlock('added in this tab')
     connector.addBlock(block)
@@ -344,7 +347,7 @@ describe('what is pinned everywhere', () => {
     await has(1, 'remote')
   })
 
-  it('is remote where the store does not even answer', async () => {
+  it('reports remote if the store does not respond', async () => {
     const { tracker, connector, track } = await setup()
     connector.fail('pin', new Error('no store'))
     connector.fail('pinStatus', new Error('no store'))
@@ -352,7 +355,7 @@ describe('what is pinned everywhere', () => {
     expect((await tracker.status(testCid(1))).status).toBe('remote')
   })
 
-  it('stays away while there is no room, and comes when there is', async () => {
+  it('pauses fetching while the store is full, and resumes when space is freed', async () => {
     const { connector, track, untrack, has, pinCalls } = await setup({ concurrency: 1 })
     const kept = track(everywhere(1))
     await has(1, 'pinned')
@@ -375,7 +378,7 @@ describe('what is pinned everywhere', () => {
     await has(2, 'pinned')
   })
 
-  it('removes what a failed attempt left, once, and then waits longer and longer', async () => {
+  it('collects garbage after the store fills up, and then backs off exponentially', async () => {
     const { connector, clock, track } = await setup({ concurrency: 1, fullPause: 1000 })
     connector.fail('pin', full)
     for (let number = 1; number <= 50; number++) track(everywhere(number))
@@ -407,7 +410,7 @@ describe('what is pinned everywhere', () => {
     }
   })
 
-  it('goes when it leaves the pinset, also in the middle of an attempt', async () => {
+  it('unpins a CID that leaves the pinset during a fetch', async () => {
     const { connector, track, untrack, has, pinCalls } = await setup()
     const late = Promise.withResolvers<void>()
     connector.before('pin', () => late.promise)
@@ -425,7 +428,7 @@ describe('what is pinned everywhere', () => {
     expect(await collect(connector.pins())).toEqual([])
   })
 
-  it('changes hands with what is allocated', async () => {
+  it('handles a pin that switches between everywhere and explicit allocations', async () => {
     const { connector, track, has } = await setup()
     track(allocated(1))
     await has(1, 'pinned')
@@ -442,7 +445,7 @@ describe('what is pinned everywhere', () => {
     await has(1, 'sharded')
   })
 
-  it('is fetched at the start where it is missing, a few at a time, however many there are', async () => {
+  it('fetches all missing pins at startup with limited concurrency', async () => {
     const { tracker, connector, pinset, pinCalls } = await setup(
       { concurrency: 3 },
       async ({ pinset: before, connector: ipfs }) => {
@@ -464,12 +467,12 @@ describe('what is pinned everywhere', () => {
     await vi.waitFor(async () => {
       expect((await statuses(tracker, 'pinned')).length).toBe(12_000)
     }, { timeout: 20_000, interval: 200 })
-    // One that came while everything was compared may have been found twice; it is kept once.
+    // A pin that arrived during the scan may have been attempted twice, but is stored once.
     expect(pinCalls()).toBeLessThan(12_100)
   }, 30_000)
 })
 
-it('is not fetched any more where it was unpinned while others were fetched', async () => {
+it('a light peer skips a pin that was removed while others were being fetched', async () => {
   const { connector, untrack, pinCalls } = await setup({ concurrency: 1 }, ({ pinset }) => {
     for (const number of [1, 2, 3]) pinset.put(everywhere(number))
   })
@@ -487,8 +490,8 @@ it('is not fetched any more where it was unpinned while others were fetched', as
   expect((await collect(connector.pins())).map(({ cid }) => cid)).toEqual([testCid(1), testCid(3)])
 })
 
-describe('without the wish to keep what is pinned everywhere', () => {
-  it('keeps none of it, and gives up what it kept before', async () => {
+describe('with keepEverywhere off', () => {
+  it('stores no content pinned everywhere, and unpins earlier copies', async () => {
     const { tracker, connector, track, has, pinCalls } = await setup(
       { keepEverywhere: false },
       async ({ pinset, connector: ipfs }) => {
@@ -511,8 +514,8 @@ describe('without the wish to keep what is pinned everywhere', () => {
   })
 })
 
-describe('what is allocated to a light peer', () => {
-  it('is an error where there is no room, with the reason', async () => {
+describe('pins allocated to a light peer', () => {
+  it('reports pin_error with the reason if the store is full', async () => {
     const { tracker, connector, track, has } = await setup()
     connector.fail('pin', full)
     track(allocated(1))
@@ -528,7 +531,7 @@ describe('what is allocated to a light peer', () => {
     await has(1, 'pinned')
   })
 
-  it('is unexpectedly unpinned where it was lost', async () => {
+  it('reports unexpectedly_unpinned if IPFS loses the pin', async () => {
     const { connector, track, has } = await setup()
     track(allocated(1))
     await has(1, 'pinned')
@@ -537,7 +540,7 @@ describe('what is allocated to a light peer', () => {
   })
 })
 
-it('begins nothing any more when it is stopped while it looks for what to keep', async () => {
+it('a light peer starts no new pin if it is stopped while reading the pinset', async () => {
   const block = await rawBlock('here')
   const pin = { ...everywhere(1), cid: block.cid }
   const { connector, pinset, track, tracker } = await setup()
@@ -560,8 +563,8 @@ it('begins nothing any more when it is stopped while it looks for what to keep',
   expect(goOn).toBe(false)
 })
 
-describe('fresh pins', () => {
-  it('give the newest first, each once, and give up the oldest', () => {
+describe('FreshPins', () => {
+  it('returns unique CIDs newest first, and evicts the oldest', () => {
     const fresh = new FreshPins(3)
     expect([1, 2, 1, 3].map((number) => fresh.add(testCid(number)))).toEqual([true, true, true, true])
     expect(fresh.add(testCid(4))).toBe(false)
@@ -570,8 +573,8 @@ describe('fresh pins', () => {
   })
 })
 
-describe('retries', () => {
-  it('come later after every failure, and are bounded', () => {
+describe('RetryLater', () => {
+  it('doubles the delay after each failure, and bounds the delay and the number of pins', () => {
     const clock = new ManualClock(0)
     const later = new RetryLater(clock, 3)
     expect(later.wait()).toBeUndefined()
@@ -590,7 +593,7 @@ describe('retries', () => {
     ])
   })
 
-  it('are due once, until they fail again', async () => {
+  it('returns a due pin only once, until it fails again', async () => {
     const clock = new ManualClock(0)
     const later = new RetryLater(clock)
     later.add(everywhere(1))
@@ -605,7 +608,7 @@ describe('retries', () => {
     expect(later.wait()).toBeUndefined()
   })
 
-  it('come sooner once there is room, if that was missing', () => {
+  it('retries pins that lacked space sooner once space is freed', () => {
     const later = new RetryLater(new ManualClock(0))
     later.add(everywhere(1))
     later.roomWasMade()
@@ -620,7 +623,7 @@ describe('retries', () => {
   })
 })
 
-it('whatever happens, no pin that is everywhere is ever in error, and in the end it holds what it can', async () => {
+it('a light peer converges after random events and never fails content pinned everywhere', async () => {
   const step = fc.record({
     kind: fc.constantFrom(
       'everywhere',

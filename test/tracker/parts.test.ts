@@ -15,7 +15,7 @@ import { WaitingOperations } from '../../src/tracker/waiting.ts'
 import { ManualClock, testCid } from '../contract/values.ts'
 import { MemoryConnector } from '../doubles/memory-connector.ts'
 
-it('leftovers are found by one listing for many operations, and by the next in time although the clock is put back', async () => {
+it('Leftovers lists IPFS once for many operations, and again on schedule even if the clock is set back', async () => {
   const [clock, connector] = [new ManualClock(), new MemoryConnector()]
   const leftovers = new Leftovers({ connector, clock, log: silentLogger.forComponent('test') })
   const listings = async (): Promise<number> => {
@@ -42,7 +42,7 @@ const queued = (change: Partial<OperationState> = {}): OperationState => ({
   ...change
 })
 
-describe('operations that wait', () => {
+describe('WaitingOperations', () => {
   const id = (number: number): Uint8Array => testCid(number).bytes
   const drain = (operations: WaitingOperations, type: OperationType): string[] => {
     const taken: string[] = []
@@ -52,7 +52,7 @@ describe('operations that wait', () => {
     return taken
   }
 
-  it('gives priority items first, each queue in order, and what is put first before them', () => {
+  it('dequeues priority operations first, in FIFO order, and supports insertion at the front', () => {
     const operations = new WaitingOperations()
     for (const [number, priority] of [[1, false], [2, true], [3, false], [4, true]] as const) {
       operations.set(id(number), queued({ priority }))
@@ -71,7 +71,7 @@ describe('operations that wait', () => {
     expect(operations.has(id(5))).toBe(true)
   })
 
-  it('tells since when the one waits that waits longest', () => {
+  it('returns the timestamp of the oldest queued operation', () => {
     const operations = new WaitingOperations()
     expect(operations.oldest('pin')).toBeUndefined()
     for (
@@ -94,7 +94,7 @@ describe('operations that wait', () => {
     expect(operations.oldest('pin')).toBeUndefined()
   })
 
-  it('agrees with a plain list, whatever comes', () => {
+  it('behaves like a plain list under random operations', () => {
     const cid = fc.record({
       code: fc.constantFrom(0x55, 0x70),
       size: fc.constantFrom(0, 1, 32, 64),
@@ -146,7 +146,7 @@ describe('operations that wait', () => {
     )
   })
 
-  it('is first in, first out over many, and gives back what they took', () => {
+  it('keeps FIFO order for many operations, and works after it has been emptied', () => {
     const operations = new WaitingOperations()
     for (let number = 0; number < 5000; number++) operations.set(id(number), queued())
     for (let number = 0; number < 5000; number++) {
@@ -164,23 +164,23 @@ describe('operations that wait', () => {
 
 describe('operations', () => {
   const open = (limit = 10) => {
-    const told: string[] = []
+    const changes: string[] = []
     const operations = new Operations({
       limit,
       onChange: ({ cid }, { type, phase, error }) => {
-        told.push(`${cid} ${type} ${phase}${error && `: ${error}`}`)
+        changes.push(`${cid} ${type} ${phase}${error && `: ${error}`}`)
       }
     })
     return {
       operations,
-      told,
+      changes,
       enqueue: (number: number, type: OperationType = 'pin', priority = false) =>
         operations.enqueue(type, pinWith(testCid(number)), { now: 1, priority: () => priority })
     }
   }
   const never = new AbortController().signal
 
-  it('wakes who waits, bounds each queue and ends by signal', async () => {
+  it('wakes an idle worker, bounds each queue and stops waiting on abort', async () => {
     const { operations, enqueue } = open(1)
     const waiting = operations.take('pin', never)
     expect([enqueue(1)?.phase, (await waiting)?.key]).toEqual(['queued', testCid(1).toString()])
@@ -202,8 +202,8 @@ describe('operations', () => {
     expect(await ending).toBeUndefined()
   })
 
-  it('keeps what failed with its text, and what was replaced waits for its work', async () => {
-    const { operations, told, enqueue } = open()
+  it('keeps a failed operation with its error, and makes a replacement wait for the cancelled work', async () => {
+    const { operations, changes, enqueue } = open()
     enqueue(1)
     const operation = await operations.take('pin', never)
     if (operation === undefined) throw new Error('nothing was taken')
@@ -222,7 +222,7 @@ describe('operations', () => {
     enqueue(1, 'unpin')
     expect([again.attempts, again.cancelled, signal?.aborted]).toEqual([2, true, true])
     expect((await operations.take('unpin', never))?.after).toBe(ended.promise)
-    expect(told.map((text) => text.replaceAll(testCid(1).toString(), 'one'))).toEqual([
+    expect(changes.map((text) => text.replaceAll(testCid(1).toString(), 'one'))).toEqual([
       'one pin queued',
       'one pin running',
       'one pin failed: cannot pin one, that is one',
@@ -233,8 +233,8 @@ describe('operations', () => {
   })
 })
 
-describe('pins of an IPFS', () => {
-  it('tells modes, versions, codecs and hashes apart', () => {
+describe('IpfsPins', () => {
+  it('distinguishes pin modes, CID versions, codecs and hash functions', () => {
     const pins = new IpfsPins()
     const digest = Digest.create(0x12 as const, testCid(1).multihash.digest)
     const recursive = CID.createV1(0x70, digest)
@@ -255,7 +255,7 @@ describe('pins of an IPFS', () => {
     ]).toEqual([false, false, false])
   })
 
-  it('agrees with a plain map', () => {
+  it('behaves like a plain map for random CIDs', () => {
     const cid = fc.record({
       code: fc.constantFrom(0x55, 0x70),
       hash: fc.constantFrom(0, 0x12, 0x13),
@@ -282,7 +282,7 @@ describe('pins of an IPFS', () => {
     )
   })
 
-  it('grows', () => {
+  it('grows beyond its initial capacity', () => {
     const pins = new IpfsPins()
     for (let number = 0; number < 20_000; number++) pins.add(cidKey(testCid(number * 2)), 'recursive')
     const wrong = Array.from({ length: 20_000 }, (_, number) => number).filter((number) =>

@@ -1,4 +1,7 @@
-/** The rules of a storage budget: what fits is kept, in the order of a hash of its own, and the rest is `remote`. */
+/**
+ * Tests the storage budget: the peer stores the pins that fit, in the order of its own hash, and reports the rest as
+ * `remote`.
+ */
 import type { PeerId } from '@libp2p/interface'
 import fc from 'fast-check'
 import { CID } from 'multiformats/cid'
@@ -46,7 +49,7 @@ interface Components {
   readonly blocks: readonly Block[]
 }
 
-/** Blocks in the network, of 100 bytes each where nothing else is said, pinned everywhere. */
+/** Creates fetchable blocks that are pinned everywhere, of 100 bytes each by default. */
 async function network (count: number, sizeOf = (_number: number): number => 100): Promise<Components> {
   const blocks = await Promise.all(
     Array.from({ length: count }, async (_, number) => await blockOf(number, sizeOf(number)))
@@ -95,7 +98,7 @@ const first = (blocks: readonly Block[], count: number, peer = self): readonly C
   return blocks.map(({ cid }) => cid).sort((a, b) => rank(a) - rank(b)).slice(0, count)
 }
 
-/** So many pins, in the order in which this peer wants them; the first is yet to come. */
+/** Creates `count` pins in this peer's rank order. The best-ranked one is not in the pinset yet. */
 async function withNewcomer (
   count: number
 ): Promise<{ readonly parts: Components, readonly newest: CID, readonly others: readonly CID[] }> {
@@ -107,7 +110,7 @@ async function withNewcomer (
 }
 
 describe('a peer with a storage budget', () => {
-  it('keeps those that come first by its hash, and says remote of the rest, in status and listings', async () => {
+  it('stores the best-ranked pins, and reports the rest as remote in status and listings', async () => {
     const parts = await network(20)
     const { tracker, holds } = await open(parts, 550)
     const kept = first(parts.blocks, 5)
@@ -123,7 +126,7 @@ describe('a peer with a storage budget', () => {
     expect(await collect(tracker.recoverAll())).toEqual([])
   })
 
-  it('keeps another share than another peer', async () => {
+  it('stores a different share than another peer', async () => {
     const parts = await network(40)
     expect(first(parts.blocks, 10, testPeer(2))).not.toEqual(first(parts.blocks, 10))
     const { holds } = await open(
@@ -140,7 +143,7 @@ describe('a peer with a storage budget', () => {
     await holds(first(parts.blocks, 10, testPeer(2)))
   })
 
-  it('keeps its share over a restart, gives up the last of it when the budget shrinks and fetches more when it grows', async () => {
+  it('keeps its share across a restart, and evicts or fetches pins when the budget changes', async () => {
     const parts = await network(20)
     const before = await open(parts, 1000)
     await before.holds(first(parts.blocks, 10))
@@ -157,7 +160,7 @@ describe('a peer with a storage budget', () => {
     await (await open(parts, 1500)).holds(first(parts.blocks, 15))
   })
 
-  it('fills the room of what is unpinned, and makes room for a newcomer that comes first', async () => {
+  it('evicts a pin for a better-ranked new one, and refills the space after an unpin', async () => {
     const { parts, newest, others } = await withNewcomer(20)
     const { tracker, holds } = await open(parts, 500)
     await holds(others.slice(0, 5))
@@ -168,7 +171,7 @@ describe('a peer with a storage budget', () => {
     await holds(others.slice(0, 5))
   })
 
-  it('takes back what made way for a newcomer, once that is unpinned', async () => {
+  it('restores an evicted pin once the pin that displaced it is removed', async () => {
     const { parts, newest, others } = await withNewcomer(6)
     const { tracker, holds } = await open(parts, 500)
     await holds(others)
@@ -179,7 +182,7 @@ describe('a peer with a storage budget', () => {
     await holds(others)
   })
 
-  it('looks at what is allocated to it, however many come with it that do not fit', async () => {
+  it('stores an allocated pin that arrives among many pins that do not fit', async () => {
     const parts = await network(60)
     const [kept, ...others] = first(parts.blocks, 60)
     if (kept === undefined) throw new Error('there are pins')
@@ -191,7 +194,7 @@ describe('a peer with a storage budget', () => {
     await holds([owed])
   })
 
-  it('does not let newcomers wait for all whose roots are out of reach', async () => {
+  it('does not make new pins wait for all the pins with unreachable roots', async () => {
     const clock = new ManualClock()
     const parts = await network(60)
     const [newest] = first(parts.blocks, 60) as [CID]
@@ -205,13 +208,13 @@ describe('a peer with a storage budget', () => {
       expect(asked()).toBe(8)
     })
     tracker.track(parts.pinset.put(everywhere(newest)))
-    // Those that are asked for are given up after 30 s.
+    // Pending root requests time out after 30 s.
     for (let times = 0; times < 4 && (await held()).length === 0; times++) await clock.advance(30_000)
     expect(await held()).toEqual([newest.toString()])
     expect(asked()).toBeLessThan(40)
   })
 
-  it('tries all roots again that were out of reach, however many', async () => {
+  it('retries all unreachable roots, even more than the retry list holds', async () => {
     const clock = new ManualClock()
     const count = 5003
     const parts = await network(count, () => 8)
@@ -225,7 +228,7 @@ describe('a peer with a storage budget', () => {
     expect(await held()).toHaveLength(count)
   })
 
-  it('does not keep what is unpinned while its size is looked up', async () => {
+  it('does not store a pin that is removed while its size is being read', async () => {
     const parts = await network(2)
     const [gone, kept] = parts.blocks.map(({ cid }) => cid) as [CID, CID]
     const looking = Promise.withResolvers<void>()
@@ -248,7 +251,7 @@ describe('a peer with a storage budget', () => {
     expect((await collect(parts.store.keys({}))).flat()).toEqual([`/storage-share/${kept.toString()}`])
   })
 
-  it('keeps what is allocated to it first: what is only pinned everywhere makes way, over restarts, too', async () => {
+  it('prefers allocated pins over content pinned everywhere, also after a restart', async () => {
     const parts = await network(20)
     const { tracker, holds } = await open(parts, 500)
     await holds(first(parts.blocks, 5))
@@ -263,12 +266,12 @@ describe('a peer with a storage budget', () => {
     expect(again.tracker.budgetLeft()).toBe(0)
     const [one, ...others] = behind
     if (one === undefined) throw new Error('there are three')
-    // Pinned everywhere from now on, it is one of many again.
+    // Once it is pinned everywhere, the pin loses its precedence.
     again.tracker.track(parts.pinset.put(everywhere(one)))
     await again.holds([...first(parts.blocks, 1), ...others])
   })
 
-  it('never gives up what is allocated to it for something else that is', async () => {
+  it('never evicts an allocated pin for another allocated pin', async () => {
     const { parts, newest, others } = await withNewcomer(4)
     for (const cid of others) parts.pinset.put(allocated(cid))
     const { tracker, holds, held } = await open(parts, 350)
@@ -280,7 +283,7 @@ describe('a peer with a storage budget', () => {
     expect(await held()).toEqual(others.map(String).sort())
   })
 
-  it('has no room where what is allocated to it did not fit, until something goes', async () => {
+  it('reports no remaining budget after an allocated pin did not fit, until space is freed', async () => {
     const parts = await network(6)
     for (const { cid } of parts.blocks) parts.pinset.put(allocated(cid))
     const { tracker, holds } = await open(parts, 350)
@@ -300,7 +303,7 @@ describe('a peer with a storage budget', () => {
     }, { timeout: 5000 })
   })
 
-  it('reports pin_error for allocated pins that do not fit, and pins them once there is room', async () => {
+  it('reports pin_error for allocated pins that do not fit, and pins them once space is freed', async () => {
     const parts = await network(60)
     for (const { cid } of parts.blocks) parts.pinset.put(allocated(cid))
     const { tracker, holds } = await open(parts, 250)
@@ -357,7 +360,7 @@ describe('a peer with a storage budget', () => {
     await holds(cids)
   })
 
-  it('gives up what it held before it had a budget', async () => {
+  it('unpins excess content that it held before it had a budget', async () => {
     const parts = await network(10)
     for (const { cid } of parts.blocks) await parts.connector.pin(everywhere(cid))
     const { holds } = await open(parts, 300)
@@ -378,7 +381,7 @@ describe('a peer with a storage budget', () => {
     })
   })
 
-  it('keeps what fits behind any number of pins that are larger than its budget', async () => {
+  it('stores small pins that rank behind many pins larger than the budget', async () => {
     const parts = await network(200, (number) => number < 60 ? 1000 : 100)
     const ordered = first(parts.blocks, 200)
     const large = new Set(parts.blocks.slice(0, 60).map(({ cid }) => cid))
@@ -391,7 +394,7 @@ describe('a peer with a storage budget', () => {
     await holds(small)
   })
 
-  it('never fetches the content of what cannot fit', async () => {
+  it('never fetches the content of a pin that cannot fit', async () => {
     const parts = await network(3)
     const { tracker } = await open(parts, 99)
     await vi.waitFor(() => {
@@ -403,7 +406,7 @@ describe('a peer with a storage budget', () => {
     expect(parts.connector.calls.filter((call) => call.startsWith('pin '))).toEqual([])
   })
 
-  it('ends a fetch that brings more than the root said and than fits', async () => {
+  it('aborts a fetch that exceeds both the size in its root and the budget', async () => {
     const parts = await network(1)
     const [{ cid } = { cid: testCid(1) }] = parts.blocks
     parts.connector.before('pin', async (_cid, { onProgress, signal }) => {
@@ -420,7 +423,7 @@ describe('a peer with a storage budget', () => {
     expect(await held()).toEqual([])
   })
 
-  it('makes room for what turns out to be larger than its root said, where it comes first', async () => {
+  it('evicts worse-ranked pins for one that is larger than its root states', async () => {
     const parts = await network(3)
     const [kept, last, larger] = first(parts.blocks, 3) as [CID, CID, CID]
     parts.connector.before('pin', async (cid, { onProgress }) => {
@@ -432,7 +435,7 @@ describe('a peer with a storage budget', () => {
     expect((await tracker.status(last)).status).toBe('remote')
   })
 
-  it('fetches what turned out to be too large once there is room for it', async () => {
+  it('fetches a pin that turned out to be too large once there is space for it', async () => {
     const parts = await network(3)
     const [kept, gone, larger] = first(parts.blocks, 3) as [CID, CID, CID]
     parts.connector.before('pin', async (cid, { onProgress }) => {
@@ -449,8 +452,8 @@ describe('a peer with a storage budget', () => {
   })
 })
 
-describe('the share', () => {
-  it('never exceeds its budget, and what it holds is what a store brings back', async () => {
+describe('StorageShare', () => {
+  it('never exceeds its budget, and reloads the same state from the store', async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.integer({ min: 1, max: 1000 }),
@@ -488,7 +491,7 @@ describe('the share', () => {
     )
   })
 
-  it('forgets what came and went, and still gives up the last first', async () => {
+  it('discards stale heap entries and still evicts the worst rank first', async () => {
     const share = new StorageShare({ peerId: self }, 3)
     const stays = testCid(0)
     await share.place(stays, 1)
@@ -504,7 +507,7 @@ describe('the share', () => {
     )
   })
 
-  it('gives the ranks of different peers independently', () => {
+  it('ranks CIDs independently for different peers', () => {
     const cids = Array.from({ length: 400 }, (_, number) => testCid(number))
     const top = (peer: number): Set<string> => {
       const rank = rankFor(testPeer(peer))
@@ -521,7 +524,7 @@ describe('the share', () => {
   })
 })
 
-it('the heap gives the highest rank first', () => {
+it('PriorityQueue pops the highest rank first', () => {
   fc.assert(fc.property(fc.array(fc.nat()), (ranks) => {
     const heap = new PriorityQueue()
     for (const rank of ranks) heap.push({ key: String(rank), rank })

@@ -11,10 +11,10 @@ import { TestPinset } from '../contract/tracker.ts'
 import { ManualClock, testPeer } from '../contract/values.ts'
 import { createMemoryNetwork } from '../doubles/memory-network.ts'
 
-it('a light peer on a slow line keeps a block that takes longer than its patience', async () => {
+it('a light peer on a slow link stores a block whose transfer takes longer than the stall timeout', async () => {
   const block = await rawBlock('x'.repeat(80_000))
-  const line = createMemoryNetwork({ window: 1000, latency: 5 }) // 400 ms for the block
-  const [giver, self] = [line.join(testPeer(2)), line.join(testPeer(1))]
+  const link = createMemoryNetwork({ window: 1000, latency: 5 }) // 400 ms for the block
+  const [giver, self] = [link.join(testPeer(2)), link.join(testPeer(1))]
   const [serving, members] = [giver, self].map((transport) =>
     new ContentExchange({ transport, blocks: { get: async () => block.bytes }, logger: silentLogger })
   ) as [ContentExchange, ContentExchange]
@@ -22,7 +22,7 @@ it('a light peer on a slow line keeps a block that takes longer than its patienc
     await part.start()
     onTestFinished(() => part.stop())
   }
-  await line.connectAll()
+  await link.connectAll()
   const network = {
     id: async () => ({ addresses: [], error: '' }),
     fetch: async () => {

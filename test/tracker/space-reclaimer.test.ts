@@ -1,4 +1,4 @@
-/** Who waits for room gets it as soon as there is some. */
+/** Tests that pins waiting for free space resume as soon as there is some. */
 import type { CID } from 'multiformats/cid'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { silentLogger } from '../../src/component.ts'
@@ -18,36 +18,36 @@ import { MemoryConnector } from '../doubles/memory-connector.ts'
 
 function setup () {
   const [connector, clock] = [new MemoryConnector(), new ManualClock()]
-  const room = new RoomMaker({ connector, clock, log: silentLogger.forComponent('test') })
+  const reclaimer = new RoomMaker({ connector, clock, log: silentLogger.forComponent('test') })
   const stop = new AbortController()
   onTestFinished(() => {
     stop.abort()
   })
   const isReady = async (): Promise<boolean> =>
-    await Promise.race([room.ready().then(() => true), settle(5).then(() => false)])
+    await Promise.race([reclaimer.ready().then(() => true), settle(5).then(() => false)])
   return {
     connector,
     clock,
     isReady,
-    room,
+    reclaimer,
     full: () => {
-      room.full(stop.signal)
+      reclaimer.full(stop.signal)
     }
   }
 }
 
-it('an unpin while what is left over is removed is not forgotten', async () => {
-  const { connector, isReady, room, full } = setup()
+it('does not miss an unpin that happens during garbage collection', async () => {
+  const { connector, isReady, reclaimer, full } = setup()
   const removing = Promise.withResolvers<void>()
   connector.before('repoGc', () => removing.promise)
   full()
-  room.freed()
+  reclaimer.freed()
   expect(await isReady()).toBe(false)
   removing.resolve()
   expect(await isReady()).toBe(true)
 })
 
-it('where nothing can be removed nobody tries again at once', async () => {
+it('delays the retry if garbage collection fails', async () => {
   const { clock, connector, isReady, full } = setup()
   connector.fail('repoGc', new Error('input/output error'))
   full()
@@ -58,7 +58,7 @@ it('where nothing can be removed nobody tries again at once', async () => {
 
 const everywhere = ({ cid }: Block): Pin => pinWith(cid, { replicationFactorMin: -1, replicationFactorMax: -1 })
 
-/** A tracker with an embedded IPFS of so many bytes, to which the members send these blocks. */
+/** Creates a tracker with an embedded IPFS of `storageMax` bytes, which can fetch these blocks from other peers. */
 async function embedded (blocks: readonly Block[], storageMax: bigint, options?: StatelessTrackerOptions) {
   const fetch = async (cid: CID): Promise<Uint8Array> => {
     await settle(1)
@@ -97,7 +97,7 @@ async function embedded (blocks: readonly Block[], storageMax: bigint, options?:
   return { connector, clock, tracker, track, untrack }
 }
 
-/** Two pins of 600 bytes, one of them pinned, and an embedded IPFS that has room for only one. */
+/** Creates two 600-byte pins and an embedded IPFS with space for one, and pins the first. */
 async function fullStore (options?: StatelessTrackerOptions) {
   const blocks = await Promise.all(['one', 'two'].map(async (text) => await rawBlock(text.repeat(200))))
   const { connector, tracker, track, untrack } = await embedded(blocks, 1000n, options)
@@ -112,7 +112,7 @@ async function fullStore (options?: StatelessTrackerOptions) {
   return { connector, one, other, has, track, untrack }
 }
 
-it('what did not fit is fetched as soon as something is unpinned', async () => {
+it('a light peer fetches a pin that did not fit as soon as another is unpinned', async () => {
   const { connector, one, other, has, track, untrack } = await fullStore({ light: { keepEverywhere: true } })
   const collected = vi.spyOn(connector, 'repoGc')
   track(other)
@@ -124,7 +124,7 @@ it('what did not fit is fetched as soon as something is unpinned', async () => {
   await has(other, 'pinned')
 })
 
-it('what was unpinned makes way for a pin of any peer', async () => {
+it('a regular peer reuses the space of unpinned content for a new pin', async () => {
   const { one, other, has, track, untrack } = await fullStore()
   untrack(one)
   await has(one, 'unpinned')
@@ -132,7 +132,7 @@ it('what was unpinned makes way for a pin of any peer', async () => {
   await has(other, 'pinned')
 })
 
-it('pins that fill the store together are fetched one by one, so that some are whole', async () => {
+it('fetches pins one at a time after they filled the store together, so that some complete', async () => {
   const leaves = await Promise.all(
     [1, 2, 3, 4, 5].map(async (pin) =>
       await Promise.all(Array.from({ length: 40 }, async (_, leaf) => await rawBlock(`${pin} ${leaf}`.padEnd(500))))

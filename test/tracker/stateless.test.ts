@@ -17,7 +17,7 @@ trackerContract(
     statelessTracker({ peerId: testPeer(1), pinset, connector, clock, identity }, { maxPinQueueSize, concurrentPins })
 )
 
-// What others count on, a light peer does like any other.
+// A light peer handles pins allocated to it like any other peer.
 trackerContract(
   'stateless, of a light peer',
   ({ pinset, connector, clock, maxPinQueueSize, concurrentPins }) =>
@@ -28,9 +28,9 @@ trackerContract(
   { replicationFactorMin: 1, replicationFactorMax: 1, allocations: [testPeer(1)] }
 )
 
-describe('many pins that wait', { timeout: 30_000 }, () => {
+describe('a tracker with many queued pins', { timeout: 30_000 }, () => {
   const many = 6000
-  /** Of the second thousand and on, only the CID is kept. */
+  /** Queues many pins. Beyond the first thousand, the tracker keeps only their CIDs. */
   async function waiting () {
     const [pinset, connector, clock] = [new TestPinset(), new MemoryConnector(), new ManualClock()]
     const tracker = statelessTracker({ peerId: testPeer(1), pinset, connector, clock, identity })
@@ -46,7 +46,7 @@ describe('many pins that wait', { timeout: 30_000 }, () => {
   }
   const pinned = ({ calls }: MemoryConnector): number => calls.filter((call) => call.startsWith('pin ')).length
 
-  it('have their status, are listed with what waits to go, and are pinned as the pinset has them then', async () => {
+  it('reports and lists queued pins and unpins, and pins the latest version from the pinset', async () => {
     const { pinset, connector, tracker, pin } = await waiting()
     for (const number of [2, 4000, many + 1]) tracker.untrack(testCid(number))
     for (const number of [2, 4000]) pinset.delete(testCid(number))
@@ -94,7 +94,7 @@ describe('many pins that wait', { timeout: 30_000 }, () => {
     ])
   })
 
-  it('are left alone when they have left the pinset, or are for others, before their turn', async () => {
+  it('skips pins that were removed or re-allocated while queued', async () => {
     const { pinset, connector, tracker, pin } = await waiting()
     pinset.delete(testCid(5000))
     pinset.put(pin(5001, { replicationFactorMin: 1, replicationFactorMax: 1, allocations: [testPeer(2)] }))
@@ -110,7 +110,7 @@ describe('many pins that wait', { timeout: 30_000 }, () => {
     ])
   })
 
-  it('fail when the pinset cannot be read', async () => {
+  it('fails queued pins if the pinset cannot be read', async () => {
     const { pinset, tracker } = await waiting()
     const broken = vi.spyOn(pinset, 'get').mockImplementation(async () => {
       throw new Error('the store is damaged')
@@ -124,7 +124,7 @@ describe('many pins that wait', { timeout: 30_000 }, () => {
   })
 })
 
-describe('very many pins that others hold', { timeout: 30_000 }, () => {
+describe('a tracker with many pins allocated to other peers', { timeout: 30_000 }, () => {
   const many = 1500
   async function elsewhere () {
     const [pinset, connector, clock] = [new TestPinset(), new MemoryConnector(), new ManualClock()]
@@ -150,7 +150,7 @@ describe('very many pins that others hold', { timeout: 30_000 }, () => {
     }
   }
 
-  it('cost one listing of the IPFS and no unpin of what is not there', async () => {
+  it('lists IPFS once and unpins only the CIDs that it holds', async () => {
     const { connector, tracker, unpins } = await elsewhere()
     await tracker.start()
     await vi.waitFor(async () => {
@@ -160,7 +160,7 @@ describe('very many pins that others hold', { timeout: 30_000 }, () => {
     expect((await tracker.status(testCid(many))).status).toBe('remote')
   })
 
-  it('are given up although they were pinned after that listing', async () => {
+  it('unpins a CID that was pinned after the listing', async () => {
     const { connector, tracker, pinset, unpins } = await elsewhere()
     const listed = Promise.withResolvers<void>()
     connector.before('pins', async () => {
@@ -185,7 +185,7 @@ describe('very many pins that others hold', { timeout: 30_000 }, () => {
     }, 10_000)
   })
 
-  it('are unpinned one by one where the IPFS cannot be listed', async () => {
+  it('unpins each CID individually if IPFS cannot be listed', async () => {
     const { connector, tracker, unpins } = await elsewhere()
     connector.fail('pins', new Error('no'))
     await tracker.start()

@@ -100,14 +100,12 @@ export class Questions {
     const { monitor, clock } = this.#components
     const now = clock.now()
     const builder = new GlobalInfoBuilder()
-    const addPlaceholder = (peer: PeerId, status: 'unpinned' | 'remote' | 'cluster_error', error?: string): void => {
+    const fillIn = (peer: PeerId, status: 'unpinned' | 'remote' | 'cluster_error', error?: string): void => {
       builder.add(standInInfo(pin ?? cid, { peer, ping: monitor.latestPing(peer), status, error, now }))
     }
     const wasQueried = ([peer]: readonly [PeerId, PeerResponse]): boolean =>
       pin !== undefined && this.#isHeldBy(pin, peer, members)
-    for (const each of answers) {
-      if (!wasQueried(each)) addPlaceholder(each[0], pin === undefined ? 'unpinned' : 'remote')
-    }
+    for (const each of answers) if (!wasQueried(each)) fillIn(each[0], pin === undefined ? 'unpinned' : 'remote')
     const infos: Array<readonly [PeerId, PinInfo['status']]> = []
     const failed: Array<readonly [PeerId, unknown]> = []
     for (const [peer, answer] of answers.filter(wasQueried)) {
@@ -118,7 +116,7 @@ export class Questions {
       } else if ('error' in answer && !isAuthorizationError(answer.error)) failed.push([peer, answer.error])
     }
     for (const [peer, error] of toldFailures(monitor, failed, () => infos)) {
-      addPlaceholder(peer, 'cluster_error', errorText(error))
+      fillIn(peer, 'cluster_error', errorText(error))
     }
     return builder.build(cid, now)
   }

@@ -13,7 +13,7 @@ import { SimMember } from './sim-member.ts'
 /** Errors that guarantee that nothing was changed. */
 const refusals = new Set(['PinNotFoundError', 'PinRefusedError', 'InsufficientAllocationsError'])
 /** Simulated time in ms within which healed peers must converge, and their IPFS must hold all pins. */
-const convergeTimeout = 30 * 60_000
+const timeout = 30 * 60_000
 /** Longer than any batch takes to be written, in ms. */
 const longestBatch = 15_000
 
@@ -23,7 +23,7 @@ class Simulation {
   readonly #dice: Dice
   readonly #scenario: Scenario
   readonly #clock = new ManualClock()
-  readonly #conditions: Weather
+  readonly #weather: Weather
   readonly #network: MemoryNetwork
   readonly #members: readonly SimMember[]
   readonly #ledger = new Ledger()
@@ -37,7 +37,7 @@ class Simulation {
     this.#dice = dice
     this.#scenario = drawScenario(dice)
     const weather = drawWeather(dice)
-    this.#conditions = weather
+    this.#weather = weather
     const network = new Dice(seed + 0x10000).number
     this.#network = createMemoryNetwork({
       clock: this.#clock,
@@ -196,8 +196,8 @@ class Simulation {
         return
       }
       case 'weather':
-        Object.assign(this.#conditions, drawWeather(dice))
-        this.#note(`weather ${JSON.stringify(this.#conditions)}`)
+        Object.assign(this.#weather, drawWeather(dice))
+        this.#note(`weather ${JSON.stringify(this.#weather)}`)
         return
       case 'disk':
         member.disk.full = dice.chance(0.4)
@@ -290,7 +290,7 @@ class Simulation {
   /** Removes all faults and restarts stopped peers. Clock skews remain. */
   async #heal (): Promise<void> {
     this.#note('all heals')
-    Object.assign(this.#conditions, calm(), { latency: [1, 50] })
+    Object.assign(this.#weather, calm(), { latency: [1, 50] })
     this.#network.heal()
     for (const { disk, ipfs, life } of this.#members) {
       disk.full = false
@@ -388,14 +388,12 @@ class Simulation {
   }
 
   async #until (what: string, check: () => boolean): Promise<void> {
-    if (!await this.#within(async () => check())) {
-      throw new Error(`${what}: not done within ${convergeTimeout / 60_000} min`)
-    }
+    if (!await this.#within(async () => check())) throw new Error(`${what}: not done within ${timeout / 60_000} min`)
   }
 
   /** Advances the clock until the check passes. Returns false on timeout. */
   async #within (check: () => Promise<boolean>): Promise<boolean> {
-    const end = this.#clock.now() + convergeTimeout
+    const end = this.#clock.now() + timeout
     for (;;) {
       await settle()
       if (await check()) return true

@@ -3,7 +3,7 @@ import type { SyncState } from '../../../src/cluster/types.ts'
 import { testCid } from '../../contract/values.ts'
 import { runningCluster } from '../test-cluster.ts'
 
-it('tells how far it is, some times a second, while something changes', async () => {
+it('emits sync:progressed at most four times per second, and only while the state changes', async () => {
   const cluster = await runningCluster(2)
   onTestFinished(() => cluster.stop())
   const { peer } = cluster.at(0)

@@ -10,15 +10,15 @@ import { runningCluster, TestCluster } from '../test-cluster.ts'
 
 const texts = (items: ReadonlyArray<{ toString: () => string }>): readonly string[] => items.map(String).toSorted()
 
-/** The members that hold a CID, by index, as member 0 sees it. */
+/** Returns the allocations of a test CID, as the first peer sees them. */
 async function holders (cluster: TestCluster, number: number): Promise<readonly string[]> {
   return texts((await cluster.at(0).peer.pinGet(testCid(number))).allocations)
 }
 const holds = async ({ connector }: Member, number: number): Promise<boolean> =>
   (await collect(connector.pins())).some(({ cid }) => cid.equals(testCid(number)))
 
-describe('when a member dies', () => {
-  it('its pins get new holders, and it gives them up when it is back', async () => {
+describe('when a peer goes offline', () => {
+  it('re-allocates its pins, and the peer unpins them after it returns', async () => {
     const cluster = await runningCluster(3, {
       replicationFactorMin: 2,
       replicationFactorMax: 2,
@@ -47,7 +47,7 @@ describe('when a member dies', () => {
     }, 300_000)
   })
 
-  it('keeps its copy after it returns, until the new holder has the content', async () => {
+  it('the peer keeps its copy after it returns, until the new holder has the content', async () => {
     const cluster = await runningCluster(2, { replicationFactorMin: 1, replicationFactorMax: 1 })
     const [heir, lost] = [cluster.at(0), cluster.at(1)]
     await heir.peer.pin(testCid(1), { userAllocations: [lost.id] })
@@ -72,7 +72,7 @@ describe('when a member dies', () => {
     }, 300_000)
   })
 
-  it('its pins get new holders as soon as somebody can take them', async () => {
+  it('retries the re-allocation until another peer can take the pins', async () => {
     const cluster = await runningCluster(3, {
       replicationFactorMin: 2,
       replicationFactorMax: 2,
@@ -101,7 +101,7 @@ describe('when a member dies', () => {
     }, 300_000)
   })
 
-  it('several at once: what they held together gets new holders in one go', async () => {
+  it('re-allocates each pin only once if several holders are lost together', async () => {
     const cluster = await runningCluster(5, {
       replicationFactorMin: 3,
       replicationFactorMax: 3,
@@ -127,7 +127,7 @@ describe('when a member dies', () => {
     expect(spies.reduce((puts, spy) => puts + spy.mock.calls.length, 0)).toBe(numbers.length)
   })
 
-  it('all pins are read for a tab only if it may hold one', async () => {
+  it('scans the pinset for a closed tab only if the tab may hold a pin', async () => {
     const cluster = new TestCluster()
     const options = { replicationFactorMin: 2, replicationFactorMax: 2, disableRepinning: false, allowLightPeers: true }
     const server = cluster.create(options)
@@ -150,7 +150,7 @@ describe('when a member dies', () => {
     expect(await holders(cluster, 1)).toEqual(texts([server.id, spare.id]))
   })
 
-  it('nothing moves while enough hold it, when repinning is off, or when it is everywhere', async () => {
+  it('moves no pin that has enough replicas or is pinned everywhere, or if repinning is disabled', async () => {
     const cluster = await runningCluster(3, {
       replicationFactorMin: 1,
       replicationFactorMax: 2,
@@ -178,7 +178,7 @@ describe('when a member dies', () => {
     expect(await holders(still, 1)).toEqual([still.at(1).id.toString()])
   })
 
-  it('what is unpinned while its pins get new holders stays unpinned', async () => {
+  it('does not restore a pin that is unpinned during re-allocation', async () => {
     const cluster = await runningCluster(3, {
       replicationFactorMin: 2,
       replicationFactorMax: 2,
@@ -206,7 +206,7 @@ describe('when a member dies', () => {
     expect(members.map(({ peer }) => peer.pinCount())).toEqual([0, 0])
   })
 
-  it('and comes back while its pins get new holders, it keeps the others', async () => {
+  it('stops re-allocating if the peer returns, and leaves it the remaining pins', async () => {
     const cluster = await runningCluster(3, {
       replicationFactorMin: 2,
       replicationFactorMax: 2,
@@ -231,7 +231,7 @@ describe('when a member dies', () => {
       }
     }
     cluster.network.partition([lost.id])
-    // Each of the two has begun with some.
+    // Both remaining peers have started re-allocating.
     await cluster.until(() => {
       expect(moved).toBeGreaterThan(64)
     }, 300_000)
@@ -248,7 +248,7 @@ describe('when a member dies', () => {
       .toHaveLength(count - moved)
   })
 
-  it('it leaves the peerset, and listings do not wait for it', async () => {
+  it('drops the peer from the peerset and from status responses', async () => {
     const cluster = await runningCluster(3)
     await cluster.at(0).peer.pin(testCid(1))
     await cluster.at(2).peer.stop()
@@ -309,7 +309,7 @@ describe('recovery', () => {
     }
   }
 
-  it('queues some of many, and the others when those are done; what fails again waits for the next', async () => {
+  it('queues pins in batches, and leaves new failures for the next recovery', async () => {
     const { cluster, connector, clock, tracker, upkeep, calls } = await failing()
     const before = calls()
     const recovering = upkeep.recover()
@@ -335,7 +335,7 @@ describe('recovery', () => {
 })
 
 describe('expiry', () => {
-  it('unpins what has expired, once, by the closest member', async () => {
+  it('the closest peer unpins each expired pin once', async () => {
     const cluster = await runningCluster(3, { stateSyncInterval: 60_000 })
     for (let number = 1; number <= 5; number++) {
       await cluster.at(0).peer.pin(testCid(number), { expireAt: cluster.clock.now() + 30_000 })
@@ -347,7 +347,7 @@ describe('expiry', () => {
     await expect(cluster.at(1).peer.pinGet(testCid(6))).resolves.toBeDefined()
   })
 
-  it('leaves what is renewed while others are unpinned', async () => {
+  it('keeps a pin that is renewed while other expired pins are removed', async () => {
     const cluster = await runningCluster(1, { stateSyncInterval: 60_000 })
     const { peer } = cluster.at(0)
     const { log } = peer.consensus
@@ -356,7 +356,7 @@ describe('expiry', () => {
     const remove = log.delete.bind(log)
     const renewed: number[] = []
     log.delete = async (cid, options) => {
-      // The first one that is to go, and then the last: before its change is written, and before its turn.
+      // Renew two pins: the one being removed, before its removal is written, and another that is still to come.
       for (
         const number of renewed.length > 0
           ? []
@@ -376,7 +376,7 @@ describe('expiry', () => {
     )
   })
 
-  it('does not wait for sharded content whose list of shards is nowhere', async () => {
+  it('is not blocked by a sharded pin whose shard list is unavailable', async () => {
     const cluster = await runningCluster(1, { stateSyncInterval: 60_000 })
     const { peer, connector } = cluster.at(0)
     const everywhere = { replicationFactorMin: -1, replicationFactorMax: -1 }
@@ -398,7 +398,7 @@ describe('expiry', () => {
     }, 200_000)
   })
 
-  it('is not the work of a member that is not the closest', async () => {
+  it('a peer does not unpin expired pins for which another peer is closer', async () => {
     const cluster = new TestCluster()
     cluster.create({ stateSyncInterval: 60_000 })
     cluster.create({ stateSyncInterval: 1_000_000_000 })
@@ -422,7 +422,7 @@ describe('expiry', () => {
 })
 
 describe('a follower', () => {
-  it('holds what the cluster wants and changes nothing', async () => {
+  it("stores the cluster's pins but rejects all changes", async () => {
     const cluster = new TestCluster()
     cluster.create({ disableRepinning: false })
     const follower = cluster.create({ followerMode: true, disableRepinning: false, stateSyncInterval: 1_000 })
@@ -463,7 +463,7 @@ describe('a follower', () => {
 })
 
 describe('trust', () => {
-  it('decides whose pins count', async () => {
+  it('accepts pins only from trusted peers', async () => {
     const cluster = new TestCluster()
     const [trusting, trusted, stranger] = [
       cluster.create({ crdt: { trustedPeers: [] } }),
@@ -478,13 +478,13 @@ describe('trust', () => {
     })
     expect(trusting.peer.pinCount()).toBe(0)
     await trusted.peer.pin(testCid(2))
-    // A trusted head brings all that it stands on.
+    // A head from a trusted peer brings in all its ancestors.
     await cluster.until(() => {
       expect(trusting.peer.pinCount()).toBe(2)
     })
   })
 
-  it('decides who is given pins, when so configured', async () => {
+  it('restricts allocations to trusted or untrusted peers if configured', async () => {
     for (const [option, index] of [['pinOnlyOnTrustedPeers', 0], ['pinOnlyOnUntrustedPeers', 1]] as const) {
       const cluster = new TestCluster()
       const first = cluster.create({

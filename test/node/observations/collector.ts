@@ -1,4 +1,4 @@
-/** A stand-in for an OpenTelemetry collector: takes OTLP over HTTP, as JSON, and keeps what it says. */
+/** A mock OpenTelemetry collector, which accepts OTLP JSON over HTTP and stores the spans. */
 import { once } from 'node:events'
 import type { Server } from 'node:http'
 import { createServer } from 'node:http'
@@ -12,9 +12,9 @@ export interface CollectedSpan {
   readonly kind: 'internal' | 'server' | 'client'
   readonly failed: string | undefined
   readonly attributes: Readonly<Record<string, string | number | boolean>>
-  /** Span IDs. */
+  /** The IDs of the linked spans. */
   readonly links: readonly string[]
-  /** ms. */
+  /** Duration in ms. */
   readonly duration: number
   readonly service: Readonly<Record<string, string | number | boolean>>
 }
@@ -82,13 +82,13 @@ export interface Collector {
   readonly endpoint: string
   readonly spans: readonly CollectedSpan[]
   readonly named: (name: string) => readonly CollectedSpan[]
-  /** What it was sent and could not read. */
+  /** Errors for the requests that could not be parsed. */
   readonly problems: readonly string[]
   readonly requests: () => number
   readonly close: () => Promise<void>
 }
 
-/** `status` other than 200 refuses; 0 never answers. */
+/** Starts a collector that responds with `status`. With 0, it never responds. */
 export async function openCollector (status = 200): Promise<Collector> {
   const spans: CollectedSpan[] = []
   const problems: string[] = []

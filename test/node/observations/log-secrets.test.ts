@@ -1,4 +1,4 @@
-/** A daemon that logs everything, and what it answers: no secret, password, token or key is in either. */
+/** Checks that the debug log and the responses of a daemon contain no secret, password, token or key. */
 import { randomBytes } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -8,14 +8,14 @@ import type { PeerProcess } from '../../processes.ts'
 import { createPeerProcess, freePort, run } from '../../processes.ts'
 import { ask } from '../http/ask.ts'
 
-/** Where it says that it listens. */
+/** Returns the listen address from the peer's log. */
 function addressOf (peer: PeerProcess | undefined): string {
   const listening = /\/ip4\/127\.0\.0\.1\/tcp\/\d+\/p2p\/\w+/.exec(peer?.log() ?? '')?.[0]
   if (listening === undefined) throw new Error('it listens nowhere')
   return listening
 }
 
-test('neither logs nor answers hold what is secret, whoever asks and however', async () => {
+test('never exposes secrets in logs or responses, for any endpoint and credentials', async () => {
   const secret = randomBytes(32).toString('hex')
   const password = `pass ${randomBytes(9).toString('hex')}`
   const pinsvc = await freePort()
@@ -98,7 +98,7 @@ test('neither logs nor answers hold what is secret, whoever asks and however', a
   await peers[1]?.stop()
   await one.stop()
 
-  const told = answers + one.log() + two.log()
+  const text = answers + one.log() + two.log()
   for (const line of ['"POST /token HTTP/1.1" 200', 'pinsvcapilog', ' - ana [']) expect(one.log()).toContain(line)
   for (const each of [
     secret,
@@ -113,7 +113,7 @@ test('neither logs nor answers hold what is secret, whoever asks and however', a
     key.slice(8, 48)
   ]) {
     expect(each.length).toBeGreaterThan(8)
-    expect(told.includes(each), `${told.slice(Math.max(0, told.indexOf(each) - 200), told.indexOf(each) + 20)}`).toBe(
+    expect(text.includes(each), `${text.slice(Math.max(0, text.indexOf(each) - 200), text.indexOf(each) + 20)}`).toBe(
       false
     )
   }

@@ -9,7 +9,7 @@ const collect = (options: Parameters<typeof createLogger>[0] = {}) => {
   return { lines, logger: createLogger({ ...options, write: (line) => lines.push(line) }) }
 }
 
-test('lines look as go-log writes them', () => {
+test('formats lines like go-log', () => {
   const { lines, logger } = collect()
   logger.forComponent('cluster').info(
     'pinned %s on %d peers, 100%',
@@ -25,7 +25,7 @@ test('lines look as go-log writes them', () => {
   ])
 })
 
-test('levels by facility', () => {
+test('applies log levels per facility', () => {
   expect([...parseLevels('info,crdt:debug, restapi:error')]).toEqual([
     ['', 'info'],
     ['crdt', 'debug'],
@@ -43,7 +43,7 @@ test('levels by facility', () => {
   expect(debug.lines).toHaveLength(1)
 })
 
-test('JSON, one line per message, and hidden texts', () => {
+test('writes one JSON line per message and redacts hidden strings', () => {
   const { lines, logger } = collect({ format: 'json', hidden: ['s3cret'] })
   logger.hide('k3y')
   logger.forComponent('service').warn('a\nb s3cret', 'k3y')
@@ -52,7 +52,7 @@ test('JSON, one line per message, and hidden texts', () => {
   ])
 })
 
-test('the variables of go-log: format, levels, labels, and a file', async () => {
+test('honors the go-log environment variables for format, levels, labels and file', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-logger-'))
   onTestFinished(async () => {
     await rm(folder, { recursive: true, force: true })
@@ -93,7 +93,7 @@ test('the variables of go-log: format, levels, labels, and a file', async () => 
   )
   expect(await log('text', {}, { GOLOG_LOG_FMT: 'nocolor', GOLOG_LOG_LEVEL: 'error', GOLOG_LOG_LABELS: 'app=x' }))
     .toMatch(/^\S+\tERROR\tcluster\t\S+\tbad\t\{"app":"x"\}\n/)
-  // a flag wins, and is strict where the variable is not
+  // The flag overrides the environment variable, and only the flag rejects invalid values.
   expect(await log('flag', { loglevel: 'cluster:debug' }, { GOLOG_LOG_LEVEL: 'error' })).toContain('\tDEBUG\tcluster\t')
   expect(await log('wrong', {}, { GOLOG_LOG_LEVEL: 'loud,crdt=debug', GOLOG_LOG_FMT: 'nope' })).toContain(
     '\tDEBUG\tcrdt\t'
@@ -101,7 +101,7 @@ test('the variables of go-log: format, levels, labels, and a file', async () => 
   expect(() => loggerFromEnvironment({ loglevel: 'loud' }, {})).toThrow('"loud" is not a level')
 })
 
-test('a log file that cannot be written is told, and the log goes on without it', async () => {
+test('reports an unwritable log file and keeps logging to stderr', async () => {
   const written = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
   onTestFinished(() => {
     written.mockRestore()
@@ -115,7 +115,7 @@ test('a log file that cannot be written is told, and the log goes on without it'
   expect(shown()).toMatch(/\tbad\n$/)
 })
 
-test('a variable that is set, but empty is as good as none', () => {
+test('treats an empty environment variable as unset', () => {
   const written = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
   onTestFinished(() => {
     written.mockRestore()

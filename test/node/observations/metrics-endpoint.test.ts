@@ -7,7 +7,7 @@ import { createPeerProcess, freePort } from '../../processes.ts'
 import goMetrics from '../../vectors/observations/go-metrics.json' with { type: 'json' }
 import { clusterValues, scrape } from './metrics-text.ts'
 
-const patience = { timeout: 30_000, interval: 100 }
+const waitOptions = { timeout: 30_000, interval: 100 }
 const absent = 'bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy'
 
 describe('a daemon with --stats', () => {
@@ -35,12 +35,12 @@ describe('a daemon with --stats', () => {
     await peer.remove()
   })
 
-  test('serves the metrics of Go at zero, those of the process, and nothing else', async () => {
+  test('serves the Go-compatible metrics at zero and the process metrics, only at /metrics', async () => {
     const families = await scrape(port)
     for (const { name, type, help } of goMetrics) expect(families.get(name), name).toMatchObject({ type, help })
     await vi.waitFor(async () => {
       expect((await values())['informer_disk']).toBe(10e9)
-    }, patience)
+    }, waitOptions)
     for (const [name, value] of Object.entries(await values())) {
       if (name !== 'informer_disk') expect(value, name).toBe(0)
     }
@@ -58,11 +58,11 @@ describe('a daemon with --stats', () => {
     expect([head.status, await head.text()]).toEqual([200, ''])
   })
 
-  test('follows what the peer does', async () => {
+  test('updates the metrics as content is added, pinned and unpinned', async () => {
     const file = join(peer.folder, 'file.bin')
     await writeFile(file, new Uint8Array(600_000).map((_, index) => index % 251))
     const cid = (await ctl('add', '--quieter', file)).trim()
-    await ctl('pin', 'add', '--wait', cid) // with other options: still one pin
+    await ctl('pin', 'add', '--wait', cid) // re-pins with different options, so there is still one pin
     await vi.waitFor(async () => {
       expect(await values()).toMatchObject({
         pins: 1,
@@ -79,7 +79,7 @@ describe('a daemon with --stats', () => {
         crdt_committed_changes: 2,
         crdt_dirty: 0
       })
-    }, patience)
+    }, waitOptions)
     const { blocks_put: puts, blocks_added_size: bytes, informer_disk: free } = await values()
     expect(puts).toBeGreaterThan(0)
     expect(bytes).toBeGreaterThan(600_000)
@@ -94,15 +94,15 @@ describe('a daemon with --stats', () => {
         pins_pin_add_errors: 1,
         pins_ipfs_pins: 1
       })
-    }, patience)
+    }, waitOptions)
     await ctl('pin', 'rm', absent)
     await ctl('pin', 'rm', cid)
     await vi.waitFor(async () => {
       expect(await values()).toMatchObject({ pins: 0, pins_pin_error: 0, pins_ipfs_pins: 0 })
-    }, patience)
+    }, waitOptions)
   })
 
-  test('leaves the metrics that members share as they are', async () => {
+  test('does not change the metrics that peers exchange', async () => {
     expect((await ctl('health', 'metrics')).trim().split('\n').toSorted()).toEqual([
       'freespace',
       'ping',

@@ -1,4 +1,4 @@
-/** Prometheus text, read strictly. */
+/** A strict parser for the Prometheus text format. */
 
 export interface Family {
   readonly type: string
@@ -8,7 +8,10 @@ export interface Family {
 
 const sampleLine = /^([a-zA-Z_:][\w:]*)(\{[^}]*\})? (\S+)$/
 
-/** Families by name; samples by their name and labels. Throws where a line is none, or comes before its HELP and TYPE. */
+/**
+ * Parses metric families by name, with samples by name and labels. Throws if a sample is malformed or precedes its HELP
+ * and TYPE.
+ */
 export function parseMetrics (text: string): ReadonlyMap<string, Family> {
   const families = new Map<string, { type: string, help: string, samples: Map<string, number> }>()
   if (!text.endsWith('\n')) throw new Error('the last line does not end')
@@ -42,7 +45,7 @@ export async function scrape (port: number): Promise<ReadonlyMap<string, Family>
   return parseMetrics(await response.text())
 }
 
-/** Values of the cluster's metrics without labels, by name without the namespace. */
+/** Returns the values of the unlabeled cluster metrics, by name without the `ipfscluster_` prefix. */
 export const clusterValues = (families: ReadonlyMap<string, Family>): Record<string, number> =>
   Object.fromEntries([...families].flatMap(([name, { samples }]) => {
     const value = samples.get(name)

@@ -1,4 +1,4 @@
-/** Traces of a daemon, taken by a stand-in for a collector; and what a collector that is not there, or refuses, costs: nothing. */
+/** Tests a daemon's traces with a mock collector, and that an unreachable or failing collector does no harm. */
 import { expect, onTestFinished, test, vi } from 'vitest'
 import type { Tracing } from '../../../node/observations/tracing.ts'
 import { openTracing, tracesUrl } from '../../../node/observations/tracing.ts'
@@ -42,7 +42,7 @@ const pause = async (): Promise<void> => {
   })
 }
 
-test('an address of a collector gets the path that collectors have, unless it has one', () => {
+test('appends /v1/traces to a collector URL that has no path', () => {
   expect(['http://a:4318', 'https://a:4318/', 'http://a/otlp/v1/traces?x=1'].map(tracesUrl)).toEqual([
     'http://a:4318/v1/traces',
     'https://a:4318/v1/traces',
@@ -50,7 +50,7 @@ test('an address of a collector gets the path that collectors have, unless it ha
   ])
 })
 
-test('what is begun in the work is below it, over everything that waits, each task for itself', async () => {
+test('nests spans across awaits and keeps concurrent tasks separate', async () => {
   const { endpoint, spans, problems, named } = await collector()
   const { tracer, stop } = setup(endpoint)
   const outer = async (name: string): Promise<void> => {
@@ -88,7 +88,7 @@ test('what is begun in the work is below it, over everything that waits, each ta
   expect(spans[0]?.service).toMatchObject({ 'service.name': 'cluster-daemon-alpha', cluster_id: '12D3Koo' })
 })
 
-test('continues a W3C context; one that is broken is none', async () => {
+test('continues a W3C trace context and ignores a malformed one', async () => {
   const { endpoint, named } = await collector()
   const { tracer, stop } = setup(endpoint)
   const begin = (name: string, headers: Record<string, string>): void => {
@@ -115,7 +115,7 @@ test('continues a W3C context; one that is broken is none', async () => {
   for (const span of named('broken')) expect([span.traceId === traceId, span.parentSpanId]).toEqual([false, ''])
 })
 
-test('causes: the first is the parent, the others are linked; none begins a trace', async () => {
+test('uses the first cause as the parent and links the others; no causes start a new trace', async () => {
   const { endpoint, named } = await collector()
   const { tracer, stop } = setup(endpoint)
   const places = ['a', 'b'].map((name) => tracer.start(name).run(() => tracer.current()))
@@ -134,7 +134,7 @@ test('causes: the first is the parent, the others are linked; none begins a trac
   expect(named('by nothing')).toMatchObject([{ parentSpanId: '', links: [] }])
 })
 
-test('what a request leaves behind does not belong to it', async () => {
+test('does not attach work that outlives a request to its span', async () => {
   const { endpoint, named } = await collector()
   const { tracer, stop } = setup(endpoint)
   let later: Promise<void> | undefined
@@ -152,7 +152,7 @@ test('what a request leaves behind does not belong to it', async () => {
   expect(named('later')).toMatchObject([{ parentSpanId: '' }])
 })
 
-test('sampling_prob decides, but not over a caller that samples', async () => {
+test("applies sampling_prob unless the caller's trace is sampled", async () => {
   const { endpoint, spans } = await collector()
   const { tracer, stop } = setup(endpoint, 0)
   await traced(tracer, 'own', {}, async () => {
@@ -173,20 +173,20 @@ for (
     ['never answers', 0]
   ] as const
 ) {
-  test(`a collector that ${what} blocks nothing, fills nothing, and is told of once`, async () => {
+  test(`a collector that ${what} neither blocks the peer nor fills memory, and is logged once`, async () => {
     const endpoint = status === undefined ? `http://127.0.0.1:${await freePort()}` : (await collector(status)).endpoint
     const { tracer, stop, lines } = setup(endpoint)
     for (let number = 0; number < 20_000; number++) tracer.start('span').end()
     await stop()
     expect(lines.filter((line) => line.includes('does not take traces'))).toHaveLength(1)
     expect(lines).toHaveLength(2)
-    // Nothing is left that sends.
+    // Nothing is sent after the stop.
     tracer.start('late').end()
     await stop()
   }, 30_000)
 }
 
-test('a daemon traces requests of each API down to the IPFS, and sends what is left when it stops', async () => {
+test('a daemon traces the requests of each API down to IPFS, and flushes its spans on shutdown', async () => {
   const { endpoint, spans, problems, named } = await collector()
   const peer = await createPeerProcess({
     name: 'traced',
@@ -280,13 +280,13 @@ test('a daemon traces requests of each API down to the IPFS, and sends what is l
       cluster_id: expect.stringMatching(/^12D3Koo/) as string
     })
   }
-  const told = JSON.stringify(spans)
-  for (const hidden of ['hidden-name', '7a'.repeat(32)]) expect(told).not.toContain(hidden)
+  const exported = JSON.stringify(spans)
+  for (const hidden of ['hidden-name', '7a'.repeat(32)]) expect(exported).not.toContain(hidden)
   expect(peer.log()).toContain(`traces are sent to ${endpoint}/v1/traces`)
   expect(peer.log()).toContain('observations.tracing.jaeger_agent_endpoint has no effect')
 }, 60_000)
 
-test('a daemon whose collector is not there works, stops, and says so once', async () => {
+test('a daemon with an unreachable collector works, shuts down and logs the problem once', async () => {
   const peer = await createPeerProcess({
     name: 'untraced',
     secret: '7b'.repeat(32),
