@@ -1,4 +1,4 @@
-/** Where the Chromium of the tests is; installed when there is none. */
+/** Finds Chromium for the tests, and installs it if necessary. */
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
@@ -6,16 +6,18 @@ import { chromium } from 'playwright'
 
 const starts = (path: string): boolean =>
   existsSync(path) && spawnSync(path, ['--version'], { stdio: 'ignore' }).status === 0
-const say = (text: string): void => {
+const log = (text: string): void => {
   process.stderr.write(`${text}\n`)
 }
 const runs = (command: string, ...args: string[]): boolean =>
   spawnSync(command, args, { stdio: ['ignore', 'inherit', 'inherit'] }).status === 0
 
-/** Debian's Chromium without windows. The full one builds a window for each profile, a quarter of the work of the page tests. */
+/**
+ * Debian's headless Chromium. The full build creates a window per profile, which is a quarter of the page tests' work.
+ */
 const headlessShell = '/usr/lib/chromium/chromium-headless-shell'
 
-/** CHROMIUM_PATH, Playwright's own, or the system's; undefined when none starts. */
+/** Returns the first Chromium that starts: CHROMIUM_PATH, Playwright's, or the system's. Undefined if none does. */
 function findBrowser (prefersShell: boolean): string | undefined {
   const given = process.env['CHROMIUM_PATH']
   const candidates = [
@@ -30,18 +32,21 @@ function findBrowser (prefersShell: boolean): string | undefined {
   return candidates.find(starts)
 }
 
-/** The browser found, or installed: by Playwright, else, as root on a Debian, by apt. Throws with what to do. */
+/**
+ * Returns the path of Chromium, installing it with Playwright or, as root on Debian, with apt. Throws with instructions
+ * on failure.
+ */
 export function needBrowser ({ prefersShell = false } = {}): string {
   const found = findBrowser(prefersShell)
   if (found !== undefined) return found
-  say('No Chromium found: trying to install one with Playwright…')
+  log('No Chromium found: trying to install one with Playwright…')
   runs(process.execPath, join(import.meta.dirname, '../node_modules/playwright/cli.js'), 'install', 'chromium')
   const installed = findBrowser(prefersShell)
   if (installed !== undefined) return installed
   if (process.getuid?.() === 0 && existsSync('/usr/bin/apt-get')) {
-    say('Trying to install chromium with apt-get…')
+    log('Trying to install chromium with apt-get…')
     if (runs('apt-get', 'update', '-q')) {
-      // Not every release has the shell.
+      // Install separately, because not every Debian release has the headless shell.
       for (const name of ['chromium', 'chromium-headless-shell']) {
         runs('apt-get', 'install', '-q', '-y', '--no-install-recommends', name)
       }

@@ -10,7 +10,7 @@ afterEach(() => {
   vi.useRealTimers()
 })
 
-test('no error is without a text', () => {
+test('errorText returns a non-empty message for every error', () => {
   const refused = ['::1', '127.0.0.1'].map((host) => new Error(`connect ECONNREFUSED ${host}:5001`))
   expect([new AggregateError(refused), new AggregateError([]), new TypeError(), '', undefined].map(errorText)).toEqual([
     'connect ECONNREFUSED ::1:5001; connect ECONNREFUSED 127.0.0.1:5001',
@@ -23,7 +23,7 @@ test('no error is without a text', () => {
 
 const year = 365 * 86_400_000
 
-test('what is to wait for a year does not go off at once', async () => {
+test('a one-year timer does not fire immediately', async () => {
   let woken = false
   void systemClock.sleep(year).then(() => {
     woken = true

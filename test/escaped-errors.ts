@@ -1,13 +1,15 @@
-/** A reporter for vitest: what went wrong outside of every test, by name. The JSON reporter says only that something did. */
+/**
+ * A vitest reporter that records errors raised outside of tests. The JSON reporter only indicates that some occurred.
+ */
 import { writeFileSync } from 'node:fs'
 import { relative } from 'node:path'
 import type { Reporter, SerializedError, TestModule } from 'vitest/node'
 
-/** The variable that names the file to write to. */
+/** The environment variable that holds the output file path. */
 export const escapedErrorsFile = 'PINSWARM_ESCAPED_ERRORS'
 
-/** Its message, and where it came from. */
-const told = ({ message, stack }: SerializedError): string =>
+/** Formats an error's message and its top stack frames. */
+const text = ({ message, stack }: SerializedError): string =>
   [message, ...(stack ?? '').split('\n').filter((line) => line.trim().startsWith('at ')).slice(0, 4)].join('\n')
 
 export default class EscapedErrors implements Reporter {
@@ -15,14 +17,14 @@ export default class EscapedErrors implements Reporter {
     const file = process.env[escapedErrorsFile]
     if (file === undefined) return
     const names = [
-      ...modules.flatMap((module) => module.errors().map((error) => `${module.relativeModuleId}: ${told(error)}`)),
+      ...modules.flatMap((module) => module.errors().map((error) => `${module.relativeModuleId}: ${text(error)}`)),
       ...errors.map((error) => {
         const { VITEST_TEST_PATH: path, VITEST_TEST_NAME: test } = error
         const where = [
           typeof path === 'string' ? relative(process.cwd(), path) : 'no file',
           ...typeof test === 'string' ? [`during "${test}"`] : []
         ]
-        return `${where.join(', ')}: ${told(error)}`
+        return `${where.join(', ')}: ${text(error)}`
       })
     ]
     writeFileSync(file, JSON.stringify(names))

@@ -1,4 +1,7 @@
-/** What a user does first: starts a peer, adds a file by the command that it prints, sees who holds it, reads it back, and presses Ctrl-C. */
+/**
+ * Smoke test of a user's first steps: start a peer, add a file with the printed command, check its status, read it
+ * back, and press Ctrl-C.
+ */
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
@@ -8,7 +11,10 @@ import { join } from 'node:path'
 
 const content = 'kept by the cluster\n'
 
-/** `start` is what the user types in `cwd`; everything listens on loopback, on free ports. */
+/**
+ * Runs the smoke test. `start` is the command that the user types in `cwd`. The peer listens only on loopback, on free
+ * ports.
+ */
 export async function mainJob (start: string, cwd: string, environment: NodeJS.ProcessEnv = {}): Promise<void> {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-main-job-'))
   const env = {
@@ -23,7 +29,7 @@ export async function mainJob (start: string, cwd: string, environment: NodeJS.P
     if (status !== 0) throw new Error(`${command} ended with ${String(status)}: ${stdout}${stderr}`)
     return stdout
   }
-  // Its own process group, as a terminal gives it: Ctrl-C goes to all of them.
+  // Use a separate process group, as a terminal does, so that Ctrl-C reaches all child processes.
   const peer = spawn(`${start} --randomports`, {
     shell: true,
     cwd,
@@ -35,18 +41,18 @@ export async function mainJob (start: string, cwd: string, environment: NodeJS.P
     if (peer.pid !== undefined && peer.exitCode === null && peer.signalCode === null) process.kill(-peer.pid, name)
   }
   const closed = once(peer, 'close')
-  let said = ''
-  const row = (label: string): string | undefined => new RegExp(`^ +${label} +(.+)$`, 'm').exec(said)?.[1]
+  let output = ''
+  const row = (label: string): string | undefined => new RegExp(`^ +${label} +(.+)$`, 'm').exec(output)?.[1]
   try {
     const ready = new Promise<void>((resolve, reject) => {
       for (const stream of [peer.stdout, peer.stderr]) {
         stream.on('data', (data: Buffer) => {
-          said += data.toString()
+          output += data.toString()
           if (row('A second peer') !== undefined) resolve()
         })
       }
       peer.on('close', (code) => {
-        reject(new Error(`${start} ended with ${code}: ${said}`))
+        reject(new Error(`${start} ended with ${code}: ${output}`))
       })
     })
     await ready
@@ -60,7 +66,7 @@ export async function mainJob (start: string, cwd: string, environment: NodeJS.P
     if (run(`${ctl} cat ${cid}`) !== content) throw new Error(`${cid} is not what was added`)
     signal('SIGINT')
     await closed
-    if (existsSync(join(folder, 'peer/cluster.lock'))) throw new Error(`${start} did not stop in order: ${said}`)
+    if (existsSync(join(folder, 'peer/cluster.lock'))) throw new Error(`${start} did not stop in order: ${output}`)
   } finally {
     signal('SIGKILL')
     await closed.catch(() => {})

@@ -1,16 +1,19 @@
-/** A network of its own that has nothing but loopback, and mounts that nobody else sees (Linux): for what listens on every address, or looks for others. */
+/**
+ * Runs commands in Linux network and mount namespaces with only loopback, for tests that listen on all addresses or
+ * discover peers.
+ */
 import { spawnSync } from 'node:child_process'
 
-/** Root needs no user namespace, and some systems give none. */
+/** Root needs no user namespace, which some systems do not allow. */
 const unshare = process.getuid?.() === 0 ? ['unshare', '-nm'] : ['unshare', '-rnm']
 const script = 'ip link set lo up && exec "$@"'
 
-/** Program and arguments that run a command in such a network. */
+/** Returns the program and arguments that run a command in an isolated namespace. */
 export const alone = (command: readonly string[]): readonly [program: string, ...args: string[]] => {
   const [program = '', ...args] = unshare
   return [program, ...args, 'sh', '-c', script, 'sh', ...command]
 }
 
 const [program, ...args] = alone(['true'])
-/** Whether this machine can. */
+/** Whether this machine can create the namespaces. */
 export const canBeAlone = spawnSync(program, args).status === 0

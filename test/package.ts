@@ -1,7 +1,11 @@
 /**
- * npm run check:package: the package as it would be published. publint and arethetypeswrong have nothing to say, declarations need no package that is
- * not installed with it, code none in another version than the tested one, programs start, every door is imported, and a project that uses them
- * type-checks, for Node and for bundlers. This clone, the README's global installation and an installation from git each do a user's main job.
+ * npm run check:package: checks the package as it would be published.
+ *
+ * - publint and arethetypeswrong report no problems.
+ * - Declarations need only installed packages, and code only the tested versions.
+ * - All programs start and all entry points can be imported.
+ * - A consumer project type-checks for Node and for bundlers.
+ * - The smoke test passes for this clone, the README's global installation and an installation from git.
  */
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { isBuiltin } from 'node:module'
@@ -48,7 +52,7 @@ interface Installed {
 const manifestOf = async (installed: string): Promise<Installed> =>
   JSON.parse(await readFile(join(installed, 'package.json'), 'utf8')) as Installed
 
-/** Packages that the code imports, and that would come in another version than the one it was tested with. */
+/** Returns the imported packages that are not pinned to an exact version. */
 async function untested (consumer: string): Promise<readonly string[]> {
   const installed = join(consumer, 'node_modules/pinswarm')
   const { dependencies, optionalDependencies } = await manifestOf(installed)
@@ -64,7 +68,10 @@ async function untested (consumer: string): Promise<readonly string[]> {
   return [...imported].filter((name) => !/^\d/.test({ ...dependencies, ...optionalDependencies }[name] ?? ''))
 }
 
-/** Packages that the declarations of a door import, by whatever way, and that are not there after an installation. */
+/**
+ * Returns the packages that the entry points' declarations import, directly or indirectly, but that are not
+ * dependencies.
+ */
 async function missingTypes (consumer: string): Promise<readonly string[]> {
   const installed = join(consumer, 'node_modules/pinswarm')
   const { dependencies, exports } = await manifestOf(installed)
@@ -106,7 +113,8 @@ async function typeCheck (consumer: string, module: 'nodenext' | 'preserve'): Pr
   command(process.execPath, [join(root, 'node_modules/typescript/bin/tsc'), '-p', 'tsconfig.json'], consumer)
 }
 
-// Takes longest, since npm installs all tools in a clone of its own and builds there: it begins first, and the rest is done meanwhile.
+// Start the git installation first and run the other checks meanwhile. It is the slowest, because npm installs all dev
+// dependencies in its own clone and builds there.
 const fromGit = install(folder, `git+${pathToFileURL(root).href}`, { name: 'from-git', flags: ['--prefer-offline'] })
 fromGit.catch(() => {})
 try {
@@ -130,7 +138,7 @@ try {
   if (messages.length > 0) {
     throw new Error(`publint: ${messages.map((message) => formatMessage(message, manifest)).join('\n')}`)
   }
-  // Modules only: no CommonJS, and none of Node before 12.
+  // The package is ESM only: it supports neither CommonJS nor Node before 12.
   process.stdout.write(
     command(process.execPath, [
       join(root, 'node_modules/@arethetypeswrong/cli/dist/index.js'),

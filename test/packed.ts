@@ -1,4 +1,4 @@
-/** The package as who installs it has it: packed, and installed into a folder of its own. */
+/** Packs the package and installs it into a separate folder, as a user would. */
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
@@ -7,11 +7,11 @@ import { pathToFileURL } from 'node:url'
 
 const root = join(import.meta.dirname, '..')
 
-/** The doors of the package. */
+/** The package's entry points. */
 export const doors = ['pinswarm', 'pinswarm/node', 'pinswarm/client', 'pinswarm/web'] as const
 export const programs = ['ipfs-cluster-service', 'ipfs-cluster-ctl', 'ipfs-cluster-follow'] as const
 
-/** Runs a command to its end; what it prints. Throws when it fails. */
+/** Runs a command to completion and returns its stdout. Throws if it fails. */
 export function command (name: string, args: readonly string[], cwd: string): string {
   const result = spawnSync(name, args, { cwd, encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] })
   if (result.status !== 0) {
@@ -22,12 +22,12 @@ export function command (name: string, args: readonly string[], cwd: string): st
 
 export interface Packed {
   readonly tarball: string
-  /** Of the tarball, in bytes. */
+  /** Size of the tarball, in bytes. */
   readonly size: number
   readonly files: readonly string[]
 }
 
-/** Builds and packs into the folder. */
+/** Builds the package and packs it into the folder. */
 export function pack (folder: string): Packed {
   const printed = JSON.parse(
     command('npm', ['pack', '--json', '--loglevel=error', '--pack-destination', folder], root).replace(/^[^[{]*/, '')
@@ -38,7 +38,9 @@ export function pack (folder: string): Packed {
   return { tarball: join(folder, filename), size, files: files.map(({ path }) => path) }
 }
 
-/** Installs the package, a tarball or a git URL, into a new project below the folder; where that is. Other work goes on meanwhile. */
+/**
+ * Installs the package from a tarball or a git URL into a new project in the folder, and returns the project's path.
+ */
 export async function install (
   folder: string,
   from: string,
@@ -65,7 +67,9 @@ export async function install (
 const globally = (line: string, prefix: string): { readonly status: number | null, readonly stderr: string } =>
   spawnSync(line, { shell: true, cwd: root, encoding: 'utf8', env: { ...process.env, npm_config_prefix: prefix } })
 
-/** Runs the README's install command with this prefix. It makes another `tarball` in the clone, which is removed. */
+/**
+ * Runs the README's install command with this prefix, then removes the copy of `tarball` that it creates in the clone.
+ */
 export async function installAsDocumented (prefix: string, tarball: string): Promise<void> {
   const [, line] = /^## Install\n[^]*?```sh\n([^]*?)```/m.exec(await readFile(join(root, 'README.md'), 'utf8')) ?? []
   if (line === undefined) throw new Error('the README has no install command')
@@ -85,14 +89,14 @@ export function refuseGlobalFromGit (prefix: string): void {
   }
 }
 
-/** Every program starts, every door is imported. */
+/** Checks that every program starts and every entry point can be imported. */
 export function tryOut (consumer: string): void {
   for (const program of programs) {
     process.stdout.write(
       command(process.execPath, [join(consumer, 'node_modules/.bin', program), '--version'], consumer)
     )
   }
-  for (const door of doors) {
-    command(process.execPath, ['--input-type=module', '-e', `await import('${door}')`], consumer)
+  for (const entryPoint of doors) {
+    command(process.execPath, ['--input-type=module', '-e', `await import('${entryPoint}')`], consumer)
   }
 }

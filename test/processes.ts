@@ -1,4 +1,7 @@
-/** Programs of the project as processes of their own, in temporary folders, on free ports: for end-to-end tests and benchmarks. */
+/**
+ * Runs the project's programs as child processes in temporary folders and on free ports, for end-to-end tests and
+ * benchmarks.
+ */
 import type { ChildProcess } from 'node:child_process'
 import { spawn } from 'node:child_process'
 import { randomInt } from 'node:crypto'
@@ -10,17 +13,20 @@ import { join } from 'node:path'
 import { isPackageCurrent } from '../node/build/up-to-date.ts'
 
 const root = join(import.meta.dirname, '..')
-/** Where the programs are, and how their names end: as they are installed where they are built, which start in half the time, else the sources. */
+/**
+ * The folder and file extension of the programs. Uses the build if it is current, since it starts in half the time, and
+ * the sources otherwise.
+ */
 export const programs = await isPackageCurrent()
   ? { folder: join(root, 'dist/bin'), extension: '.js' }
   : { folder: join(root, 'node/bin'), extension: '.ts' }
 export const programPath = (name: string): string => join(programs.folder, name + programs.extension)
 
-/** Ports of this worker alone: one that is free now may be somebody else's a moment later. */
+/** Selects this worker's own port range, so that another worker cannot take a port between the check and its use. */
 const slice = Number(process.env['VITEST_POOL_ID'] ?? process.env['TEST_PARALLEL_INDEX'] ?? 0) % 4
 const given = new Set<number>()
 
-/** A TCP port nobody listens on at this moment, below those that systems give away by themselves: nobody else gets it before it is used. */
+/** Returns a free TCP port below the ephemeral range, so that the system does not assign it before it is used. */
 export async function freePort (): Promise<number> {
   for (;;) {
     const port = randomInt(16_384 + 4096 * slice, 16_384 + 4096 * (slice + 1))
@@ -51,7 +57,7 @@ export interface Output {
   readonly stderr: string
 }
 
-/** Runs a program of the project to its end. */
+/** Runs one of the project's programs to completion. */
 export async function run (
   name: 'ipfs-cluster-service' | 'ipfs-cluster-ctl' | 'ipfs-cluster-follow',
   args: readonly string[],
@@ -81,13 +87,13 @@ export interface PeerProcess {
   /** Multiaddr of the REST API, for `ctl --host`. */
   readonly host: string
   readonly pid: () => number
-  /** From spawn until the peer answers with a live IPFS identity, in ms. */
+  /** Returns the time from spawn until the peer responded with a live IPFS identity, in ms. */
   readonly readyAfter: () => number
   readonly start: (args?: readonly string[]) => Promise<void>
   readonly stop: (signal?: NodeJS.Signals) => Promise<void>
   /** What the daemon wrote to stdout and stderr since it was first started. */
   readonly log: () => string
-  /** Null while it runs. */
+  /** Returns the daemon's exit code, or null while it is running. */
   readonly exitCode: () => number | null
   readonly ctl: (...args: string[]) => Promise<Output>
   readonly remove: () => Promise<void>
@@ -100,15 +106,15 @@ export interface PeerSettings {
   readonly ipfs: 'helia' | number
   /** @default 'crdt' */
   readonly consensus?: 'crdt' | 'raft'
-  /** An empty folder to use. @default a new temporary one */
+  /** An empty folder to use. Defaults to a new temporary folder. */
   readonly folder?: string
-  /** More `CLUSTER_*` settings. */
+  /** Additional `CLUSTER_*` environment variables. */
   readonly env?: NodeJS.ProcessEnv
-  /** Path of the daemon's program. @default the project's own */
+  /** Path of the daemon program. Defaults to the project's ipfs-cluster-service. */
   readonly program?: string | undefined
 }
 
-/** Makes the folder and the configuration of a peer; `start` runs its daemon. */
+/** Creates a peer's folder and configuration. Call `start` to run its daemon. */
 export async function createPeerProcess (settings: PeerSettings): Promise<PeerProcess> {
   const folder = settings.folder ?? await mkdtemp(join(tmpdir(), `pinswarm-${settings.name}-`))
   const [swarm, ws, rest] = [await freePort(), await freePort(), await freePort()]
@@ -179,7 +185,7 @@ export async function createPeerProcess (settings: PeerSettings): Promise<PeerPr
     },
     stop: async (signal) => {
       if (daemon !== undefined) await end(daemon, signal)
-      // Nobody here means harm, Go's peers included.
+      // All peers in these tests are honest, including Go peers, so none may be reported as misbehaving.
       const accused = log.split('\n').find((line) => line.includes(' misbehaves ('))
       if (accused !== undefined) throw new Error(`an honest member was refused: ${accused}`)
     },
@@ -192,7 +198,7 @@ export async function createPeerProcess (settings: PeerSettings): Promise<PeerPr
 
 type Sections = Readonly<Record<string, Readonly<Record<string, object>> | undefined>>
 
-/** Puts these keys into a section of a peer's `service.json`, such as `consensus.crdt`; the peer may run. */
+/** Merges these keys into a section of a peer's `service.json`, such as `consensus.crdt`. The peer may be running. */
 export async function editConfig (
   { folder }: Pick<PeerProcess, 'folder'>,
   path: string,

@@ -1,8 +1,10 @@
 /**
- * npm test [-- arguments]: the vitest projects in Node and in Chromium, real tabs with Playwright, then the network suite.
- * Arguments select tests: names that end in `.spec.ts` go to Playwright, all others to vitest.
- * With TEST_REQUIRES set, a skipped test fails the run, unless it lacks a prerequisite that the list does not name.
- * The last line sums what the runners counted: `N passed, N failed, N skipped`. Exit code 0 only when nothing failed and something passed.
+ * npm test [-- arguments]: runs the vitest projects in Node and Chromium, real tabs with Playwright, then the network
+ * suite. Arguments select tests: names that end in `.spec.ts` go to Playwright, all others to vitest.
+ *
+ * With TEST_REQUIRES set, a skipped test fails the run, unless it lacks a prerequisite that the list does not name. The
+ * last line gives the totals: `N passed, N failed, N skipped`. The exit code is 0 only if no test failed and at least
+ * one passed.
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -17,13 +19,15 @@ interface Outcome {
   readonly passed: number
   readonly failed: number
   readonly skipped: number
-  /** What was not run, by name: suites that need a program which is absent here. */
+  /** Names of the skipped tests, such as suites whose prerequisite is missing. */
   readonly skippedNames: readonly string[]
-  /** What failed, and why: the output above it is long, and a log may keep only its end. */
+  /**
+   * Failed tests and their errors. They are repeated at the end, because a log may keep only the tail of the output.
+   */
   readonly failedNames: readonly string[]
-  /** What went wrong outside of every test: a file that did not load, an error that nobody waited for. */
+  /** Errors outside of any test, such as a file that failed to load or an unhandled rejection. */
   readonly escaped: readonly string[]
-  /** The runner itself was content. */
+  /** Whether the runner itself reported success. */
   readonly success: boolean
 }
 
@@ -67,7 +71,7 @@ interface PlaywrightReport {
 
 const root = join(import.meta.dirname, '..')
 
-/** Runs a program of node_modules; its exit code and the JSON that it wrote to `file`. */
+/** Runs a program from node_modules. Returns its exit code and the JSON that it wrote to `file`. */
 async function report (
   args: readonly string[],
   env: NodeJS.ProcessEnv,
@@ -124,7 +128,7 @@ async function runVitest (folder: string, env: NodeJS.ProcessEnv, args: readonly
 
 type Status = 'expected' | 'unexpected' | 'flaky' | 'skipped'
 
-/** `suite: test` of everything that ended so. */
+/** Returns `suite: test` for every test that ended with one of these statuses. */
 const namesBelow = (suite: PlaywrightSuite, ends: readonly Status[]): readonly string[] => [
   ...suite.specs.filter(({ tests }) => tests.some(({ status }) => ends.includes(status))).map(({ title }) =>
     `${suite.title}: ${title}`
@@ -205,11 +209,11 @@ async function main (): Promise<number> {
       process.stdout.write(`outside of a test: ${error}\n`)
     }
     process.stdout.write(`${passed} passed, ${failed} failed, ${skipped} skipped\n`)
-    const content = outcomes.every(({ success }) => success)
-    if (failed === 0 && !content) {
+    const succeeded = outcomes.every(({ success }) => success)
+    if (failed === 0 && !succeeded) {
       process.stderr.write('No test failed, but a runner did: see "outside of a test" above.\n')
     }
-    return content && skipsAllowed && failed === 0 && passed > 0 ? 0 : 1
+    return succeeded && skipsAllowed && failed === 0 && passed > 0 ? 0 : 1
   } finally {
     await rm(folder, { recursive: true, force: true })
   }

@@ -1,4 +1,7 @@
-/** npm run size: what `npm i` of the packed tarball puts on disk; fails above the limit, or when a program does not start. */
+/**
+ * npm run size: measures the disk usage after `npm i` of the packed tarball. Fails if it exceeds the limit or a program
+ * does not start.
+ */
 import { mkdtemp, readdir, rm, stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -1,11 +1,14 @@
-/** A file system in memory, small enough to be filled. */
+/** Mounts small file systems for tests, such as one that can be filled up. */
 import { spawnSync } from 'node:child_process'
 
-/** Mounts one of this size at an empty folder; false where this user may not mount. */
+/** Mounts a tmpfs of this size on an empty folder. Returns false if the user may not mount. */
 export const mountSmall = (folder: string, mebibytes: number): boolean =>
   spawnSync('mount', ['-t', 'tmpfs', '-o', `size=${mebibytes}m`, 'tmpfs', folder]).status === 0
 
-/** Mounts an exFAT or FAT of 64 MiB, which has no hard links, at an empty folder. Gives the way to unmount it; undefined where this machine cannot. `image` is a file to keep it in. */
+/**
+ * Mounts a 64 MiB exFAT or FAT file system, which has no hard links, on an empty folder. `image` is the backing file.
+ * Returns an unmount function, or undefined if this machine cannot mount it.
+ */
 export function mountWithoutLinks (folder: string, image: string): (() => void) | undefined {
   const works = (command: string, ...args: readonly string[]): boolean => spawnSync(command, args).status === 0
   const mounts = (make: string, ...types: readonly string[]): boolean =>

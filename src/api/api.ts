@@ -20,13 +20,13 @@ import { createService } from './service.ts'
 export type { Api, Pages } from './service.ts'
 
 export interface ApiOptions extends ServiceOptions {
-  /** Static pages beside the API; they need no login. @default none */
+  /** Static pages served alongside the API, without authentication. @default none */
   readonly pages?: Pages | undefined
-  /** What join links of this peer contain; asked for each link. @default it makes none */
+  /** Provides the contents of join links; called for each link. If omitted, the peer creates no join links. */
   readonly invitation?: (() => Invitation | Promise<Invitation>) | undefined
-  /** Further routes, which only servers have. @default none */
+  /** Additional routes, used only by server peers. @default none */
   readonly routes?: readonly RestRoute[] | undefined
-  /** Makes what `/openapi.json` answers, as `openApiOf` does. @default it answers 404 */
+  /** Builds the `/openapi.json` document, as `openApiOf` does. If omitted, that route responds with 404. */
   readonly describe?:
     | ((endpoints: readonly Endpoint[], options: { readonly isSecured: boolean }) => JsonObject)
     | undefined
@@ -44,7 +44,7 @@ const restRoutes: readonly RestRoute[] = [
 ]
 export const endpointOf = ([method, path, , operation]: RestRoute): Endpoint => [method, path, operation]
 
-/** The endpoints of every peer; `POST /token` is answered by every API with a login (see service.ts). */
+/** The endpoints that every peer serves. `POST /token` is handled in service.ts when authentication is enabled. */
 export const endpoints: readonly Endpoint[] = [
   ...restRoutes.map(endpointOf),
   ['POST', '/token', 'token']

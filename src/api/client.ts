@@ -66,21 +66,21 @@ async function tabsOf (client: Pick<ClusterClient, 'members'>, options: AbortOpt
   try {
     return new Set((await client.members(options)).flatMap(({ id, kind }) => kind === 'tab' ? [id.toString()] : []))
   } catch (error) {
-    // Go's peers do not tell tabs from servers.
+    // Go peers do not distinguish browser tabs from servers.
     if (error instanceof ApiError && error.code === 404) return new Set()
     throw error
   }
 }
 
 /**
- * Calls a peer. Failures are `ApiError`; streams throw at their end when they were cut. A call ends with its signal's
- * reason.
+ * Client for the REST API of a peer. Failures throw `ApiError`, a truncated stream throws when it ends, and an aborted
+ * call rejects with the signal's reason.
  */
 export class ClusterClient {
   static {
     named(this)
   }
-  /** The same calls with answers as plain JSON. */
+  /** The same calls, returning plain JSON responses. */
   readonly json: JsonClient
 
   constructor (options: ClientOptions = {}) {
@@ -93,11 +93,11 @@ export class ClusterClient {
   async version (options?: AbortOptions): Promise<string> {
     return asText((await this.json.version(options))['version'], 'version')
   }
-  /** Every member; one that does not answer has `error`. */
+  /** Lists all peers. A peer that does not respond has `error` set. */
   peers (options?: AbortOptions): AsyncIterable<PeerInfo> {
     return mapped(this.json.peers(options), peerInfoFromJson)
   }
-  /** Everybody who is a member, silent servers included. Go's peers answer with 404. */
+  /** Lists all members, including servers that have stopped reporting. Go peers respond with 404. */
   async members (options?: AbortOptions): Promise<readonly Member[]> {
     return (await this.json.members(options)).map(memberFromJson)
   }
@@ -108,7 +108,7 @@ export class ClusterClient {
     await this.json.peerRemove(peer, options)
   }
 
-  /** Pins a CID, or what an /ipfs/, /ipns/ or /ipld/ path leads to. */
+  /** Pins a CID, or the CID that an /ipfs/, /ipns/ or /ipld/ path resolves to. */
   async pin (target: Identifier, pin?: PinRequest, options?: AbortOptions): Promise<Pin> {
     return pinFromJson(await this.json.pin(target, pin, options))
   }
@@ -119,7 +119,7 @@ export class ClusterClient {
   async pinGet (cid: Identifier, options?: AbortOptions): Promise<Pin> {
     return pinFromJson(await this.json.allocation(cid, options))
   }
-  /** The pinset, or those pins of it. */
+  /** Lists the pinset, optionally filtered. */
   pins (
     { types = [], ...options }: SelectionRequest & AbortOptions & { readonly types?: readonly PinType[] | undefined } =
       {}
@@ -133,7 +133,9 @@ export class ClusterClient {
   async status (cid: Identifier, options?: ScopeOptions): Promise<GlobalPinInfo> {
     return globalPinInfoFromJson(await this.json.status(cid, options))
   }
-  /** `filter`: bits of statuses (`parseStatusFilter`); with `cids` only those. */
+  /**
+   * Lists pin statuses. `filter` is a status bit mask (see `parseStatusFilter`); `cids` limits the list to those CIDs.
+   */
   statusAll (
     { filter = 0, ...options }: SelectionRequest & ScopeOptions & {
       readonly filter?: StatusFilter | undefined,
@@ -150,7 +152,10 @@ export class ClusterClient {
     return mapped(this.json.recoverAll(options), globalPinInfoFromJson)
   }
 
-  /** Asks until `limit` peers (0 = all that are to) have the status. WaitFailedError when one of them says it failed. */
+  /**
+   * Polls until `limit` peers (0 = all allocated peers) reach the status. Throws WaitFailedError if a peer reports a
+   * failure.
+   */
   async waitFor (cid: Identifier, status: 'pinned' | 'unpinned', options: WaitOptions = {}): Promise<GlobalPinInfo> {
     const { signal, durable } = options
     return globalPinInfoFromJson(
@@ -164,18 +169,18 @@ export class ClusterClient {
   }
 
   /**
-   * Uploads entries, depth first, and yields each as soon as it is added. The last one is the root. Arrays of Blobs and
-   * bytes go out as one Blob, which every browser can send.
+   * Uploads entries, depth first, and yields each as soon as it is added. The last one is the root. An array of Blobs
+   * and bytes is sent as a single Blob, which every browser supports.
    */
   add (entries: readonly UploadEntry[] | AsyncIterable<UploadEntry>, options?: AddCallOptions): AsyncIterable<Added> {
     return mapped(this.json.add(entries, options), addedFromJson)
   }
 
-  /** What is at `<cid>[/path]`. */
+  /** Retrieves the file, directory or symlink at `<cid>[/path]`. */
   async get (target: Identifier, options?: ContentOptions): Promise<RemoteNode> {
     return await nodeOf(await this.json.content(target, options))
   }
-  /** The bytes of a file. Throws at their end when the answer was cut. */
+  /** Streams the bytes of a file. Throws at the end if the response was truncated. */
   async *cat (
     target: Identifier,
     options?: ContentOptions & { readonly offset?: bigint | number | undefined }
@@ -183,7 +188,7 @@ export class ClusterClient {
     const response = await this.json.content(target, options)
     const node = await nodeOf(response)
     if (node.kind !== 'file') {
-      // Else the connection stays, full of what nobody reads.
+      // Cancel the body, or the connection would stay open with unread data.
       for await (const _ of response.body) break
       throw new ApiError(0, `${target.toString()} is a ${node.kind}`)
     }
@@ -194,13 +199,13 @@ export class ClusterClient {
     return repoGcFromJson(await this.json.repoGc(options))
   }
   /**
-   * Checks that the peer's IPFS has all content that it should keep. `repair` fetches and pins what others still have.
-   * Needs `admin`.
+   * Checks that the peer's IPFS node holds all content allocated to it. `repair` fetches and pins missing content from
+   * other peers. Requires the `admin` scope.
    */
   verify (options?: VerifyOptions): AsyncIterable<VerifyStep> {
     return mapped(this.json.verify(options), verifyStepFromJson)
   }
-  /** Lists the copies that the peer keeps of pins that were moved to others, because too few confirm a replica. */
+  /** Lists the copies that the peer retains of reallocated pins, because too few other peers confirm a replica. */
   async *retained (options?: AbortOptions): AsyncIterable<RetainedCopy> {
     for await (const { cid, reason } of this.json.retained(options)) {
       yield { cid: cidOf(cid, 'cid'), reason: asText(reason, 'reason') }
@@ -210,11 +215,11 @@ export class ClusterClient {
   async release (cid: Identifier, options?: AbortOptions): Promise<void> {
     await this.json.release(cid, options)
   }
-  /** Whether the peer answers; throws where it does not. Needs no login. */
+  /** Checks that the peer responds, and throws if it does not. Requires no authentication. */
   async health (options?: AbortOptions): Promise<void> {
     await this.json.health(options)
   }
-  /** What the peer lacks to do its part; empty where it is ready. Needs no login. */
+  /** Returns the unmet readiness conditions; empty if the peer is ready. Requires no authentication. */
   async lacking (options?: AbortOptions): Promise<readonly Lacking[]> {
     return readinessFromJson(await this.json.ready(options))
   }
@@ -237,21 +242,24 @@ export class ClusterClient {
   async metrics (name: string, options?: AbortOptions): Promise<readonly Metric[]> {
     return (await this.json.metrics(name, options)).map(metricFromJson)
   }
-  /** How far the peer's pinset has come. */
+  /** Returns the sync progress of the peer's pinset. */
   async sync (options?: AbortOptions): Promise<SyncState> {
     return syncFromJson(await this.json.sync(options))
   }
-  /** Where the peer keeps content, and what room it has. */
+  /** Returns the peer's storage backend, usage and capacity. */
   async storage (options?: AbortOptions): Promise<StorageState> {
     return storageFromJson(await this.json.storage(options))
   }
-  /** A link by which a browser joins. The secret is in it only where this client may have it. */
+  /**
+   * Creates a join link for a browser. The link contains the cluster secret only if this client is authorized to have
+   * it.
+   */
   async invite (request?: InviteRequest & AbortOptions): Promise<Invite> {
     return inviteFromJson(await this.json.invite(request))
   }
   /**
-   * The peer's live events: all of them, or those that the request names. They end with the connection. Then read the
-   * state again, and listen again.
+   * Streams the peer's live events, optionally filtered. The stream ends with the connection; the caller should then
+   * reload the state and subscribe again.
    */
   async *events (request?: EventsRequest & AbortOptions): AsyncGenerator<ApiEvent> {
     for await (const { type, data } of this.json.events(request)) {
@@ -260,7 +268,7 @@ export class ClusterClient {
     }
   }
 
-  /** A token that stands for the credentials of this client. */
+  /** Requests a token that can replace this client's credentials. */
   async token (options?: AbortOptions): Promise<string> {
     return await this.json.token(options)
   }

@@ -1,12 +1,12 @@
-/** Errors of the REST API: what the server refuses and what a client is told. */
+/** REST API errors, shared by the server and the client. */
 import { errorText } from '../component.ts'
 import type { Candidates } from '../errors.ts'
 
-/** An answer that says no; `code` is the HTTP status, 0 when no server answered. */
+/** An error response. `code` is the HTTP status, or 0 if no server responded. */
 export class ApiError extends Error {
   override name = 'ApiError'
   readonly code: number
-  /** Where too few peers can hold a pin: why each can or cannot. Go's peers do not tell. */
+  /** If too few peers can hold a pin, the reason why each peer is or is not eligible. Go peers do not report this. */
   readonly candidates: readonly Candidates[] | undefined
   constructor (
     code: number,
@@ -19,10 +19,13 @@ export class ApiError extends Error {
   }
 }
 
-/** A request that the API cannot read: status 400 with this text. */
+/** Creates a 400 error for a malformed request. */
 export const badRequest = (message: string, cause?: unknown): ApiError => new ApiError(400, message, { cause })
 
-/** Status of a failure: the text of an absent pin is 404, whatever threw it (it may come from another peer). */
+/**
+ * Returns the HTTP status for an error. A missing pin is recognized by its message (404), because the error may come
+ * from another peer.
+ */
 export function statusOf (error: unknown): number {
   if (error instanceof Error && error.name === 'ApiError') return (error as ApiError).code
   return errorText(error) === 'pin is not part of the pinset' ? 404 : 500

@@ -1,11 +1,11 @@
-/** What `GET /events` streams: facts about pins, peers, sync and alerts, as they happen (server-sent events). */
+/** The server-sent events of `GET /events`: live updates on pins, peers, sync and alerts. */
 import type { Member, SyncState } from '../cluster/types.ts'
 import type { Alert } from '../monitor/metric.ts'
 import type { PinInfo } from '../pin/pin-info.ts'
 import type { Pin } from '../pin/pin.ts'
 import type { PinProgress } from '../tracker/tracker.ts'
 
-/** One event; `type` is the `event:` field, `data` its decoded JSON. CIDs and peer IDs that stand alone are text. */
+/** One event. `type` is the `event:` field and `data` is the decoded JSON. Standalone CIDs and peer IDs are strings. */
 export type ApiEvent =
   | { readonly type: 'pin:added', readonly data: Pin }
   | { readonly type: 'pin:removed', readonly data: string }
@@ -15,5 +15,5 @@ export type ApiEvent =
   | { readonly type: 'alert:raised', readonly data: Alert }
   | { readonly type: 'member:changed', readonly data: Member }
   | { readonly type: 'sync:progressed', readonly data: SyncState }
-  /** Events were left out because this client reads too slowly: read the state anew. */
+  /** Events were dropped because the client reads too slowly. The client should reload the state. */
   | { readonly type: 'events:dropped', readonly data: number }

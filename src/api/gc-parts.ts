@@ -1,9 +1,9 @@
-/** The report of a garbage collection as answers need it. */
+/** Adapts garbage collection reports for streaming responses. */
 import type { Cluster } from '../cluster/cluster.ts'
 import type { RepoGcOptions } from '../cluster/types.ts'
 import type { RepoGc } from '../rpc/methods.ts'
 
-/** In parts as they come, or at its end from a cluster that gives none. */
+/** Yields the GC report incrementally, or after completion if the cluster does not implement `repoGcParts`. */
 export async function* gcPartsOf (
   cluster: Pick<Cluster, 'repoGc' | 'repoGcParts'>,
   options: RepoGcOptions

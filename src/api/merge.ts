@@ -2,8 +2,8 @@ import { mapConcurrently } from '../async/concurrently.ts'
 import { errorText } from '../component.ts'
 
 /**
- * Asks for several things at the same time; yields answers as they come. What failed is thrown after the rest has been
- * yielded.
+ * Runs `work` on the inputs concurrently and yields results in completion order. Errors are thrown after all successful
+ * results have been yielded.
  */
 export async function* merged<I, O> (
   inputs: Iterable<I>,

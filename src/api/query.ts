@@ -1,4 +1,4 @@
-/** Query parameters as the API reads them, with its error texts. */
+/** Parses the query parameters of the REST API. */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
@@ -25,7 +25,7 @@ const attempt = <T>(parse: () => T, message: (error: unknown) => string): T => {
   }
 }
 
-/** A CID in a path. */
+/** Parses a CID from a path parameter. */
 export const cidParameter = (text: string): CID =>
   attempt(() => decodeCid(text), (error) => `error decoding Cid: ${errorText(error)}`)
 export const peerParameter = (text: string): PeerId =>
@@ -34,7 +34,7 @@ export const peerParameter = (text: string): PeerId =>
 const list = (query: URLSearchParams, name: string): readonly string[] =>
   (query.get(name) ?? '').split(',').map((item) => item.trim()).filter((item) => item !== '')
 
-/** A decimal within [min, max]; absent and empty are 0. */
+/** Parses a decimal integer within [min, max]. An absent or empty value is 0. */
 function integer (
   query: URLSearchParams,
   name: string,
@@ -52,7 +52,7 @@ function integer (
 const maxInt = 2 ** 31 - 1
 const factor = (query: URLSearchParams, name: string): number => integer(query, name, -maxInt, maxInt)
 
-/** Undefined when absent or empty. */
+/** Parses a boolean parameter. Returns undefined if it is absent or empty. */
 export function flag (query: URLSearchParams, name: string): boolean | undefined {
   const text = query.get(name) ?? ''
   if (text === '') return undefined
@@ -61,10 +61,13 @@ export function flag (query: URLSearchParams, name: string): boolean | undefined
   return value
 }
 
-/** Everywhere but in /add only the exact text counts. */
+/** Checks for `local=true`. Except in /add, no other spelling of true is accepted. */
 export const isLocal = (query: URLSearchParams): boolean => query.get('local') === 'true'
 
-/** Unix ms. `expire-at` counts before `expire-in`, even if it is the time that means none. */
+/**
+ * Returns the expiry time in Unix ms. `expire-at` takes precedence over `expire-in`, even if it is the zero time (no
+ * expiry).
+ */
 function expiry (query: URLSearchParams, now: number): number | undefined {
   const at = query.get('expire-at') ?? ''
   if (at !== '') {
@@ -81,7 +84,7 @@ function expiry (query: URLSearchParams, now: number): number | undefined {
   return now + ms
 }
 
-/** Undecodable ones are dropped. */
+/** Parses `user-allocations`, dropping invalid peer IDs. */
 function userAllocations (query: URLSearchParams): readonly PeerId[] {
   if ((query.get('user-allocations') ?? '') === '') return nilList
   return list(query, 'user-allocations').flatMap((text) => {
@@ -117,7 +120,7 @@ function metadata (query: URLSearchParams): Readonly<Record<string, string>> {
   return Object.fromEntries([...found].toSorted(([a], [b]) => a < b ? -1 : 1))
 }
 
-/** The options of a pin; `now` in unix ms. */
+/** Parses the pin options. `now` is in Unix ms. */
 export function pinOptions (query: URLSearchParams, now: number): PinOptions {
   const both = query.get('replication') ?? ''
   const update = query.get('pin-update') ?? ''
@@ -137,7 +140,10 @@ export function pinOptions (query: URLSearchParams, now: number): PinOptions {
   }
 }
 
-/** Flags of pin types; empty and `all` are all, unknown names beside known ones are ignored. */
+/**
+ * Parses the pin type filter into a bit mask. Empty and `all` select all types. Unknown names are ignored if at least
+ * one is known.
+ */
 export function pinTypesFilter (query: URLSearchParams): number {
   const names = list(query, 'filter')
   if (names.length === 0 || names.includes('all')) return allPinTypes
@@ -158,8 +164,8 @@ export function statusFilter (query: URLSearchParams): StatusFilter {
 }
 
 /**
- * Which pins a listing is about, and which page; undefined for all. What cannot be read is refused, since an answer
- * without it would show too much.
+ * Parses the filter and paging parameters of a list; returns undefined if there are none. Invalid parameters are
+ * rejected, because ignoring them would list too many pins.
  */
 export function pinSelection (query: URLSearchParams): PinSelection | undefined {
   const given = (name: string): string | undefined => query.get(name) || undefined
@@ -183,15 +189,15 @@ export function pinSelection (query: URLSearchParams): PinSelection | undefined 
 }
 
 /**
- * The CIDs that a status listing is limited to. An empty one is refused: if it were the only one, all pins would be
- * listed.
+ * Parses the CIDs that a status list is limited to. An empty item is rejected, because dropping the only item would
+ * list all pins.
  */
 export function cidsParameter (query: URLSearchParams): readonly CID[] {
   const text = query.get('cids') ?? ''
   return text === '' ? [] : text.split(',').map((item) => cidParameter(item.trim()))
 }
 
-/** One of the choices; empty is the first. */
+/** Parses a parameter that must be one of `choices`. An empty value selects the first. */
 export function choice<const T extends readonly [string, ...string[]]> (
   query: URLSearchParams,
   name: string,

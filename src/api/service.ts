@@ -1,6 +1,6 @@
 /**
- * What all HTTP APIs of a peer share: login, cross-origin rules, redirects, routing. One function leads from request to
- * answer, and bindings only carry it.
+ * The parts shared by all HTTP APIs of a peer: authentication, CORS, redirects and routing. One function maps a request
+ * to a response; server bindings only handle the transport.
  */
 import { TrieRouter } from 'hono/router/trie-router'
 import type { Clock } from '../component.ts'
@@ -18,17 +18,19 @@ import type { ApiRequest, HeaderList } from './http/response.ts'
 import { ApiResponse, empty, failureWith } from './http/response.ts'
 import type { RequestParts, Route } from './routes/route.ts'
 
-/** The answer to a request that is for a page; undefined where it is none. `path` is as it came, without the query. */
+/**
+ * Serves a static page, or returns undefined if the request is not for one. `path` is the raw path without the query.
+ */
 export type Pages = (request: ApiRequest, path: string) => Promise<ApiResponse | undefined>
 
-/** What an operator chooses, the same for each API. */
+/** Options common to all APIs. */
 export interface ServiceOptions {
   readonly cors?: CorsOptions | undefined
-  /** Added to every answer but redirects and 405. @default none */
+  /** Headers added to every response except redirects and 405. @default none */
   readonly headers?: Readonly<Record<string, readonly string[]>> | undefined
-  /** Who may ask, as `loginWith` says. @default everybody who can connect */
+  /** The authenticator, created by `loginWith`. If omitted, anyone who can connect has access. */
   readonly login?: Login | undefined
-  /** Scoped tokens that are let in beside the login. @default none */
+  /** Scoped tokens to accept in addition to the credentials. @default none */
   readonly tokens?: TokenGate | undefined
   /** @default systemClock */
   readonly clock?: Clock | undefined
@@ -36,22 +38,22 @@ export interface ServiceOptions {
 
 export interface ServiceComponents<C> extends ServiceOptions {
   readonly routes: ReadonlyArray<Route<C>>
-  /** What a handler is given, from what is known of the request. */
+  /** Builds a handler's context from the parsed request. */
   readonly context: (parts: RequestParts) => C
-  /** Static pages beside the API; they need no login. @default none */
+  /** Static pages served alongside the API, without authentication. @default none */
   readonly pages?: Pages | undefined
-  /** @default {"code","message"}, as the REST API answers */
+  /** Formats error responses. Defaults to the REST API's `{"code","message"}`. */
   readonly problem?: Problem | undefined
 }
 
 export interface Api {
-  /** Never rejects: a failure is an answer. Takes a web Request, or the part of one that a binding has. */
+  /** Handles a web Request, or the subset that a server binding provides. Never rejects: errors become responses. */
   readonly fetch: (request: ApiRequest) => Promise<ApiResponse>
-  /** Ends the answers that have no end of their own; those asked for later end at once. */
+  /** Ends all long-lived responses. Those requested afterwards end immediately. */
   readonly close: () => void
 }
 
-// Only hono's router is used. Its application cannot send trailers, answers HEAD as GET, and knows no 405.
+// Only hono's router is used. Its application class cannot send trailers, handles HEAD as GET, and never returns 405.
 function createRouter<C> (routes: ReadonlyArray<Route<C>>): TrieRouter<Route<C> | undefined> {
   const router = new TrieRouter<Route<C> | undefined>()
   for (const route of routes) router.add(route[0], route[1], route)
@@ -66,7 +68,7 @@ function decodeSegment (text: string, allowBytes: boolean): string {
   throw badRequest(`invalid URL escape in ${JSON.stringify(text.slice(0, 64))}`)
 }
 
-/** Path and query as they came; a URL object would already have cleaned them. */
+/** Splits a URL into its raw path and query. A URL object would normalize them. */
 export function splitUrl (url: string): { readonly path: string, readonly search: string } {
   const [, path = '', search = ''] = /^[a-z][a-z0-9+.-]*:\/\/[^/?#]*([^?#]*)(\?[^#]*)?/i.exec(url) ?? []
   return { path: path === '' ? '/' : path, search }
@@ -139,10 +141,10 @@ export function createService<C> (
     if (lacking.length > 0) {
       return problem(403, `forbidden: this token lacks the scope ${lacking.join(', ')}`).with(extra)
     }
-    // The router reuses what it returned; take the variables before anything waits.
+    // The router reuses its result object, so copy the parameters before the first await.
     const variables = { ...params }
     try {
-      const answer = await handler(
+      const response = await handler(
         context({
           clock,
           closing: closing.signal,
@@ -153,7 +155,7 @@ export function createService<C> (
           param: (name) => decodeSegment(variables[name] ?? '', path.startsWith('/ipfs/'))
         })
       )
-      return answer.with(extra)
+      return response.with(extra)
     } catch (error) {
       return refusal(error).with(extra)
     }
@@ -171,13 +173,13 @@ export function createService<C> (
       if (checked instanceof ApiResponse) return checked.with(extra)
       const preflight = cors.preflight(request)
       if (preflight !== undefined) return new ApiResponse({ status: 204, headers: preflight })
-      const answer = cors.refuses(request)
+      const response = cors.refuses(request)
         ? problem(
           403,
           'forbidden: cors_allowed_origins and cors_allowed_methods do not let pages of other sites do this'
         ).with(extra)
         : await route(request, path, search, checked.user, checked.grant)
-      return answer.with(cors.headers(request))
+      return response.with(cors.headers(request))
     }
   }
 }

@@ -1,4 +1,7 @@
-/** An API whose requests become spans, `host:path:METHOD` as Go names them: before login, after the access log. */
+/**
+ * Traces API requests as spans named `host:path:METHOD`, as in the Go implementation. Runs after the access log and
+ * before authentication.
+ */
 import { onAbort } from '../async/signals.ts'
 import type { Span, Tracer } from '../observations/tracer.ts'
 import { insideSpan } from '../observations/tracer.ts'
@@ -7,7 +10,7 @@ import { withBody } from './http/upload-response.ts'
 import type { Api } from './service.ts'
 import { splitUrl } from './service.ts'
 
-/** Characters of a path or host that a span tells: neither has a limit of its own below that of the headers. */
+/** Maximum length of the path and name in a span. Otherwise only the header size limit would bound them. */
 const maxName = 1024
 
 /**
@@ -30,10 +33,10 @@ export function tracedApi (api: Api, tracer: Tracer | undefined, prefix = ''): A
         attributes: { 'http.request.method': method, 'url.path': path }
       })
       try {
-        const answer = await span.run(async () => await api.fetch(request))
-        span.set({ 'http.response.status_code': answer.status })
-        if (answer.status >= 500) span.fail(`answered ${answer.status}`)
-        return untilRead(answer, span, method, request.signal)
+        const response = await span.run(async () => await api.fetch(request))
+        span.set({ 'http.response.status_code': response.status })
+        if (response.status >= 500) span.fail(`answered ${response.status}`)
+        return untilRead(response, span, method, request.signal)
       } catch (error) {
         span.fail(error)
         span.end()
@@ -43,15 +46,15 @@ export function tracedApi (api: Api, tracer: Tracer | undefined, prefix = ''): A
   }
 }
 
-/** The span of an answer that streams ends when its reader has all of it, or is gone. */
-function untilRead (answer: ApiResponse, span: Span, method: string, gone: AbortSignal): ApiResponse {
-  const { body } = answer
+/** Keeps the span of a streaming response open until the body is fully read or the client disconnects. */
+function untilRead (response: ApiResponse, span: Span, method: string, gone: AbortSignal): ApiResponse {
+  const { body } = response
   if (body === undefined || typeof body === 'string' || body instanceof Uint8Array || method === 'HEAD') {
     span.end()
-    return answer
+    return response
   }
   onAbort(gone, () => {
     span.end()
   })
-  return withBody(answer, insideSpan(span, () => body))
+  return withBody(response, insideSpan(span, () => body))
 }

@@ -1,20 +1,20 @@
 /**
- * Base58 as CIDs of version 0 are written. The library takes several times as long, and a folder of small files has
- * thousands of them.
+ * Fast base58 encoder for CIDv0. The library is several times slower, and a directory of small files has thousands of
+ * CIDs.
  */
 const alphabet = '123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz'
-/** Two letters at a time. */
+/** Lookup table of all two-digit strings. */
 const pairs = Array.from(
   { length: 58 * 58 },
   (_, index) => `${alphabet[Math.floor(index / 58)] ?? ''}${alphabet[index % 58] ?? ''}`
 )
-/** Four letters: their number times 65,536 is still exact. */
+/** The radix for groups of four digits. Multiplied by 65,536, it is still a safe integer. */
 const base = pairs.length ** 2
 
 export function base58 (bytes: Uint8Array): string {
   const groups: number[] = []
   for (let at = bytes.length % 2; at <= bytes.length; at += 2) {
-    // The first may be half of one.
+    // Bytes are consumed in pairs. If the length is odd, the first pair has only one byte.
     let carry = at === 0 ? 0 : (at === 1 ? 0 : (bytes[at - 2] ?? 0) * 256) + (bytes[at - 1] ?? 0)
     for (let index = 0; index < groups.length; index++) {
       carry += (groups[index] ?? 0) * 65_536

@@ -1,12 +1,12 @@
-/** Logins with a password, as a header. */
+/** HTTP Basic authentication headers. */
 
-/** The value of `Authorization` (RFC 7617). */
+/** Builds the value of the `Authorization` header (RFC 7617). */
 export const basicLogin = (user: string, password: string): string =>
   `Basic ${btoa(String.fromCharCode(...new TextEncoder().encode(`${user}:${password}`)))}`
 
 /**
- * Moves the login of a URL (`https://ana:secret@example.org/`) into a header, because `fetch` refuses such URLs. The
- * remaining address has no password, so errors may show it.
+ * Moves the credentials of a URL (`https://ana:secret@example.org/`) into a header, because `fetch` rejects such URLs.
+ * The returned address has no password, so it is safe to show in errors.
  */
 export function withoutLogin (
   text: string

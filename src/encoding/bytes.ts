@@ -1,6 +1,6 @@
-/** Byte arrays: joined, compared. */
+/** Concatenation and comparison of byte arrays. */
 
-/** Joins byte arrays into one; a single one is given back as it is. */
+/** Concatenates byte arrays. A single array is returned without copying. */
 export function concat (parts: readonly Uint8Array[]): Uint8Array {
   if (parts.length === 1 && parts[0] !== undefined) return parts[0]
   const whole = new Uint8Array(parts.reduce((length, part) => length + part.length, 0))
@@ -12,7 +12,9 @@ export function concat (parts: readonly Uint8Array[]): Uint8Array {
   return whole
 }
 
-/** Bytewise order, as tie-breaks and link order need it: negative, zero or positive. */
+/**
+ * Compares two arrays bytewise, for tie-breaks and link ordering. Returns a negative number, zero or a positive number.
+ */
 export function compareBytes (one: Uint8Array, other: Uint8Array): number {
   const length = Math.min(one.length, other.length)
   for (let index = 0; index < length; index++) {

@@ -1,4 +1,4 @@
-/** CIDs as bytes, read as Go's peers read them. */
+/** Decodes binary CIDs with the same validation as the Go implementation. */
 import { CID } from 'multiformats/cid'
 
 /**

@@ -1,4 +1,4 @@
-/** What people write for content: a CID in any base and case, a path, the address of a gateway. The one reader of it. */
+/** The single parser for user-supplied content references: a CID in any base or case, a path, or a gateway URL. */
 import { base10 } from 'multiformats/bases/base10'
 import { base16 } from 'multiformats/bases/base16'
 import { base32, base32hex, base32hexpad, base32pad, base32z } from 'multiformats/bases/base32'
@@ -14,9 +14,9 @@ export type Namespace = 'ipfs' | 'ipns' | 'ipld'
 
 export interface ContentName {
   readonly namespace: Namespace
-  /** The text of a CID; below `ipns` a name. */
+  /** The root CID as a string, or the name in the `ipns` namespace. */
   readonly root: string
-  /** Names below the root. */
+  /** The path segments after the root. */
   readonly segments: readonly string[]
 }
 
@@ -38,12 +38,12 @@ const bases = [
   base8
 ]
 const decoders = new Map(bases.map(({ prefix, decoder }) => [prefix as string, decoder]))
-/** Bases in which capital letters mean the same as small ones: QR codes and names of hosts change them. */
+/** Prefixes of case-insensitive bases. QR codes and host names change the case of a CID. */
 const caseless = /^[bcftvkh]/i
 /** Prefixes of the bases that use padding. */
 const padded = /^[ctMU]/
 
-/** Characters of a CID, with much room. Some bases take a time that grows with the square of the length. */
+/** A generous limit on the length of a CID string. Decoding some bases takes quadratic time. */
 const maxCidLength = 1024
 
 /** Describes the first non-ASCII character of an identifier, if any. Such characters often look like ASCII letters. */
@@ -63,12 +63,12 @@ export function plainCid (given: string): CID {
   if (given.length > maxCidLength) throw new DecodeError(`invalid cid: ${given.length} characters`)
   const foreign = foreignCharacter(given)
   if (foreign !== undefined) throw new DecodeError(`invalid cid: ${foreign}`)
-  const isFirstVersion = given.length === 46 && given.startsWith('Qm')
-  const text = !isFirstVersion && caseless.test(given) ? given.toLowerCase() : given
+  const isV0 = given.length === 46 && given.startsWith('Qm')
+  const text = !isV0 && caseless.test(given) ? given.toLowerCase() : given
   const decoder = decoders.get(text.charAt(0))
   try {
     // Base58 has only one spelling, and CID.parse saves encoding it again.
-    if (isFirstVersion) return CID.parse(text)
+    if (isV0) return CID.parse(text)
     if (decoder !== undefined) {
       if (text.endsWith('=') && !padded.test(text)) throw new Error('unexpected padding')
       const cid = CID.decode(decoder.decode(text))
@@ -88,7 +88,7 @@ export function plainCid (given: string): CID {
 const isNamespace = (text: string | undefined): text is Namespace =>
   text === 'ipfs' || text === 'ipns' || text === 'ipld'
 
-/** As it is copied from a text: with spaces, quotes or brackets around it. */
+/** Strips the whitespace, quotes or angle brackets that surround a copied value. */
 const bare = (text: string): string => text.trim().replace(/^(?:<(.*)>|"(.*)"|'(.*)'|`(.*)`)$/s, '$1$2$3$4').trim()
 
 function named (namespace: Namespace, [root = '', ...segments]: readonly string[], text: string): ContentName {
@@ -101,11 +101,11 @@ function named (namespace: Namespace, [root = '', ...segments]: readonly string[
   }
 }
 
-/** `en-wikipedia--on--ipfs-org`, as gateways write the name of a site in one label of a host. */
+/** Decodes a domain name that a gateway inlined into one DNS label, such as `en-wikipedia--on--ipfs-org`. */
 const siteOf = (label: string): string =>
   label.includes('.') ? label : label.replaceAll(/--|-/g, (dashes) => dashes === '--' ? '-' : '.')
 
-/** The address of a gateway: `https://host/ipfs/<CID>/a` or `https://<CID>.ipfs.host/a`. */
+/** Parses a gateway URL: `https://host/ipfs/<CID>/a` or `https://<CID>.ipfs.host/a`. */
 function inAddress (address: string): ContentName {
   let url
   try {
@@ -131,7 +131,7 @@ function inAddress (address: string): ContentName {
   return named(namespace, below, address)
 }
 
-/** A path, also without its namespace, or with too many slashes. */
+/** Parses a path, tolerating a missing namespace and repeated slashes. */
 function inPath (path: string): ContentName {
   const segments = path.split('/').filter((segment) => segment !== '')
   const [first, ...below] = segments
@@ -140,7 +140,7 @@ function inPath (path: string): ContentName {
   return named('ipfs', segments, `/ipfs/${path}`)
 }
 
-/** Throws DecodeError with the reason. */
+/** Parses a content reference in any supported form. Throws DecodeError with the reason if it is invalid. */
 export function readContentName (given: string): ContentName {
   const text = bare(given)
   const [, scheme = '', rest = ''] = /^(?:web\+)?([a-z]+):(?!\d)(.*)$/is.exec(text) ?? []
@@ -152,17 +152,19 @@ export function readContentName (given: string): ContentName {
     return isNamespace(first) ? named(first, below, text) : named(kind, [first, ...below], text)
   }
   if (kind === 'dweb') return inPath(rest)
-  // Browsers leave the scheme out where they show an address.
+  // Browsers omit the scheme when they display a URL.
   const isHost = /^(?:localhost|[\w.-]+\.[a-z]{2,}|\d+(?:\.\d+){3})(?::\d+)?\//i.test(`${text}/`)
     && /\/ip[fn]s\/|\.ip[fn]s\./.test(text)
   return isHost ? inAddress(`https://${text}`) : inPath(text)
 }
 
-/** `/ipfs/<CID>/a/b`. */
+/** Formats a content reference as a path such as `/ipfs/<CID>/a/b`. */
 export const contentPathOf = ({ namespace, root, segments }: ContentName): string =>
   `/${[namespace, root, ...segments].join('/')}`
 
-/** The CID that a text names, in any of these forms; DecodeError with the text that the API answers. */
+/**
+ * Parses a CID from any supported form of content reference. Throws DecodeError with the message that the API returns.
+ */
 export function decodeCid (given: string): CID {
   try {
     return plainCid(given)

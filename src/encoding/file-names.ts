@@ -6,7 +6,7 @@ const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 const encoder = new TextEncoder()
 const firstSurrogate = 0xdc00
 
-/** Bytes of a letter, by the first of them. */
+/** Returns the length of a UTF-8 sequence, given its first byte. */
 const letterLength = (byte: number): number => byte < 0xe0 ? 2 : byte < 0xf0 ? 3 : 4
 
 const textOf = (bytes: Uint8Array): string | undefined => {

@@ -1,17 +1,17 @@
-/** Frames on a stream: length of the body (uint32, big endian), body. */
+/** Stream framing: a big-endian uint32 length, followed by the body. */
 import { DecodeError } from '../errors.ts'
 import { concat } from './bytes.ts'
 
 const headerLength = 4
 
-/** The frame whose body is these parts. */
+/** Builds a frame whose body is the concatenation of these parts. */
 export function frame (parts: readonly Uint8Array[]): Uint8Array {
   const header = new Uint8Array(headerLength)
   new DataView(header.buffer).setUint32(0, parts.reduce((length, part) => length + part.length, 0))
   return concat([header, ...parts])
 }
 
-/** Bodies of the frames in a stream of chunks; one longer than `limit` bytes, or a cut one, is a DecodeError. */
+/** Yields the frame bodies in a stream. Throws DecodeError if a frame is truncated or longer than `limit` bytes. */
 export async function* framesOf (source: AsyncIterable<Uint8Array>, limit: number): AsyncGenerator<Uint8Array> {
   const header = new Uint8Array(headerLength)
   let headerFilled = 0

@@ -1,19 +1,22 @@
-/** Addresses and peer IDs as texts, checked whole. */
+/** Parses and fully validates multiaddr and peer ID strings. */
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
 import { foreignCharacter } from './content-name.ts'
 
-/** Characters, with much room: to read base58 takes the square of its length. */
+/** Generous length limits, because base58 decoding takes quadratic time. */
 const maxLength = 4096
 const maxIdLength = 128
 const maxHashLength = 256
 
-/** Longer public keys are hashed. */
+/** Maximum size of a public key inlined in a peer ID. Longer keys are hashed. */
 const maxInlineKey = 42
 
-/** libp2p also makes peer IDs of URLs, of padded keys and of hashes of a wrong length. Their text cannot be read again. */
+/**
+ * Checks that a peer ID identifies a public key. libp2p also accepts URLs, padded keys and hashes of the wrong length,
+ * whose string form cannot be parsed again.
+ */
 export function namesKey (peer: PeerId): boolean {
   const { size } = peer.toMultihash()
   return peer.type === 'RSA' ? size === 32 : peer.type !== 'url' && size <= maxInlineKey
@@ -29,14 +32,17 @@ export function checkIdCharacters (id: string): void {
   if (/[^\dA-Za-z]/.test(id)) throw new Error(foreignCharacter(id) ?? 'a peer ID contains only letters and digits')
 }
 
-/** The peer ID that this text is. Throws where it is none. */
+/** Parses a peer ID. Throws if it is invalid. */
 export function peerIdOfText (text: string): PeerId {
   if (text.length > maxIdLength) throw new Error(`${text.length} characters are no peer ID`)
   checkIdCharacters(text)
   return withKey(peerIdFromString(text))
 }
 
-/** Throws if the address has no binary form. The library checks the values only when it is asked for the bytes. */
+/**
+ * Parses a multiaddr, and throws if it has no binary form. The library validates values only when the bytes are
+ * accessed.
+ */
 export function encodableAddress (text: string, checkId = checkIdCharacters): Multiaddr {
   if (text.length > maxLength) throw new Error(`an address of ${text.length} characters`)
   const address = multiaddr(text)
@@ -50,7 +56,10 @@ export function encodableAddress (text: string, checkId = checkIdCharacters): Mu
   return address
 }
 
-/** Also throws if a peer ID in the address is invalid. Go's peers cannot read a message with such an address. */
+/**
+ * Parses a multiaddr, and also throws if a peer ID in it is invalid. Go peers cannot decode a message with such an
+ * address.
+ */
 export const addressOfText = (text: string): Multiaddr =>
   encodableAddress(text, (id) => {
     try {
@@ -60,7 +69,9 @@ export const addressOfText = (text: string): Multiaddr =>
     }
   })
 
-/** Leaves out what is no valid address. Other programs may know transports that we do not. */
+/**
+ * Parses the valid multiaddrs and skips the rest. Other implementations may use transports that pinswarm does not know.
+ */
 export const addressesAmong = (values: readonly unknown[]): Multiaddr[] =>
   values.flatMap((value) => {
     try {

@@ -1,4 +1,4 @@
-/** Identities and addresses from their bytes. The same few occur in every value, so the objects are shared. */
+/** Decodes peer IDs and multiaddrs. The same few values occur in most messages, so the decoded objects are cached. */
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromMultihash } from '@libp2p/peer-id'
 import { CODE_P2P, type Multiaddr, multiaddr, registry, V } from '@multiformats/multiaddr'
@@ -10,17 +10,17 @@ import { DecodeError } from '../errors.ts'
 import { encodableAddress, namesKey, peerIdOfText, withKey } from './parse-address.ts'
 
 const maxShared = 2048
-/** Longer keys are not worth keeping: binary peer IDs have 38 bytes, addresses rarely more than 100. */
+/** Longer inputs are not cached: binary peer IDs have 38 bytes, and addresses rarely more than 100. */
 const maxSharedBytes = 128
 
-/** One character per byte; cheaper than any text encoding of the bytes. */
+/** Builds a cache key with one character per byte, which is cheaper than any text encoding. */
 function byteKey (bytes: Uint8Array): string {
   let key = ''
   for (let i = 0; i < bytes.length; i++) key += String.fromCharCode(bytes[i] as number)
   return key
 }
 
-/** Wraps `decode` with a bounded memory. */
+/** Memoizes `decode` with a bounded cache. */
 function shared<T> (decode: (bytes: Uint8Array) => T): (bytes: Uint8Array) => T {
   const known = new LruMap<string, T>(maxShared)
   return (bytes) => {
@@ -46,11 +46,14 @@ const peerIdReader = (check: (peer: PeerId) => PeerId): (bytes: Uint8Array) => P
   }
 })
 
-/** The peer ID with this binary multihash. Throws DecodeError. */
+/** Decodes a peer ID from its binary multihash. Throws DecodeError. */
 export const peerIdFromBytes = peerIdReader(withKey)
 const anyPeerId = peerIdReader((peer) => peer)
 
-/** Leaves out IDs that name no key, so that a stored pin with one can still be read and removed. */
+/**
+ * Decodes allocations. Skips IDs that identify no key, so that a stored pin with such an ID can still be read and
+ * removed.
+ */
 export const allocationsFromBytes = (list: readonly Uint8Array[]): PeerId[] => list.map(anyPeerId).filter(namesKey)
 
 function sharedByText<T> (parse: (text: string) => T): (text: string) => T {
@@ -62,15 +65,15 @@ function sharedByText<T> (parse: (text: string) => T): (text: string) => T {
   }
 }
 
-/** Throws if the text is no peer ID. */
+/** Parses a peer ID, with caching. Throws if it is invalid. */
 export const peerIdFromText = sharedByText(peerIdOfText)
-/** Throws if the text is no address. */
+/** Parses a multiaddr, with caching. Throws if it is invalid. */
 export const multiaddrFromText = sharedByText(encodableAddress)
 
-/** The binary multihash of a peer ID. */
+/** Returns the binary multihash of a peer ID. */
 export const peerIdToBytes = (peer: PeerId): Uint8Array => peer.toMultihash().bytes
 
-/** Whether the address holds a peer ID that is longer than any: base58 takes the square of its length. */
+/** Checks whether a binary address contains an overlong peer ID, whose base58 encoding would take quadratic time. */
 function hasLongId (bytes: Uint8Array): boolean {
   for (let at = 0; at < bytes.length;) {
     const [code, codeLength] = varint.decode(bytes, at)
@@ -83,7 +86,7 @@ function hasLongId (bytes: Uint8Array): boolean {
   return false
 }
 
-/** The address with these bytes. Throws DecodeError. */
+/** Decodes a binary multiaddr. Throws DecodeError. */
 export const multiaddrFromBytes: (bytes: Uint8Array) => Multiaddr = shared((bytes) => {
   if (bytes.length === 0 || bytes.length > maxMultiaddrBytes) {
     throw new DecodeError(`multiaddr of ${bytes.length} bytes`)

@@ -4,8 +4,8 @@ import { errorText } from '../component.ts'
 import { DecodeError } from '../errors.ts'
 
 /**
- * How often these top-level fields occur, or all fields where `fields` is undefined. Stops counting beyond `most`.
- * Throws DecodeError on bytes that are no protobuf message.
+ * Counts occurrences of these top-level fields, or of all fields if `fields` is undefined. Stops once the count exceeds
+ * `most`. Throws DecodeError if the bytes are not a protobuf message.
  */
 export function countFields (bytes: Uint8Array, fields: readonly number[] | undefined, most: number): number {
   const reader = new BinaryReader(bytes)

@@ -1,11 +1,11 @@
-/** Counts what members have sent of messages that are not complete: each may be large, and there may be very many. */
+/** Limits the memory used by incomplete incoming messages, which may be both large and numerous. */
 import type { PeerId } from '@libp2p/interface'
 import { DecodeError } from '../errors.ts'
 
 export interface HeldLimits {
-  /** Bytes of one peer. */
+  /** Maximum buffered bytes per peer. */
   readonly perPeer: number
-  /** Bytes of all peers. */
+  /** Maximum buffered bytes across all peers. */
   readonly all: number
 }
 
@@ -18,12 +18,15 @@ export class HeldBytes {
     this.#limits = limits
   }
 
-  /** Bytes of all peers. */
+  /** Total bytes buffered for all peers. */
   get all (): number {
     return this.#all
   }
 
-  /** More is held, or less with a negative number. Throws DecodeError when it becomes too much; it is counted even then. */
+  /**
+   * Adds `bytes` (negative to release) to a peer's count. Throws DecodeError if a limit is exceeded; the bytes still
+   * count.
+   */
   hold (peer: PeerId, bytes: number): void {
     const name = peer.toString()
     const held = (this.#peers.get(name) ?? 0) + bytes

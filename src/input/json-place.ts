@@ -1,4 +1,4 @@
-/** Where JSON text breaks: V8 tells it for some mistakes only, and other browsers in other words. */
+/** Locates JSON syntax errors. V8 reports a position only for some errors, and other engines word it differently. */
 import { Tokenizer, TokenParser } from '@streamparser/json'
 
 const pieceBytes = 4096
@@ -35,8 +35,8 @@ export interface Place {
 }
 
 /**
- * The place of the fault in invalid JSON, such as `line 3 column 17`. `isEnd` means that the text is valid so far, but
- * ends too soon. `start` is where the text begins in its file.
+ * Returns the position of the error in invalid JSON, such as `line 3 column 17`. `isEnd` means that the text is valid
+ * so far, but ends too soon. `start` is the position of the text in its file.
  */
 export function faultIn (
   text: string,

@@ -1,6 +1,6 @@
 /**
- * Peer IDs as people copy them: base58, the CID of a key, or an address that ends in one. Checked without libp2p, which
- * takes long to load.
+ * Parses user-supplied peer IDs: base58, the CID of a key, or a multiaddr that ends in a peer ID. Avoids libp2p, which
+ * is slow to load.
  */
 import { base58btc } from 'multiformats/bases/base58'
 import { decode } from 'multiformats/hashes/digest'
@@ -11,11 +11,11 @@ import { DecodeError } from '../errors.ts'
 const keyCodec = 0x72
 const identity = 0x00
 const sha256 = 0x12
-/** Characters of an address that ends in a peer ID, and of the ID. */
+/** Maximum lengths of a multiaddr and of a peer ID, in characters. */
 const maxAddress = 4096
 const maxLength = 128
 
-/** The text of the ID. DecodeError where it is cut, or none. */
+/** Returns the validated peer ID string. Throws DecodeError if it is truncated or invalid. */
 export function readPeerId (given: string): string {
   if (given.length > maxAddress) throw new DecodeError(`${given.length} characters are no peer ID`)
   const text = given.trim().replace(/^.*\/(?:p2p|ipfs)\/([^/]+)\/?$/s, '$1')

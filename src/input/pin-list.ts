@@ -72,7 +72,7 @@ export interface PinList {
 export interface PinListOptions {
   /** The fields to take CIDs from: column titles, column numbers or JSON keys. @default chosen automatically */
   readonly fields?: readonly string[] | undefined
-  /** With `remove`, only one field is taken, and nothing that is open to doubt. @default 'add' */
+  /** With `remove`, CIDs are taken from one field only, and ambiguous ones are skipped. @default 'add' */
   readonly purpose?: 'add' | 'remove' | undefined
 }
 
@@ -91,7 +91,7 @@ interface Doubt {
 const describe = (fields: ReadonlySet<string>): string | undefined =>
   fields.size === 0 ? undefined : [...fields].slice(0, 3).join(', ') + (fields.size > 3 ? ', …' : '')
 
-/** Records what becomes of each CID. */
+/** Records whether each CID is taken, ignored or rejected. */
 class Ledger {
   readonly #choice: FieldChoice
   readonly #isRemoval: boolean

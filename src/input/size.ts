@@ -1,10 +1,10 @@
-/** Sizes as people write them: `10GB`, `75 g`, `2T`, `512MiB`. */
+/** Parses human-readable sizes: `10GB`, `75 g`, `2T`, `512MiB`. */
 
-/** Letters of a power, without `B` and `iB` behind them. */
+/** Unit prefixes, without the `B` or `iB` suffix. */
 const powers = ['', 'k', 'm', 'g', 't', 'p']
 const written = /^(\d+(?:[.,]\d+)?|[.,]\d+)\s*(?:([kmgtp]?)(i?)(?:b|bytes?)?)$/i
 
-/** Bytes; undefined where it is no size. A comma is a decimal point: nobody writes thousands with a unit. */
+/** Returns the size in bytes, or undefined if it is invalid. A comma is a decimal point, not a thousands separator. */
 export function readSize (text: string): number | undefined {
   const [, amount, letter = '', binary = ''] = written.exec(text.trim()) ?? []
   if (amount === undefined || (letter === '' && binary !== '')) return undefined
@@ -14,5 +14,5 @@ export function readSize (text: string): number | undefined {
   return Number.isSafeInteger(bytes) ? bytes : undefined
 }
 
-/** A bare number that is so small as a size that a unit was probably forgotten. */
+/** Checks for a bare number so small that its unit was probably forgotten. */
 export const lacksUnit = (text: string): boolean => /^\s*\d+\s*$/.test(text) && Number(text) < 1_000_000

@@ -1,14 +1,17 @@
-/** Text out of files: whatever an editor saved it as is read by its mark, or refused by name, and never garbled. */
+/**
+ * Decodes text files. The byte-order mark selects the encoding; unsupported encodings are rejected with an explanation
+ * instead of being garbled.
+ */
 import { concat } from '../encoding/bytes.ts'
 import { InvalidValueError } from '../errors.ts'
 import type { Place } from './json-place.ts'
 import { faultIn } from './json-place.ts'
 
 const lineEnd = 0x0a
-const wayOut = 'save it as UTF-8'
+const remedy = 'save it as UTF-8'
 const unnamed = 'the text'
 
-/** Editors mark UTF-16 by its first two bytes; the mark of UTF-8 says nothing new. */
+/** Selects UTF-16 if the first two bytes are its byte-order mark, and UTF-8 otherwise. */
 const decoderOf = ([first, second]: Uint8Array): TextDecoder =>
   new TextDecoder(
     first === 0xff && second === 0xfe ? 'utf-16le' : first === 0xfe && second === 0xff ? 'utf-16be' : 'utf-8',
@@ -21,7 +24,7 @@ function countLineEnds (bytes: Uint8Array): number {
   return count
 }
 
-/** How many lines are before the one that is not UTF-8. */
+/** Counts the lines before the first one that is not valid UTF-8. */
 function linesBeforeFault (bytes: Uint8Array): number {
   const decoder = new TextDecoder('utf-8', { fatal: true })
   for (let at = 0, line = 0;; line++) {
@@ -36,29 +39,33 @@ function linesBeforeFault (bytes: Uint8Array): number {
   }
 }
 
-/** Where the last character begins, if it takes several bytes: the rest of it may be in the next piece. */
+/**
+ * Returns the offset of the last character if it is multi-byte, since it may continue in the next chunk. Otherwise
+ * returns the length.
+ */
 function lastCharacter (bytes: Uint8Array): number {
   let at = bytes.length - 1
   while (at > 0 && at > bytes.length - 4 && ((bytes[at] ?? 0) & 0xc0) === 0x80) at--
   return (bytes[at] ?? 0) >= 0xc0 ? at : bytes.length
 }
 
-/** The text of a file that comes in pieces, however it is cut: a large file is never held whole. */
+/** Decodes a file incrementally from arbitrary chunks, so that a large file is never held in memory. */
 export class TextPieces {
   readonly #name: string
   #decoder: TextDecoder | undefined
   #waiting: Uint8Array = new Uint8Array()
   #lines = 0
 
-  /** `name`: of the file, for errors. */
+  /** `name` is the file name to use in errors. */
   constructor (name = unnamed) {
     this.#name = name
   }
 
-  /** Throws InvalidValueError that says where the file is not UTF-8. */
+  /** Decodes the next chunk. Throws InvalidValueError with the line number if it is not valid UTF-8. */
   next (piece: Uint8Array): string {
     const bytes = this.#waiting.length === 0 ? piece : concat([this.#waiting, piece])
-    // A mark of UTF-16 has two bytes. Any other first byte is given at once: it may be all that somebody types.
+    // A UTF-16 byte-order mark needs two bytes. Any other first byte is decoded immediately, since it may be all that a
+    // user types.
     if (bytes.length > 1 || (bytes[0] ?? 0xff) < 0xfe) this.#decoder ??= decoderOf(bytes)
     const end = this.#decoder === undefined
       ? 0
@@ -69,7 +76,7 @@ export class TextPieces {
     return end === 0 ? '' : this.#decode(bytes.subarray(0, end), true)
   }
 
-  /** What is left at the end of the file. */
+  /** Decodes the bytes that remain at the end of the file. */
   end (): string {
     const last = this.#waiting
     this.#waiting = new Uint8Array()
@@ -85,10 +92,10 @@ export class TextPieces {
       const reason = this.#decoder.encoding === 'utf-8'
         ? `line ${this.#lines + linesBeforeFault(bytes) + 1} is not UTF-8`
         : 'is damaged UTF-16'
-      throw new InvalidValueError(this.#name, `${reason}: ${wayOut}`, { cause })
+      throw new InvalidValueError(this.#name, `${reason}: ${remedy}`, { cause })
     }
     if (text.includes('\0')) {
-      throw new InvalidValueError(this.#name, `has zero bytes, as UTF-16 without a byte-order mark does: ${wayOut}`)
+      throw new InvalidValueError(this.#name, `has zero bytes, as UTF-16 without a byte-order mark does: ${remedy}`)
     }
     this.#lines += countLineEnds(bytes)
     return text
@@ -96,8 +103,8 @@ export class TextPieces {
 }
 
 /**
- * The text of a file; `name` is the file's, for errors. UTF-8 with or without a byte-order mark, and UTF-16 with one;
- * all else is an InvalidValueError.
+ * Decodes a file as UTF-8 (with or without a byte-order mark) or UTF-16 (with one). Throws InvalidValueError for
+ * anything else. `name` is the file name to use in errors.
  */
 export function decodeText (bytes: Uint8Array, name?: string): string {
   const pieces = new TextPieces(name)
@@ -105,11 +112,11 @@ export function decodeText (bytes: Uint8Array, name?: string): string {
 }
 
 /**
- * One JSON value. The InvalidValueError says where the text breaks, and never what it holds, which may be a secret.
- * `start`: where the text begins in its file.
+ * Parses one JSON value. The InvalidValueError gives the position of a syntax error but never the content, which may be
+ * secret. `start` is the position of the text in its file.
  */
 export function parseJsonText (text: string, name = unnamed, start?: Place): unknown {
-  // as editors of Windows begin a file
+  // Strip the byte-order mark that Windows editors add.
   const json = text.startsWith('\uFEFF') ? text.slice(1) : text
   try {
     return JSON.parse(json) as unknown

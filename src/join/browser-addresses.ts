@@ -2,7 +2,7 @@
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { isLocal, isLoopback, isRelayed, withoutPeer } from '../transport/addresses.ts'
 
-/** A QR code has to hold them all. */
+/** Maximum number of addresses in a link, so that it fits in a QR code. */
 const maxAddresses = 8
 
 const has = (address: Multiaddr, ...names: readonly string[]): boolean =>
@@ -10,14 +10,14 @@ const has = (address: Multiaddr, ...names: readonly string[]): boolean =>
 const isDialable = (address: Multiaddr): boolean =>
   !isRelayed(address) && has(address, 'p2p')
   && (has(address, 'ws', 'wss') || (has(address, 'webrtc-direct') && has(address, 'certhash')))
-/** Leads nowhere, or only on one link. */
-const isNowhere = (address: Multiaddr): boolean =>
+/** Checks for an unspecified or link-local address, or port 0. */
+const isUseless = (address: Multiaddr): boolean =>
   /^\/(ip4\/0\.0\.0\.0|ip6\/::|ip6\/fe80:[^/]*|ip6zone\/[^/]*\/ip6\/[^/]*|ip4\/169\.254\.[^/]*)\//.test(
     address.toString()
   ) || /\/(tcp|udp)\/0(\/|$)/.test(address.toString())
 /**
- * TLS works from any page. Plain WebSocket works from pages on plain HTTP, and to this machine. Webrtc-direct works
- * from any page, but is slower.
+ * Ranks an address by transport, best first. TLS works from any page. Plain WebSocket works from plain HTTP pages and
+ * to localhost. WebRTC Direct works from any page, but is slower.
  */
 const kindOf = (address: Multiaddr): number => has(address, 'wss', 'tls') ? 0 : has(address, 'webrtc-direct') ? 2 : 1
 
@@ -38,10 +38,11 @@ export function browserAddresses (
   const known = new Set(announced.map(withoutPeer))
   const placeOf = (address: Multiaddr): number => known.has(withoutPeer(address)) ? 0 : 1 + reachRank(address)
   const unique = new Map(addresses.map((address) => [address.toString(), address]))
-  const sorted = [...unique.values()].filter((address) => isDialable(address) && !isNowhere(address)).toSorted((a, b) =>
+  const sorted = [...unique.values()].filter((address) => isDialable(address) && !isUseless(address)).toSorted((a, b) =>
     placeOf(a) - placeOf(b) || kindOf(a) - kindOf(b)
   )
-  // Of each kind in turn: with many networks, those of one kind would leave no room for the only ones that a page can dial.
+  // Pick round-robin by transport. On a host with many networks, one transport could otherwise crowd out the only one
+  // that a page can dial.
   const kinds = [0, 1, 2].map((kind) => sorted.filter((address) => kindOf(address) === kind))
   const chosen = new Set(sorted.flatMap((_, turn) => kinds.flatMap((same) => same[turn] ?? [])).slice(0, maxAddresses))
   return sorted.filter((address) => chosen.has(address))

@@ -1,5 +1,5 @@
 /**
- * A join link: everything a newcomer needs, in the fragment of a URL, which no server and no log ever sees.
+ * Join links. A link carries everything a new peer needs in the URL fragment, which is never sent to servers or logged:
  * `https://host/webui/#join=<base64url of JSON>`
  */
 import type { PeerId } from '@libp2p/interface'
@@ -7,27 +7,27 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import { base64url } from 'multiformats/bases/base64'
 import { addressOfText, peerIdOfText } from '../encoding/parse-address.ts'
 
-/** `member` may change the pinset where it is trusted; `reader` only follows. */
+/** A `member` may change the pinset if it is trusted; a `reader` only follows it. */
 export type JoinRole = 'member' | 'reader'
 
 export interface JoinLink {
   readonly clusterName: string
-  /** 64 hex characters; absent where the newcomer is to be asked for it. */
+  /** The cluster secret as 64 hex characters. If absent, the joining user is prompted for it. */
   readonly secret?: string | undefined
-  /** Members to join through, best first; each ends in /p2p/<peer ID>. */
+  /** Addresses of peers to join through, best first. Each ends in /p2p/<peer ID>. */
   readonly addresses: readonly Multiaddr[]
   readonly role: JoinRole
-  /** `consensus.crdt.trusted_peers` for the newcomer. */
+  /** The `consensus.crdt.trusted_peers` setting for the new peer. */
   readonly trustedPeers: '*' | readonly PeerId[]
-  /** Tabs may be given allocations: `cluster.allow_light_peers`. */
+  /** The `cluster.allow_light_peers` setting: whether pins may be allocated to browser tabs. */
   readonly allowLightPeers: boolean
   /** The cluster has Raft consensus, so only servers can join. @default false */
   readonly isRaft?: boolean | undefined
-  /** `rewards.payer`. @default the cluster has no rewards */
+  /** The `rewards.payer` setting. Absent if the cluster has no rewards. */
   readonly payer?: string | undefined
 }
 
-/** A link that cannot be read; `message` says why, without the secret. */
+/** Thrown for an invalid join link. The message gives the reason and never contains the secret. */
 export class InvalidJoinLinkError extends Error {
   override name = 'InvalidJoinLinkError'
 }
@@ -35,14 +35,16 @@ export class InvalidJoinLinkError extends Error {
 export const noTabsInRaft = 'a browser cannot be a member of a Raft cluster: use the dashboard or the API of a member'
 
 const prefix = 'join='
-/** What the JSON of every link begins with, `{"v":`, in base64url. */
+/** The base64url encoding of `{"v":`, which starts the JSON of every link. */
 const begin = 'eyJ2Ijo'
 const maxLength = 2 ** 20
 const maxAddresses = 64
-/** More would make a link longer than `maxLength`. */
+/** Maximum number of trusted peers. More would make a link longer than `maxLength`. */
 const maxTrusted = 12_000
 
-/** The fragment without its `#`. Throws InvalidJoinLinkError where a link cannot hold all that it has to say. */
+/**
+ * Encodes the URL fragment of a link, without the `#`. Throws InvalidJoinLinkError if there are too many trusted peers.
+ */
 export function encodeJoinFragment (
   { clusterName, secret, addresses, role, trustedPeers, allowLightPeers, isRaft, payer }: JoinLink
 ): string {
@@ -52,7 +54,7 @@ export function encodeJoinFragment (
     )
   }
   const fields = {
-    // Programs that know no Raft refuse version 2.
+    // Releases without Raft support reject version 2.
     v: isRaft === true ? 2 : 1,
     n: clusterName,
     ...secret === undefined ? {} : { s: secret },
@@ -66,12 +68,12 @@ export function encodeJoinFragment (
 }
 
 /**
- * Reads the link in a text, or its fragment with or without `#`. Undefined if there is none. It skips what chat and
- * mail programs have put around the link or between its lines. With `isMeant`, the text is read as a link even without
+ * Decodes the join link, or its fragment with or without `#`, in a string. Returns undefined if there is none. Ignores
+ * text and line breaks that chat and mail programs add. With `isMeant`, the string is treated as a link even without
  * `join=`. Throws InvalidJoinLinkError.
  */
 export function decodeJoinLink (text: string, isMeant = false): JoinLink | undefined {
-  // Nothing else is a letter of base64url; `=3D` and the like leave their letters.
+  // Remove escapes and all characters outside base64url. The digits of escapes such as `=3D` remain.
   const letters = text.replace(/%[\da-f]{2}|&\w+;|[^\w-]/gi, '')
   const at = letters.indexOf(begin)
   if (!isMeant && (at < 0 ? !/(?:^|#)join=/.test(text) : !/join[-\dD]*$/i.test(letters.slice(0, at).slice(-16)))) {
@@ -104,14 +106,14 @@ export function decodeJoinLink (text: string, isMeant = false): JoinLink | undef
 
 const damaged = 'the join link is damaged: copy it again, whole'
 
-/** Of what follows the link in its text, the letters are still here: the object ends before them. */
+/** Parses the link's JSON object, ignoring any characters that follow it. */
 function parse (letters: string): Readonly<Record<string, unknown>> {
   try {
     const text = new TextDecoder().decode(base64url.baseDecode(letters + 'A'.repeat(-letters.length & 3)))
     const [object = ''] = /^\{(?:"(?:[^"\\]|\\.)*"|[^"}])*\}/s.exec(text) ?? []
     if (!object.includes('\uFFFD')) return JSON.parse(object) as Readonly<Record<string, unknown>>
   } catch {
-    // The text may hold the secret: it stays out of the error.
+    // Drop the cause, because it may quote the secret.
   }
   throw new InvalidJoinLinkError(
     letters.length < maxLength ? damaged : `the join link is longer than ${maxLength} characters`

@@ -1,4 +1,7 @@
-/** Which peer is closest to a CID: the one that acts where one must, as for repinning and expiry. */
+/**
+ * Finds the peer closest to a CID. That peer handles tasks that only one peer should perform, such as repinning and
+ * expiry.
+ */
 import type { PeerId } from '@libp2p/interface'
 import { blake2b } from '@noble/hashes/blake2.js'
 import type { CID } from 'multiformats/cid'
@@ -23,8 +26,8 @@ function notFarther (to: Uint8Array, a: Uint8Array, b: Uint8Array): boolean {
 }
 
 /**
- * Whether `self` is the closest of itself and `others`, asked for many CIDs: the peers are hashed once. Ties count as
- * closest.
+ * Returns a function that checks whether `self` is closer to a CID than all `others`. Peer IDs are hashed only once.
+ * Ties count as closest.
  */
 export function closestAmong (self: PeerId, others: readonly PeerId[]): (cid: CID) => boolean {
   const own = hash(peerIdToBytes(self))

@@ -1,4 +1,4 @@
-/** Names of pins in the pinset. */
+/** Conversion between CIDs and pinset keys. */
 import { base32upper } from 'multiformats/bases/base32'
 import { CID } from 'multiformats/cid'
 import { errorText } from '../component.ts'
@@ -7,10 +7,10 @@ import { DecodeError } from '../errors.ts'
 
 const maxKeyLength = 1024
 
-/** Key of a pin: `/` and base32 (upper case, no padding) of the CID's bytes, exactly as pinned. */
+/** Returns a pin's key: `/` followed by the CID's bytes, exactly as pinned, in uppercase unpadded base32. */
 export const cidKey = (cid: CID): string => '/' + base32upper.baseEncode(cid.bytes)
 
-/** The CID a pin's key names. Throws DecodeError. */
+/** Decodes the CID in a pin's key. Throws DecodeError. */
 export function keyToCid (key: string): CID {
   if (key.length > maxKeyLength || !key.startsWith('/')) throw new DecodeError('not a pin key')
   try {
@@ -22,7 +22,7 @@ export function keyToCid (key: string): CID {
 
 const base32Text = /^b[a-z2-7]+$/
 
-/** Key of the pin of the CID that this text names. Throws DecodeError. */
+/** Returns the pin key for a CID string. Throws DecodeError. */
 export function textKey (cid: string): string {
   if (base32Text.test(cid)) return '/' + cid.slice(1).toUpperCase()
   try {
@@ -32,7 +32,7 @@ export function textKey (cid: string): string {
   }
 }
 
-/** The bytes of the CID in this text. For the usual base this does less work than `CID.parse`. Throws DecodeError. */
+/** Returns the bytes of a CID string. Faster than `CID.parse` for base32. Throws DecodeError. */
 export function textBytes (cid: string): Uint8Array {
   if (!base32Text.test(cid)) {
     try {

@@ -1,13 +1,13 @@
-/** Compares names of pins as people read them. A Mac writes "Zürich" with other code points than other systems do. */
+/** Unicode-aware matching of pin names. macOS encodes "Zürich" with different code points than other systems. */
 
 const plain = /^[\0-\x7f]*$/
 
-/** A name in each of the ways in which systems write it; names of plain letters have one. */
+/** Returns a name and its NFC and NFD forms, without duplicates. An ASCII name has only one form. */
 export const spellings = (name: string): readonly string[] =>
   plain.test(name) ? [name] : [...new Set([name, name.normalize('NFC'), name.normalize('NFD')])]
 
-/** Without accents: for searching, where a hit too many does no harm. */
+/** Removes accents. Meant for searches, in which an extra match is harmless. */
 export const unaccented = (text: string): string =>
   plain.test(text) ? text : text.normalize('NFD').replaceAll(/\p{M}+/gu, '')
-/** Without accents and capitals. */
+/** Removes accents and converts to lowercase. */
 export const folded = (text: string): string => unaccented(text).toLowerCase()

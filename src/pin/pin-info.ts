@@ -1,4 +1,4 @@
-/** What peers report of a pin. Times are unix ms. */
+/** The pin status that peers report. Times are in Unix ms. */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
@@ -11,13 +11,13 @@ export interface PinInfoShort {
   readonly ipfsAddresses: readonly Multiaddr[]
   readonly status: TrackerStatus
   readonly timestamp: number
-  /** Empty when there is none. */
+  /** The error message, or empty if there is no error. */
   readonly error: string
   readonly attemptCount: number
   readonly priorityPin: boolean
 }
 
-/** Fields of the pin that every answer about it repeats. */
+/** The pin fields that every status response includes. */
 export interface PinSummary {
   readonly cid: CID
   readonly name: string
@@ -32,6 +32,6 @@ export interface PinInfo extends PinSummary, PinInfoShort {
 }
 
 export interface GlobalPinInfo extends PinSummary {
-  /** Keyed by text peer ID, so that it maps one to one to JSON. */
+  /** The status on each peer, keyed by peer ID string so that it maps directly to JSON. */
   readonly peerMap: ReadonlyMap<string, PinInfoShort>
 }

@@ -1,4 +1,4 @@
-/** JSON of a pin, as the REST API answers and `state export` writes it. */
+/** The JSON form of a pin, used by the REST API and `state export`. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
 import { errorText } from '../component.ts'
@@ -15,7 +15,7 @@ import type { PinSummary } from './pin-info.ts'
 import { compareText } from './pin-proto.ts'
 import { depthOf, modeOf, type Pin, type PinMode, type PinType, pinTypes } from './pin.ts'
 
-/** A pin as JSON names it; fields in the order they are printed. */
+/** A pin in JSON form, with the fields in output order. */
 export interface PinJson {
   readonly replication_factor_min: number
   readonly replication_factor_max: number
@@ -38,7 +38,10 @@ export interface PinJson {
 const texts = (list: ReadonlyArray<{ toString: () => string }>): readonly string[] | null =>
   list === nilList ? null : list.map(String)
 
-/** Some bytes give an address whose text cannot be read again. One of them would end a listing of all pins. */
+/**
+ * Checks that an address string can be parsed again. Some binary addresses fail this, and a single one would abort a
+ * list of all pins.
+ */
 function isAddress (text: string): boolean {
   try {
     multiaddrFromText(text)
@@ -48,14 +51,14 @@ function isAddress (text: string): boolean {
   }
 }
 
-/** Keys in byte order, as Go prints maps; null for Go's nil. */
+/** Encodes metadata with keys in byte order, as Go encodes maps. Go's nil becomes null. */
 export function metadataToJson (metadata: Readonly<Record<string, string>>): Readonly<Record<string, string>> | null {
   if (metadata === nilMap) return null
   const entries = Object.entries(metadata)
   return entries.length < 2 ? metadata : Object.fromEntries(entries.toSorted(([a], [b]) => compareText(a, b)))
 }
 
-/** The pin for `stringifyGo`: every field, in Go's order. */
+/** Converts a pin for `stringifyGo`, with all fields in the Go implementation's order. */
 export const pinToJson = (pin: Pin): PinJson => ({
   replication_factor_min: pin.replicationFactorMin,
   replication_factor_max: pin.replicationFactorMax,
@@ -70,7 +73,7 @@ export const pinToJson = (pin: Pin): PinJson => ({
   cid: pin.cid.toString(),
   type: pin.type,
   allocations: texts(pin.allocations),
-  // Every negative depth means the same, and readers know it as -1.
+  // All negative depths are equivalent, and clients expect -1.
   max_depth: Math.max(-1, pin.maxDepth),
   reference: pin.reference?.toString() ?? null,
   timestamp: formatGoTime(pin.timestamp)
@@ -79,7 +82,10 @@ export const pinToJson = (pin: Pin): PinJson => ({
 const wholeSeconds = (ms: number | undefined): number | undefined =>
   ms === undefined || ms < 1000 ? undefined : ms - ms % 1000
 
-/** The pin as it reads back from the state: nothing that is not stored, lists never nil. */
+/**
+ * Returns the pin as it would be read back from the state: without the fields that are not stored, and with empty
+ * instead of nil origins and allocations.
+ */
 export const asStored = (pin: Pin): Pin => ({
   ...pin,
   mode: modeOf(pin.maxDepth),
@@ -93,14 +99,16 @@ export const asStored = (pin: Pin): Pin => ({
 
 const textEncoder = new TextEncoder()
 
-/** One line of a listing or export, without its line end. `fromState`: print what the state keeps of the pin. */
+/**
+ * Encodes a pin as one line of a list or export, without the newline. `fromState` encodes only what the state stores.
+ */
 export const encodePinLine = (pin: Pin, { fromState = false }: { readonly fromState?: boolean } = {}): Uint8Array =>
   textEncoder.encode(stringifyGo(pinToJson(fromState ? asStored(pin) : pin)))
 
 const textDecoder = new TextDecoder()
 const comma = 0x2c
 
-/** Lines that `encodePinLine` made, as the values they hold: one text and one parse for all of them. */
+/** Parses lines produced by `encodePinLine`, with a single decode and `JSON.parse` call for all of them. */
 export function parseLines (lines: readonly Uint8Array[]): readonly PinJson[] {
   const all = new Uint8Array(lines.reduce((length, line) => length + line.length + 1, 1))
   let at = 0
@@ -115,8 +123,8 @@ export function parseLines (lines: readonly Uint8Array[]): readonly PinJson[] {
 }
 
 /**
- * What answers about a pin repeat of it, from its stored line. `now` (unix ms) stands in for a time that the pin does not
- * have. Listings need one for each of millions of pins, so this checks less than `pinFromJson`.
+ * Builds a pin's summary from its stored JSON. `now` (Unix ms) is used if the pin has no timestamp. This runs for
+ * millions of pins in a list, so it validates less than `pinFromJson`.
  */
 export const summaryOfPinJson = (pin: PinJson, now: number): PinSummary => ({
   cid: cidOfBytes(textBytes(pin.cid)),
@@ -134,8 +142,8 @@ export const timeOfPinJson = ({ timestamp }: PinJson): number | undefined =>
 type Fields = Readonly<Record<string, unknown>>
 
 /**
- * The pin that parsed JSON describes. Throws InvalidValueError naming the field; unknown fields are ignored, `null` is
- * absent.
+ * Converts parsed JSON to a pin. Throws InvalidValueError naming the invalid field. Unknown fields are ignored, and
+ * `null` counts as absent.
  */
 export function pinFromJson (value: unknown): Pin {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {

@@ -1,4 +1,4 @@
-/** The value of a pin in the pinset: protobuf, byte for byte as the Go peers write it. */
+/** The protobuf encoding of a pin in the pinset, byte-for-byte identical to the Go implementation's. */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
 import type { CID } from 'multiformats/cid'
 import { errorText } from '../component.ts'
@@ -26,7 +26,7 @@ const noBytes = new Uint8Array(0)
 const textEncoder = new TextEncoder()
 const seconds = (ms: number | undefined): bigint => ms === undefined || ms < 0 ? 0n : BigInt(Math.floor(ms / 1000))
 
-/** Byte order of UTF-8, as Go sorts strings. */
+/** Compares strings by their UTF-8 bytes, as Go does. */
 export function compareText (a: string, b: string): number {
   const [left, right] = [textEncoder.encode(a), textEncoder.encode(b)]
   for (let i = 0; i < left.length && i < right.length; i++) {
@@ -36,7 +36,7 @@ export function compareText (a: string, b: string): number {
   return left.length - right.length
 }
 
-/** Bytes of the pin's value. Mode and user allocations are not stored; times keep whole seconds. */
+/** Encodes a pin. The mode and user allocations are not stored, and times are truncated to whole seconds. */
 export function encodePin (pin: Pin): Uint8Array {
   const metadata = Object.entries(pin.metadata)
   if (metadata.length > 1) metadata.sort(([a], [b]) => compareText(a, b))
@@ -64,11 +64,11 @@ export function encodePin (pin: Pin): Uint8Array {
 }
 
 export interface DecodePinOptions {
-  /** The CID of the key the value is stored under: it wins over the one inside, which may then be bad or absent. */
+  /** The CID from the pin's key. It overrides the CID in the value, which may then be invalid or absent. */
   readonly cid?: CID | undefined
 }
 
-/** The pin these bytes hold. Throws DecodeError. */
+/** Decodes a pin. Throws DecodeError. */
 export function decodePin (bytes: Uint8Array, options: DecodePinOptions = {}): Pin {
   if (bytes.length > maxPinBytes) throw new DecodeError(`pin of ${bytes.length} bytes`)
   const message = parse(bytes)
@@ -104,7 +104,7 @@ function parse (bytes: Uint8Array): PinMessage {
   }
 }
 
-/** A copy, so that a small CID does not keep the whole message alive. */
+/** Decodes a CID from a copy of the bytes, so that it does not keep the whole message in memory. */
 function cidOf (bytes: Uint8Array): CID {
   try {
     return cidOfBytes(bytes.slice())
@@ -130,7 +130,7 @@ function safeNumber (value: bigint, max: number, what: string): number {
 const milliseconds = (value: bigint, what: string): number | undefined =>
   value === 0n ? undefined : safeNumber(value, maxSeconds, what) * 1000
 
-/** The deprecated map first, the sorted list on top. */
+/** Merges the metadata. Entries of the sorted list override those of the deprecated map. */
 function metadataOf (options: PinOptionsMessage): Readonly<Record<string, string>> {
   const entries: Array<[string, string]> = Object.entries(options.Metadata)
   for (const { Key, Value } of options.SortedMetadata) entries.push([Key, Value])

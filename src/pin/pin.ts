@@ -4,15 +4,15 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
 import { nilList } from '../encoding/go/nil.ts'
 
-/** REST names. On RPC a bit flag, in protobuf its index: see `pinTypes`. */
+/** Pin type names as used by the REST API. RPC uses a bit flag and protobuf an index: see `pinTypes`. */
 export type PinType = 'bad-type' | 'pin' | 'meta-pin' | 'clusterdag-pin' | 'shard-pin'
 
-/** Protobuf index by position; the in-memory/RPC flag is `1 << index`. */
+/** The pin types in protobuf index order. The in-memory and RPC flag is `1 << index`. */
 export const pinTypes: readonly PinType[] = ['bad-type', 'pin', 'meta-pin', 'clusterdag-pin', 'shard-pin']
 export const pinTypeFlag = (type: PinType): number => 1 << pinTypes.indexOf(type)
-/** Every real type: pin, meta-pin, clusterdag-pin, shard-pin. */
+/** Bit mask of all valid pin types: pin, meta-pin, clusterdag-pin and shard-pin. */
 export const allPinTypes = 30
-/** Those that are kept by somebody: a meta pin only names others. */
+/** Bit mask of the pin types whose content peers store. A meta pin only references other pins. */
 export const keptPinTypes = allPinTypes & ~pinTypeFlag('meta-pin')
 
 export type PinMode = 'recursive' | 'direct'
@@ -24,14 +24,14 @@ export interface PinOptions {
   readonly replicationFactorMax: number
   readonly name: string
   readonly mode: PinMode
-  /** Bytes; only meaningful for sharded adds. */
+  /** Shard size in bytes. Only used for sharded adds. */
   readonly shardSize: number
-  /** Peers the user would like to hold it. Request only: not stored. */
+  /** The peers that the user prefers as allocations. Part of the request only; not stored. */
   readonly userAllocations: readonly PeerId[]
-  /** Unix ms after which the cluster unpins it; undefined = never. */
+  /** The time at which the cluster unpins the CID, in Unix ms. Undefined means never. */
   readonly expireAt?: number | undefined
   readonly metadata: Readonly<Record<string, string>>
-  /** The pin this one replaces the content of. */
+  /** The CID of the pin that this pin updates. */
   readonly pinUpdate?: CID | undefined
   /** Where the content may be fetched from; each ends in /p2p/<id>. */
   readonly origins: readonly Multiaddr[]
@@ -40,12 +40,12 @@ export interface PinOptions {
 export interface Pin extends PinOptions {
   readonly cid: CID
   readonly type: PinType
-  /** Peers that hold it; empty = everywhere. */
+  /** The peers allocated to hold the pin. Empty means everywhere. */
   readonly allocations: readonly PeerId[]
   /** -1 recursive, 0 direct, 1 or 2 for shards. */
   readonly maxDepth: number
   readonly reference?: CID | undefined
-  /** Unix ms (stored with second precision) when it was submitted. */
+  /** The time at which the pin was submitted, in Unix ms. Stored with second precision. */
   readonly timestamp?: number | undefined
 }
 
@@ -64,41 +64,41 @@ export const depthOf = (mode: PinMode): number => mode === 'direct' ? 0 : -1
 /** Mode is derived from depth when a pin comes from the state. */
 export const modeOf = (maxDepth: number): PinMode => maxDepth === 0 ? 'direct' : 'recursive'
 
-/** A data pin of `cid` with these options. */
+/** Creates a data pin for `cid` with these options. */
 export const pinWith = (cid: CID, options: Partial<PinOptions> = {}): Pin => {
   const merged = { ...defaultPinOptions, ...options }
   return { ...merged, cid, type: 'pin', allocations: [], maxDepth: depthOf(merged.mode) }
 }
 
-/** Pinned on every peer: both factors are negative. */
+/** Checks whether a pin is replicated on every peer, which is the case if both factors are negative. */
 export const isEverywhere = (pin: Pick<Pin, 'replicationFactorMin' | 'replicationFactorMax'>): boolean =>
   pin.replicationFactorMin < 0 && pin.replicationFactorMax < 0
 
-/** True where `peer` is expected to hold the pin (allocated to it, or everywhere). */
+/** Checks whether `peer` should hold the pin: it is allocated, or the pin is replicated everywhere. */
 export const isAllocatedTo = (
   pin: Pick<Pin, 'allocations' | 'replicationFactorMin' | 'replicationFactorMax'>,
   peer: PeerId
 ): boolean => isEverywhere(pin) || pin.allocations.some((allocation) => allocation.equals(peer))
 
-/** Options of a pin as a request takes them; `Partial<PinOptions>` is one. */
+/** The pin options of a request. `Partial<PinOptions>` is assignable to this type. */
 export interface PinRequest {
-  /** 0 = the cluster's default, -1 = everywhere. @default 0 */
+  /** Minimum number of replicas; 0 = the cluster's default, -1 = everywhere. @default 0 */
   readonly replicationFactorMin?: number | undefined
-  /** 0 = the cluster's default, -1 = everywhere. @default 0 */
+  /** Maximum number of replicas; 0 = the cluster's default, -1 = everywhere. @default 0 */
   readonly replicationFactorMax?: number | undefined
   readonly name?: string | undefined
   /** @default 'recursive' */
   readonly mode?: 'recursive' | 'direct' | undefined
   readonly shardSize?: number | undefined
   readonly userAllocations?: readonly Identifier[] | undefined
-  /** Unix ms. @default never */
+  /** Expiry time in Unix ms. If omitted, the pin never expires. */
   readonly expireAt?: number | undefined
   readonly metadata?: Readonly<Record<string, string>> | undefined
   readonly pinUpdate?: Identifier | undefined
   readonly origins?: readonly Identifier[] | undefined
 }
 
-/** Anything whose text is the identifier: a CID, a PeerId, a Multiaddr, or the text itself. */
+/** A value that converts to an identifier string: a CID, a PeerId, a Multiaddr, or a string. */
 export interface Identifier {
   readonly toString: () => string
 }

@@ -1,31 +1,31 @@
-/** Which pins a listing is about: what they say of themselves, and where in the order of keys it begins and ends. */
+/** Filters and paging for pin lists: by name and metadata, and by position in key order. */
 import type { CID } from 'multiformats/cid'
 import { stringifyGo } from '../encoding/go/stringify.ts'
 import { spellings } from './names.ts'
 
-/** What a pin says of itself. */
+/** Filters on a pin's name and metadata. An omitted filter matches every pin. */
 export interface PinConditions {
-  /** The whole name. @default any */
+  /** Match this exact name. */
   readonly name?: string | undefined
-  /** What the name begins with. @default anything */
+  /** Match names that start with this prefix. */
   readonly namePrefix?: string | undefined
-  /** Entries that the metadata has, others beside them or not. @default none */
+  /** Match pins whose metadata contains at least these entries. */
   readonly metadata?: Readonly<Record<string, string>> | undefined
 }
 
-/** Where a listing begins. */
+/** Pin filters and a start position. */
 export interface PinRange extends PinConditions {
-  /** Behind this one, whether that is pinned still or not. @default at the first one */
+  /** Start after this CID, which need not be pinned any more. If omitted, start at the first pin. */
   readonly after?: CID | undefined
 }
 
-/** A page: the next one begins behind its last pin. */
+/** One page of a pin list. The next page starts after its last pin. */
 export interface PinSelection extends PinRange {
-  /** At most so many. @default all */
+  /** Maximum number of pins. @default unlimited */
   readonly limit?: number | undefined
 }
 
-/** What the conditions look at, in a pin, its status, or the JSON of either. */
+/** The fields that filters inspect in a pin, a pin status, or the JSON of either. */
 interface Described {
   readonly name: string
   readonly metadata: Readonly<Record<string, string>> | null
@@ -44,12 +44,12 @@ export function meets ({ name, namePrefix = '', metadata = {} }: PinConditions, 
 const decoder = new TextDecoder()
 
 /**
- * The same for stored lines. Most lines are decided by their text, without parsing. A line that is not JSON matches
- * nothing.
+ * Returns a predicate like `meets` for stored JSON lines. A substring search rejects most lines without parsing.
+ * Invalid JSON never matches.
  */
 export function lineTest (conditions: PinConditions): (line: Uint8Array) => boolean {
   const { name, namePrefix = '', metadata = {} } = conditions
-  /** Of each, the line has one. */
+  /** A matching line contains at least one string from each group. */
   const texts = Object.entries(metadata).map(([key, value]) => [`${stringifyGo(key)}:${stringifyGo(value)}`])
   if (name !== undefined) texts.push(spellings(name).map((text) => `"name":${stringifyGo(text)}`))
   if (namePrefix !== '') texts.push(spellings(namePrefix).map((text) => `"name":${stringifyGo(text).slice(0, -1)}`))

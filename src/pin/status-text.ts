@@ -1,21 +1,21 @@
 /**
- * JSON texts of a pin's status, for listings of millions: what a pin says of itself is cut out of its stored line,
- * and what a peer says of it is put behind, without values in between.
+ * Builds pin status JSON directly as strings, for lists of millions of pins. The pin's fields come from its stored
+ * line, and each peer's status is appended without intermediate objects.
  */
 import { stringifyGo } from '../encoding/go/stringify.ts'
 import { formatGoTime } from '../encoding/go/time.ts'
 import type { PinInfoShort, PinSummary } from './pin-info.ts'
 import { metadataToJson, type PinJson } from './pin-json.ts'
 
-/** The status of one pin on one peer, as texts. */
+/** The status of one pin on one peer, as JSON fragments. */
 export interface StatusText {
-  /** Key of the pin (`cidKey`): the order of listings. */
+  /** The pin's key (`cidKey`), which determines the list order. */
   readonly key: string
-  /** A JSON object without its closing brace: what every answer about the pin repeats. */
+  /** The pin's summary fields as a JSON object without its closing brace. */
   readonly summary: string
   /** The JSON object of one entry in `peer_map`. */
   readonly short: string
-  /** The peer could not tell: others describe the pin. */
+  /** True if the peer could not report a status. Another peer's summary is then preferred. */
   readonly isError?: boolean | undefined
 }
 
@@ -25,7 +25,7 @@ const isEmpty = (object: Readonly<Record<string, string>>): boolean => {
   return true
 }
 
-/** The summary of a pin by its line. `now` (unix ms) stands in for a time that the pin does not have. */
+/** Builds a pin's summary fragment from its stored JSON. `now` (Unix ms) is used if the pin has no timestamp. */
 export function summaryOfLine ({ cid, name, allocations, origins, timestamp, metadata }: PinJson, now: number): string {
   return unclosed(stringifyGo({
     cid,
@@ -53,7 +53,7 @@ export function summaryText ({ cid, name, allocations, origins, created, metadat
 /** One entry of `peer_map`, in the order in which it is printed; undefined fields are left out. */
 export const shortToJson = (info: PinInfoShort) => ({
   peername: info.peerName,
-  // Never the empty text: Go's decoder refuses it.
+  // Omit an unknown ID, because the Go decoder rejects an empty string.
   ipfs_peer_id: info.ipfsId?.toString(),
   ipfs_peer_addresses: info.ipfsAddresses.length === 0 ? undefined : info.ipfsAddresses.map(String),
   status: info.status,
@@ -65,17 +65,20 @@ export const shortToJson = (info: PinInfoShort) => ({
 
 export const shortText = (info: PinInfoShort): string => stringifyGo(shortToJson(info))
 
-/** Shorts of one peer that differ in status, error and time alone: the rest is made once. */
+/**
+ * Builds the `peer_map` entries of one peer. They differ only in status, error and time, so the rest is serialized
+ * once.
+ */
 export class ShortTexts {
   readonly #before: string
 
-  /** @param self what the peer says of itself in every one */
+  /** @param self the peer's own fields, which are the same in every entry */
   constructor (self: Pick<PinInfoShort, 'peerName' | 'ipfsId' | 'ipfsAddresses'>) {
     const text = shortText({ ...self, status: 'pinned', timestamp: 0, error: '', attemptCount: 0, priorityPin: false })
     this.#before = text.slice(0, text.lastIndexOf('"status":"pinned"') + '"status":"'.length)
   }
 
-  /** Of a pin without an operation; `timestamp` as its line has it. */
+  /** Builds the entry for a pin with no pending operation. `timestamp` is the string from the pin's stored line. */
   settled (status: string, timestamp: string, error: string): string {
     return `${this.#before}${status}","timestamp":"${timestamp}","error":${
       stringifyGo(error)
@@ -83,7 +86,7 @@ export class ShortTexts {
   }
 }
 
-/** The answer about one pin: its summary and what each peer says, in the order of peer IDs. */
+/** Builds the GlobalPinInfo JSON of a pin from its summary and each peer's entry, sorted by peer ID. */
 export function globalText (summary: string, shorts: ReadonlyArray<readonly [peer: string, short: string]>): string {
   const sorted = shorts.length < 2 ? shorts : shorts.toSorted(([a], [b]) => a < b ? -1 : a > b ? 1 : 0)
   return `${summary},"peer_map":{${sorted.map(([peer, short]) => `"${peer}":${short}`).join(',')}}}`

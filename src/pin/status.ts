@@ -1,4 +1,4 @@
-/** Tracker statuses: what a peer says of one pin. Bit values travel on RPC. */
+/** Tracker statuses: the state of one pin on one peer. RPC uses the bit values. */
 export const trackerStatusBits = {
   undefined: 0,
   cluster_error: 2,
@@ -16,26 +16,29 @@ export const trackerStatusBits = {
 } as const
 export type TrackerStatus = keyof typeof trackerStatusBits
 
-/** Bits of statuses; 0 matches everything. */
+/** A bit mask of statuses; 0 matches everything. */
 export type StatusFilter = number
 const composites = { error: 14, queued: 1536 } as const
 
 const names = Object.keys(trackerStatusBits) as TrackerStatus[]
 const byBits = new Map<number, TrackerStatus>(names.map((name) => [trackerStatusBits[name], name]))
 
-/** The status of these bits; unknown bits are `undefined`. */
+/** Returns the status with this bit value, or the status `undefined` if it is unknown. */
 export const statusFromBits = (bits: number): TrackerStatus => byBits.get(bits) ?? 'undefined'
 
 export const matchesFilter = (status: TrackerStatus, filter: StatusFilter): boolean =>
   filter === 0 || trackerStatusBits[status] === 0 || (trackerStatusBits[status] & filter) !== 0
 
-/** Statuses that are not an operation's. */
+/** The statuses of pins that have no pending or failed operation. */
 const settledBits = trackerStatusBits.pinned | trackerStatusBits.unexpectedly_unpinned | trackerStatusBits.sharded
   | trackerStatusBits.remote
-/** Nothing that is settled matches: trackers list their operations alone, not the pinset. */
+/** Checks whether a filter matches only statuses of operations, so that trackers need not scan the pinset. */
 export const isOfOperations = (filter: StatusFilter): boolean => filter !== 0 && (filter & settledBits) === 0
 
-/** Comma list of status names and `error`, `queued`; blanks are dropped, unknown names ignored. 0 when none is known. */
+/**
+ * Parses a comma-separated list of status names, `error` and `queued`. Spaces and unknown names are ignored. Returns 0
+ * if no name is known.
+ */
 export function parseStatusFilter (text: string): StatusFilter {
   let filter = 0
   for (const name of text.replaceAll(' ', '').split(',')) {
@@ -45,6 +48,6 @@ export function parseStatusFilter (text: string): StatusFilter {
   return filter
 }
 
-/** The comma list `parseStatusFilter` reads. */
+/** Formats a filter as the comma-separated list that `parseStatusFilter` accepts. */
 export const formatStatusFilter = (filter: StatusFilter): string =>
   names.filter((name) => (trackerStatusBits[name] & filter) !== 0).join(',')

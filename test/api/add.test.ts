@@ -1,4 +1,4 @@
-/** `POST /add` of a real peer, in process. */
+/** Runs the `POST /add` contract against a real in-process peer. */
 import { describe } from 'vitest'
 import { createApi } from '../../src/api/api.ts'
 import { addContract } from '../contract/add-parameters.ts'

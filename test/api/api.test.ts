@@ -40,7 +40,7 @@ function setup (options: ApiOptions = {}) {
 
 type Form = ReadonlyArray<readonly [path: string, content: string]>
 const form = (...parts: Form): Form => parts
-/** A form with its Content-Type. */
+/** Encodes a form as a multipart body with its Content-Type header. */
 function sent (parts: Form): readonly [Record<string, string>, Blob] {
   const body = multipartBlob(
     parts.map(([path, content]) => ({ kind: 'file', path, content: new TextEncoder().encode(content) })),
@@ -50,7 +50,7 @@ function sent (parts: Form): readonly [Record<string, string>, Blob] {
   return [{ 'content-type': contentTypeOf('FORM') }, body]
 }
 
-test('paths are cleaned, never to another host', async () => {
+test('redirects to the normalized path, never to another host', async () => {
   const { call } = setup()
   const location = async (path: string): Promise<string | null> => (await call('GET', path)).header('location')
   expect(await location('/id/?a=1')).toBe('/id?a=1')
@@ -60,7 +60,7 @@ test('paths are cleaned, never to another host', async () => {
   expect((await call('DELETE', '/id/')).status).toBe(307)
 })
 
-test('a path that is known with another method is 405, one that is not 404', async () => {
+test('responds with 405 for an unsupported method and 404 for an unknown path', async () => {
   const { call } = setup()
   for (
     const [method, path] of [
@@ -79,7 +79,7 @@ test('a path that is known with another method is 405, one that is not 404', asy
   expect((await call('GET', '/monitor/metrics/%ff')).status).toBe(400)
 })
 
-test('a listing that fails in the middle says so in its trailer, or in its last line', async () => {
+test('reports a failure in the middle of a list in the trailer or the last line', async () => {
   const { cluster, call } = setup()
   for (let i = 0; i < 3; i++) {
     await call(
@@ -109,7 +109,7 @@ test('a listing that fails in the middle says so in its trailer, or in its last 
   expect([failed.status, await failed.text()]).toEqual([500, '{"code":500,"message":"the listing broke"}\n'])
 })
 
-test('a listing is read as it is taken, and left when the client goes', async () => {
+test('streams a list on demand and stops when the client disconnects', async () => {
   const { cluster, call } = setup()
   for (const each of [cid, 'QmX9skq5gAxy9CNxAtR66rw4paPNtTjkb5EmjkSqYPSZke']) await call('POST', `/pins/${each}`)
   const controller = new AbortController()
@@ -122,7 +122,7 @@ test('a listing is read as it is taken, and left when the client goes', async ()
   expect(await answer.trailers).toEqual([['X-Stream-Error', '']])
 })
 
-test('status of several CIDs: one that fails is told at the end', async () => {
+test('reports the failure of one of several status queries in the trailer', async () => {
   const { cluster, call } = setup()
   const status = cluster.status.bind(cluster)
   cluster.status = async (asked) => {
@@ -138,7 +138,7 @@ test('status of several CIDs: one that fails is told at the end', async () => {
   }
 })
 
-test('uploads: parameters and bodies that are wrong are refused before anything is added', async () => {
+test('rejects an upload with invalid parameters or an invalid body before adding anything', async () => {
   const { cluster, call } = setup()
   const message = async (
     path: string,
@@ -172,7 +172,7 @@ test('uploads: parameters and bodies that are wrong are refused before anything 
   expect(cluster.pinset.size).toBe(0)
 })
 
-test('uploads: what fails after the first part is in the trailer or the last line', async () => {
+test('reports an upload failure after the first part in the trailer or the last line', async () => {
   const { call } = setup()
   const cut = '--B\r\nContent-Disposition: form-data; filename="a"\r\n\r\ncut'
   const headers = { 'content-type': 'multipart/form-data; boundary=B' }
@@ -188,7 +188,7 @@ test('uploads: what fails after the first part is in the trailer or the last lin
   ])
 })
 
-test('a tree is added and read back: files with ranges, directories as lines', async () => {
+test('serves an added tree: files with range support, directories as JSON lines', async () => {
   const { call } = setup()
   const added = await call(
     'POST',
@@ -209,7 +209,7 @@ test('a tree is added and read back: files with ranges, directories as lines', a
     '17',
     '<b>0123456789</b>'
   ])
-  // A page of somebody's must not act as one of this origin.
+  // User content must not run as a page of this origin.
   expect(file.header('content-security-policy')).toContain('sandbox')
   const part = await call('GET', `/ipfs/${root}/d/page.html`, { range: 'bytes=3-12' })
   expect([part.status, part.header('content-range'), await part.text()]).toEqual([206, 'bytes 3-12/17', '0123456789'])
@@ -221,7 +221,7 @@ test('a tree is added and read back: files with ranges, directories as lines', a
   expect((await call('GET', '/ipfs/nope')).status).toBe(400)
 })
 
-test('members: what is wrong with a request is said', async () => {
+test('explains why a request to add or remove a peer is invalid', async () => {
   const { call } = setup()
   const message = async (body: string): Promise<string> =>
     (JSON.parse(await (await call('POST', '/peers', {}, body)).text()) as { message: string }).message
@@ -231,7 +231,7 @@ test('members: what is wrong with a request is said', async () => {
   expect((await call('DELETE', '/peers/x')).status).toBe(400)
 })
 
-test('extra headers are on every answer but redirects and 405', async () => {
+test('adds custom headers to every response except redirects and 405', async () => {
   const { call } = setup({ headers: { 'X-Extra': ['one', 'two'] } })
   for (const path of ['/id', '/nope', '/allocations']) {
     expect((await call('GET', path)).header('x-extra'), path).toBe('one, two')
@@ -240,7 +240,7 @@ test('extra headers are on every answer but redirects and 405', async () => {
   expect((await call('PUT', '/id')).header('x-extra')).toBeNull()
 })
 
-test('origins, methods and headers of other sites', async () => {
+test('applies the CORS rules for origins, methods and headers', async () => {
   const { call } = setup({
     cors: {
       allowedOrigins: ['https://*.example.org'],
@@ -287,7 +287,7 @@ test('origins, methods and headers of other sites', async () => {
   ])
 })
 
-test('credentials: Basic and tokens, and what is open to everybody', async () => {
+test('requires Basic credentials or a token, except for health checks and preflights', async () => {
   const { call } = setup({ login: loginWith({ ana: 'secret', empty: '' }) })
   const basic = (text: string): Record<string, string> => ({ authorization: `Basic ${btoa(text)}` })
   const bearer = (token: string): Record<string, string> => ({ authorization: `bearer ${token}` })
@@ -330,7 +330,7 @@ test('credentials: Basic and tokens, and what is open to everybody', async () =>
     .toBe(200)
 })
 
-test('takes a web Request and gives a web Response', async () => {
+test('accepts a web Request and returns a web Response', async () => {
   const { api } = setup()
   const { response } = await api.fetch(new Request('http://x/version'))
   expect([response.status, response.headers.get('content-type'), await response.json()]).toEqual([
@@ -344,16 +344,16 @@ test('takes a web Request and gives a web Response', async () => {
   expect(await added.response.json()).toMatchObject([{ name: 'a b.txt', size: 1 }])
 })
 
-test('a pin goes to the peers it names', async () => {
+test('allocates a pin to the peers in user-allocations', async () => {
   const { call } = setup()
   const pin = JSON.parse(
     await (await call('POST', `/pins/${cid}?mode=direct&replication=1&user-allocations=${alpha.toString()}`)).text()
   ) as Record<string, unknown>
-  // [bug] of the reference: this route forgets `direct`.
+  // The Go implementation has a bug here: this route ignores `direct`.
   expect(pin).toMatchObject({ mode: 'direct', max_depth: 0, allocations: [alpha.toString()] })
 })
 
-test('a CID is taken as people and scripts write it', async () => {
+test('accepts a CID with whitespace, in uppercase, or as a path or gateway URL', async () => {
   const { call } = setup()
   const text = 'bafybeibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq'
   for (const written of [

@@ -27,8 +27,8 @@ async function all<T> (items: AsyncIterable<T>): Promise<T[]> {
 const textOf = async (chunks: AsyncIterable<Uint8Array>): Promise<string> =>
   await new Blob((await all(chunks)) as BlobPart[]).text()
 
-/** A server that answers this, whatever is asked. */
-const answering =
+/** Creates a transport that returns this response to every request. */
+const responding =
   (status: number, body: string, type = 'application/json'): Transport => async (): Promise<ClientResponse> => ({
     status,
     header: (name) => name === 'content-type' ? type : null,
@@ -37,7 +37,7 @@ const answering =
     })()
   })
 
-test('every call, typed', async () => {
+test('returns typed results for every call', async () => {
   const { client } = setup()
   expect((await client.id()).id.equals(alpha)).toBe(true)
   expect(await client.version()).toBe('1.1.6')
@@ -74,7 +74,7 @@ test('every call, typed', async () => {
   expect((await client.metrics('freespace'))[0]?.weight).toBe(4999978492n)
 })
 
-test('listings are selected by the server, and here where it knows of no selections', async () => {
+test('filters lists on the server, or in the client if the server does not support filters', async () => {
   const { cluster, client } = setup()
   for (let number = 0; number < 40; number++) {
     const { multihash } = testCid(number)
@@ -84,7 +84,7 @@ test('listings are selected by the server, and here where it knows of no selecti
     )
   }
   const pinned = [...cluster.pinset.values()]
-  // As a Go peer: it reads none of it, ends without a closing line, and lists in an order of its own.
+  // Emulates a Go peer: it ignores the filters, sends no closing line, and uses a different order.
   const inProcess = localTransport(createApi(cluster))
   const go = new ClusterClient({
     transport: async (request) => {
@@ -129,7 +129,7 @@ test('listings are selected by the server, and here where it knows of no selecti
   ])
 })
 
-test('files, blobs and streams are added and read back', async () => {
+test('adds and reads back files, blobs and streams', async () => {
   const { client } = setup()
   let uploaded = 0
   const stream = async function* (): AsyncGenerator<Uint8Array> {
@@ -161,7 +161,7 @@ test('files, blobs and streams are added and read back', async () => {
   expect((await all(client.add([{ kind: 'file', path: 'x', content: new Blob(['one blob']) }]))).length).toBe(1)
 })
 
-test('failures carry the code and text of the API', async () => {
+test('throws errors with the status code and message from the API', async () => {
   const { client } = setup()
   await expect(client.pinGet(cid)).rejects.toEqual(new ApiError(404, 'pin is not part of the pinset'))
   await expect(client.pin(cid, { replicationFactorMin: 5 })).rejects.toMatchObject({
@@ -170,18 +170,18 @@ test('failures carry the code and text of the API', async () => {
   })
   await expect(all(client.add([{ kind: 'file', path: 'a', content: new Blob(['x']) }], { chunker: 'nope' }))).rejects
     .toEqual(new ApiError(500, 'unrecognized chunker option: nope'))
-  const strange = new ClusterClient({ transport: answering(502, '<html>Bad gateway</html>') })
+  const strange = new ClusterClient({ transport: responding(502, '<html>Bad gateway</html>') })
   await expect(strange.id()).rejects.toEqual(new ApiError(502, '<html>Bad gateway</html>'))
-  await expect(new ClusterClient({ transport: answering(502, '{"error":"bad gateway"}') }).id()).rejects.toEqual(
+  await expect(new ClusterClient({ transport: responding(502, '{"error":"bad gateway"}') }).id()).rejects.toEqual(
     new ApiError(502, '{"error":"bad gateway"}')
   )
-  await expect(new ClusterClient({ transport: answering(429, '{"message":"slowly"}') }).id()).rejects.toEqual(
+  await expect(new ClusterClient({ transport: responding(429, '{"message":"slowly"}') }).id()).rejects.toEqual(
     new ApiError(429, 'slowly')
   )
-  await expect(new ClusterClient({ transport: answering(503, '<html>') }).lacking()).rejects.toEqual(
+  await expect(new ClusterClient({ transport: responding(503, '<html>') }).lacking()).rejects.toEqual(
     new ApiError(503, 'not JSON: <html>')
   )
-  await expect(new ClusterClient({ transport: answering(200, '{') }).id()).rejects.toBeInstanceOf(ApiError)
+  await expect(new ClusterClient({ transport: responding(200, '{') }).id()).rejects.toBeInstanceOf(ApiError)
   const down = new ClusterClient({
     transport: async () => {
       throw new TypeError('fetch failed', { cause: new Error('ECONNREFUSED') })
@@ -190,7 +190,7 @@ test('failures carry the code and text of the API', async () => {
   await expect(down.id()).rejects.toEqual(new ApiError(0, 'GET "http://127.0.0.1:9094/id": fetch failed: ECONNREFUSED'))
 })
 
-test('where too few peers can hold a pin the error tells of each, also at the end of an add', async () => {
+test('includes the candidate peers in an allocation error, also at the end of an add', async () => {
   const { cluster, client } = setup()
   cluster.candidates = candidates
   const error = { code: 500, message: expect.stringContaining('not enough peers') as string, candidates }
@@ -199,7 +199,7 @@ test('where too few peers can hold a pin the error tells of each, also at the en
     .rejects.toMatchObject(error)
 })
 
-test('a listing that was cut never looks complete', async () => {
+test('throws if a list is truncated', async () => {
   const { cluster, client } = setup()
   await client.pin(cid)
   await client.pin(other)
@@ -210,15 +210,15 @@ test('a listing that was cut never looks complete', async () => {
   })()).rejects.toEqual(new ApiError(500, 'the listing broke'))
   expect(seen).toEqual([cid])
   const withLine = 'application/x-ndjson; status=line'
-  const cut = new ClusterClient({ transport: answering(200, '{"id":"x"}\n', withLine) })
+  const cut = new ClusterClient({ transport: responding(200, '{"id":"x"}\n', withLine) })
   await expect(all(cut.json.peers())).rejects.toThrow('cut before its end')
   const complete = new ClusterClient({
-    transport: answering(200, '{"id":"x"}\n{"stream_status":"complete"}\n', withLine)
+    transport: responding(200, '{"id":"x"}\n{"stream_status":"complete"}\n', withLine)
   })
   expect(await all(complete.json.peers())).toEqual([{ id: 'x' }])
-  // A server that knows no closing line tells failures in trailers, where the transport can read them.
+  // A server without closing line support reports failures in trailers, if the transport can read them.
   const trailed: Transport = async (request) => ({
-    ...await answering(200, '{"id":"x"}\n')(request),
+    ...await responding(200, '{"id":"x"}\n')(request),
     trailers: Promise.resolve([['X-Stream-Error', ''], ['X-Stream-Error', 'one'], ['X-Stream-Error', 'two']])
   })
   await expect(all(new ClusterClient({ transport: trailed }).json.peers())).rejects.toEqual(
@@ -226,15 +226,15 @@ test('a listing that was cut never looks complete', async () => {
   )
 })
 
-test('content that ends early, and directories that lead elsewhere, are refused', async () => {
+test('rejects truncated content and directory entries with unsafe names', async () => {
   const short: Transport = async (request) => ({
-    ...await answering(200, 'abc')(request),
+    ...await responding(200, 'abc')(request),
     header: (name) => name === 'content-length' ? '10' : 'text/plain'
   })
   await expect(all(new ClusterClient({ transport: short }).cat(cid))).rejects.toThrow('cut after 3 of 10 bytes')
   for (const name of ['..', '.', '', 'a/b', 'a\\u0000']) {
     const node = await new ClusterClient({
-      transport: answering(
+      transport: responding(
         200,
         `{"name":"${name}","cid":"${cid}","size":1,"type":"file"}\n`,
         'application/x-ndjson; kind=directory'
@@ -244,7 +244,7 @@ test('content that ends early, and directories that lead elsewhere, are refused'
   }
 })
 
-test('the answer for what is no file is let go of', async () => {
+test('cancels the response body when cat is called on a directory', async () => {
   let isLeft = false
   const body: AsyncIterable<Uint8Array> = {
     [Symbol.asyncIterator]: () => ({
@@ -273,7 +273,7 @@ const calls: Readonly<Record<string, (client: ClusterClient, signal?: AbortSigna
 }
 
 test.each(Object.entries(calls))(
-  'a call ends with the reason of its signal, and says that its answer was cut: %s',
+  'rejects with the abort reason, or with an ApiError if the response is truncated: %s',
   async (_, call) => {
     const reason = new Error('enough')
     await expect(call(setup().client, AbortSignal.abort(reason))).rejects.toBe(reason)
@@ -303,7 +303,7 @@ test.each(Object.entries(calls))(
   }
 )
 
-test('waiting for a status', async () => {
+test('waits until a pin reaches a status', async () => {
   const { cluster, client } = setup()
   await client.pin(cid, { replicationFactorMin: 1, replicationFactorMax: 1 })
   const asked: number[] = []
@@ -330,11 +330,11 @@ test('waiting for a status', async () => {
   await expect(client.waitFor(cid, 'pinned', { signal })).rejects.toThrow('enough')
 })
 
-test('waiting for copies that last: those in tabs are none, one server is enough, and one that is away may come back', async () => {
+test('waits for durable copies: ignores tabs, needs one server, and tolerates offline servers', async () => {
   const { cluster, client } = setup()
   await client.pin(cid)
   const status = cluster.status.bind(cluster)
-  /** What alpha and beta say, one after the other. */
+  /** Waits with these successive statuses of alpha and beta, and returns the number of polls. */
   const waited = async (
     answers: ReadonlyArray<readonly [TrackerStatus, TrackerStatus]>,
     limit?: number
@@ -356,7 +356,7 @@ test('waiting for copies that last: those in tabs are none, one server is enough
     await client.waitFor(cid, 'pinned', { durable: true, limit, clock: { now: () => 0, sleep: async () => {} } })
     return asked
   }
-  // Go's peers have no list of members that tells tabs.
+  // Go peers have no member list that identifies tabs.
   expect(await waited([['pinning', 'cluster_error'], ['pinned', 'pin_error']])).toBe(2)
   expect(await waited([['pinned', 'pinning'], ['pinned', 'pinned']], 2)).toBe(2)
   Object.assign(cluster, {
@@ -368,8 +368,9 @@ test('waiting for copies that last: those in tabs are none, one server is enough
   await expect(waited([['pinned', 'pin_error']])).rejects.toMatchObject({ name: 'WaitFailedError' })
 })
 
-test('stays as it is inside what Vue makes reactive', async () => {
-  // Vue wraps plain objects, arrays and collections, told apart by this text; private members do not work through such a wrap.
+test('prevents Vue from wrapping the client in a reactive proxy', async () => {
+  // Vue proxies plain objects, arrays and collections, which it identifies by this tag. Private members do not work
+  // through a proxy.
   const wrapped: ReadonlySet<string> = new Set(['[object Object]', '[object Array]'])
   const { client } = setup()
   for (const part of [client, client.json]) expect(wrapped.has(Object.prototype.toString.call(part))).toBe(false)

@@ -1,4 +1,4 @@
-/** `GET` and `HEAD /ipfs/…` of a peer in memory: formats, names as bytes, and missing content. */
+/** Tests `GET` and `HEAD /ipfs/…` on an in-memory peer: formats, non-UTF-8 names and missing content. */
 import { CarReader } from '@ipld/car'
 import { CID } from 'multiformats/cid'
 import { describe, expect, test } from 'vitest'
@@ -56,23 +56,23 @@ async function served (more: readonly AddEntry[] = []) {
     { clock }
   )
   const root = cidOf('d')
-  const ask = async (path: string, init?: RequestInit): Promise<Response> => {
+  const send = async (path: string, init?: RequestInit): Promise<Response> => {
     const { method, url, headers, signal } = new Request(`http://peer/ipfs/${root}${path}`, init)
     return (await api.fetch({ method, url, headers, signal, body: null })).response
   }
-  return { stored, root, cidOf, ask, clock, stalled, absent, searching: searching.promise }
+  return { stored, root, cidOf, send, clock, stalled, absent, searching: searching.promise }
 }
 
 const bytesOf = async (response: Response): Promise<Uint8Array> => new Uint8Array(await response.arrayBuffer())
 
 describe('formats', () => {
-  test('raw returns the block, by parameter or by Accept', async () => {
-    const { ask, cidOf } = await served()
+  test('returns the raw block if the format parameter or Accept header requests it', async () => {
+    const { send, cidOf } = await served()
     for (
       const response of [
-        await ask('/big?format=raw', { headers: { Accept: 'application/vnd.ipld.car' } }),
-        await ask('/big', { headers: { Accept: '*/*, application/vnd.ipld.raw' } }),
-        await ask('/big', {
+        await send('/big?format=raw', { headers: { Accept: 'application/vnd.ipld.car' } }),
+        await send('/big', { headers: { Accept: '*/*, application/vnd.ipld.raw' } }),
+        await send('/big', {
           headers: { Accept: 'application/vnd.ipld.car;q=0.5, application/x-tar, application/vnd.ipld.raw;q=0.9' }
         })
       ]
@@ -83,8 +83,8 @@ describe('formats', () => {
     }
   })
 
-  test('car returns the path, then the DAG depth first with each block once', async () => {
-    const { ask, cidOf, root, stored } = await served()
+  test('returns a CAR with the path blocks, then the DAG depth first with each block once', async () => {
+    const { send, cidOf, root, stored } = await served()
     const big = cidOf('d/big')
     const blocksOf = async (response: Response): Promise<readonly string[]> => {
       expect(response.headers.get('content-type')).toMatch(/^application\/vnd\.ipld\.car; version=1/)
@@ -96,21 +96,21 @@ describe('formats', () => {
     }
     const all = [root, big, ...linksOf(big, await stored(big))].map(String)
     expect(all).toHaveLength(4)
-    expect(await blocksOf(await ask('/big?format=car'))).toEqual(all)
-    expect(await blocksOf(await ask('/big', { headers: { Accept: 'application/vnd.ipld.car; version=1' } }))).toEqual(
+    expect(await blocksOf(await send('/big?format=car'))).toEqual(all)
+    expect(await blocksOf(await send('/big', { headers: { Accept: 'application/vnd.ipld.car; version=1' } }))).toEqual(
       all
     )
-    expect(await blocksOf(await ask('/big?format=car&dag-scope=block'))).toEqual(all.slice(0, 2))
+    expect(await blocksOf(await send('/big?format=car&dag-scope=block'))).toEqual(all.slice(0, 2))
   })
 
   test('a CAR with a missing block fails instead of ending early', async () => {
-    const { ask, cidOf, absent } = await served()
+    const { send, cidOf, absent } = await served()
     absent.add(cidOf('d/sub/x').toString())
-    await expect(bytesOf(await ask('?format=car'))).rejects.toThrow('was not found')
+    await expect(bytesOf(await send('?format=car'))).rejects.toThrow('was not found')
   })
 
-  test('other formats are refused, and ordinary Accept headers get the file', async () => {
-    const { ask } = await served()
+  test('rejects unsupported formats, and returns the file for ordinary Accept headers', async () => {
+    const { send } = await served()
     for (const query of [
       'tar',
       'dag-json',
@@ -119,25 +119,25 @@ describe('formats', () => {
       'car&entity-bytes=0:1',
       'car&car-version=2'
     ]) {
-      expect((await ask(`/big?format=${query}`)).status, query).toBe(400)
+      expect((await send(`/big?format=${query}`)).status, query).toBe(400)
     }
     for (const Accept of ['application/x-tar', 'application/vnd.ipld.dag-cbor', 'application/vnd.ipfs.ipns-record']) {
-      expect((await ask('/big', { headers: { Accept } })).status, Accept).toBe(406)
+      expect((await send('/big', { headers: { Accept } })).status, Accept).toBe(406)
     }
     for (const Accept of ['application/json', 'application/x-tar, */*;q=0.1', 'application/vnd.ipld.raw;q=0, */*']) {
-      expect(await (await ask('/big', { headers: { Accept } })).text(), Accept).toBe(chunked)
+      expect(await (await send('/big', { headers: { Accept } })).text(), Accept).toBe(chunked)
     }
   })
 })
 
 test('HEAD has the status and headers of GET, and no body', async () => {
-  const { ask } = await served()
+  const { send } = await served()
   for (const path of ['/big', '/sub', '/big?format=raw', '?format=car']) {
-    const [head, get] = [await ask(path, { method: 'HEAD' }), await ask(path)]
+    const [head, get] = [await send(path, { method: 'HEAD' }), await send(path)]
     expect([head.status, [...head.headers], head.body]).toEqual([200, [...get.headers], null])
     await get.arrayBuffer()
   }
-  expect((await ask('/nope', { method: 'HEAD' })).status).toBe(404)
+  expect((await send('/nope', { method: 'HEAD' })).status).toBe(404)
 })
 
 describe('missing content', () => {
@@ -149,9 +149,9 @@ describe('missing content', () => {
   ])(
     '%s %s is a 504 after %d ms, and the search ends',
     async (method, path, timeout) => {
-      const { ask, cidOf, stalled, clock, searching } = await served()
+      const { send, cidOf, stalled, clock, searching } = await served()
       stalled.add(cidOf('d/big').toString())
-      const response = ask(path, { method })
+      const response = send(path, { method })
       const signal = await searching
       await clock.advance(timeout - 1)
       expect(signal?.aborted).toBe(false)
@@ -160,16 +160,16 @@ describe('missing content', () => {
     }
   )
 
-  test('is a 404 if the connector reports it, also for a file that has only its root block', async () => {
-    const { ask, cidOf, absent, stored } = await served()
+  test('responds with 404 if the connector reports a missing block, even if the root block of a file exists', async () => {
+    const { send, cidOf, absent, stored } = await served()
     absent.add(cidOf('d/sub').toString())
     for (const leaf of linksOf(cidOf('d/big'), await stored(cidOf('d/big')))) absent.add(leaf.toString())
-    for (const path of ['/sub', '/sub/x', '/sub?format=car', '/big']) expect((await ask(path)).status, path).toBe(404)
+    for (const path of ['/sub', '/sub/x', '/sub?format=car', '/big']) expect((await send(path)).status, path).toBe(404)
   })
 
   test('the timeout does not limit a transfer that has begun', async () => {
-    const { ask, clock } = await served()
-    const response = await ask('/big')
+    const { send, clock } = await served()
+    const response = await send('/big')
     await clock.advance(60_000)
     expect(await response.text()).toBe(chunked)
   })
@@ -179,9 +179,9 @@ test.each([['plain', 0], ['sharded', 1000]])(
   'a %s directory keeps the bytes of names and lists file sizes',
   async (_, count) => {
     const filler = Array.from({ length: count }, (_, index) => file(`d/${String(index).padEnd(250, '-')}`, ''))
-    const { ask, stored, root } = await served(filler)
+    const { send, stored, root } = await served(filler)
     expect(unixFsNode(root, await stored(root)).kind).toBe(count === 0 ? 'directory' : 'shard')
-    const lines = (await (await ask('')).text()).trim().split('\n').map((line) =>
+    const lines = (await (await send('')).text()).trim().split('\n').map((line) =>
       JSON.parse(line) as { name: string, size: number }
     )
     const sizes = Object.fromEntries(lines.map(({ name, size }) => [name, size]))
@@ -192,8 +192,8 @@ test.each([['plain', 0], ['sharded', 1000]])(
       ...Object.fromEntries(oddNames.map((name) => [name, 1]))
     })
     for (const [index, name] of oddNames.entries()) {
-      expect(await (await ask(`/${percentEncode(name)}`)).text()).toBe(`${index}`)
+      expect(await (await send(`/${percentEncode(name)}`)).text()).toBe(`${index}`)
     }
-    expect((await ask(`/${percentEncode('M\ufffdller.txt')}`)).status).toBe(404)
+    expect((await send(`/${percentEncode('M\ufffdller.txt')}`)).status).toBe(404)
   }
 )

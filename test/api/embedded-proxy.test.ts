@@ -1,4 +1,4 @@
-/** What the IPFS proxy answers from an embedded store: good requests, and every kind of bad one. */
+/** Tests the IPFS proxy on an embedded store, with valid and invalid requests. */
 import fc from 'fast-check'
 import { CID } from 'multiformats/cid'
 import { describe, expect, test } from 'vitest'
@@ -12,7 +12,7 @@ const folder = 'bafybeiczsscdsbs7ffqz55asqdf3smv6klcw3gofszvwlyarci47bgf354'
 const unknown = 'QmX9skq5gAxy9CNxAtR66rw4paPNtTjkb5EmjkSqYPSZke'
 const bytes = new TextEncoder().encode('0123456789')
 
-interface Asked {
+interface Call {
   readonly method?: string
   readonly headers?: Readonly<Record<string, string>>
   readonly body?: string | Uint8Array
@@ -28,7 +28,7 @@ function setup () {
   const connector = new MemoryConnector()
   connector.addBlock({ cid: CID.parse(file), bytes })
   const answer = embeddedIpfs(cluster, connector)
-  const ask = async (path: string, { method = 'POST', headers = {}, body }: Asked = {}) => {
+  const ask = async (path: string, { method = 'POST', headers = {}, body }: Call = {}) => {
     const found = await answer({
       method,
       url: `http://localhost/api/v0/${path}`,
@@ -48,8 +48,8 @@ const error = (message: string | RegExp): unknown => ({
   Type: 'error'
 })
 
-describe('the embedded store as a kubo', () => {
-  test('reads', async () => {
+describe('kubo RPC API of the embedded store', () => {
+  test('serves the read commands', async () => {
     const { ask } = setup()
     const good: ReadonlyArray<readonly [path: string, text: string | RegExp]> = [
       [`cat?arg=${file}`, '0123456789'],
@@ -76,7 +76,7 @@ describe('the embedded store as a kubo', () => {
     }
   })
 
-  test('refuses, in the form of a kubo', async () => {
+  test('rejects invalid requests with kubo-style errors', async () => {
     const { ask } = setup()
     const bad: ReadonlyArray<readonly [path: string, status: number, message: string | RegExp]> = [
       ...['cat', 'ls', 'resolve', 'block/get', 'block/stat'].flatMap((command) =>
@@ -111,10 +111,10 @@ describe('the embedded store as a kubo', () => {
     ] as Array<Record<string, string>>) expect((await ask('version', { headers })).status).toBe(403)
   })
 
-  test('puts blocks, and nothing of what is wrong', async () => {
+  test('stores valid blocks and nothing from invalid requests', async () => {
     const { connector, ask } = setup()
     const before = connector.blockCount
-    const put = async (query: string, asked: Asked = { headers: multipart, body: upload(['data', 'a block']) }) =>
+    const put = async (query: string, asked: Call = { headers: multipart, body: upload(['data', 'a block']) }) =>
       await ask(`block/put${query}`, asked)
     for (
       const [query, status] of [
@@ -155,7 +155,7 @@ describe('the embedded store as a kubo', () => {
     expect(connector.blockCount).toBe(before + 1)
   })
 
-  // What kubo 0.44 answers.
+  // The expected CIDs come from kubo 0.44.
   test.each([
     ['?cid-codec=0x71&mhtype=sha1', 'bafyrcfeehjfyltarb6fh7fqmu3y6ihoawwlvj2y'],
     ['?cid-codec=cbor&mhtype=dbl-sha2-256', 'bafivmiho7zwm6ajf3qbmmpdtuklabcmmbfnakbh3gwv6fme7rnpfbbvsc4'],
@@ -170,12 +170,12 @@ describe('the embedded store as a kubo', () => {
       'bafkr4qfoouydgppliol7ogym5kjdkmozjbhonytpmjvrtbinxd323ctzzo2gl3bamyojrk6otrkver65hahd23jkdltvvdgmcqufm2g2tfmfy'
     ],
     ['?format=v0', 'QmYDdfAgzy6Bk5YekpVLQxogjrL83NWX6HK3tMq5SqsTaw']
-  ])('makes the CID that %s asks for', async (query, cid) => {
+  ])('computes the same CID as kubo for block/put%s', async (query, cid) => {
     expect((await setup().ask(`block/put${query}`, { headers: multipart, body: upload(['data', 'a block']) })).text)
       .toBe(`{"Key":"${cid}","Size":7}\n`)
   })
 
-  test('answers whatever it is asked', async () => {
+  test('returns a well-formed response to arbitrary requests', async () => {
     const { connector, ask } = setup()
     const before = connector.blockCount
     const command = fc.oneof(

@@ -1,4 +1,4 @@
-/** `GET /events`: written, read, cut in any way, too slow to read, unknown types; and the states beside them. */
+/** Tests `GET /events` (encoding, chunking, slow readers, unknown types) and the sync and storage routes. */
 import * as fc from 'fast-check'
 import { CID } from 'multiformats/cid'
 import { describe, expect, it } from 'vitest'
@@ -32,7 +32,7 @@ function start (): { readonly cluster: MemoryCluster, readonly client: ClusterCl
   return { cluster, client: new ClusterClient({ url: 'http://x', transport: localTransport(createApi(cluster)) }) }
 }
 
-/** The next events, after the listeners are there. */
+/** Subscribes, calls `emit` once the listeners are attached, and returns the next `count` events. */
 async function take (
   client: ClusterClient,
   cluster: MemoryCluster,
@@ -54,7 +54,7 @@ async function take (
 }
 
 describe('events', () => {
-  it('brings every kind, as it was', async () => {
+  it('delivers every event type with its data', async () => {
     const { cluster, client } = start()
     const pin = await cluster.pin(cid, { name: 'photo' })
     const sync = cluster.sync()
@@ -90,7 +90,7 @@ describe('events', () => {
     expect(events[6]?.data).toEqual(sync)
   })
 
-  it('brings only what was asked for, and forgets who has left', async () => {
+  it('delivers only the requested types, and removes the listeners on disconnect', async () => {
     const { cluster, client } = start()
     const events = await take(
       client,
@@ -106,7 +106,7 @@ describe('events', () => {
     await expect.poll(() => cluster.listeners).toBe(0)
   })
 
-  it('brings what is about a CID, or about a peer, and leaves out what is about none', async () => {
+  it('filters events by CID or peer, and omits events that have neither', async () => {
     const { cluster, client } = start()
     const other = CID.parse('bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq')
     const pin = await cluster.pin(cid)
@@ -167,7 +167,7 @@ describe('events', () => {
     await comes({ peers: [alpha], cids: [cid] }, 'status:changed', 'pin:progressed')
   })
 
-  it('drops nothing on account of what was not asked for', async () => {
+  it('does not count filtered-out events toward the queue limit', async () => {
     const { cluster, client } = start()
     const events = await take(
       client,
@@ -188,7 +188,7 @@ describe('events', () => {
     expect(events.map(({ type }) => type)).toEqual(['status:changed', 'status:changed'])
   })
 
-  it('tells a slow reader how much it missed, and keeps no more than that', async () => {
+  it('bounds the queue of a slow reader and reports the number of dropped events', async () => {
     const { cluster, client } = start()
     const events = await take(client, cluster, () => {
       for (let i = 0; i < 10_005; i++) cluster.emitter.emit('pin:removed', cid)
@@ -197,7 +197,7 @@ describe('events', () => {
     expect(events.slice(1).every(({ type }) => type === 'pin:removed')).toBe(true)
   })
 
-  it('refuses a type that is none', async () => {
+  it('rejects an unknown event type', async () => {
     const { client } = start()
     const reading = (async () => {
       for await (const event of client.events({ types: ['pin:eaten' as 'pin:added'] })) throw new Error(event.type)
@@ -205,13 +205,13 @@ describe('events', () => {
     await expect(reading).rejects.toThrow(/pin:eaten.*pin:added/)
   })
 
-  it('tells sync and storage', async () => {
+  it('reports the sync and storage state', async () => {
     const { cluster, client } = start()
     expect(await client.sync()).toEqual(cluster.sync())
     expect(await client.storage()).toEqual(await cluster.storage())
   })
 
-  it('shows every 15 seconds that it is still there, and ends when the API is closed', async () => {
+  it('sends a keep-alive every 15 seconds, and ends the stream when the API closes', async () => {
     const cluster = new MemoryCluster()
     const clock = new ManualClock()
     const api = createApi(cluster, { clock })
@@ -241,7 +241,7 @@ describe('events', () => {
     expect(cluster.listeners).toBe(0)
   })
 
-  it('ends when the client leaves', async () => {
+  it('ends the stream when the client disconnects', async () => {
     const { cluster, client } = start()
     const leave = new AbortController()
     const reading = (async () => {
@@ -255,7 +255,7 @@ describe('events', () => {
 })
 
 describe('server-sent events', () => {
-  it('are read as they were written, however they are cut', async () => {
+  it('round-trips events across arbitrary chunk boundaries', async () => {
     const event = fc.record({
       type: fc.stringMatching(/^[a-z:]{1,12}$/),
       data: fc.string().filter((text) => !/[\r\n]/.test(text))
@@ -274,7 +274,7 @@ describe('server-sent events', () => {
     )
   })
 
-  it('end with an error where one event does not end', async () => {
+  it('throws if an event exceeds the size limit', async () => {
     const endless = (async function* () {
       for (let i = 0; i < 20; i++) yield new Uint8Array(2 ** 20).fill(97)
     })()

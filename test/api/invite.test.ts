@@ -1,4 +1,4 @@
-/** `GET /invite`: what the link says, and to whom it says the secret. */
+/** Tests `GET /invite`: the contents of the link, and which callers receive the secret. */
 import { multiaddr } from '@multiformats/multiaddr'
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
@@ -23,13 +23,13 @@ const invitation = {
   allowLightPeers: true
 }
 
-interface Asked {
+interface Call {
   readonly headers?: Readonly<Record<string, string>>
   readonly remoteAddress?: string
   readonly query?: string
   readonly options?: ApiOptions
 }
-async function ask ({ headers = { host: '127.0.0.1:9094' }, remoteAddress, query = '', options = {} }: Asked) {
+async function send ({ headers = { host: '127.0.0.1:9094' }, remoteAddress, query = '', options = {} }: Call) {
   const api = createApi(new MemoryCluster(), { invitation: () => invitation, ...options })
   const answer = await api.fetch({
     method: 'GET',
@@ -49,19 +49,19 @@ async function ask ({ headers = { host: '127.0.0.1:9094' }, remoteAddress, query
   }
 }
 
-describe('a join link', () => {
-  test('says what the peer says, in the role that is asked for', async () => {
-    const { link, header } = await ask({})
+describe('join links', () => {
+  test("includes the peer's settings and the requested role", async () => {
+    const { link, header } = await send({})
     expect(link).toMatchObject({ clusterName: 'photos', role: 'member', allowLightPeers: true })
     expect(link?.addresses.map(String)).toEqual(invitation.addresses.map(String))
     expect(link?.trustedPeers.toString()).toBe(alpha.toString())
     expect(header('cache-control')).toBe('no-store')
-    expect((await ask({ query: '?role=reader' })).link).toMatchObject({ role: 'reader' })
-    expect((await ask({ options: { invitation: () => ({ ...invitation, trustedPeers: '*' }) } })).link?.trustedPeers)
+    expect((await send({ query: '?role=reader' })).link).toMatchObject({ role: 'reader' })
+    expect((await send({ options: { invitation: () => ({ ...invitation, trustedPeers: '*' }) } })).link?.trustedPeers)
       .toBe('*')
   })
 
-  test('is asked for by the client', async () => {
+  test('returns a link through the client', async () => {
     const client = new ClusterClient({
       transport: localTransport(createApi(new MemoryCluster(), { invitation: () => invitation }))
     })
@@ -74,20 +74,20 @@ describe('a join link', () => {
     await expect(without.invite()).rejects.toMatchObject({ code: 404 })
   })
 
-  test('is refused for what is unknown, and where there is nothing to join', async () => {
-    expect(await ask({ query: '?role=king' })).toMatchObject({ status: 400 })
-    expect(await ask({ query: '?secret=maybe' })).toMatchObject({ status: 400 })
-    expect(await ask({ options: { invitation: () => ({ ...invitation, secret: '' }) } })).toMatchObject({
+  test('rejects invalid parameters, and clusters without a secret or a browser address', async () => {
+    expect(await send({ query: '?role=king' })).toMatchObject({ status: 400 })
+    expect(await send({ query: '?secret=maybe' })).toMatchObject({ status: 400 })
+    expect(await send({ options: { invitation: () => ({ ...invitation, secret: '' }) } })).toMatchObject({
       status: 409,
       text: expect.stringContaining('cluster.secret is empty') as string
     })
-    expect(await ask({ options: { invitation: () => ({ ...invitation, addresses: [] }) } })).toMatchObject({
+    expect(await send({ options: { invitation: () => ({ ...invitation, addresses: [] }) } })).toMatchObject({
       status: 409,
       text: expect.stringContaining('listen_multiaddress') as string
     })
   })
 
-  test('any other answer to a client is an error', () => {
+  test('throws a decoding error for a malformed invite response', () => {
     for (const value of [null, {}, { fragment: 'x', role: 'member' }, { fragment: 'join=x', role: 'king' }] as const) {
       expect(() => inviteFromJson(value)).toThrow()
     }
@@ -101,7 +101,7 @@ describe('a join link', () => {
   })
 })
 
-describe('the secret', () => {
+describe('cluster secret in join links', () => {
   const token = 'pwt_of-the-folder'
   const grants: Readonly<Record<string, Grant>> = {
     [token]: { owner: 'invite', scopes: ['invite'] },
@@ -111,8 +111,11 @@ describe('the secret', () => {
   const tokens: TokenGate = { check: async (text) => grants[text], limit: (cluster) => cluster }
   const bearer = (text: string) => ({ host: '127.0.0.1:9094', authorization: `Bearer ${text}` })
 
-  /** Each was told it, or looks like who was: a proxy on this machine can send all of it for a stranger. */
-  const strangers: Readonly<Record<string, Asked>> = {
+  /**
+   * Requests that must not receive the secret. Many look local, but a reverse proxy on this machine could send them for
+   * a remote client.
+   */
+  const strangers: Readonly<Record<string, Call>> = {
     'a program on this machine': { headers: { host: '127.0.0.1:9094' }, remoteAddress: '127.0.0.1' },
     'nginx as it comes': { headers: { host: '127.0.0.1:9094', connection: 'close' }, remoteAddress: '127.0.0.1' },
     'a proxy that says for whom': {
@@ -130,26 +133,26 @@ describe('the secret', () => {
     'a token of somebody who may pin': { headers: bearer('pwt_reads'), remoteAddress: '127.0.0.1' },
     'a token that does not exist': { headers: bearer('pwt_other'), remoteAddress: '127.0.0.1' }
   }
-  test.each(Object.entries(strangers))('is kept from %s', async (_name, asked) => {
+  test.each(Object.entries(strangers))('withholds the secret from %s', async (_name, asked) => {
     for (const options of [{}, { tokens }]) {
-      const { status, hasSecret, link, text } = await ask({ ...asked, options })
+      const { status, hasSecret, link, text } = await send({ ...asked, options })
       expect([status, hasSecret, link?.secret, text.includes(secret)]).toEqual([200, false, undefined, false])
     }
   })
 
-  test('is told to who has a token for it, from anywhere, by an API that asks for no login', async () => {
+  test('gives the secret to any caller with an invite or admin token, even if the API has no authentication', async () => {
     for (const text of [token, 'pwt_admin']) {
-      const asked: Asked = {
+      const asked: Call = {
         options: { tokens },
         remoteAddress: '10.0.0.9',
         headers: { ...bearer(text), host: 'cluster.example' }
       }
-      expect((await ask(asked)).link?.secret).toBe(secret)
-      expect((await ask({ ...asked, query: '?secret=false' })).link?.secret).toBeUndefined()
+      expect((await send(asked)).link?.secret).toBe(secret)
+      expect((await send({ ...asked, query: '?secret=false' })).link?.secret).toBeUndefined()
     }
   })
 
-  test('is told to a client in the same process, and to none by its URL alone', async () => {
+  test('gives the secret to an in-process client, but not to an HTTP client without a token', async () => {
     const api = createApi(new MemoryCluster(), { invitation: () => invitation, tokens })
     expect(await new ClusterClient({ transport: localTransport(api) }).invite()).toMatchObject({ hasSecret: true })
     const overHttp: typeof fetch = async (input, init) => (await api.fetch(new Request(input, init))).response
@@ -158,18 +161,18 @@ describe('the secret', () => {
       .toMatchObject({ hasSecret: true })
   })
 
-  test('is told to who has logged in, from anywhere, and to nobody else then but who has the token, which opens nothing else', async () => {
+  test('with authentication, gives the secret only for valid credentials or the invite token, which grants nothing else', async () => {
     const options = { login: loginWith({ ana: 'pass' }), tokens }
-    const far: Asked = {
+    const far: Call = {
       options,
       remoteAddress: '10.0.0.9',
       headers: { host: 'cluster.example', origin: 'https://pages.example' }
     }
     for (const authorization of [`Basic ${btoa('ana:pass')}`, `Bearer ${token}`]) {
-      expect((await ask({ ...far, headers: { ...far.headers, authorization } })).link?.secret).toBe(secret)
+      expect((await send({ ...far, headers: { ...far.headers, authorization } })).link?.secret).toBe(secret)
     }
     for (const authorization of [undefined, `Basic ${btoa('ana:wrong')}`, 'Bearer x']) {
-      const refused = await ask({
+      const refused = await send({
         options,
         remoteAddress: '127.0.0.1',
         headers: { host: '127.0.0.1:9094', ...authorization === undefined ? {} : { authorization } }
@@ -189,7 +192,7 @@ describe('the secret', () => {
 const hash = 'uEiCXtSrrFwRNQLtH1nX9CRPPgm3Zp22IozyhaHSwMbtI5g'
 const peer = `/p2p/${alpha.toString()}`
 
-test('addresses are those a browser can dial, best first', () => {
+test('lists only addresses that a browser can dial, best first', () => {
   const listed = [
     `/ip4/127.0.0.1/tcp/1${peer}`,
     `/ip4/127.0.0.1/tcp/2/ws${peer}`,
@@ -214,7 +217,7 @@ test('addresses are those a browser can dial, best first', () => {
   ])
 })
 
-test('of the many addresses of a machine in many networks some are for pages on https, too', () => {
+test('keeps addresses for HTTPS pages when a host has many networks', () => {
   const listed = ['tcp/2/ws', `udp/3/webrtc-direct/certhash/${hash}`].flatMap((transport) =>
     Array.from({ length: 10 }, (_, network) => multiaddr(`/ip4/172.${17 + network}.0.1/${transport}${peer}`))
   )

@@ -21,13 +21,16 @@ import { MemoryCluster } from './memory-cluster.ts'
 
 const linesOf = (name: string): readonly string[] =>
   recorded.find((each) => each.name === name)?.body.split('\n').filter((line) => line !== '') ?? []
-/** Times here have milliseconds. */
+/** Truncates timestamps to milliseconds, the precision that pinswarm keeps. */
 const inMs = (line: string): string =>
   line.replaceAll(/(\.\d{3})\d*Z/g, (_, ms: string) => `${ms.replace(/0+$/, '').replace(/^\.$/, '')}Z`)
-/** Null and empty lists are the same to every reader, and we never write null where the state writes a list. */
+/**
+ * Replaces null lists with empty ones. Clients treat them alike, and pinswarm never writes null if the state holds a
+ * list.
+ */
 const nilAsEmpty = (line: string): string => line.replaceAll(/"(origins|allocations)":null/g, '"$1":[]')
 
-/** One codec both ways over one line: the same bytes again. */
+/** Decodes and re-encodes one line with a codec. */
 const both = <T>(decode: (value: Json) => T, encode: (value: T) => Json) => (line: string): string =>
   encodeJson(encode(decode(parseJson(line))))
 const each = <T>(decode: (value: Json) => T, encode: (value: T) => Json) => (line: string): string =>
@@ -46,12 +49,12 @@ test.each([
   ['bandwidth', both(bandwidthFromJson, bandwidthToJson)],
   ['add cidv1 raw leaves progress', both(addedFromJson, addedToJson)],
   ['add wrap', both(addedFromJson, addedToJson)]
-])('recorded %s: decoded and encoded again, the bytes are the same', (name, again) => {
+])('round-trips the recorded response byte for byte: %s', (name, again) => {
   expect(linesOf(name).length).toBeGreaterThan(0)
   for (const line of linesOf(name)) expect(again(line)).toBe(nilAsEmpty(inMs(line)))
 })
 
-test('what is added, as text and as JSON', () => {
+test('encodes added entries identically as a string and as JSON', () => {
   const textOf = addedTexts()
   for (const line of ['add cidv1 raw leaves progress', 'add wrap', 'add directory'].flatMap(linesOf)) {
     const added = addedFromJson(parseJson(line))
@@ -61,7 +64,7 @@ test('what is added, as text and as JSON', () => {
   }
 })
 
-test('an alert both ways', () => {
+test('round-trips an alert', () => {
   const alert = { ...new MemoryCluster().alert(), expire: 1795381494414991086n, triggeredAt: 1795381497123 }
   expect(encodeJson(alertToJson(alert))).toContain('"expire":1795381494414991086,')
   expect(alertFromJson(parseJson(encodeJson(alertToJson(alert))))).toEqual(alert)
@@ -86,7 +89,7 @@ const json = fc.letrec<{ value: Json }>((tie) => ({
   )
 })).value
 
-test('int64 stays exact, and the text is what JSON.stringify with Go escapes writes', () => {
+test('keeps int64 values exact, and matches JSON.stringify with Go escapes', () => {
   fc.assert(fc.property(json, (value) => {
     expect(parseJson(encodeJson(value))).toEqual(value)
   }))
@@ -99,7 +102,7 @@ test('int64 stays exact, and the text is what JSON.stringify with Go escapes wri
   )
 })
 
-test('values of another shape name the field', () => {
+test('names the invalid field when a value has the wrong shape', () => {
   const decoders = [
     peerInfoFromJson,
     globalPinInfoFromJson,

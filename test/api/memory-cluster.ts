@@ -1,4 +1,4 @@
-/** A cluster of two peers, alpha and beta, that lives in memory: enough of one for the API and its programs to be tested against. */
+/** An in-memory mock cluster of two peers, alpha and beta, for testing the API and its clients. */
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr } from '@multiformats/multiaddr'
@@ -73,16 +73,16 @@ export class MemoryCluster implements Cluster {
   readonly peerId = alpha
   readonly pinset = new Map<string, Pin>()
   readonly contents = new Map<string, Stored>()
-  /** What every peer says of a pin. */
+  /** The status that allocated peers report for every pin. */
   statusOfPins: TrackerStatus = 'pinned'
-  /** Thrown by a listing after this many items. */
+  /** Lists throw after this many items. */
   breakAfter = Number.POSITIVE_INFINITY
-  /** Calls that were ended by their signal. */
+  /** Number of calls that were aborted by their signal. */
   aborted = 0
   now: () => number = Date.now
-  /** What it tells of the peers where too few can hold a pin; Go's tell nothing. */
+  /** The candidates to include in allocation errors. Go peers report none. */
   candidates: readonly Candidates[] | undefined
-  /** What it lacks. */
+  /** The unmet readiness conditions to report. */
   lacks: readonly Lacking[] = []
 
   #peer (index: number): PeerInfo {
@@ -225,7 +225,7 @@ export class MemoryCluster implements Cluster {
     }
   }
 
-  /** Called after each status of one CID. */
+  /** Called after each `status` call. */
   onStatus = (): void => {}
   async status (cid: CID, options?: LocalOptions): Promise<GlobalPinInfo> {
     const status = this.#status(cid, options)
@@ -456,7 +456,7 @@ export class MemoryCluster implements Cluster {
   }
 
   readonly emitter = new ClusterEmitter()
-  /** How many listen. */
+  /** Number of attached event listeners. */
   listeners = 0
   addEventListener: Cluster['addEventListener'] = (type, listener) => {
     this.listeners++
@@ -468,7 +468,10 @@ export class MemoryCluster implements Cluster {
   }
 }
 
-/** The signal of a client that leaves as soon as its next pin is made; what it asked for beyond that is refused by the cluster. */
+/**
+ * Returns the signal of a client that disconnects right after its next pin is created. The cluster rejects later unpins
+ * that use this signal.
+ */
 export function leaveOncePinned (cluster: MemoryCluster): AbortSignal {
   const leaving = new AbortController()
   const [pin, unpin] = [cluster.pin.bind(cluster), cluster.unpin.bind(cluster)]

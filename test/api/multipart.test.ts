@@ -51,7 +51,7 @@ const segment = fc.string({ minLength: 1, maxLength: 12, unit: 'grapheme' }).fil
   !/[/\0]/.test(name) && name !== '.' && name !== '..' && name.isWellFormed()
 )
 const path = fc.array(segment, { minLength: 1, maxLength: 4 }).map((segments) => segments.join('/'))
-// Much of what could be mistaken for a boundary.
+// Content with many sequences that resemble a boundary.
 const content = fc.oneof(
   fc.uint8Array({ maxLength: 300 }),
   fc.array(fc.constantFrom('\r', '\n', '-', '--B', '\r\n--', '\r\n--X', 'x'), { maxLength: 40 }).map((parts) =>
@@ -68,7 +68,7 @@ const entry: fc.Arbitrary<UploadEntry> = fc.oneof(
   })
 )
 
-test('what the writer writes the reader reads, however the network cuts it', async () => {
+test('round-trips entries across arbitrary chunk boundaries', async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.array(entry, { maxLength: 6 }),
@@ -93,7 +93,7 @@ test('what the writer writes the reader reads, however the network cuts it', asy
   )
 })
 
-test('any bytes end in parts or a DecodeError', async () => {
+test('parses arbitrary bytes or throws a DecodeError', async () => {
   const noise = fc.array(
     fc.oneof(
       fc.constantFrom(
@@ -124,7 +124,7 @@ test('any bytes end in parts or a DecodeError', async () => {
   )
 })
 
-test('the closing boundary may be cut anywhere', async () => {
+test('handles a closing boundary that is split at any position', async () => {
   const body = '--B\r\nContent-Disposition: form-data; name="file"; filename="a"\r\n\r\nhello\r\n--B--\r\n'
   for (let at = 1; at < body.length; at++) {
     expect(await text(body, 'B', [at, body.length]), `cut at ${at}`).toEqual([{
@@ -135,7 +135,7 @@ test('the closing boundary may be cut anywhere', async () => {
   }
 })
 
-test('names: escaped, plain UTF-8, with a mode, quoted; none leaves its place', async () => {
+test('decodes escaped, UTF-8 and quoted file names, and rejects path traversal', async () => {
   const named = async (disposition: string): Promise<string | undefined> =>
     (await text(`--B\r\nContent-Disposition: form-data; ${disposition}\r\n\r\nx\r\n--B--`))[0]?.path
   expect(await named('name="file?mode=0644&mtime=1795378542"; filename="d%2Fsub+dir%2F%E2%82%AC.txt"')).toBe(
@@ -153,7 +153,7 @@ test('names: escaped, plain UTF-8, with a mode, quoted; none leaves its place', 
   }
 })
 
-test('a part that is left early does not disturb the next one', async () => {
+test('parses the next part correctly after a part is abandoned', async () => {
   const body = `--B\r\nContent-Disposition: form-data; name="file"; filename="a"\r\n\r\n${
     'x'.repeat(500)
   }\r\n--B\r\nContent-Disposition: form-data; name="file"; filename="b"\r\n\r\nyes\r\n--B--`
@@ -167,7 +167,7 @@ test('a part that is left early does not disturb the next one', async () => {
   expect(seen.at(-1)).toBe('yes')
 })
 
-test('reads on only as the parts are read', async () => {
+test('reads the source only as fast as parts are consumed', async () => {
   let given = 0
   const source = async function* (): AsyncGenerator<Uint8Array> {
     yield encoder.encode('--B\r\nContent-Disposition: form-data; name="file"; filename="big"\r\n\r\n')
@@ -187,7 +187,7 @@ test('reads on only as the parts are read', async () => {
   expect(taken).toBe(1000 * 1024)
 })
 
-test('malformed bodies are refused', async () => {
+test('rejects malformed bodies', async () => {
   await expect(text('--B\r\nContent-Disposition: x\r\n\r\ncut')).rejects.toThrow('unexpected EOF')
   await expect(text('no boundary at all')).rejects.toThrow('unexpected EOF')
   await expect(text(`--B\r\n${'x'.repeat(20_000)}`)).rejects.toThrow('too large')
@@ -214,7 +214,7 @@ test('malformed bodies are refused', async () => {
   }])
 })
 
-test('the boundary of a Content-Type', () => {
+test('extracts the boundary from a Content-Type header', () => {
   expect(boundaryOf(contentTypeOf('abc'))).toBe('abc')
   expect(boundaryOf('multipart/form-data; charset=utf-8; boundary="a b"')).toBe('a b')
   for (const none of [null, 'text/plain', 'multipart/form-data', `multipart/form-data; boundary=${'x'.repeat(300)}`]) {
@@ -222,7 +222,7 @@ test('the boundary of a Content-Type', () => {
   }
 })
 
-test('a boundary may be longer than 255 bytes', async () => {
+test('accepts a boundary longer than 255 bytes', async () => {
   const boundary = 'ü'.repeat(200)
   const content = encoder.encode(`\r\n--${boundary.slice(1)}`.repeat(20))
   const written = await bytesOf(multipartChunks([{ kind: 'file', path: 'a', content }], boundary))
@@ -235,7 +235,7 @@ test('a boundary may be longer than 255 bytes', async () => {
   }
 })
 
-test('names and targets that are no text keep their bytes', async () => {
+test('preserves the bytes of names and symlink targets that are not UTF-8', async () => {
   const entries: readonly UploadEntry[] = [
     { kind: 'file', path: 'd/Z\udcfcrich', content: new Uint8Array(1) },
     { kind: 'symlink', path: 'l', target: 'Z\udcfcrich' }
@@ -250,7 +250,7 @@ test('names and targets that are no text keep their bytes', async () => {
   expect(new Uint8Array(await blob?.arrayBuffer() ?? new ArrayBuffer())).toEqual(written)
 })
 
-test('many small files go out in few chunks, and nothing waits behind a stream', async () => {
+test('coalesces small files into few chunks, and flushes before reading a stream', async () => {
   const small = Array.from({ length: 2000 }, (_, number): UploadEntry => ({
     kind: 'file',
     path: `f${number}`,

@@ -1,4 +1,7 @@
-/** Requests made of the API's own description, well formed and not: no answer that it does not describe, no failure of the peer that the tables do not name. */
+/**
+ * Sends valid and invalid requests generated from the OpenAPI document. Every response must match the document, and
+ * every server error must be a known one.
+ */
 import fc from 'fast-check'
 import { CID } from 'multiformats/cid'
 import { describe, expect, test } from 'vitest'
@@ -15,7 +18,7 @@ import { MemoryCluster } from './memory-cluster.ts'
 const description = JSON.parse(encodeJson(openApiOf(endpoints, { isSecured: false }))) as OpenApi
 const described = new DescribedAnswers(description)
 
-/** The documented failures of a peer, as this cluster says them. */
+/** The documented server errors, as the mock cluster words them. */
 const named = [
   /^cluster\.replication_factor_min is larger than max$/,
   /^pin\.ExpireAt set before current time$/,
@@ -27,10 +30,10 @@ const named = [
   /^hash function name not known$/
 ]
 
-describe('requests of the description', () => {
+describe('requests generated from the OpenAPI document', () => {
   test.each(operationsOf(description))('%s %s', async (template, method, operation) => {
     await fc.assert(
-      fc.asyncProperty(requestsTo(template, method, operation), async (question) => {
+      fc.asyncProperty(requestsTo(template, method, operation), async (request) => {
         const cluster = new MemoryCluster()
         await cluster.pin(CID.parse(cid), { name: 'here' })
         if (template === '/pins/recover') cluster.statusOfPins = 'pin_error'
@@ -38,9 +41,9 @@ describe('requests of the description', () => {
         const before = JSON.stringify([...cluster.pinset.keys()])
         const answer = await askInProcess(
           createApi(cluster, { describe: openApiOf, invitation: invitation('ab'.repeat(32)) }),
-          question
+          request
         )
-        expect(described.wrong(question.method, question.path, answer), answer.text.slice(0, 300)).toBeUndefined()
+        expect(described.wrong(request.method, request.path, answer), answer.text.slice(0, 300)).toBeUndefined()
         if (answer.status >= 500) {
           expect(named.some((text) => text.test((JSON.parse(answer.text) as { message: string }).message)), answer.text)
             .toBe(true)

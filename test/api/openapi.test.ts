@@ -1,4 +1,4 @@
-/** What `/openapi.json` says of the API, and that the client has a call for each of it. */
+/** Tests the `/openapi.json` document, and that the client covers every endpoint. */
 import { expect, test } from 'vitest'
 import { createApi, endpoints } from '../../src/api/api.ts'
 import { loginWith } from '../../src/api/auth/auth.ts'
@@ -13,12 +13,12 @@ import { serverEndpoints } from './server-endpoints.ts'
 
 const cid = 'bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky'
 
-// @ts-expect-error a route that nothing is said of is no route
+// @ts-expect-error a route must name its OpenAPI operation
 export const undescribed: RestRoute = ['GET', '/x', () => empty(204)]
-// @ts-expect-error nor is one with a name that nothing is said of
+// @ts-expect-error the named operation must exist
 export const misnamed: RestRoute = ['GET', '/x', () => empty(204), 'x']
 
-/** One call of each method; all that are there. */
+/** One call for every client method. */
 const calls: Readonly<Record<Exclude<keyof ClusterClient, 'json'>, (client: ClusterClient) => unknown>> = {
   id: (client) => client.id(),
   version: (client) => client.version(),
@@ -57,18 +57,18 @@ const calls: Readonly<Record<Exclude<keyof ClusterClient, 'json'>, (client: Clus
   token: (client) => client.token()
 }
 
-/** The client pins CIDs by their path, as the reference's does. */
+/** The client pins CIDs by path, as the Go client does. */
 const byPath = new Set(['POST /pins/:cid', 'DELETE /pins/:cid'])
 const matcher = (pattern: string): RegExp =>
   new RegExp(`^${pattern.replaceAll(/:\w+(?:\{(.+?)\})?(?=\/|$)/g, (_, choices?: string) => choices ?? '[^/]+')}$`)
 
-test('the client has a call for every endpoint, and none that leads nowhere', async () => {
+test('the client has a call for every endpoint, and every call reaches an endpoint', async () => {
   const asked: string[] = []
   const direct = localTransport(createApi(new MemoryCluster()))
   const recording: Transport = async (request) => {
     asked.push(`${request.method} ${new URL(request.url).pathname}`)
     const answer = await direct(request)
-    // Events have no end.
+    // The event stream never ends, so replace it with an empty body.
     return request.url.includes('/events') ? { ...answer, body: (async function* () {})() } : answer
   }
   const names = Object.getOwnPropertyNames(ClusterClient.prototype).filter((name) => name !== 'constructor')
@@ -93,8 +93,8 @@ test('the client has a call for every endpoint, and none that leads nowhere', as
   ).toEqual([])
 })
 
-test('operations have names of their own, paths are each named once', () => {
-  // Each once, and none that no route has.
+test('gives every operation a unique name and lists each path once', () => {
+  // Each operation is used by exactly one route.
   expect(serverEndpoints.map(([, , name]) => name).toSorted()).toEqual(Object.keys(operations).toSorted())
   const { paths } = openApiOf(serverEndpoints, { isSecured: false }) as {
     paths: Record<string, Record<string, unknown>>
@@ -112,7 +112,7 @@ test('operations have names of their own, paths are each named once', () => {
   expect(Object.values(paths).flatMap((each) => Object.keys(each))).toHaveLength(serverEndpoints.length + 4)
 })
 
-test('a description asks for a login where the API does, and is itself behind it', async () => {
+test('documents authentication if it is enabled, and requires it for the document itself', async () => {
   const described = async (credentials?: Record<string, string>) => {
     const client = new ClusterClient({
       transport: localTransport(

@@ -1,4 +1,4 @@
-/** Filters and pages of the Pinning Service API, against a listing that is written down plainly. */
+/** Tests the filters and paging of the Pinning Service API against a simple reference model. */
 import fc from 'fast-check'
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
@@ -25,7 +25,7 @@ interface Given {
   readonly alpha: TrackerStatus
   readonly beta: TrackerStatus
 }
-interface Told {
+interface PinStatus {
   readonly requestid: string
   readonly status: string
   readonly created: string
@@ -33,7 +33,7 @@ interface Told {
 }
 interface Results {
   readonly count: number
-  readonly results: readonly Told[]
+  readonly results: readonly PinStatus[]
 }
 
 const word = fc.constantFrom<TrackerStatus>(
@@ -78,7 +78,7 @@ const infoOf = (given: Given, index: number): GlobalPinInfo => {
   }
 }
 
-/** An API over these pins; trackers leave out what the filter does not name. */
+/** Creates an API over these pins. Like real trackers, the mock omits statuses that the filter does not match. */
 function over (infos: readonly GlobalPinInfo[]) {
   const cluster = new MemoryCluster()
   cluster.statusLines = async function* (filter) {
@@ -162,7 +162,7 @@ const named = (name: string, wanted: string, match: string | undefined): boolean
   }
 }
 
-test('a listing has what was asked for, newest first, and counts all of it', async () => {
+test('lists the matching pins newest first, with their total count', async () => {
   await fc.assert(
     fc.asyncProperty(pins, query, async (given, asked) => {
       const wanted = given.map((pin, index) => ({
@@ -187,7 +187,7 @@ test('a listing has what was asked for, newest first, and counts all of it', asy
       expect(results.map(({ requestid, status, created }) => ({ requestid, status, created }))).toEqual(
         wanted.slice(0, results.length).map(({ requestid, status, created }) => ({ requestid, status, created }))
       )
-      // Shorter than it might be only where it would end inside a millisecond.
+      // A page may be short only to avoid splitting pins of the same millisecond.
       if (results.length < Math.min(limit, wanted.length)) {
         expect(wanted[limit]?.created.slice(0, 23)).toBe(wanted[limit - 1]?.created.slice(0, 23))
       }
@@ -199,7 +199,7 @@ test('a listing has what was asked for, newest first, and counts all of it', asy
   )
 })
 
-test('whoever pages on by the last entry sees every pin once, with nanoseconds or with milliseconds', async () => {
+test('returns every pin exactly once when paging with nanosecond or millisecond times', async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.integer({ min: 0, max: 250 }),
@@ -235,7 +235,7 @@ test('whoever pages on by the last entry sees every pin once, with nanoseconds o
   )
 })
 
-test('times of clients are compared in any zone and precision', () => {
+test('normalizes client timestamps of any zone and precision', () => {
   expect(parseCreated('2026-11-25T13:00:00.5+01:00')).toBe('2026-11-25T12:00:00.500000000Z')
   expect(parseCreated('2026-11-25T12:00:00Z')).toBe('2026-11-25T12:00:00.000000000Z')
   expect(parseCreated('2026-11-25T12:00:00.1234567891Z')).toBe('2026-11-25T12:00:00.123456789Z')
@@ -244,7 +244,7 @@ test('times of clients are compared in any zone and precision', () => {
   }
 })
 
-test('a page does not end among entries of one time, unless there is nothing else on it', () => {
+test('does not split entries with the same time across pages, unless they fill the page', () => {
   const page = (limit: number, ...fractions: readonly string[]): string[] => {
     const newest = new Newest(limit)
     for (const fraction of fractions) newest.add({ created: `2026-11-25T12:00:00.${fraction}Z`, key: fraction })

@@ -60,7 +60,7 @@ function setup (options: ServiceOptions = {}) {
 
 const reason = (text: string): unknown => ({ error: { reason: text } })
 
-test('a pin is queued, told, listed and removed', async () => {
+test('queues, reports, lists and removes a pin', async () => {
   const { cluster, call, list } = setup()
   const created = expect.stringMatching(new RegExp(`^${at}\\.\\d{9}Z$`)) as string
   const pin = {
@@ -72,9 +72,9 @@ test('a pin is queued, told, listed and removed', async () => {
   const added = await call('POST', '/pins', pin)
   expect([added.status, added.headers.get('content-type')]).toEqual([202, 'application/json'])
   expect(added.json()).toEqual({ requestid: cid, status: 'queued', created, pin, delegates: [], info })
-  const told = await call('GET', `/pins/${cid}`)
-  expect([told.status, told.json()]).toEqual([200, { ...added.json() as object, status: 'pinned' }])
-  expect(await list()).toEqual({ count: 1, results: [told.json()] })
+  const reported = await call('GET', `/pins/${cid}`)
+  expect([reported.status, reported.json()]).toEqual([200, { ...added.json() as object, status: 'pinned' }])
+  expect(await list()).toEqual({ count: 1, results: [reported.json()] })
   expect(cluster.pinset.get(cid)).toMatchObject({ name: 'mine', mode: 'recursive', metadata: pin.meta })
   const removed = await call('DELETE', `/pins/${cid}`)
   expect([removed.status, removed.text, removed.headers.get('content-type')]).toEqual([202, '', 'application/json'])
@@ -85,7 +85,7 @@ test('a pin is queued, told, listed and removed', async () => {
   expect((await call('GET', '/pins')).text).toBe('{"count":0,"results":[]}\n')
 })
 
-test('where too few peers can hold a pin, the details tell of each', async () => {
+test('lists the candidate peers in the details of an allocation error', async () => {
   const { cluster, call } = setup()
   cluster.pin = async () => {
     throw new InsufficientAllocationsError(2, 2, 1, candidates)
@@ -99,7 +99,7 @@ test('where too few peers can hold a pin, the details tell of each', async () =>
   }])
 })
 
-test('what is not asked for is left out, and errors have the form of this API', async () => {
+test('omits unset pin fields, and formats errors as the Pinning Service API specifies', async () => {
   const { call } = setup({ login: loginWith({ ada: 'analytical' }) })
   const basic = { authorization: `Basic ${btoa('ada:analytical')}` }
   expect((await call('POST', '/pins', { cid }, basic)).json()).toMatchObject({ pin: { cid }, delegates: [] })
@@ -116,7 +116,7 @@ test('what is not asked for is left out, and errors have the form of this API', 
   expect((await call('DELETE', '/pins', undefined, basic)).status).toBe(405)
 })
 
-test('every endpoint asks for a login, and does nothing without a good one', async () => {
+test('requires valid credentials on every endpoint, and changes nothing without them', async () => {
   const { cluster, call } = setup({ login: loginWith({ ada: 'analytical' }) })
   await cluster.pin(CID.parse(cid))
   for (const [method, path] of pinsvcRoutes.filter(([, pattern]) => pattern !== '/health')) {
@@ -149,7 +149,7 @@ test('every endpoint asks for a login, and does nothing without a good one', asy
   expect([...cluster.pinset.keys()]).toEqual([cid])
 })
 
-test('a pin is replaced: the new content takes over, the old one goes; the same content stays', async () => {
+test('replaces a pin with a new CID, or updates it in place if the CID is the same', async () => {
   const { cluster, call, list } = setup()
   await call('POST', '/pins', { cid, name: 'first', meta: { a: '1' } })
   expect((await call('POST', `/pins/${cid}`, { cid: other })).json()).toMatchObject({
@@ -167,7 +167,7 @@ test('a pin is replaced: the new content takes over, the old one goes; the same 
   expect([...cluster.pinset.keys()]).toEqual([other])
 })
 
-test('a pin is replaced although the client leaves in the middle', async () => {
+test('completes a replacement even if the client disconnects', async () => {
   const { cluster, api } = setup()
   await cluster.pin(CID.parse(cid))
   const leaving = leaveOncePinned(cluster)
@@ -181,10 +181,10 @@ test('a pin is replaced although the client leaves in the middle', async () => {
   expect([...cluster.pinset.keys()]).toEqual([other])
 })
 
-test('a status counts by its worst peer; a lost copy is queued again', async () => {
+test('maps tracker statuses to API statuses, and reports a lost copy as queued', async () => {
   const { cluster, call } = setup()
   await call('POST', '/pins', { cid })
-  const told = {
+  const reported = {
     pin_error: 'failed',
     unpin_error: 'failed',
     cluster_error: 'failed',
@@ -193,8 +193,8 @@ test('a status counts by its worst peer; a lost copy is queued again', async () 
     pinning: 'pinning',
     pinned: 'pinned'
   } as const
-  for (const [word, status] of Object.entries(told)) {
-    cluster.statusOfPins = word as keyof typeof told
+  for (const [word, status] of Object.entries(reported)) {
+    cluster.statusOfPins = word as keyof typeof reported
     expect((await call('GET', `/pins/${cid}`)).json(), word).toMatchObject({ status })
     for (const asked of ['failed', 'queued', 'pinning', 'pinned']) {
       expect((await call('GET', `/pins?status=${asked}`)).json(), `${word} ${asked}`).toMatchObject({
@@ -209,7 +209,7 @@ test('a status counts by its worst peer; a lost copy is queued again', async () 
   }
 })
 
-test('delegates are where the IPFS of the holders can be reached', async () => {
+test('returns the IPFS addresses of the allocated peers as delegates', async () => {
   const { cluster, call } = setup()
   const address = `/dns4/a.example/tcp/4001/p2p/${beta.toString()}`
   const metrics = cluster.metrics
@@ -225,7 +225,7 @@ test('delegates are where the IPFS of the holders can be reached', async () => {
   expect((await call('POST', '/pins', { cid })).json()).toMatchObject({ delegates: [address] })
 })
 
-test('what cannot be read is refused with 400, and nothing happens', async () => {
+test('rejects malformed requests with 400 and changes nothing', async () => {
   const { cluster, call } = setup()
   const bodies: Readonly<Record<string, string>> = {
     '': 'not JSON',
@@ -281,7 +281,7 @@ test('what cannot be read is refused with 400, and nothing happens', async () =>
   ]) expect((await call('GET', `/pins?${query}`)).status, query).toBe(400)
 })
 
-test('filters are read however a library writes them, or refused; what is no filter is ignored', async () => {
+test('accepts common filter notations, rejects malformed filters and ignores other parameters', async () => {
   const { call, list } = setup()
   await call('POST', '/pins', { cid, meta: { app: 'mine', kind: 'photo' } })
   await call('POST', '/pins', { cid: other, meta: { app: 'theirs' } })
@@ -334,7 +334,7 @@ test('filters are read however a library writes them, or refused; what is no fil
   }
 })
 
-test('a name of 255 characters of any kind is taken', async () => {
+test('accepts a name of 255 Unicode characters', async () => {
   const { call, list } = setup()
   for (const name of ['x'.repeat(255), 'ü'.repeat(255), '🦊'.repeat(255)]) {
     expect((await call('POST', '/pins', { cid, name })).status).toBe(202)
@@ -342,7 +342,7 @@ test('a name of 255 characters of any kind is taken', async () => {
   }
 })
 
-test('any body is taken or refused, and only what is taken is pinned', async () => {
+test('responds to an arbitrary body with 202 or 400, and pins only on 202', async () => {
   const near = fc.record(
     {
       cid: fc.oneof(fc.constant(cid), fc.anything()),
@@ -368,7 +368,7 @@ test('any body is taken or refused, and only what is taken is pinned', async () 
   )
 })
 
-test('any query is answered', async () => {
+test('responds to an arbitrary query with 200 or 400', async () => {
   const { call } = setup()
   await call('POST', '/pins', { cid })
   const names = fc.constantFrom(
@@ -398,7 +398,7 @@ test('any query is answered', async () => {
   )
 })
 
-test('names of fields match in any case, those in meta stay as they are, and of two the last one counts', async () => {
+test('matches field names case-insensitively with the last one winning, but preserves meta keys', async () => {
   const { cluster, call } = setup()
   const answer = await call(
     'POST',

@@ -1,4 +1,6 @@
-/** The IPFS proxy over a cluster in memory: recorded answers of Go's, and what Go gets wrong. */
+/**
+ * Tests the IPFS proxy on an in-memory cluster, against recorded responses of the Go implementation and its known bugs.
+ */
 import fc from 'fast-check'
 import { CID } from 'multiformats/cid'
 import { describe, expect, test } from 'vitest'
@@ -15,7 +17,7 @@ const other = 'bafkreifjjcie6lypi6ny7amxnfftagclbuxndqonfipmb64f2km2devei4'
 const lines = (...values: readonly unknown[]): string => values.map((value) => `${JSON.stringify(value)}\n`).join('')
 const exposed = 'X-Stream-Output, X-Chunked-Output, X-Content-Length'
 
-/** A proxy before a kubo that answers what it is told, and the requests which came to that. */
+/** Creates a proxy in front of a mock kubo, and records the requests that reach the mock. */
 function open (
   kubo: (request: ApiRequest) => ApiResponse | Promise<ApiResponse> = () =>
     new ApiResponse({ status: 200, body: 'from kubo' }),
@@ -77,7 +79,7 @@ const comparable = (headers: Iterable<readonly string[]>): string[] =>
     !ofTheBinding.has(line.split(':')[0] ?? '')
   ).toSorted()
 
-test('every recorded command is answered as recorded', async () => {
+test('matches the recorded Go response for every command', async () => {
   const { cluster, call } = open()
   for (const each of recorded) {
     if (!each.headers.some(([name, value]) => name === 'Server' && value?.startsWith('ipfs-cluster/ipfsproxy/'))) {
@@ -93,7 +95,7 @@ test('every recorded command is answered as recorded', async () => {
     })
     expect(answer.status, each.name).toBe(each.status)
     expect(comparable(answer.headers), each.name).toEqual(comparable(each.headers))
-    // Pinset, space and hashes of the recording are others.
+    // The pinset, repo size and hashes differ from those in the recording.
     if (/^(?:pin add|pin rm|pin ls (?:one|missing)|pin update)/.test(each.name)) {
       expect(answer.text, each.name).toBe(each.body)
     } else if (/^(?:add|repo stat)/.test(each.name)) {
@@ -109,8 +111,8 @@ test('every recorded command is answered as recorded', async () => {
   }
 })
 
-describe("what is the cluster's", () => {
-  test('the mode of a pin is what was asked for, and is told; several arguments are all pinned', async () => {
+describe('commands handled by the cluster', () => {
+  test('pins every argument with the requested mode, and lists that mode', async () => {
     const { cluster, call } = open()
     expect((await call(`/api/v0/pin/add?arg=${cid}&arg=${other}&recursive=false&name=two`)).text).toBe(
       JSON.stringify({ Pins: [cid, other] })
@@ -129,7 +131,7 @@ describe("what is the cluster's", () => {
     expect((await call(`/api/v0/pin/ls?s=true&arg=${cid}`)).text).toBe(JSON.stringify({ Cid: cid, Type: 'direct' }))
   })
 
-  test('arguments may go on in the body, as `ipfs pin add < list` sends them', async () => {
+  test('reads additional arguments from the body, as `ipfs pin add < list` sends them', async () => {
     const { cluster, call } = open()
     expect((await call(`/api/v0/pin/add?arg=${cid}`, upload(`${other}\r\n\n`))).text).toBe(
       JSON.stringify({ Pins: [cid, other] })
@@ -144,7 +146,7 @@ describe("what is the cluster's", () => {
     expect((await call(`/api/v0/pin/rm?arg=${cid}`, upload(other))).text).toBe(JSON.stringify({ Pins: [cid, other] }))
   })
 
-  test('addresses of gateways and ipfs:// are CIDs, too', async () => {
+  test('accepts gateway URLs and ipfs:// URLs as CIDs', async () => {
     const { call } = open()
     for (const written of [`ipfs://${cid}`, `https://ipfs.io/ipfs/${cid}/`, `${cid}/`]) {
       expect(JSON.parse((await call(`/api/v0/pin/add?arg=${encodeURIComponent(written)}`)).text), written).toEqual({
@@ -153,7 +155,7 @@ describe("what is the cluster's", () => {
     }
   })
 
-  test('pin/ls obeys type, name and several CIDs', async () => {
+  test('pin/ls filters by type, name and multiple CIDs', async () => {
     const { call } = open()
     await call(`/api/v0/pin/add?arg=${cid}&recursive=false&name=the first`)
     await call(`/api/v0/pin/add?arg=${other}&name=second`)
@@ -181,7 +183,7 @@ describe("what is the cluster's", () => {
     }
   })
 
-  test('pin/rm with recursive=false leaves recursive pins alone', async () => {
+  test('pin/rm with recursive=false does not remove recursive pins', async () => {
     const { cluster, call } = open()
     await call(`/api/v0/pin/add?arg=${cid}&recursive=false`)
     await call(`/api/v0/pin/add?arg=${other}`)
@@ -192,7 +194,7 @@ describe("what is the cluster's", () => {
     expect((await call(`/api/v0/pin/rm?arg=${cid}&recursive=false`)).text).toBe(JSON.stringify({ Pins: [cid] }))
   })
 
-  test('an argument may stand in the path, also one that is a path', async () => {
+  test('accepts a CID or IPFS path as an argument in the URL path', async () => {
     const { cluster, call, seen } = open()
     for (const path of [
       `/api/v0/pin/add/${cid}`,
@@ -207,7 +209,7 @@ describe("what is the cluster's", () => {
     expect(seen).toEqual(['POST /api/v0/version'])
   })
 
-  test('a command is one, however its path is escaped', async () => {
+  test('intercepts a command whose path is percent-encoded', async () => {
     const { cluster, call, seen } = open()
     expect((await call(`/api/v0/pin%2Fadd?arg=${cid}`)).text).toBe(JSON.stringify({ Pins: [cid] }))
     expect((await call(`/api/v0/%70in/add%2F${other}`)).text).toBe(JSON.stringify({ Pins: [other] }))
@@ -216,7 +218,7 @@ describe("what is the cluster's", () => {
     expect(seen).toEqual(['POST /api/v0/version', 'POST /api/v0/pin%ZZ'])
   })
 
-  test('nothing is pinned when an argument is wrong', async () => {
+  test('pins nothing if any argument is invalid', async () => {
     const { cluster, call } = open()
     expect(await call(`/api/v0/pin/add?arg=${cid}&arg=nothing`)).toMatchObject({
       status: 500,
@@ -229,7 +231,7 @@ describe("what is the cluster's", () => {
     expect(cluster.pinset.size).toBe(0)
   })
 
-  test('an update to the same content keeps it as it is', async () => {
+  test('leaves a pin unchanged when it is updated to the same CID', async () => {
     const { cluster, call } = open()
     expect((await call(`/api/v0/pin/update?arg=${cid}&arg=${cid}`)).text).toContain('pin is not part of the pinset')
     await cluster.pin(CID.parse(cid), {
@@ -245,7 +247,7 @@ describe("what is the cluster's", () => {
     expect([...cluster.pinset.keys()].toSorted()).toEqual([cid, other].toSorted())
   })
 
-  test('an update is ended although the client leaves in the middle', async () => {
+  test('completes an update even if the client disconnects', async () => {
     const { cluster, proxy } = open()
     await cluster.pin(CID.parse(cid))
     await proxy.fetch({
@@ -270,7 +272,7 @@ describe("what is the cluster's", () => {
     })
   })
 
-  test('a listing that breaks says so: in the trailer, or by its cut', async () => {
+  test('reports a failed list in the trailer or as an error response', async () => {
     const { cluster, call } = open()
     await call(`/api/v0/pin/add?arg=${cid}&arg=${other}`)
     cluster.breakAfter = 1
@@ -285,7 +287,7 @@ describe("what is the cluster's", () => {
   })
 
   test.each(['', '?stream=true'])(
-    'a listing whose reader leaves at its first piece lets go of the pinset: pin/ls%s',
+    'closes the pinset iterator if the client stops after the first chunk: pin/ls%s',
     async (query) => {
       const { cluster, call, proxy } = open()
       await call(`/api/v0/pin/add?arg=${cid}`)
@@ -312,7 +314,7 @@ describe("what is the cluster's", () => {
 })
 
 describe('add', () => {
-  test('refuses what would make another CID than was asked for, and adds nothing', async () => {
+  test('rejects unsupported or invalid options and adds nothing', async () => {
     const { cluster, call } = open()
     const instead = 'add it with the kubo of a member, then `pin add` the CID here'
     for (const [query, message] of [
@@ -345,7 +347,7 @@ describe('add', () => {
     expect([cluster.pinset.size, cluster.contents.size]).toEqual([0, 0])
   })
 
-  test('takes over pin-name, and what the real client sends by itself', async () => {
+  test('applies pin-name and accepts the options that the kubo CLI sends by default', async () => {
     const { cluster, call } = open()
     const query =
       'empty-dirs=true&encoding=json&fast-provide-root=true&inline-limit=32&pin=true&pin-name=my%20name&progress=false&stream-channels=true'
@@ -353,7 +355,7 @@ describe('add', () => {
     expect([...cluster.pinset.values()]).toMatchObject([{ name: 'my name' }])
   })
 
-  test('refuses what is not an upload and wrong options', async () => {
+  test('rejects a non-multipart body and invalid option values', async () => {
     const { call } = open()
     expect(JSON.parse((await call('/api/v0/add')).text)).toMatchObject({
       Message: "error reading request: request Content-Type isn't multipart/form-data"
@@ -363,7 +365,7 @@ describe('add', () => {
     })
   })
 
-  test("refuses shards that are not to be pinned, in kubo's words, too", async () => {
+  test('rejects sharding combined with pin=false or no-pin=true', async () => {
     const { cluster, call } = open()
     for (const query of ['pin=false', 'no-pin=true']) {
       expect(JSON.parse((await call(`/api/v0/add?shard=true&${query}`, upload('x'))).text)).toMatchObject({
@@ -373,7 +375,7 @@ describe('add', () => {
     expect([cluster.pinset.size, cluster.contents.size]).toEqual([0, 0])
   })
 
-  test('is finished when nobody waits for the answer', async () => {
+  test('completes the add even if the client stops reading the response', async () => {
     const { cluster, proxy } = open()
     const { headers, body } = upload('stay')
     const answer = await proxy.fetch({
@@ -392,7 +394,7 @@ describe('add', () => {
 })
 
 describe('block/put and dag/put', () => {
-  test('pin what kubo stored; the failures are trailers', async () => {
+  test('pins the blocks that kubo stored, and reports failures in trailers', async () => {
     const { cluster, call, seen } = open(() =>
       new ApiResponse({ status: 200, body: lines({ Key: cid, Size: 3 }, { Key: other, Size: 4 }) })
     )
@@ -417,7 +419,7 @@ describe('block/put and dag/put', () => {
     expect([...cluster.pinset.keys()]).toEqual([cid])
   })
 
-  test('an error of kubo is passed on, and what is not an answer of it ends the list', async () => {
+  test('forwards kubo errors, and ends the stream on a malformed kubo response', async () => {
     const refused = open(() => new ApiResponse({ status: 400, headers: [['Content-Type', 'text/plain']], body: 'no' }))
     expect(await refused.call('/api/v0/block/put?pin=true')).toMatchObject({ status: 400, text: 'no' })
     const strange = open(() => new ApiResponse({ status: 200, body: '{"Key":"x"}\n' }))
@@ -430,8 +432,8 @@ describe('block/put and dag/put', () => {
   })
 })
 
-describe('pages', () => {
-  /** A kubo that lets in one origin, or all. */
+describe('requests from web pages', () => {
+  /** Creates a proxy whose mock kubo allows one origin, or all origins. */
   const guarded = (allowed: string) => {
     const cluster = new MemoryCluster()
     const proxy = createProxy(cluster, {
@@ -457,7 +459,7 @@ describe('pages', () => {
   const page = 'https://pins.example'
   const browser = 'Mozilla/5.0 (X11) Firefox/140.0'
 
-  test('change nothing unless kubo lets them in; they may list', async () => {
+  test('rejects changes from origins that kubo does not allow, but permits listing', async () => {
     const { cluster, pin } = guarded(page)
     for (const headers of [
       { origin: 'https://evil.example' },
@@ -483,8 +485,8 @@ describe('pages', () => {
   })
 })
 
-describe("what is kubo's", () => {
-  test('goes there as it is, and comes back untouched', async () => {
+describe('requests forwarded to kubo', () => {
+  test('forwards requests and responses unchanged', async () => {
     const { call, seen } = open(() => new ApiResponse({ status: 418, headers: [['X-Own', 'yes']], body: 'tea' }))
     const requests = [
       ['POST', '/api/v0/cat?arg=a%2Fb'],
@@ -503,7 +505,7 @@ describe("what is kubo's", () => {
     expect(seen).toEqual(requests.filter(([each]) => each !== 'OPTIONS').map((each) => each.join(' ')))
   })
 
-  test('is answered 502 in its form when it is down, and commands work without it', async () => {
+  test('responds with a kubo-style 502 if kubo is down, while cluster commands keep working', async () => {
     const cluster = new MemoryCluster()
     const proxy = createProxy(cluster, {
       forward: async () => {
@@ -524,7 +526,7 @@ describe("what is kubo's", () => {
     expect(await fetch(`/api/v0/pin/add?arg=${cid}`)).toEqual([200, JSON.stringify({ Pins: [cid] })])
   })
 
-  test('its headers are taken over: once in a while, and with the origin of the request', async () => {
+  test("copies kubo's headers with caching, and CORS headers for the request's origin", async () => {
     let now = 0
     const { call, seen } = open(undefined, {
       extractHeadersExtra: ['x-extra', 'Server'],
@@ -551,14 +553,14 @@ describe("what is kubo's", () => {
     now = 1000
     await get()
     expect(seen).toEqual(['POST /api/v0/version', 'POST /api/v0/version'])
-    // The clock was put back.
+    // Set the clock back.
     now = -100_000
     await get()
     expect(seen).toHaveLength(3)
   })
 })
 
-test('any argument is a CID, a path or a refusal; a command never throws, and never pins what was refused', async () => {
+test('parses an arbitrary pin/add argument or returns an error, and pins nothing on error', async () => {
   const { cluster, call } = open()
   await fc.assert(
     fc.asyncProperty(

@@ -19,7 +19,7 @@ const now = Date.parse('2026-11-22T20:00:00Z')
 const parse = (query: string) => pinOptions(new URLSearchParams(query), now)
 const cid = 'bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky'
 
-test('options are read as the reference reads them', () => {
+test('parses pin options as the Go implementation does', () => {
   expect(parse('')).toMatchObject({
     name: '',
     mode: 'recursive',
@@ -45,13 +45,13 @@ test('options are read as the reference reads them', () => {
   )
   expect(parse('expire-in=90m').expireAt).toBe(now + 5_400_000)
   expect(parse('expire-at=2027-01-01T00:00:00Z&expire-in=90m').expireAt).toBe(Date.parse('2027-01-01T00:00:00Z'))
-  // What answers say where there is none.
+  // Responses use the zero time to mean no expiry.
   expect(parse('expire-at=0001-01-01T00:00:00Z').expireAt).toBeUndefined()
   expect(parse('meta-b=2&meta-a=1&meta-=x&meta-a=9').metadata).toEqual({ a: '1', b: '2' })
   expect(parse(`pin-update=${cid}`).pinUpdate?.toString()).toBe(cid)
 })
 
-test('each wrong option has its own text', () => {
+test('reports a specific error for each invalid option', () => {
   const refused: Readonly<Record<string, string>> = {
     'replication-min=x': 'parameter replication-min invalid',
     'replication-max=1.5': 'parameter replication-max invalid',
@@ -72,7 +72,7 @@ test('each wrong option has its own text', () => {
   }
 })
 
-test('what a client writes the server reads', () => {
+test('round-trips pin options from the client to the server', () => {
   fc.assert(fc.property(
     fc.record({
       name: fc.string(),
@@ -98,7 +98,7 @@ test('what a client writes the server reads', () => {
   ))
 })
 
-test('a selection that a client writes the server reads', () => {
+test('round-trips list filters from the client to the server', () => {
   const text = fc.string({ unit: 'grapheme', minLength: 1 })
   const selection = fc.record(
     {
@@ -125,7 +125,7 @@ test('a selection that a client writes the server reads', () => {
   })
 })
 
-test('any query is read or refused with 400', () => {
+test('parses an arbitrary query or rejects it with 400', () => {
   const names = fc.constantFrom(
     'name',
     'mode',
@@ -175,7 +175,7 @@ test('any query is read or refused with 400', () => {
   )
 })
 
-test('identifiers in paths', () => {
+test('validates CIDs and peer IDs in path parameters', () => {
   const texts: Readonly<Record<string, string>> = {
     '': 'cid too short',
     x: 'cid too short',
@@ -199,7 +199,7 @@ test('identifiers in paths', () => {
   )
 })
 
-test('ranges', () => {
+test('parses single byte ranges and ignores other Range headers', () => {
   expect(parseRange('bytes=0-9', 100n)).toEqual({ offset: 0n, length: 10n })
   expect(parseRange('bytes=90-', 100n)).toEqual({ offset: 90n, length: 10n })
   expect(parseRange('bytes=-5', 100n)).toEqual({ offset: 95n, length: 5n })

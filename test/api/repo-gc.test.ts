@@ -24,12 +24,12 @@ const each = async function* <T> (items: readonly T[]): AsyncGenerator<T> {
   yield* items
 }
 
-it.each(['', '    '])('parts of a report make the text that the whole report has, indented by "%s"', async (indent) => {
+it.each(['', '    '])('streams the same JSON as encoding the whole GC report, with indent "%s"', async (indent) => {
   expect((await collect(repoGcText(each(parts), indent))).join('')).toBe(`${encodeJson(whole, indent)}\n`)
   expect((await collect(repoGcText(each([]), indent))).join('').replaceAll(/\s/g, '')).toBe('{"peer_map":{}}')
 })
 
-it('an answer that is silent for long gives signs of life, which change nothing in it', async () => {
+it('sends keep-alive newlines during a slow response without changing its JSON value', async () => {
   const clock = new ManualClock()
   const { promise: freed, resolve } = Promise.withResolvers<void>()
   const bytes = withPulse(

@@ -1,4 +1,6 @@
-/** Replays the recorded requests against the API over a cluster in memory: same status, same headers, same shape of the body. */
+/**
+ * Replays recorded requests against the API on an in-memory cluster, and compares the status, headers and body shape.
+ */
 import { expect, test } from 'vitest'
 import type { Api } from '../../src/api/api.ts'
 import { createApi } from '../../src/api/api.ts'
@@ -8,14 +10,14 @@ import { MemoryCluster } from './memory-cluster.ts'
 
 type Recorded = typeof recorded[number]
 
-/** Sharding is not there; the rest of these two is its doing. */
+/** Skipped recordings that depend on sharding, which the mock cluster does not implement. */
 const sharded = new Set(['add sharded', 'allocations after shard'])
 /** Recorded while a pin was in error. */
 const inError = new Set(['recover all', 'recover all local', 'status filter error,queued'])
-/** [bug] The recording has a second document after the error: the pin that was made anyway. */
+/** Recordings of a Go bug: the error is followed by a second document, the pin that was created anyway. */
 const oneDocument = new Set(['bad expire', 'bad shard size'])
 
-/** Headers that the binding, not the API, adds. */
+/** Headers that the server binding adds, not the API. */
 const ofTheBinding = new Set(['content-length', 'connection', 'transfer-encoding', 'date'])
 const headersOf = (headers: Iterable<readonly string[]>): string[] =>
   [...headers].map(([name = '', value = '']) => `${name.toLowerCase()}: ${value}`).filter((line) =>
@@ -24,7 +26,9 @@ const headersOf = (headers: Iterable<readonly string[]>): string[] =>
 
 const elements = (values: readonly unknown[]): unknown =>
   values.length === 0 ? 'empty' : ['of', ...new Set(values.map((value) => JSON.stringify(shape(value))))]
-/** Keys and types of a JSON value, maps as lists; null and empty are the same to every client. */
+/**
+ * Returns the keys and types of a JSON value, with maps as lists. Null equals empty, since clients treat them alike.
+ */
 function shape (value: unknown): unknown {
   if (Array.isArray(value)) return elements(value)
   if (value === null) return 'empty'
@@ -59,7 +63,7 @@ const isJson = (each: Recorded): boolean =>
   each.headers.some(([name, value]) => name === 'Content-Type' && value === 'application/json')
 const messageOf = (body: string): string => (JSON.parse(body) as { message: string }).message
 
-test('every recorded request is answered as recorded', async () => {
+test('matches the recorded response for every recorded request', async () => {
   const cluster = new MemoryCluster()
   const api = createApi(cluster)
   for (const each of recorded.filter(({ name }) => !sharded.has(name))) {
@@ -79,7 +83,7 @@ test('every recorded request is answered as recorded', async () => {
   }
 })
 
-test('a wrong option stops the request: nothing is pinned', async () => {
+test('pins nothing if an option is invalid', async () => {
   const cluster = new MemoryCluster()
   const api = createApi(cluster)
   for (const each of recorded.filter(({ name }) => oneDocument.has(name))) {

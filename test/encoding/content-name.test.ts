@@ -1,4 +1,4 @@
-/** What people write for content, and the one thing that it means. */
+/** Tests the parsing of user-supplied CIDs, paths, peer IDs and sizes. */
 import { base10 } from 'multiformats/bases/base10'
 import { base16upper } from 'multiformats/bases/base16'
 import { base32hexpadupper, base32pad, base32upper } from 'multiformats/bases/base32'
@@ -15,7 +15,7 @@ const text = 'bafybeibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq'
 const cid = CID.parse(text)
 const old = 'QmRN6wdp1S2A5EtjW9A3M1vKSBuQQGcgvuhoMUoEz4iiT5'
 
-describe('a CID', () => {
+describe('CID parsing', () => {
   it.each([
     base10,
     base16upper,
@@ -27,7 +27,7 @@ describe('a CID', () => {
     base58btc,
     base64pad,
     base64urlpad
-  ])('is read in $name', (base) => {
+  ])('parses a CID in $name', (base) => {
     expect(decodeCid(base.encode(cid.bytes)).equals(cid)).toBe(true)
   })
 
@@ -54,12 +54,12 @@ describe('a CID', () => {
     `${text}.ipfs.dweb.link`,
     `ipfs.io/ipfs/${text}`,
     `localhost:8080/ipfs/${text}`
-  ])('is found in %j', (written) => {
+  ])('extracts the CID from %j', (written) => {
     expect(decodeCid(written).toString()).toBe(text)
     expect(contentPathOf(readContentName(written))).toBe(`/ipfs/${text}`)
   })
 
-  it('is refused by its cause', () => {
+  it('rejects invalid CIDs with a specific reason', () => {
     const reasons: ReadonlyArray<readonly [string, string]> = [
       ['Q', 'invalid cid: cid too short'],
       ['hello', 'invalid cid:'],
@@ -91,13 +91,13 @@ it.each([
     '/ipns/k51qzi5uqu5dlvj2baxnqndepeb86cbk3ng7n3i46uzyxzyqj2xjonzllnv0v8'
   ],
   [`/ipld/${text}/links/0`, `/ipld/${text}/links/0`]
-])('%j is the path %j', (written, path) => {
+])('parses %j as the path %j', (written, path) => {
   expect(contentPathOf(readContentName(written))).toBe(path)
 })
 
-describe('a peer ID', () => {
+describe('peer ID parsing', () => {
   const peer = '12D3KooWPiDh9E4K8yjajaQiSVnRgqgHt576edPwURmUs2bdpQyD'
-  it('is read as it is copied', () => {
+  it('accepts a peer ID with whitespace, in a multiaddr or as a CID', () => {
     const key = `k${base36.encode(CID.createV1(0x72, CID.parse(old).multihash).bytes).slice(1)}`
     expect([peer, ` ${peer}\n`, `/p2p/${peer}`, `/ip4/10.0.0.5/tcp/9096/p2p/${peer}/`, old].map(readPeerId)).toEqual([
       peer,
@@ -109,14 +109,14 @@ describe('a peer ID', () => {
     expect(readPeerId(key)).toBe(CID.parse(key, base36).toString())
   })
 
-  it("is refused where it is cut or no peer's", () => {
+  it('rejects truncated and invalid peer IDs', () => {
     for (const cut of [peer.slice(0, -1), peer.slice(1), old.slice(0, 45), text, '', 'node-1']) {
       expect(() => readPeerId(cut), cut).toThrow()
     }
   })
 })
 
-it('sizes are read as people write them', () => {
+it('parses human-readable sizes', () => {
   const sizes: ReadonlyArray<readonly [string, number | undefined]> = [
     ['75g', 75e9],
     ['75 GB', 75e9],

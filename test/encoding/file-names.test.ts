@@ -1,9 +1,9 @@
-/** Names of files as bytes and back. */
+/** Tests the conversion of file names to and from bytes. */
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { bytesOfName, nameOfBytes } from '../../src/encoding/file-names.ts'
 
-it('keeps any bytes, and reads text as text', () => {
+it('round-trips arbitrary bytes, and decodes valid UTF-8 as text', () => {
   fc.assert(fc.property(fc.uint8Array({ maxLength: 30 }), (bytes) => {
     expect(bytesOfName(nameOfBytes(bytes))).toEqual(bytes)
   }))
@@ -13,7 +13,7 @@ it('keeps any bytes, and reads text as text', () => {
   }))
 })
 
-it('shows what is no text as Go does', () => {
+it('displays invalid UTF-8 as U+FFFD, as Go does', () => {
   const name = nameOfBytes(Uint8Array.of(0x5a, 0xfc, 0x72, 0xc3, 0xbc))
   expect(name.toWellFormed()).toBe('Z\ufffdrü')
 })

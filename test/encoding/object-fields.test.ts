@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { lowerFields, spellingOf } from '../../src/encoding/object-fields.ts'
 
-test('names of fields match in any case, and of two spellings the last one counts', () => {
+test('matches field names case-insensitively, with the last spelling winning', () => {
   expect(lowerFields({ Name: 'a', CID: 'b', name: 'c', meta: { Key: 1 } as object | string })).toEqual({
     name: 'c',
     cid: 'b',

@@ -20,28 +20,28 @@ it.each([
   `/dns4/a.b/tcp/1/p2p/${peer}/p2p-circuit/p2p/${testPeer(2)}`,
   '/ip4/1.2.3.4/tcp/1'
 ])(
-  'reads %s',
+  'parses %s',
   (text) => {
     expect(addressOfText(text).toString()).toBe(text)
   }
 )
 
-it.each([peer.slice(0, -1), peer.replace('K', '-'), 'QmXX', '0'])('refuses the peer ID %s, as Go does', (id) => {
+it.each([peer.slice(0, -1), peer.replace('K', '-'), 'QmXX', '0'])('rejects the peer ID %s, as Go does', (id) => {
   expect(() => addressOfText(`/ip4/1.2.3.4/tcp/1/p2p/${id}`)).toThrow(`${JSON.stringify(id)} is no peer ID`)
 })
 
-it('refuses texts that are too long at once: base58 would take minutes for them', () => {
+it('rejects overlong strings before the slow base58 decoding', () => {
   const long = `1${'z'.repeat(120_000)}`
   expect(() => peerIdOfText(long)).toThrow('120001 characters are no peer ID')
   expect(() => addressOfText(`/ip4/1.2.3.4/tcp/1/p2p/${long}`)).toThrow('an address of 120024 characters')
-  // A member may send this in a metric.
+  // A remote peer can send such a value in a metric.
   expect(decodePingValue(JSON.stringify({ ipfs_id: long, ipfs_addresses: [`/p2p/${long}`] }))).toMatchObject({
     ipfsId: undefined,
     ipfsAddresses: []
   })
 })
 
-it('refuses long peer IDs in the bytes of an address, too', () => {
+it('rejects an overlong peer ID in a binary multiaddr', () => {
   const ends = (id: Uint8Array): Uint8Array => {
     const length = varint.encodeTo(id.length, new Uint8Array(varint.encodingLength(id.length)))
     return Uint8Array.of(4, 1, 2, 3, 4, 6, 0, 1, 0xdd, 3, 0xa5, 3, ...length, ...id)
@@ -52,23 +52,23 @@ it('refuses long peer IDs in the bytes of an address, too', () => {
   expect(() => multiaddrFromBytes(ends(new Uint8Array(4000).fill(200)))).toThrow('its peer ID is too long')
 })
 
-it.each(['/p2p/0', '/onion/a', '/ip4/1.2.3.4/udp/1/certhash/x'])('refuses %s, which has no bytes', (text) => {
+it.each(['/p2p/0', '/onion/a', '/ip4/1.2.3.4/udp/1/certhash/x'])('rejects %s, which has no binary form', (text) => {
   expect(() => addressOfText(text)).toThrow()
   expect(decodePingValue(JSON.stringify({ ipfs_addresses: [text] })).ipfsAddresses).toEqual([])
   expect(() => pinFromJson({ cid: String(testPin(1).cid), origins: [text] })).toThrow('origins')
 })
 
-it('refuses a long hash before it reads its base58', () => {
+it('rejects an overlong certhash before decoding its base58', () => {
   expect(() => addressOfText(`/certhash/z${'2'.repeat(4000)}`)).toThrow('its certhash is too long')
 })
 
-/** What a status and a client read of a pin that came through the log. */
+/** Returns a pin as a status and as a client would see it after a round trip through the log. */
 const listed = (pin: Pin) =>
   parseLines([encodePinLine(decodePin(encodePin(pin)))]).flatMap((
     json
   ) => [summaryOfPinJson(json, 0), pinFromJson(json)])
 
-it('lists a pin without an origin that has no text', () => {
+it('omits an origin whose string form cannot be parsed when listing a pin', () => {
   const nameWithSlash = multiaddr(Uint8Array.of(54, 3, ...new TextEncoder().encode('a/b')))
   const found = listed(testPin(1, { origins: [nameWithSlash, multiaddr('/dns4/a.b')] }))
   expect(found.map(({ origins }) => origins.join())).toEqual(['/dns4/a.b', '/dns4/a.b'])
@@ -82,14 +82,14 @@ describe.each([
     Digest.create(0, Uint8Array.of(...testPeer(1).toMultihash().digest, 0x1a, 90, ...new Uint8Array(90)))
   ]
 ])('%s', (_, multihash) => {
-  it('is no peer ID', () => {
+  it('is rejected as a peer ID', () => {
     const text = base58btc.baseEncode(multihash.bytes)
     expect(() => peerIdOfText(text)).toThrow()
     expect(() => peerIdFromBytes(multihash.bytes)).toThrow('it names no public key')
     expect(decodePingValue(JSON.stringify({ ipfs_id: text })).ipfsId).toBeUndefined()
   })
 
-  it('is left out of the allocations of a pin', () => {
+  it("is omitted from a pin's allocations", () => {
     const found = listed({ ...testPin(1), allocations: [peerIdFromMultihash(multihash), testPeer(1)] })
     expect(found.map(({ allocations }) => allocations.join())).toEqual([peer, peer])
   })

@@ -1,6 +1,6 @@
 /**
- * Counts which branches of our code run: modules that are loaded from now on get a counter in each. V8's own coverage takes
- * milliseconds to read, which is a thousand times what an input takes.
+ * Branch coverage for the fuzzer: inserts a counter into each branch of project modules as they load. Reading V8's own
+ * coverage takes milliseconds, a thousand times longer than running an input.
  */
 import { registerHooks } from 'node:module'
 import { join } from 'node:path'
@@ -8,17 +8,17 @@ import { pathToFileURL } from 'node:url'
 import { parseAst } from 'vite'
 
 const root = join(import.meta.dirname, '../..')
-const ours = ['src/', 'node/'].map((folder) => pathToFileURL(join(root, folder)).href)
-/** More than all of our code has. */
+const dirs = ['src/', 'node/'].map((folder) => pathToFileURL(join(root, folder)).href)
+/** Capacity of the counter table, which exceeds the number of branches in the project. */
 const size = 1 << 17
 
-/** Hits of each branch since they were last looked at. */
+/** Hit count of each branch since the last check. */
 const hits = new Uint8Array(size)
-/** The same, four at a time: most are zero. */
+/** The hit counts as 32-bit words, to skip zeros four at a time. */
 const words = new Uint32Array(hits.buffer)
-/** For each branch, which numbers of hits were seen: one bit for each of the ranges below. */
+/** The hit count buckets seen so far for each branch, one bit per bucket. */
 const seen = new Uint8Array(size)
-/** Once, twice, three times, up to 7, 15, 31, 127, and more. */
+/** Maps a hit count to its bucket: 1, 2, 3, up to 7, 15, 31, 127, and more. */
 const rangeOf = Uint8Array.from(
   { length: 256 },
   (_, count) =>
@@ -45,7 +45,7 @@ interface Node {
 const isNode = (value: unknown): value is Node =>
   typeof value === 'object' && value !== null && typeof (value as Partial<Node>).type === 'string'
 
-/** The source with a counter at the beginning of each branch. */
+/** Instruments the source with a counter at the start of each branch. */
 function counted (source: string): string {
   const inserted: Array<readonly [at: number, text: string]> = []
   const counter = (): string => `__fuzzHits[${used++}]++`
@@ -98,7 +98,7 @@ function counted (source: string): string {
   visit(parseAst(source, { lang: 'ts' }) as unknown as Node)
   let text = ''
   let from = 0
-  // Those that were found first are further out: at one place they open first and close last.
+  // Insertions found earlier belong to outer nodes, so at the same offset they open first and close last.
   const ordered = inserted.map(([at, added], index) => ({
     at,
     added,
@@ -112,25 +112,25 @@ function counted (source: string): string {
   return text + source.slice(from)
 }
 
-/** To be called before the code is loaded. */
+/** Installs the instrumentation hook. Must be called before the code under test is loaded. */
 export function countBranches (): void {
   Object.assign(globalThis, { __fuzzHits: hits })
   registerHooks({
     load: (url, context, next) => {
       const loaded = next(url, context)
-      if (!ours.some((folder) => url.startsWith(folder)) || !url.endsWith('.ts') || loaded.source == null) return loaded
+      if (!dirs.some((folder) => url.startsWith(folder)) || !url.endsWith('.ts') || loaded.source == null) return loaded
       const source = typeof loaded.source === 'string' ? loaded.source : new TextDecoder().decode(loaded.source)
       return { ...loaded, source: counted(source) }
     }
   })
 }
 
-/** Loading runs much that no input does. */
+/** Resets the hit counts, to exclude code that runs only while modules load. */
 export const forgetHits = (): void => {
   hits.fill(0)
 }
 
-/** True where something ran that had not run before, or not so often; forgets the hits. */
+/** Returns true if any branch reached a new hit count bucket, and resets the hit counts. */
 export function isNew (): boolean {
   let found = false
   for (let word = 0; word * 4 < used; word++) {
@@ -147,7 +147,7 @@ export function isNew (): boolean {
   return found
 }
 
-/** Branches that ran, of those that there are. */
+/** Returns the number of covered branches and the total number of branches. */
 export const coverage = (): readonly [ran: number, all: number] => [
   seen.subarray(0, used).reduce((sum, ranges) => sum + (ranges === 0 ? 0 : 1), 0),
   used

@@ -1,26 +1,29 @@
-/** What a decoder owes to any bytes: a value, or the error that it names; soon, and without much memory. */
+/**
+ * The contract that the fuzzer checks: for any input, a decoder returns a value or throws a declared error, in bounded
+ * time and memory.
+ */
 import { equals, toHex } from 'multiformats/bytes'
 
 export interface Decoder {
   readonly name: string
-  /** Valid bytes, which are changed to make inputs. */
+  /** Valid inputs, which the fuzzer mutates. */
   readonly seeds: () => Promise<readonly Uint8Array[]> | readonly Uint8Array[]
-  /** Names of the errors that it may throw. */
+  /** Names of the errors that the decoder may throw. */
   readonly errors: readonly string[]
-  /** Reads the bytes; of a stream all of it. */
+  /** Decodes the bytes. A stream decoder must consume the whole stream. */
   readonly decode: (bytes: Uint8Array) => unknown
-  /** Writes what was decoded: the same value has to come out of these bytes again. */
+  /** Encodes a decoded value. Decoding the result must give the same value again. */
   readonly encode?: (value: never) => Uint8Array
 }
 
-/** What a decoder did wrong, and with which bytes. */
+/** A contract violation and the input that caused it. */
 export interface Finding {
   readonly decoder: string
   readonly bytes: Uint8Array
   readonly what: string
 }
 
-/** The bytes as a text that can be copied: `--bytes` of the command takes it. */
+/** Formats a finding, with the `--bytes` command that reproduces it. */
 export const findingText = ({ decoder, bytes, what }: Finding): string =>
   `${decoder}: ${what}\n  npm run fuzz -- ${decoder} --bytes ${toHex(bytes) || "''"}`
 
@@ -32,8 +35,8 @@ const textOf = (error: unknown): string =>
     }`
     : `${String(error)}, which is no error`
 
-/** What is wrong with this outcome; undefined where nothing is. */
-function ruled (decoder: Decoder, error: unknown): string | undefined {
+/** Describes the violation if the error is not a declared one. Otherwise returns undefined. */
+function errorFault (decoder: Decoder, error: unknown): string | undefined {
   return decoder.errors.includes((error as Error | undefined)?.name ?? '')
     ? undefined
     : `it throws ${textOf(error)}`
@@ -54,15 +57,15 @@ function encodedAgain (decoder: Decoder, value: unknown): readonly [Encode, Uint
 const sameAgain = (encode: Encode, once: Uint8Array, value: unknown): string | undefined =>
   equals(encode(value), once) ? undefined : `what it decodes is another value once it was encoded: ${toHex(once)}`
 
-/** What the decoder does wrong with these bytes; a promise where it reads a stream. */
+/** Runs the decoder on one input and describes any violation. Returns a promise for stream decoders. */
 export function faultOf (decoder: Decoder, bytes: Uint8Array): string | undefined | Promise<string | undefined> {
   let value: unknown
   try {
     value = decoder.decode(bytes)
   } catch (error) {
-    return ruled(decoder, error)
+    return errorFault(decoder, error)
   }
-  if (value instanceof Promise) return value.then(() => undefined, (error: unknown) => ruled(decoder, error))
+  if (value instanceof Promise) return value.then(() => undefined, (error: unknown) => errorFault(decoder, error))
   const again = encodedAgain(decoder, value)
   if (again === undefined || typeof again === 'string') return again
   const [encode, once] = again
@@ -73,12 +76,12 @@ export function faultOf (decoder: Decoder, bytes: Uint8Array): string | undefine
   }
 }
 
-/** The bytes as a network brings them: in pieces, the size of which they decide themselves. */
+/** Splits the bytes into chunks, as a network would. The chunk size is derived from the input length. */
 export async function* pieces (bytes: Uint8Array): AsyncGenerator<Uint8Array> {
   const size = 1 + bytes.length % 61
   for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size)
 }
 
 export async function readAll (values: AsyncIterable<unknown>): Promise<void> {
-  for await (const _ of values) { /* only read */ }
+  for await (const _ of values) { /* drain */ }
 }

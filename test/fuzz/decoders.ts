@@ -1,4 +1,4 @@
-/** Every decoder of ours: what `npm run fuzz` and the tests give broken bytes to. A new one belongs here, too. */
+/** All decoders that `npm run fuzz` and the tests feed malformed input to. Add new decoders here. */
 import { CarWriter } from '@ipld/car'
 import * as dagPb from '@ipld/dag-pb'
 import { multiaddr } from '@multiformats/multiaddr'
@@ -85,7 +85,7 @@ const cid = testCid(1)
 const first = CID.createV0(testCid(2).multihash as Parameters<typeof CID.createV0>[0])
 const peer = testPeer(1)
 const bodyOf = (frame: Uint8Array): Uint8Array => frame.subarray(4)
-/** Of a block that has a format. */
+/** A CID with the dag-pb codec. */
 const node = CID.createV1(dagPb.code, cid.multihash)
 const address = `/ip4/127.0.0.1/tcp/9098/ws/p2p/${peer.toString()}`
 
@@ -120,7 +120,7 @@ const pinLists: readonly string[] = [
   `${JSON.stringify({ cid, name: 'a' }, undefined, 1)}\n${JSON.stringify({ cid: first })}`
 ]
 
-/** A decoder of texts. */
+/** Defines a decoder that takes a string. */
 const ofText = <T>(
   name: string,
   errors: readonly string[],
@@ -135,7 +135,7 @@ const ofText = <T>(
   ...encodeIt === undefined ? {} : { encode: (value: T) => encoder.encode(encodeIt(value)) }
 })
 
-/** The values in what one side of an RPC said. */
+/** Splits one direction of an RPC stream into msgpack values. */
 function valuesIn (bytes: Uint8Array): readonly Uint8Array[] {
   const values: Uint8Array[] = []
   for (let at = 0; at < bytes.length;) {
@@ -150,12 +150,12 @@ function valuesIn (bytes: Uint8Array): readonly Uint8Array[] {
 const schemas = Object.values(methodSchemas).flatMap(({ argument, reply }) => [argument, reply]) as ReadonlyArray<
   Schema<unknown>
 >
-/** Everything that RPC carries: the first byte says what the others are. */
+/** Decodes any RPC argument or reply. The first byte selects the schema. */
 const rpc: Decoder = {
   name: 'rpc',
   errors: decodeError,
   seeds: () => {
-    // What was said to Go's peers and by them, read as each of the types.
+    // Seeds are recorded messages to and from Go peers, paired with each schema that decodes them.
     const bodies = [
       ...streams.flatMap((each) => [each.client_to_server_hex, each.server_to_client_hex]),
       ...live.calls_probe_to_go.map((each) => each.response_hex),
@@ -180,7 +180,7 @@ const rpc: Decoder = {
     Uint8Array.of(index, ...encode(schema, value))
 }
 
-/** What peers of ours and Go's send each other, and what lies in the stores of both. */
+/** Decoders for the wire and storage formats of pinswarm and Go peers. */
 const wire: readonly Decoder[] = [
   {
     name: 'pin',
@@ -190,7 +190,7 @@ const wire: readonly Decoder[] = [
     encode: encodePin
   },
   {
-    // A pin of the log becomes a stored line. Statuses, clients and `state import` read that line, and send it on.
+    // A pin from the log becomes a stored line, which statuses, clients and `state import` then read and pass on.
     name: 'pin-line',
     errors: decodeError,
     seeds: () => pins.map(({ hex }) => fromHex(hex)),
@@ -357,7 +357,7 @@ const wire: readonly Decoder[] = [
   }
 ]
 
-const kuboAnswers: ReadonlyArray<(value: unknown) => unknown> = [
+const kuboDecoders: ReadonlyArray<(value: unknown) => unknown> = [
   kubo.decodeId,
   kubo.decodeRepoStat,
   kubo.decodeSystem,
@@ -373,8 +373,8 @@ const kuboAnswers: ReadonlyArray<(value: unknown) => unknown> = [
   kubo.decodeBlockPut,
   kubo.decodeVerifyLine
 ]
-/** Answers of kubo, each read as any of them: the first byte says which. */
-const kuboAnswer: Decoder = {
+/** Decodes any kubo response. The first byte selects the decoder. */
+const kuboResponse: Decoder = {
   name: 'kubo-answer',
   errors: [...decodeError, ...invalidValue],
   seeds: () =>
@@ -395,11 +395,11 @@ const kuboAnswer: Decoder = {
     ].map((answer, index) => Uint8Array.of(index, ...encoder.encode(JSON.stringify(answer)))),
   decode: (bytes) => {
     const value: unknown = parseJson(textDecoder.decode(bytes.subarray(1)))
-    return kuboAnswers[(bytes[0] ?? 0) % kuboAnswers.length]?.(value)
+    return kuboDecoders[(bytes[0] ?? 0) % kuboDecoders.length]?.(value)
   }
 }
 
-/** What is in files, and what programs and people send to the APIs. */
+/** Decoders for file formats and API request bodies. */
 const files: readonly Decoder[] = [
   {
     name: 'car',
@@ -452,7 +452,7 @@ const files: readonly Decoder[] = [
   ...(['block', 'index'] as const).map((kind): Decoder => ({
     name: `level-${kind}`,
     errors: decodeError,
-    // Two entries, the key of the second one shares a byte; then one restart, at 0. The values could be places of blocks.
+    // Two entries, whose keys share one byte, then one restart point at 0. The values are also valid block handles.
     seeds: () => [fromHex('000902610100000000000000000001090262010000000000000000050000000001000000')],
     decode: (bytes) => [...readLevelTable(tableAround(bytes, kind)).entries()].length
   })),
@@ -546,7 +546,7 @@ const files: readonly Decoder[] = [
   }
 ]
 
-/** What `src/input` and its neighbours read: texts that people write, and JSON. */
+/** Parsers for user input and JSON, from `src/input` and related modules. */
 const texts: readonly Decoder[] = [
   {
     name: 'text',
@@ -568,7 +568,7 @@ const texts: readonly Decoder[] = [
     `<https://ipfs.io/ipfs/${first}>`
   ], readContentName),
   ofText('proxy-target', ['KuboApiError'], [`/ipfs/${cid}/a`, first.toString(), '/ipns/example.org'], parseTarget),
-  kuboAnswer,
+  kuboResponse,
   ofText('peer-id', decodeError, [peer.toString(), peer.toCID().toString(), address], readPeerId, String),
   ofText('pin-list', [], pinLists, readPinList),
   ofText('pin-list-removal', [], pinLists, (text) => readPinList(text, { purpose: 'remove' })),

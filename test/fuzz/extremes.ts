@@ -1,12 +1,15 @@
-/** Valid inputs with one number at the end of a range, or beyond it. Random changes need millions of tries for these. */
+/**
+ * Generates valid inputs with one number at or beyond the end of its range. Random mutation needs millions of tries to
+ * find these.
+ */
 import { concat } from '../../src/encoding/bytes.ts'
 
-/** JSON reads 1e999 as Infinity. A Date ends below 1e16. */
+/** JSON parses 1e999 as Infinity. The range of Date ends below 1e16. */
 const texts = ['1e999', '-1e999', '1e300', '1e16', '-1', '0.5'].map((text) => new TextEncoder().encode(text))
 /** 2^53, and 2^63 - 1, which a double rounds up. */
 const varints = [[...Array<number>(7).fill(0x80), 0x10], [...Array<number>(8).fill(0xff), 0x7f]]
   .map((bytes) => Uint8Array.from(bytes))
-/** Varints are tried at each of so many first bytes. */
+/** Number of leading byte positions at which varints are substituted. */
 const header = 16
 const maxSeeds = 16
 

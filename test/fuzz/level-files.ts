@@ -1,4 +1,4 @@
-/** What LevelDB writes: a small table with compressed blocks and others, and the manifest that names it. */
+/** Seed files written by LevelDB: a small table with compressed and uncompressed blocks, and its manifest. */
 import { varint } from 'multiformats'
 import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -18,7 +18,7 @@ export async function levelFiles (): Promise<{ readonly table: Uint8Array, reado
       }))
     )
     await first.close()
-    // The log becomes a table with the next start.
+    // Reopening the store converts the log into a table.
     await (await openLevelStore(folder)).close()
     const names = await readdir(folder)
     const read = async (pattern: RegExp): Promise<Uint8Array> =>
@@ -29,7 +29,7 @@ export async function levelFiles (): Promise<{ readonly table: Uint8Array, reado
   }
 }
 
-/** A block with its trailer: uncompressed, with the right checksum. */
+/** Appends a block trailer that marks the block as uncompressed and has a valid checksum. */
 function sealed (block: Uint8Array): Uint8Array {
   const bytes = Buffer.alloc(block.length + 5)
   bytes.set(block)
@@ -37,15 +37,18 @@ function sealed (block: Uint8Array): Uint8Array {
   return bytes
 }
 
-/** Where a block begins, and its length. */
+/** Encodes a block handle: its offset and length. */
 const handleOf = (...numbers: readonly number[]): readonly number[] =>
   numbers.flatMap((number) => [...varint.encodeTo(number, new Uint8Array(varint.encodingLength(number)))])
 
-/** A table whose one block, or whose index, are these bytes. Else hardly any broken block would have the checksum that it needs to be read. */
+/**
+ * Wraps the bytes in a valid table, as its only block or as its index. Otherwise almost no mutated block would pass the
+ * checksum.
+ */
 export function tableAround (bytes: Uint8Array, kind: 'block' | 'index'): Uint8Array {
   const block = sealed(bytes)
   const handle = handleOf(0, bytes.length)
-  // One entry: nothing shared, a key of one byte, and where the block is. Behind it one restart, at 0.
+  // One entry (no shared prefix, a one-byte key, the block handle), followed by one restart point at 0.
   const index = Uint8Array.of(0, 1, handle.length, 0x7a, ...handle, 0, 0, 0, 0, 1, 0, 0, 0)
   const footer = Buffer.alloc(48)
   const place = kind === 'index' ? handle : handleOf(block.length, index.length)

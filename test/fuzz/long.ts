@@ -1,8 +1,11 @@
-/** Long inputs that are easy to send, and hard on readers that look back, nest, or grow what they have with each piece. */
+/**
+ * Generates long inputs that are cheap to send but expensive for parsers that backtrack, recurse or re-copy their
+ * buffer for each chunk.
+ */
 
 const encoder = new TextEncoder()
 
-/** Repeated as they are. */
+/** Strings that are repeated to fill an input. */
 const texts = [
   ' ',
   'a',
@@ -24,19 +27,19 @@ const texts = [
 ]
 const numbers = [0, 1, 0x80, 0x81, 0x91, 0xff]
 
-/** Inputs of about so many bytes; some of them behind valid ones. */
+/** Returns inputs of about `length` bytes, each alone and appended to a valid seed. */
 export function longInputs (seeds: readonly Uint8Array[], length: number): readonly Uint8Array[] {
   const times = (text: string): string => text.repeat(Math.ceil(length / text.length))
   const half = Math.ceil(length / 2)
   const long = [
     ...texts.map((text) => encoder.encode(times(text))),
     ...numbers.map((number) => new Uint8Array(length).fill(number)),
-    // Whole JSON, of nothing but brackets.
+    // Valid, deeply nested JSON.
     encoder.encode('['.repeat(half) + ']'.repeat(half)),
     encoder.encode(`${'{"a":'.repeat(half / 6)}1${'}'.repeat(half / 6)}`),
     encoder.encode(`{"cluster":{},"tokens":${'['.repeat(half)}${']'.repeat(half)}}`),
     ...['ipfs_id', 'cid'].map((name) => encoder.encode(JSON.stringify({ [name]: `1${'z'.repeat(length - 20)}` }))),
-    // In bases whose readers need the square of the length.
+    // Bases whose decoding takes quadratic time.
     ...['z', 'k', '9', '/ipfs/z', '/ip4/1.2.3.4/tcp/1/p2p/'].map((begin) => encoder.encode(begin + '2'.repeat(length)))
   ]
   const [first] = seeds

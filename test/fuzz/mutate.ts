@@ -1,6 +1,6 @@
-/** Changes bytes as fuzzers do: little by little, by what often breaks readers, and with parts of other inputs. */
+/** Mutates inputs with small edits, values that often break parsers, and fragments of other inputs. */
 
-/** Numbers from 0 up to `below`; the same ones for the same seed (Mulberry32). */
+/** Returns a pseudorandom integer in [0, `below`). The sequence is determined by the seed (Mulberry32). */
 export type Random = (below: number) => number
 
 export function randomOf (seed: number): Random {
@@ -13,9 +13,9 @@ export function randomOf (seed: number): Random {
   }
 }
 
-/** Ends of ranges, signs, zeros, and what separates and quotes in texts. */
-const telling = new TextEncoder().encode('\0\u0001\u0002\u007F\r\n "\'\\%,;:{}[]/-.09aZ')
-/** Most bytes that are inserted, removed or repeated at a time. */
+/** Bytes that often break parsers: range limits, signs, zeros, separators and quotes. */
+const interesting = new TextEncoder().encode('\0\u0001\u0002\u007F\r\n "\'\\%,;:{}[]/-.09aZ')
+/** Maximum number of bytes to insert, remove or repeat in one mutation. */
 const most = 32
 
 export class Mutator {
@@ -25,14 +25,14 @@ export class Mutator {
   readonly #part = new Uint8Array(most)
   #length = 0
 
-  /** Inputs are no longer than `limit`. */
+  /** `limit` is the maximum length of an input. */
   constructor (random: Random, limit: number) {
     this.#random = random
     this.#limit = limit
     this.#bytes = new Uint8Array(limit + most)
   }
 
-  /** A changed copy of the bytes; `other` is another input. */
+  /** Returns a mutated copy of the bytes. `other` is another input to splice from. */
   changed (bytes: Uint8Array, other: Uint8Array): Uint8Array {
     this.#bytes.set(bytes)
     this.#length = bytes.length
@@ -51,20 +51,20 @@ export class Mutator {
         bytes[at] = random(256)
         break
       case 2:
-        bytes[at] = telling[random(telling.length)] ?? 0
+        bytes[at] = interesting[random(interesting.length)] ?? 0
         break
       case 3:
         bytes[at] = (bytes[at] ?? 0) + random(17) - 8
         break
       case 4:
-        // A number that is as large as can be, or nearly.
+        // Write a run of 0xff or 0x00 bytes to create an extreme number.
         bytes.fill(random(2) === 0 ? 0xff : 0, at, Math.min(this.#length, at + 1 + random(8)))
         break
       case 5:
         this.#replace(at, random(most), this.#part, 0, 0)
         break
       case 6:
-        this.#part[0] = telling[random(telling.length)] ?? 0
+        this.#part[0] = interesting[random(interesting.length)] ?? 0
         this.#replace(at, 0, this.#part, 0, 1)
         break
       case 7:
@@ -72,7 +72,7 @@ export class Mutator {
         this.#replace(at, 0, this.#part, 0, 1 + random(4))
         break
       case 8: {
-        // Something twice.
+        // Duplicate a range.
         const from = random(this.#length + 1)
         this.#part.set(bytes.subarray(from, from + most))
         this.#replace(at, 0, this.#part, 0, random(Math.min(most, this.#length - from) + 1))
@@ -89,7 +89,7 @@ export class Mutator {
     }
   }
 
-  /** Puts a part of `from` in place of so many bytes. */
+  /** Replaces `removed` bytes at `at` with a range of `from`. */
   #replace (at: number, removed: number, from: Uint8Array, start: number, length: number): void {
     const behind = Math.min(this.#length, at + removed)
     this.#bytes.copyWithin(at + length, behind, this.#length)

@@ -1,4 +1,4 @@
-/** What members of a Raft cluster send each other. */
+/** Fuzz targets for the messages between Raft peers. */
 import { fromHex } from 'multiformats/bytes'
 import type { Response } from '../../src/consensus/raft/core/messages.ts'
 import { decodeSnapshot, readCommand } from '../../src/consensus/raft/wire/commands.ts'

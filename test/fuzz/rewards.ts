@@ -1,4 +1,4 @@
-/** The records of the ledger, and what auditors and owners send each other. */
+/** Fuzz targets for ledger records and the messages between auditors and owners. */
 import * as dagCbor from '@ipld/dag-cbor'
 import { readRecord } from '../../src/rewards/ledger/records.ts'
 import { decodeAnswer, decodeRequest } from '../../src/rewards/protocol.ts'

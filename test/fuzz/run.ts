@@ -1,4 +1,4 @@
-/** npm run fuzz: gives broken bytes to our decoders, guided by what each of them runs. `--help` says more. */
+/** npm run fuzz: coverage-guided fuzzing of the project's decoders. See `--help`. */
 import { fromHex } from 'multiformats/bytes'
 import { once } from 'node:events'
 import { parseArgs } from 'node:util'
@@ -35,7 +35,7 @@ interface Options {
 
 function whole (name: string, text: string | undefined): number | undefined {
   if (text === undefined) return undefined
-  // Nobody counts the zeros of ten million: 10_000_000 and 1e7 are numbers, too.
+  // Also accept forms such as 10_000_000 and 1e7.
   const value = Number(text.replaceAll(/[_,]/g, ''))
   if (text === '' || !Number.isSafeInteger(value) || value < 0) {
     throw new Error(`--${name} ${text}: not a whole number`)
@@ -68,23 +68,23 @@ function readOptions (args: readonly string[]): Options | undefined {
   }
 }
 
-const say = (text: string): void => {
+const print = (text: string): void => {
   process.stdout.write(`${text}\n`)
 }
 const count = (value: number): string => value.toLocaleString('en')
 
-/** The line that is written over; nothing where no person looks. */
+/** Overwrites the progress line. Does nothing if stderr is not a terminal. */
 const showProgress = (text: string): void => {
   if (process.stderr.isTTY) process.stderr.write(`\r\u001B[K${text.slice(0, process.stderr.columns - 1)}`)
 }
 
-/** Ms after which an input counts as one that never ends. */
-const patience = 10_000
-const lookInterval = 250
-/** Bytes of the whole process: one input took them. */
+/** Time after which an input counts as a hang, in ms. */
+const timeout = 10_000
+const checkInterval = 250
+/** Memory limit for the whole process, in bytes. Exceeding it is blamed on the current input. */
 const maxMemory = 2 ** 30
 
-/** Runs inputs in a thread until all are done; ends it where one of them does not end. False where an input ended the thread. */
+/** Runs inputs in a worker thread, and terminates it if one hangs. Returns false if an input ended the thread. */
 async function inThread (task: Omit<WorkerTask, 'buffer'>, shared: Shared, { tell, show, stopped }: {
   readonly tell: (finding: Finding) => void,
   readonly show: () => void,
@@ -92,7 +92,7 @@ async function inThread (task: Omit<WorkerTask, 'buffer'>, shared: Shared, { tel
 }): Promise<boolean> {
   const worker = new Worker(new URL('worker.ts', import.meta.url), {
     workerData: { ...task, buffer: shared.buffer } satisfies WorkerTask,
-    // At its limit the thread would take the process along, before anybody looks.
+    // Keep the heap limit high: reaching it would crash the process before the memory check runs.
     resourceLimits: { maxOldGenerationSizeMb: 4096 }
   })
   worker.on('message', tell)
@@ -102,39 +102,39 @@ async function inThread (task: Omit<WorkerTask, 'buffer'>, shared: Shared, { tel
   let isWhole = true
   let ending: NodeJS.Timeout | undefined
   let [last, since] = [0, performance.now()]
-  const looking = setInterval(() => {
+  const watchdog = setInterval(() => {
     if (shared.done !== last) [last, since] = [shared.done, performance.now()]
     show()
-    const isSlow = shared.begun > last && performance.now() - since > patience
+    const isSlow = shared.begun > last && performance.now() - since > timeout
     if (isWhole && (isSlow || process.memoryUsage.rss() > maxMemory)) {
       isWhole = false
-      failed(isSlow ? `it does not end within ${patience / 1000} s` : `it takes more than ${maxMemory / 2 ** 30} GiB`)
+      failed(isSlow ? `it does not end within ${timeout / 1000} s` : `it takes more than ${maxMemory / 2 ** 30} GiB`)
       ending = setTimeout(() => {
-        say('This thread cannot be ended: the decoders behind it did not run.')
-        // Any other way to end waits for the thread.
+        print('This thread cannot be ended: the decoders behind it did not run.')
+        // Any other way to exit would wait for the thread.
         process.kill(process.pid, 'SIGKILL')
       }, 3000)
     }
     if (!isWhole || stopped.aborted) {
-      clearInterval(looking)
+      clearInterval(watchdog)
       void worker.terminate()
     }
-  }, lookInterval)
+  }, checkInterval)
   try {
     await once(worker, 'exit')
   } catch (error) {
-    // Where no input was given yet, the fault is not the decoder's.
+    // A failure before the first input is not the decoder's fault.
     if (shared.begun === 0) throw error
     isWhole = false
     failed(`it ends the thread: ${String(error)}`)
   } finally {
-    clearInterval(looking)
+    clearInterval(watchdog)
     clearTimeout(ending)
   }
   return isWhole
 }
 
-/** Gives one decoder its inputs, and returns how many findings there were; behind one that ended the thread another thread goes on. */
+/** Fuzzes one decoder and returns the number of findings. If an input ends the thread, a new thread continues. */
 async function fuzz ({ name }: Decoder, { inputs, seed }: Options, stopped: AbortSignal): Promise<number> {
   let [before, findings, ran] = [0, 0, 0]
   const begun = performance.now()
@@ -148,7 +148,7 @@ async function fuzz ({ name }: Decoder, { inputs, seed }: Options, stopped: Abor
         tell: (finding) => {
           findings++
           showProgress('')
-          say(findingText(finding))
+          print(findingText(finding))
         },
         show: () => {
           const done = before + shared.done
@@ -164,7 +164,7 @@ async function fuzz ({ name }: Decoder, { inputs, seed }: Options, stopped: Abor
   }
   showProgress('')
   const seconds = Math.round((performance.now() - begun) / 1000)
-  say(`${name}: ${count(before)} inputs in ${count(seconds)} s, ${ran} branches, ${findings} findings`)
+  print(`${name}: ${count(before)} inputs in ${count(seconds)} s, ${ran} branches, ${findings} findings`)
   return findings
 }
 
@@ -179,14 +179,14 @@ async function main (): Promise<number> {
     return 2
   }
   if (options === undefined) {
-    say(usage)
+    print(usage)
     return 0
   }
   const { chosen, seed, bytes } = options
   if (bytes !== undefined) {
     const [decoder] = chosen as readonly [Decoder]
     const what = await faultOf(decoder, bytes)
-    say(
+    print(
       what === undefined
         ? `${decoder.name}: nothing is wrong with these bytes`
         : findingText({ decoder: decoder.name, bytes, what })
@@ -197,14 +197,14 @@ async function main (): Promise<number> {
   process.once('SIGINT', () => {
     stopping.abort()
   })
-  say(`--seed ${seed}`)
+  print(`--seed ${seed}`)
   let [finished, findings] = [0, 0]
   for (const decoder of chosen) {
     findings += await fuzz(decoder, options, stopping.signal)
     if (stopping.signal.aborted) break
     finished++
   }
-  say(`${finished} of ${chosen.length} decoders finished, ${findings} findings`)
+  print(`${finished} of ${chosen.length} decoders finished, ${findings} findings`)
   return findings > 0 ? 1 : stopping.signal.aborted ? 130 : 0
 }
 

@@ -1,10 +1,10 @@
-/** What the thread that runs a decoder tells while it cannot answer: how far it is, and with which bytes. */
+/** Shared memory through which a busy fuzzer thread exposes its progress and current input. */
 
-/** Longest input that is made by changes, and longest of all. */
+/** Maximum length of a mutated input, and of any input. */
 export const maxInput = 4096
 export const maxLongInput = 65_536
 
-/** Places of the numbers. */
+/** Indexes of the counters in the header. */
 const places = { done: 0, kept: 1, ran: 2, length: 3, begun: 4 } as const
 const headerLength = 8 * Object.keys(places).length
 
@@ -19,19 +19,19 @@ export class Shared {
     this.#bytes = new Uint8Array(buffer, headerLength)
   }
 
-  /** An input begins. */
+  /** Records the start of an input. */
   begin (bytes: Uint8Array): void {
     this.#numbers[places.length] = bytes.length
     this.#bytes.set(bytes)
     this.#numbers[places.begun] = this.begun + 1
   }
 
-  /** It ended. */
+  /** Records that the current input has finished. */
   end (): void {
     this.#numbers[places.done] = this.done + 1
   }
 
-  /** Something new ran: so many inputs are kept for that, and so many branches ran. */
+  /** Records new coverage: the corpus size and the number of covered branches. */
   found (kept: number, ran: number): void {
     this.#numbers[places.kept] = kept
     this.#numbers[places.ran] = ran
@@ -49,7 +49,7 @@ export class Shared {
   get ran (): number {
     return this.#numbers[places.ran] ?? 0
   }
-  /** The bytes that are being decoded, or were last. */
+  /** The current or most recent input. */
   get input (): Uint8Array {
     return this.#bytes.slice(0, this.#numbers[places.length])
   }

@@ -1,4 +1,4 @@
-/** The thread that gives inputs to one decoder: changed copies of those that made something new run. */
+/** The worker thread that fuzzes one decoder by mutating inputs that increased coverage. */
 import { getHeapStatistics } from 'node:v8'
 import { parentPort, workerData } from 'node:worker_threads'
 import { countBranches, coverage, forgetHits, isNew } from './coverage.ts'
@@ -11,19 +11,19 @@ import { maxInput, maxLongInput, Shared } from './shared.ts'
 export interface WorkerTask {
   readonly decoder: string
   readonly inputs: number
-  /** Inputs that another thread had before this one. */
+  /** Number of inputs that earlier threads have already run. */
   readonly skipped: number
   readonly seed: number
   readonly buffer: SharedArrayBuffer
 }
 
-/** Ms that an input may take, and bytes of memory. */
+/** Limits per input: time in ms and memory in bytes. */
 const maxTime = 200
 const maxMemory = 64 * 2 ** 20
-/** How often an input that took long is tried: the machine may have been busy. */
+/** Number of retries for a slow input, since the machine may have been busy. */
 const tries = 3
-/** Inputs of one kind of fault that are told: one fault is often found by thousands. */
-const toldFaults = 20
+/** Maximum number of distinct faults to report. Thousands of inputs often trigger the same fault. */
+const maxReported = 20
 
 countBranches()
 const [{ decoders }, { faultOf }] = await Promise.all([import('./decoders.ts'), import('./decoder.ts')])
@@ -33,7 +33,7 @@ const memory = (): number => {
   return heap + external
 }
 
-/** What is wrong with an input that took long: this thread may have had to wait for others. */
+/** Reruns a slow input and reports it if its CPU time is too high. Wall time may include waiting for other threads. */
 async function slowness (decoder: Decoder, bytes: Uint8Array): Promise<string | undefined> {
   let least = Infinity
   for (let left = tries; left > 0; left--) {
@@ -45,8 +45,10 @@ async function slowness (decoder: Decoder, bytes: Uint8Array): Promise<string | 
   return least > maxTime ? `it takes ${Math.round(least)} ms` : undefined
 }
 
-/** What is wrong with an input during which the heap grew: its figure can jump without the decoder's doing. */
-async function greed (decoder: Decoder, bytes: Uint8Array): Promise<string | undefined> {
+/**
+ * Reruns an input during which the heap grew, and reports it if that recurs. Heap size can jump for unrelated reasons.
+ */
+async function memoryFault (decoder: Decoder, bytes: Uint8Array): Promise<string | undefined> {
   for (let left = tries; left > 0; left--) {
     const before = memory()
     await faultOf(decoder, bytes)
@@ -66,14 +68,14 @@ async function run ({ decoder: name, inputs, skipped, seed, buffer }: WorkerTask
   const given = [...kept, ...extremeInputs(kept), ...longInputs(kept.slice(1, 2), maxLongInput - maxInput - 128)].slice(
     skipped
   ).toReversed()
-  const told = new Set<string>()
+  const reported = new Set<string>()
   const { stackTraceLimit } = Error
   forgetHits()
-  // Most inputs end in an error, and most of its time goes into the trace.
+  // Most inputs throw, and capturing the stack trace would dominate the run time.
   Error.stackTraceLimit = 0
   let [time, held] = [performance.now(), memory()]
   for (let left = inputs; left > 0; left--) {
-    // Half of them come from what was found last.
+    // Half of the mutations start from the most recent corpus entries.
     const bytes = given.pop() ?? mutator.changed(one(random(2) * Math.floor(kept.length * 0.8)), one())
     shared.begin(bytes)
     const outcome = faultOf(decoder, bytes)
@@ -84,14 +86,14 @@ async function run ({ decoder: name, inputs, skipped, seed, buffer }: WorkerTask
       shared.found(kept.length, coverage()[0])
     }
     const [now, holds] = [performance.now(), memory()]
-    if (holds - held > maxMemory) what ??= await greed(decoder, bytes)
+    if (holds - held > maxMemory) what ??= await memoryFault(decoder, bytes)
     if (now - time > maxTime) what ??= await slowness(decoder, bytes)
     ;[time, held] = [performance.now(), holds]
-    if (what === undefined || told.size === toldFaults) continue
-    // Numbers and what is quoted differ where the fault is the same.
+    if (what === undefined || reported.size === maxReported) continue
+    // Strip numbers and quoted strings, which vary between instances of the same fault.
     const kind = what.replaceAll(/"(?:[^"\\]|\\.)*"|[\da-f]{8,}|\d+/g, '').slice(0, 120)
-    if (told.has(kind)) continue
-    told.add(kind)
+    if (reported.has(kind)) continue
+    reported.add(kind)
     Error.stackTraceLimit = stackTraceLimit
     parentPort?.postMessage({ decoder: name, bytes, what: await faultOf(decoder, bytes) ?? what } satisfies Finding)
     Error.stackTraceLimit = 0

@@ -1,6 +1,6 @@
-/** Text as editors save it in other encodings than UTF-8. */
+/** Encodes text in the non-UTF-8 encodings that editors use. */
 
-/** With its byte-order mark. */
+/** Encodes text as UTF-16 with a byte-order mark. */
 export function utf16 (text: string, order: 'little' | 'big'): Uint8Array {
   const bytes = new DataView(new ArrayBuffer(2 * text.length + 2))
   for (
@@ -9,5 +9,5 @@ export function utf16 (text: string, order: 'little' | 'big'): Uint8Array {
   return new Uint8Array(bytes.buffer)
 }
 
-/** ISO 8859-1, and of the letters that this has also Windows-1252. */
+/** Encodes text as ISO 8859-1, which Windows-1252 matches for these letters. */
 export const latin1 = (text: string): Uint8Array => Uint8Array.from(text, (character) => character.charCodeAt(0))

@@ -7,7 +7,7 @@ import { testCid } from '../contract/values.ts'
 
 interface Row {
   readonly cid: string
-  /** A second CID of content. */
+  /** A second content CID. */
   readonly second: string
   /** A CID that must never be pinned. */
   readonly decoy: string

@@ -27,7 +27,7 @@ function read (text: string, options?: PinListOptions): { pins: string[], proble
   }
 }
 
-describe('reads without problems', () => {
+describe('formats that are read without problems', () => {
   it.each<[string, string, readonly string[]]>([
     ['Storacha with shards', json({ root: { '/': a }, shards: [{ '/': car }, { '/': c }] }, { root: { '/': b } }), [
       a,
@@ -95,12 +95,12 @@ describe('reads without problems', () => {
     ['nested YAML', `pins:\n- name: x\n  cid: "${a}"\n  meta:\n    from: ${c}\n- cid: ${b} # note\n`, [`${a} x`, b]],
     ['a report', `Name: x\nCID: ${a}\n\nName: y\nCID: ${b}\n`, [`${a} x`, `${b} y`]],
     ['other bases', `${testCid(1).toString(base64url)}\n${testCid(2).toString(base36)}\nbafkqaaa`, [a, b, 'bafkqaaa']]
-  ])('%s', (_, text, pins) => {
+  ])('reads %s', (_, text, pins) => {
     expect(read(text)).toEqual({ pins, problems: [] })
   })
 })
 
-describe('reports', () => {
+describe('problem reports', () => {
   it.each<[string, string, readonly string[], readonly string[]]>([
     ['a second column', `parent,cid\n${c},${a}\n${d},\n`, [a], ['3: there is no CID', `2: ${c}`, `3: ${d}`]],
     ['a nested list', JSON.stringify({ cid: a, files: [{ cid: c }] }, undefined, 1), [a], [`5: ${c}`]],
@@ -130,7 +130,7 @@ describe('reports', () => {
       ['2: an error response instead of a list: {"error":"limit"}']
     ],
     ['two CIDs without a separator', `${a}\n${c}${d}\n`, [a], [expect.stringContaining('2: invalid cid') as string]]
-  ])('%s', (_, text, pins, problems) => {
+  ])('reports %s', (_, text, pins, problems) => {
     expect(read(text)).toEqual({ pins, problems })
   })
 })
@@ -145,7 +145,7 @@ it('takes the chosen fields by title, number or key', () => {
   expect(readPinList(table, { fields: ['name', '2'] }).unknownFields).toEqual(['name'])
 })
 
-describe('for removal', () => {
+describe('lists of pins to remove', () => {
   const purpose = 'remove'
 
   it.each([c, `old\\n${c}`, `x | ${c} | PIN`, `"x,${c}`, `[x](/ipfs/${c})`, pinLs(c, 'x').trim()])(

@@ -1,41 +1,41 @@
-/** Lists of pins as people and programs save them. */
+/** Tests pin lists in the formats that users and programs produce. */
 import { describe, expect, it } from 'vitest'
 import { readPinList } from '../../src/input/pin-list.ts'
 import { testCid } from '../contract/values.ts'
 
 const [one, two, three] = [1, 2, 3].map((number) => testCid(number).toString()) as [string, string, string]
 const old = 'QmRN6wdp1S2A5EtjW9A3M1vKSBuQQGcgvuhoMUoEz4iiT5'
-/** CIDs with their names. */
+/** Returns the CIDs in a list with their names. */
 const found = (text: string): ReadonlyArray<readonly [string, string]> =>
   readPinList(text).pins.map(({ cid, name }) => [cid, name] as const)
 const named = [[one, 'photos'], [two, 'letters'], [old, 'talks']]
 const plain = [[one, ''], [two, ''], [old, '']]
 
-describe('CIDs alone', () => {
+describe('lists of bare CIDs', () => {
   it.each([
-    ['a line each', `${one}\n${two}\n${old}\n`],
-    ['of Windows', `\uFEFF${one}\r\n\r\n${two}\r\n${old}`],
+    ['on separate lines', `${one}\n${two}\n${old}\n`],
+    ['with Windows line breaks', `\uFEFF${one}\r\n\r\n${two}\r\n${old}`],
     ['with a heading', `To keep:\n\n${one}\n${two}\n${old}`],
-    ['with remarks', `# from the old server\n${one}\n${two}\n# and this\n${old}`],
-    ['in one line', `${one} ${two} ${old}`],
-    ['between commas', `${one},${two},${old}`],
+    ['with comments', `# from the old server\n${one}\n${two}\n# and this\n${old}`],
+    ['on one line', `${one} ${two} ${old}`],
+    ['separated by commas', `${one},${two},${old}`],
     ['as links', `https://ipfs.io/ipfs/${one}\nipfs://${two}\n/ipfs/${old}/\n`],
-    ['as points', `- ${one}\n- ${two}\n- ${old}\n`],
-    ['of ipfs pin ls', `${one} recursive\n${two} recursive\n${old} direct\n`],
+    ['as bullet points', `- ${one}\n- ${two}\n- ${old}\n`],
+    ['from ipfs pin ls', `${one} recursive\n${two} recursive\n${old} direct\n`],
     ['as JSON', JSON.stringify([one, two, old])],
     [
-      'of ipfs pin ls --enc=json',
+      'from ipfs pin ls --enc=json',
       JSON.stringify({
         Keys: { [one]: { Type: 'recursive' }, [two]: { Type: 'recursive' }, [old]: { Type: 'direct' } }
       })
     ]
-  ])('%s', (_, text) => {
+  ])('reads CIDs %s', (_, text) => {
     expect(found(text)).toEqual(plain)
     expect(readPinList(text).refused).toEqual([])
   })
 })
 
-describe('CIDs with names', () => {
+describe('lists of CIDs with names', () => {
   const rows = [['photos', one], ['letters', two], ['talks', old]] as const
   const services = rows.map(([name, cid], index) => ({
     requestid: `r${index}`,
@@ -59,7 +59,7 @@ describe('CIDs with names', () => {
     ],
     ['no header', rows.map(([name, cid]) => `${cid},${name}`).join('\n')],
     [
-      'the CID of something else before it',
+      'another CID column first',
       `parent,cid,filename\n${rows.map(([name, cid]) => `${three},${cid},${name}`).join('\n')}`
     ],
     [
@@ -87,27 +87,27 @@ describe('CIDs with names', () => {
         }))
       })
     ]
-  ])('%s', (_, text) => {
+  ])('reads CIDs and names: %s', (_, text) => {
     expect(found(text)).toEqual(named)
     expect(readPinList(text).refused).toEqual([])
   })
 
-  it('says where it found them', () => {
+  it('reports the columns that it used', () => {
     expect(readPinList(`name,cid\nphotos,${one}\nletters,${two}`).columns).toEqual({
       cid: 'column 2 (cid)',
       name: 'column 1 (name)'
     })
   })
 
-  it('keeps separators and line ends in quotes', () => {
+  it('keeps delimiters and line breaks inside quotes', () => {
     const list = readPinList(`cid,name\n${one},"photos, and\nmore"\n${two},"a ""quoted"" one"\nbroken,x\n`)
     expect(list.pins.map(({ name }) => name)).toEqual(['photos, and\nmore', 'a "quoted" one'])
     expect(list.refused.map(({ number }) => number)).toEqual([5])
   })
 })
 
-describe('what is no CID', () => {
-  it('is refused by its line and its cause, and the rest is taken', () => {
+describe('invalid entries', () => {
+  it('rejects an invalid entry with its line and reason, and keeps the valid ones', () => {
     const list = readPinList(`cid,name\n${one},a\n${two.slice(0, -3)},b\n,c\n\n${old.toLowerCase()},d\n${three},e\n`)
     expect(list.pins.map(({ number, name }) => [number, name])).toEqual([[2, 'a'], [7, 'e']])
     expect(list.refused.map(({ number, reason }) => [number, reason])).toEqual([
@@ -117,23 +117,23 @@ describe('what is no CID', () => {
     ])
   })
 
-  it('is not taken for a title', () => {
+  it('does not mistake a damaged CID on the first line for a title', () => {
     expect(readPinList(`${one.slice(0, -3)}\n${two}\n`).refused.map(({ number }) => number)).toEqual([1])
   })
 
-  it('leaves an empty list of it', () => {
+  it('returns an empty list for input without CIDs', () => {
     for (const text of ['', '\n\n', 'hello\nworld\n', '{}', '[]', '[1,2]']) {
       expect(readPinList(text).pins, text).toEqual([])
     }
   })
 })
 
-it('a CID that comes twice counts once', () => {
+it('deduplicates repeated CIDs', () => {
   const list = readPinList(`${one}\n${two}\n${one.toUpperCase()}\n/ipfs/${one}\n`)
   expect([list.pins.length, list.repeated]).toEqual([2, 2])
 })
 
-it('is read whole where it is long', () => {
+it('reads all rows of a long list', () => {
   const lines = Array.from({ length: 20_000 }, (_, number) => `file ${number}.jpg;${testCid(number).toString()}`).join(
     '\n'
   )

@@ -25,11 +25,11 @@ describe.each(Object.entries(cidReaders))('%s', (_, read) => {
     ['a Cyrillic letter', v0.replace('o', '\u043e')],
     ['a Kelvin sign, whose lower case is k', v1.replace('k', '\u212a')],
     ['padding', `${v1}==`]
-  ])('is rejected with %s', (_, text) => {
+  ])('is rejected if it contains %s', (_, text) => {
     expect(() => read(text)).toThrow(/CID|cid/)
   })
 
-  it('prints in canonical form', () => {
+  it('is printed in canonical form', () => {
     expect(String(read(v0))).toBe(v0)
     expect(String(read(`b${v1.slice(1).toUpperCase()}`))).toBe(v1)
   })

@@ -1,4 +1,4 @@
-/** Bytes of files to text: read whole, or refused by the file's name with the line and a way out. */
+/** Tests the decoding of text files. Errors give the file name, the line and a remedy. */
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { decodeText, parseJsonText, TextPieces } from '../../src/input/text.ts'
@@ -14,8 +14,8 @@ const messageOf = (run: () => unknown): string => {
   return 'accepted'
 }
 
-describe('the text of a file', () => {
-  it('is the same in UTF-8 and UTF-16, with the marks that editors write', () => {
+describe('text file decoding', () => {
+  it('decodes UTF-8 and UTF-16 with byte-order marks', () => {
     const text = 'Zürich 🦆\r\nÖland\n'
     for (const bytes of [utf8(text), utf8(`\uFEFF${text}`), utf16(text, 'little'), utf16(text, 'big')]) {
       expect(decodeText(bytes)).toBe(text)
@@ -25,7 +25,7 @@ describe('the text of a file', () => {
     }
   })
 
-  it('is refused in any other encoding, with the line', () => {
+  it('rejects other encodings and reports the line', () => {
     expect(messageOf(() => decodeText(latin1('a\nb\r\nZürich\nKöln\n'), 'pins.json'))).toBe(
       'pins.json: line 3 is not UTF-8: save it as UTF-8'
     )
@@ -39,7 +39,7 @@ describe('the text of a file', () => {
     )
   })
 
-  it('is the same however the file is cut into pieces', () => {
+  it('gives the same result for any chunk size', () => {
     fc.assert(
       fc.property(
         fc.string({ unit: 'binary' }).filter((text) => !text.includes('\0') && text.isWellFormed()),
@@ -61,13 +61,13 @@ describe('the text of a file', () => {
     })).toBe('pins.json: line 3 is not UTF-8: save it as UTF-8')
   })
 
-  it('is given at once where its first byte begins no mark: somebody may have pressed Enter, and wait', () => {
+  it('decodes a first byte immediately if it cannot start a byte-order mark, as when a user presses Enter', () => {
     expect(new TextPieces('stdin').next(utf8('\n'))).toBe('\n')
   })
 })
 
 describe('JSON', () => {
-  it('is read with a byte-order mark', () => {
+  it('parses JSON with a byte-order mark', () => {
     expect(parseJsonText('\uFEFF{"a": [1]}')).toEqual({ a: [1] })
   })
 
@@ -84,20 +84,20 @@ describe('JSON', () => {
     ['{\n  "a": 1', 'line 2 column 9'],
     ['[\n"open]', 'line 2 column 7'],
     ['{"a": True}', 'line 1 column 7']
-  ])('%j breaks at %s', (text, place) => {
+  ])('reports the syntax error in %j at %s', (text, place) => {
     expect(messageOf(() => parseJsonText(text, 'service.json'))).toBe(`service.json: not valid JSON at ${place}`)
-    // behind more than one piece of what is fine, too
+    // The position is also correct after more than one chunk of valid input.
     expect(messageOf(() => parseJsonText(`["${'ö'.repeat(5000)}",\n${text}`))).toBe(
       `the text: not valid JSON at ${place.replace(/\d+/, (line) => String(Number(line) + 1))}`
     )
   })
 
-  it('finds the place behind thousands of lines', () => {
+  it('locates a syntax error after thousands of lines', () => {
     const lines = Array.from({ length: 3000 }, (_, index) => `"line ${index} ü"`).join(',\n')
     expect(messageOf(() => parseJsonText(`[${lines},\noops]`))).toBe('the text: not valid JSON at line 3001 column 1')
   })
 
-  it('says that there is nothing, and never what there is', () => {
+  it('reports an empty file, and never quotes the content in errors', () => {
     for (const text of ['', ' \r\n', '\uFEFF']) {
       expect(messageOf(() => parseJsonText(text, 'identity.json'))).toBe('identity.json: is empty')
     }

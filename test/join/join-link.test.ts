@@ -1,4 +1,7 @@
-/** Join links: what is written is read; anything else is refused by name, and the secret stays out of errors. */
+/**
+ * Tests that join links round-trip, that invalid links are rejected with a reason, and that errors never contain the
+ * secret.
+ */
 import { multiaddr } from '@multiformats/multiaddr'
 import * as fc from 'fast-check'
 import { base64url } from 'multiformats/bases/base64'
@@ -28,8 +31,8 @@ const fragmentOf = (fields: unknown): string =>
   `join=${base64url.baseEncode(new TextEncoder().encode(JSON.stringify(fields)))}`
 const whole = { v: 1, n: 'c', s: secret, a: [], r: 'member' }
 
-describe('a join link', () => {
-  it('says what it was made of, as a whole address, a fragment with or without #', () => {
+describe('join links', () => {
+  it('round-trips a link as a full URL, or as a fragment with or without #', () => {
     const fragment = encodeJoinFragment(link)
     for (const text of [fragment, `#${fragment}`, `https://node.example/webui/#${fragment}`]) {
       expect(plain(decodeJoinLink(text))).toEqual(plain(link))
@@ -38,11 +41,11 @@ describe('a join link', () => {
     expect(plain(decodeJoinLink(encodeJoinFragment(bare)))).toEqual(plain(bare))
   })
 
-  it('is not every fragment', () => {
+  it('returns undefined for fragments that are not join links', () => {
     for (const text of ['', '#', '#/pins', 'https://node.example/']) expect(decodeJoinLink(text)).toBeUndefined()
   })
 
-  it('names what is wrong, never the secret', () => {
+  it('names the invalid field without revealing the secret', () => {
     const cases: ReadonlyArray<readonly [object, string]> = [
       [{ ...whole, v: 3 }, 'version'],
       [{ ...whole, n: '' }, 'cluster'],
@@ -75,34 +78,34 @@ describe('a join link', () => {
     ['brackets', (url) => `Come in (${url}) and look around`],
     ['quotes', (url) => `“${url}”`],
     ['angle brackets', (url) => `<${url}>`],
-    ['emphasis of a chat', (url) => `_${url}_`],
+    ['chat emphasis', (url) => `_${url}_`],
     ['a link in Markdown', (url) => `[the cluster](${url})`],
-    ['lines of a mail', (url) => `Hello,\r\n\r\n${url.replaceAll(/.{70}/g, '$&\r\n')}\r\n\r\nSee you, Ana`],
-    ['lines of a quoted mail', (url) => `> Hello,\n> ${url.replaceAll(/.{70}/g, '$&\n> ')}\n> See you`],
-    ['such lines in a field of one line', (url) => url.replaceAll(/.{70}/g, '$& > ')],
-    ['a mail as it was sent', (url) => url.replaceAll('=', '=3D').replaceAll(/.{75}/g, '$&=\r\n')],
+    ['email line wrapping', (url) => `Hello,\r\n\r\n${url.replaceAll(/.{70}/g, '$&\r\n')}\r\n\r\nSee you, Ana`],
+    ['quoted email lines', (url) => `> Hello,\n> ${url.replaceAll(/.{70}/g, '$&\n> ')}\n> See you`],
+    ['quoted email lines joined into one', (url) => url.replaceAll(/.{70}/g, '$& > ')],
+    ['quoted-printable encoding', (url) => url.replaceAll('=', '=3D').replaceAll(/.{75}/g, '$&=\r\n')],
     ['an encoded =', (url) => url.replace('join=', 'join%3D')],
     ['an encoded #', (url) => url.replace('#', '%23')],
     [
-      'a redirect of a mail filter',
+      'a redirect from an email filter',
       (url) => `https://safe.example/?url=${encodeURIComponent(url)}&data=05%7C01%7Cana%40node.example&reserved=0`
     ],
     [
-      'a redirect in a redirect',
+      'a nested redirect',
       (url) => `https://a.example/?u=${encodeURIComponent(`https://b.example/?u=${encodeURIComponent(url)}&x=eyJ`)}`
     ],
     [
-      'a filter that escapes by dashes',
+      'a filter that escapes with dashes',
       (url) =>
         `https://urldefense.example/v2/url?u=${
           url.replace(':', '-3A').replaceAll('/', '_').replace('#', '-23').replace('join=', 'join-3D')
         }&d=DwMF`
     ],
-    ['a filter that takes the # away', (url) => `https://urldefense.example/v3/__${url.replace('#', '*')}__;Iw!!x`],
+    ['a filter that removes the #', (url) => `https://urldefense.example/v3/__${url.replace('#', '*')}__;Iw!!x`],
     ['the command that invite prints', (url) => `  ipfs-cluster-service join ${url.split('join=')[1] ?? ''}`],
     ['invisible characters', (url) => url.replaceAll(/.{40}/g, '$&\u200B')]
-  ])('is read with %s', (_, change) => {
-    // Of each length modulo 3 there is another last letter.
+  ])('decodes a link with %s', (_, change) => {
+    // Cover each length modulo 3, since each ends differently in base64url.
     for (const clusterName of ['c', 'cc', 'Zürich 🦆']) {
       const given = { ...link, clusterName }
       expect(plain(decodeJoinLink(change(`https://node.example/webui/#${encodeJoinFragment(given)}`)))).toEqual(
@@ -111,7 +114,7 @@ describe('a join link', () => {
     }
   })
 
-  it('that was cut is refused, wherever', () => {
+  it('rejects a link that is truncated at any position', () => {
     const url = `https://node.example/webui/#${encodeJoinFragment(link)}`
     for (let length = url.indexOf('join=') + 5; length < url.length; length += 7) {
       expect(() => decodeJoinLink(url.slice(0, length)), String(length)).toThrow(
@@ -120,7 +123,7 @@ describe('a join link', () => {
     }
   })
 
-  it('holds as many trusted peers as its reader takes, and says where there are more', () => {
+  it('holds the maximum number of trusted peers, and throws if there are more', () => {
     const trustedPeers = Array.from({ length: 12_000 }, () => testPeer(1))
     expect(decodeJoinLink(encodeJoinFragment({ ...link, trustedPeers }))?.trustedPeers).toHaveLength(12_000)
     expect(() => encodeJoinFragment({ ...link, trustedPeers: [...trustedPeers, testPeer(2)] })).toThrow(
@@ -128,7 +131,7 @@ describe('a join link', () => {
     )
   })
 
-  it('made of anything else is refused and nothing more', () => {
+  it('throws only InvalidJoinLinkError for arbitrary input', () => {
     const refusedOrRead = (text: string): void => {
       try {
         decodeJoinLink(text)

@@ -4,7 +4,7 @@ import { formatDuration, parseDuration } from '../../src/encoding/go/duration.ts
 import { formatGoTime, isZeroTime, maxTime, parseGoTime, zeroTime } from '../../src/encoding/go/time.ts'
 
 describe('Go time', () => {
-  it('prints', () => {
+  it('formats times as RFC 3339', () => {
     expect([1_700_000_000_000, 1_700_000_000_120, 0, undefined, zeroTime, -1].map(formatGoTime)).toEqual([
       '2023-11-14T22:13:20Z',
       '2023-11-14T22:13:20.12Z',
@@ -15,14 +15,14 @@ describe('Go time', () => {
     ])
   })
 
-  it('reads zones and nanoseconds', () => {
+  it('parses time zones and nanoseconds', () => {
     expect(parseGoTime('2023-11-14T22:13:20.123456789Z')).toBe(1_700_000_000_123)
     expect(parseGoTime('2023-11-15T00:13:20+02:00')).toBe(1_700_000_000_000)
     expect(parseGoTime('2024-02-29T00:00:00Z')).toBe(Date.UTC(2024, 1, 29))
     expect(isZeroTime(parseGoTime('0001-01-01T00:00:00Z'))).toBe(true)
   })
 
-  it('refuses what is not RFC 3339', () => {
+  it('rejects strings that are not RFC 3339', () => {
     for (const text of [
       '',
       'now',
@@ -40,7 +40,7 @@ describe('Go time', () => {
     }
   })
 
-  it('reads again what it prints', () => {
+  it('round-trips any time', () => {
     fc.assert(fc.property(fc.integer({ min: zeroTime, max: maxTime }), (ms) => {
       expect(parseGoTime(formatGoTime(ms))).toBe(ms)
     }))
@@ -63,13 +63,13 @@ describe('Go duration', () => {
     ['720h0m0s', 2_592_000_000]
   ]
   for (const [text, ms] of pairs) {
-    it(`prints and reads ${text}`, () => {
+    it(`formats and parses ${text}`, () => {
       expect(formatDuration(ms)).toBe(text)
       expect(parseDuration(text)).toBeCloseTo(ms, 6)
     })
   }
 
-  it('reads every form Go reads', () => {
+  it('parses every duration form that Go accepts', () => {
     expect(['0', '+5s', '.5h', '1.h', '10us', '10μs', '1h1h', '-0'].map(parseDuration)).toEqual([
       0,
       5000,
@@ -82,7 +82,7 @@ describe('Go duration', () => {
     ])
   })
 
-  it('refuses the rest with the text of Go', () => {
+  it("rejects invalid durations with Go's error messages", () => {
     const texts: ReadonlyArray<readonly [string, string]> = [
       ['', 'time: invalid duration ""'],
       ['abc', 'time: invalid duration "abc"'],
@@ -96,7 +96,7 @@ describe('Go duration', () => {
     for (const [text, message] of texts) expect(() => parseDuration(text), text).toThrow(message)
   })
 
-  it('reads again what it prints', () => {
+  it('round-trips any duration', () => {
     fc.assert(fc.property(fc.integer({ min: 0, max: 1e12 }), (ms) => {
       expect(Math.abs(parseDuration(formatDuration(ms)) - ms)).toBeLessThan(1e-3)
     }))

@@ -11,14 +11,14 @@ import vectors from '../vectors/wire/keys.json' with { type: 'json' }
 
 describe('keys', () => {
   for (const { cid: text, cid_bytes_hex: bytes, ds_key: key, multihash_key: multihash } of vectors.cid_keys) {
-    it(`names ${text} as Go does`, () => {
+    it(`derives the same keys for ${text} as Go`, () => {
       const cid = CID.parse(text)
       expect([toHex(cid.bytes), cidKey(cid), multihashKey(cid)]).toEqual([bytes, key, multihash])
       expect(keyToCid(key).equals(cid)).toBe(true)
     })
   }
 
-  it('answers any text with a CID or a DecodeError', () => {
+  it('decodes an arbitrary key to a CID or throws a DecodeError', () => {
     fc.assert(
       fc.property(
         fc.oneof(
@@ -38,7 +38,7 @@ describe('keys', () => {
     expect(() => keyToCid('/' + 'A'.repeat(5000))).toThrow(expect.objectContaining({ name: 'DecodeError' }))
   })
 
-  it('reads and writes peer IDs', () => {
+  it('encodes and decodes peer IDs', () => {
     for (const { peer_id: text, peer_id_bytes_hex: hex } of [vectors.identity, vectors.identity_b]) {
       const peer = peerIdFromString(text)
       expect(toHex(peerIdToBytes(peer))).toBe(hex)
@@ -53,13 +53,13 @@ describe('distance', () => {
   const [near, far] = vectors.distances.map(({ cid, peer }) => ({ cid: CID.parse(cid), peer: peerIdFromString(peer) }))
   if (near === undefined || far === undefined) throw new Error('no vectors')
 
-  it('is that of Go', () => {
+  it('computes the same distances as the Go implementation', () => {
     expect(vectors.distances.map(({ cid, peer }) => toHex(distance(CID.parse(cid), peerIdFromString(peer))))).toEqual(
       vectors.distances.map(({ xor_hex: xor }) => xor)
     )
   })
 
-  it('finds the closest; ties count as closest', () => {
+  it('finds the closest peer, counting ties as closest', () => {
     expect(closestAmong(near.peer, [far.peer])(near.cid)).toBe(true)
     expect(closestAmong(far.peer, [near.peer])(near.cid)).toBe(false)
     expect(closestAmong(far.peer, [])(near.cid)).toBe(true)

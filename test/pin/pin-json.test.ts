@@ -17,18 +17,18 @@ const cid = CID.parse('bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4y
 describe('pin JSON', () => {
   for (const { name, pin, decoded } of vectors) {
     const whole = JSON.stringify(pin).replaceAll('.123456789Z', '.123Z')
-    it(`prints ${name} as it was read`, () => {
+    it(`round-trips ${name}`, () => {
       expect(text.decode(encodePinLine(pinFromJson(pin)))).toBe(whole)
     })
-    it(`prints ${name} as the state keeps it`, () => {
+    it(`encodes ${name} in its stored form`, () => {
       expect(text.decode(encodePinLine(pinFromJson(pin), { fromState: true }))).toBe(JSON.stringify(decoded))
     })
-    it(`prints ${name} read from the state alike`, () => {
+    it(`encodes ${name} in its stored form after a protobuf round trip`, () => {
       expect(text.decode(encodePinLine(decodePin(encodePin(pinFromJson(pin)))))).toBe(JSON.stringify(decoded))
     })
   }
 
-  it('prints what a live Go peer answered', () => {
+  it('round-trips a response recorded from a Go peer', () => {
     const [line = ''] = rest[
       `REST POST /pins/${cid
         .toString() as 'bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq'}?name=probe-pin&replication-min=-1&replication-max=-1`
@@ -44,18 +44,18 @@ describe('pin JSON', () => {
     expect(line).toContain('"metadata":{"a":"2","b":"1"}')
   })
 
-  it('tells nil from empty', () => {
+  it('distinguishes nil from empty', () => {
     const line = (userAllocations: readonly [] | typeof nilList, metadata: Readonly<Record<string, string>>): unknown =>
       JSON.parse(text.decode(encodePinLine(pinWith(cid, { userAllocations, metadata }))))
     expect(line(nilList, nilMap)).toMatchObject({ user_allocations: null, metadata: null })
     expect(line([], {})).toMatchObject({ user_allocations: [], metadata: {} })
   })
 
-  it('prints a depth below -1, which the log may hold, so that it reads back', () => {
+  it('encodes a depth below -1, which the log may contain, as -1', () => {
     expect(pinFromJson(pinToJson({ ...testPin(1), maxDepth: -7 })).maxDepth).toBe(-1)
   })
 
-  it('names the field that is wrong', () => {
+  it('names the invalid field in errors', () => {
     const json = { cid: cid.toString() }
     const wrong: ReadonlyArray<readonly [string, unknown]> = [
       ['pin', []],
@@ -86,7 +86,7 @@ describe('pin JSON', () => {
     }
   })
 
-  it('reads what is absent as the default', () => {
+  it('uses defaults for absent fields', () => {
     expect(pinFromJson({ cid: cid.toString(), mode: 'direct', extra: 1, metadata: null })).toEqual({
       ...pinWith(cid, { mode: 'direct' }),
       expireAt: undefined,
@@ -96,7 +96,7 @@ describe('pin JSON', () => {
     })
   })
 
-  it('reads again what it prints', () => {
+  it('round-trips arbitrary pin options', () => {
     const peers = [
       '12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5',
       '12D3KooWJWoaqZhDaoEFshF7Rh1bpY9ohihFhzcW6d69Lr2NASuq'

@@ -10,31 +10,31 @@ if (someVector === undefined) throw new Error('no vectors')
 
 describe('pin protobuf', () => {
   for (const { name, pin, hex, decoded } of vectors) {
-    it(`writes ${name} as Go does`, () => {
+    it(`encodes ${name} as Go does`, () => {
       expect(toHex(encodePin(pinFromJson(pin)))).toBe(hex)
     })
-    it(`reads ${name} as Go does`, () => {
+    it(`decodes ${name} as Go does`, () => {
       expect(pinToJson(decodePin(fromHex(hex)))).toEqual(decoded)
     })
-    it(`writes ${name} again as it was read`, () => {
+    it(`round-trips ${name} byte for byte`, () => {
       expect(toHex(encodePin(decodePin(fromHex(hex))))).toBe(hex)
     })
   }
 
   const cid = CID.parse('QmTDPv6TFivv9nGX3oiReXBiRcwtvDxkpARZUZC9Fwysre')
 
-  it('takes the CID of the key over the one inside, which may be bad', () => {
+  it('prefers the CID from the key over the CID in the value, which may be invalid', () => {
     expect(decodePin(fromHex('0a03ffffff10013200'), { cid }).cid.equals(cid)).toBe(true)
     expect(decodePin(fromHex('10013200'), { cid }).type).toBe('pin')
     expect(() => decodePin(fromHex('0a03ffffff10013200'))).toThrow(expect.objectContaining({ name: 'DecodeError' }))
   })
 
-  it('reads a bad reference and a bad pin update as unset', () => {
+  it('decodes an invalid reference or pin update as unset', () => {
     const pin = decodePin(fromHex('1001' + '2a03ffffff' + '3205' + '3a03ffffff'), { cid })
     expect([pin.reference, pin.pinUpdate]).toEqual([undefined, undefined])
   })
 
-  it('refuses a bad peer ID, a bad origin and values out of range', () => {
+  it('rejects an invalid peer ID, an invalid origin and out-of-range values', () => {
     for (
       const hex of ['1a03ffffff', '1a00', '32054a03ffffff', '320a20ffffffffffffffffff01', '38ffffffffffffffffff01']
     ) {
@@ -42,7 +42,7 @@ describe('pin protobuf', () => {
     }
   })
 
-  it('reads the deprecated metadata first and the sorted list on top', () => {
+  it('lets the sorted metadata list override the deprecated map', () => {
     const entry = (field: string, key: string, value: string): string =>
       `${field}060a01${toHex(new TextEncoder().encode(key))}1201${toHex(new TextEncoder().encode(value))}`
     const pin = decodePin(fromHex('3218' + entry('52', 'a', '2') + entry('32', 'a', '1') + entry('32', 'b', '1')), {

@@ -1,4 +1,4 @@
-/** Who may use the API: Basic credentials, or tokens signed with a user's password. */
+/** API authentication with Basic credentials or with tokens signed with a user's password. */
 import { decode, sign, verify } from 'hono/jwt'
 import { base64pad } from 'multiformats/bases/base64'
 import type { Clock } from '../../component.ts'
@@ -8,15 +8,15 @@ import { json } from '../http/response.ts'
 import type { TokenGate } from './token-gate.ts'
 import type { Grant } from './tokens.ts'
 
-/** User to password. */
+/** Maps user names to passwords. */
 export type Credentials = Readonly<Record<string, string>>
 
 const realm = 'realm="Restricted IPFS Cluster API"'
 const algorithms = ['HS256', 'HS384', 'HS512'] as const
 const encoder = new TextEncoder()
 
-/** Compares digests, so that time tells nothing about the texts. */
-async function equalTexts (a: string, b: string): Promise<boolean> {
+/** Compares two strings by their digests, so that timing reveals nothing about them. */
+async function timingSafeEqual (a: string, b: string): Promise<boolean> {
   const [one, other] = await Promise.all(
     [a, b].map(async (text) => new Uint8Array(await crypto.subtle.digest('SHA-256', encoder.encode(text))))
   )
@@ -26,26 +26,31 @@ async function equalTexts (a: string, b: string): Promise<boolean> {
   return difference === 0
 }
 
-/** The user, or what a scoped token allows. */
+/** The authenticated user, or the permissions of a scoped token. */
 interface Caller {
   readonly user?: string | undefined
   readonly grant?: Grant | undefined
 }
 
 export interface Auth {
-  /** Who asks, or the answer that refuses. */
+  /** Authenticates a request. Returns the caller, or a 401 response. */
   readonly check: (request: ApiRequest, path: string) => Promise<Caller | ApiResponse>
-  /** `POST /token`: a token for the user. */
+  /** Handles `POST /token`: issues a token for the user. */
   readonly token: (user: string) => Promise<ApiResponse>
 }
 
-/** How an API finds out who the caller is. Only APIs that get one carry the code behind it. Tabs have none. */
+/**
+ * Creates the authenticator of an API. It is injected so that browser tabs, which need none, do not bundle the code.
+ */
 export type Login = (
   problem: Problem,
   options: { readonly tokens?: TokenGate | undefined, readonly clock: Clock }
 ) => Auth
 
-/** By these credentials, which are read for each request if they may change, and by tokens that stand for them. */
+/**
+ * Creates an authenticator that accepts these credentials and tokens issued for them. A function is called on each
+ * request, so the credentials can change.
+ */
 export const loginWith = (given: Credentials | (() => Credentials)): Login => (problem, { tokens, clock }) => {
   const refused = (message: string, challenges: readonly string[]): ApiResponse =>
     problem(
@@ -59,7 +64,10 @@ export const loginWith = (given: Credentials | (() => Credentials)): Login => (p
     return Object.hasOwn(credentials, user) ? credentials[user] ?? '' : ''
   }
 
-  /** Programs that know only Basic, as Go's ctl, send a scoped token as the password of any user, or as the user. */
+  /**
+   * Checks Basic credentials. Clients limited to Basic auth, such as ipfs-cluster-ctl, can send a scoped token as the
+   * user name or as any user's password.
+   */
   const basic = async (encoded: string): Promise<Caller | undefined> => {
     let text: string
     try {
@@ -72,7 +80,7 @@ export const loginWith = (given: Credentials | (() => Credentials)): Login => (p
     const grant = await tokens?.check(password, clock.now()) ?? await tokens?.check(user, clock.now())
     if (grant !== undefined) return { grant }
     const known = passwordOf(user)
-    return await equalTexts(password, known) && user !== '' && known !== '' ? { user } : undefined
+    return await timingSafeEqual(password, known) && user !== '' && known !== '' ? { user } : undefined
   }
 
   const bearerUser = async (token: string): Promise<string | undefined> => {
@@ -81,7 +89,7 @@ export const loginWith = (given: Credentials | (() => Credentials)): Login => (p
       const algorithm = algorithms.find((known) => known === header.alg)
       const user = payload.iss
       if (algorithm === undefined || typeof user !== 'string' || user === '') return undefined
-      // Of a user that there is not it is not told sooner.
+      // Verify against a random key for unknown users, so that timing does not reveal which users exist.
       await verify(token, passwordOf(user) || crypto.randomUUID(), algorithm)
       return user
     } catch {

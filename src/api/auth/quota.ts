@@ -1,6 +1,6 @@
 /**
- * How many pins each owner of tokens has. The pinset is counted once. Then pins that come and go change the number,
- * also those of other peers.
+ * Counts the pins of each token owner. The pinset is scanned once; pin and unpin events, including those from other
+ * peers, then keep the count current.
  */
 import type { CID } from 'multiformats/cid'
 import type { Cluster } from '../../cluster/cluster.ts'
@@ -11,30 +11,32 @@ import { ownerKey } from './tokens.ts'
 interface Owned {
   /** CIDs in the pinset. */
   readonly pinned: Set<string>
-  /** Places held for pins that are being made, or are queued. */
+  /** Reservations for pins that are in progress or queued. */
   readonly coming: Map<symbol, string | undefined>
 }
 
-/** Whether there is room for these. Those that are counted already need none. */
-function hasRoom ({ pinned, coming }: Owned, max: number, cids: ReadonlyArray<string | undefined>): boolean {
+/** Checks whether these CIDs fit within the quota. CIDs that are already counted need no additional slot. */
+function fitsQuota ({ pinned, coming }: Owned, max: number, cids: ReadonlyArray<string | undefined>): boolean {
   const named = new Set([...coming.values()].flatMap((each) => each === undefined || pinned.has(each) ? [] : [each]))
   const unnamed = [...coming.values()].filter((each) => each === undefined).length
   const more = cids.filter((each) => each === undefined || !(pinned.has(each) || named.has(each))).length
   return more === 0 || pinned.size + named.size + unnamed + more <= max
 }
 
-/** Places that one request holds. */
+/** The quota slots reserved by one request. */
 export interface Places {
-  /** Takes places for these, in exchange for that of a CID that was not known. Throws like `reserve`. */
+  /** Reserves slots for these CIDs, replacing any slot reserved for an unknown CID. Throws like `reserve`. */
   readonly take: (cids: readonly CID[]) => void
   /**
-   * Gives the places back: at once, or, called with a pin that was made, when the pinset shows it, since the pin may be
-   * queued.
+   * Releases the slots immediately. If a created pin is passed, waits until it appears in the pinset, since it may
+   * still be queued.
    */
   readonly release: (made?: CID) => void
 }
 
-/** Counts of one cluster; memory is the CIDs of those owners that have a quota and asked for something. */
+/**
+ * Tracks pin quotas for one cluster. Keeps CIDs in memory only for owners that have a quota and have made a request.
+ */
 export class Quota {
   readonly #cluster: Cluster
   readonly #owners = new Map<string, { readonly owned: Owned, readonly counted: Promise<void> }>()
@@ -49,7 +51,7 @@ export class Quota {
     })
   }
 
-  /** Takes a place of the quota; ApiError 403 where there is none. A CID that is pinned already needs none. */
+  /** Reserves a quota slot, or throws ApiError 403 if none is left. A CID that is already pinned needs no slot. */
   async reserve (owner: string, max: number, cid: CID | undefined): Promise<Places> {
     let entry = this.#owners.get(owner)
     if (entry === undefined) {
@@ -67,8 +69,8 @@ export class Quota {
     const take = (cids: ReadonlyArray<CID | undefined>): void => {
       for (const place of places) if (coming.get(place) === undefined) coming.delete(place)
       const texts = cids.map((each) => each?.toString())
-      // Each is looked at only where it matters: what is queued may be much.
-      if (pinned.size + coming.size + texts.length > max && !hasRoom(owned, max, texts)) {
+      // Run the exact check only near the limit, because the queue may be long.
+      if (pinned.size + coming.size + texts.length > max && !fitsQuota(owned, max, texts)) {
         throw new ApiError(403, `forbidden: quota: ${owner} may have ${max} pins`)
       }
       for (const text of texts) {
@@ -125,7 +127,7 @@ export class Quota {
 
 const quotas = new WeakMap<Cluster, Quota>()
 
-/** All APIs of a peer count together. */
+/** Returns the quota tracker of a cluster, which all APIs of the peer share. */
 export function quotaOf (cluster: Cluster): Quota {
   const known = quotas.get(cluster)
   if (known !== undefined) return known

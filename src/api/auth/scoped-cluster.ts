@@ -1,6 +1,6 @@
 /**
- * The cluster for the holder of a scoped token. Names, owner and quota are checked wherever pins come and go, whichever
- * API was asked.
+ * A view of the cluster restricted by a scoped token. Enforces the name prefix, owner and quota on every pin and unpin,
+ * for all APIs.
  */
 import type { CID } from 'multiformats/cid'
 import type { Added } from '../../adder/adder.ts'
@@ -15,7 +15,7 @@ import { ownerKey } from './tokens.ts'
 
 const forbidden = (message: string): ApiError => new ApiError(403, `forbidden: ${message}`)
 
-/** Methods are those of the cluster but for `pin`, `pinPath`, `unpin`, `unpinPath` and `add`. */
+/** Wraps the cluster so that `pin`, `pinPath`, `unpin`, `unpinPath` and `add` enforce the grant. */
 export function granted (cluster: Cluster, grant: Grant): Cluster {
   const { owner, namePrefix, maxPins } = grant
 
@@ -47,8 +47,8 @@ export function granted (cluster: Cluster, grant: Grant): Cluster {
     metadata: { ...options.metadata, [ownerKey]: owner }
   })
   /**
-   * An update would leave the pin to the owner of its source. If that is somebody else, the same options make a new
-   * pin.
+   * Resolves the options of a pin update. An update would keep the owner of the source pin, so if that is a different
+   * owner, this returns options for a new pin with the same settings.
    */
   const updating = async (options: Partial<PinOptions>, { signal }: AbortOptions): Promise<Partial<PinOptions>> => {
     if (options.pinUpdate === undefined) return options
@@ -67,7 +67,7 @@ export function granted (cluster: Cluster, grant: Grant): Cluster {
       origins
     }
   }
-  /** Holds a place for the pin while it is made. */
+  /** Reserves a quota slot while the pin is being created. */
   const reserved = async (cid: CID | undefined, make: () => Promise<Pin>): Promise<Pin> => {
     if (maxPins === undefined) return await make()
     const { release } = await quotaOf(cluster).reserve(owner, maxPins, cid)
@@ -82,7 +82,8 @@ export function granted (cluster: Cluster, grant: Grant): Cluster {
   }
   async function* add (...[entries, options]: Parameters<Cluster['add']>): AsyncGenerator<Added> {
     checkName(options.pin.name)
-    // How many pins there will be shows when everything is here. Without room for one, nothing has to be sent.
+    // The number of pins is known only after the upload. Reserve one slot first, so that a full quota fails before any
+    // data is sent.
     const places = maxPins === undefined || options.noPin === true
       ? undefined
       : await quotaOf(cluster).reserve(owner, maxPins, undefined)
@@ -102,7 +103,7 @@ export function granted (cluster: Cluster, grant: Grant): Cluster {
     pin: async (cid, options = {}, abort = {}) => {
       const { name = '', pinUpdate } = options
       const isUpdate = pinUpdate !== undefined && !pinUpdate.equals(cid)
-      // Without a name an update keeps that of its source.
+      // An update without a name keeps the name of the source pin.
       if (!isUpdate || name !== '') checkName(name)
       await checkExisting(cid, abort.signal)
       const wanted = isUpdate ? await updating(options, abort) : options

@@ -1,12 +1,12 @@
-/** What a scoped token must allow for each route: one table, complete by type. */
+/** The token scopes that each route requires. The type checker ensures that the table covers every route. */
 import type { OperationName } from '../openapi/operations.ts'
 
-/** `invite` allows join links with the cluster secret, `admin` everything. */
+/** Token scopes. `invite` allows join links that contain the cluster secret; `admin` allows everything. */
 export const scopes = ['read', 'pin', 'unpin', 'invite', 'admin'] as const
 export type Scope = typeof scopes[number]
 export const isScope = (text: unknown): text is Scope => scopes.some((scope) => scope === text)
 
-/** A route of the REST API needs all that stand beside it. */
+/** The scopes required by each REST route. A token must have all of them. */
 export const restScopes = {
   id: ['read'],
   version: ['read'],

@@ -1,13 +1,13 @@
-/** Scoped tokens as an API takes them. Only APIs that are given a gate carry the code behind it: tabs have none. */
+/** Connects scoped tokens to an API. The gate is injected so that browser tabs do not bundle the token code. */
 import type { Cluster } from '../../cluster/cluster.ts'
 import { granted } from './scoped-cluster.ts'
 import type { Grant, TokenSource } from './tokens.ts'
 import { checkToken } from './tokens.ts'
 
 export interface TokenGate {
-  /** What the token allows; undefined for a text that is no token, or none that counts at `now` (unix ms). */
+  /** Returns the token's permissions, or undefined if the string is not a token that is valid at `now` (Unix ms). */
   readonly check: (text: string, now: number) => Promise<Grant | undefined>
-  /** The cluster as the holder of a token has it. */
+  /** Returns a view of the cluster restricted to the grant. */
   readonly limit: (cluster: Cluster, grant: Grant) => Cluster
 }
 
@@ -16,7 +16,7 @@ export const tokenGate = (source: TokenSource): TokenGate => ({
   limit: granted
 })
 
-/** The cluster as whoever asks has it. */
+/** Returns the cluster, restricted to the caller's grant if there is one. */
 export function clusterOf (cluster: Cluster, tokens: TokenGate | undefined, grant: Grant | undefined): Cluster {
   if (grant === undefined) return cluster
   if (tokens === undefined) throw new Error('a grant without a gate')

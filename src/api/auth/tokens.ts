@@ -1,4 +1,6 @@
-/** Scoped API tokens, and how they are stored in a file: as hashes, so that a reader of the file cannot use them. */
+/**
+ * Scoped API tokens and their file format. Only hashes are stored, so reading the file does not reveal usable tokens.
+ */
 import { base64url } from 'multiformats/bases/base64'
 import type { Json, JsonObject } from '../../encoding/go/json.ts'
 import { asList, asObject, asText, encodeJson, parseJson } from '../../encoding/go/json.ts'
@@ -7,40 +9,40 @@ import { DecodeError } from '../../errors.ts'
 import type { Scope } from './scopes.ts'
 import { isScope, scopes } from './scopes.ts'
 
-/** What a token allows; of those who log in otherwise everything is allowed. */
+/** The permissions of a scoped token. Callers that authenticate in other ways are unrestricted. */
 export interface Grant {
-  /** The owner of the token. It is `owner` in the metadata of pins that are made with it. */
+  /** The owner of the token, stored as `owner` in the metadata of pins created with it. */
   readonly owner: string
   readonly scopes: readonly Scope[]
-  /** What names of pins begin with that it pins and unpins. @default any */
+  /** Required prefix for the names of pins that the token pins or unpins. If omitted, any name is allowed. */
   readonly namePrefix?: string | undefined
-  /** Pins that its owner may have. @default any number */
+  /** Maximum number of pins that the owner may have. @default unlimited */
   readonly maxPins?: number | undefined
 }
 
-/** A token as it is kept. */
+/** The stored form of a token. */
 export interface TokenRecord extends Grant {
   readonly id: string
-  /** SHA-256 of the secret part, in hex. The secret has 256 random bits, so that nothing slower is needed. */
+  /** SHA-256 of the secret part, in hex. The secret has 256 random bits, so a slow hash is unnecessary. */
   readonly hash: string
-  /** Unix ms. */
+  /** Creation time in Unix ms. */
   readonly createdAt: number
-  /** Unix ms. @default never */
+  /** Expiry time in Unix ms. If omitted, the token never expires. */
   readonly expiresAt?: number | undefined
 }
 
-/** Where tokens are looked up, anew for each request: what is revoked is refused from then on. */
+/** Looks up tokens. It is queried on every request, so revocation takes effect immediately. */
 export interface TokenSource {
   readonly find: (id: string) => Promise<TokenRecord | undefined>
 }
 
-/** Key of the metadata of a pin that says by whose token it was made. */
+/** The pin metadata key that holds the owner of the token that created the pin. */
 export const ownerKey = 'owner'
 
 const form = /^pwt_([0-9a-f]{16})_([A-Za-z0-9_-]{43})$/
 const ownerForm = /^[\p{L}\p{N}._@+-]{1,64}$/u
 const maxTokens = 10_000
-/** Characters of the file. */
+/** Maximum length of the token file, in characters. */
 export const maxTokensLength = 8 * 1024 * 1024
 
 export const isScopedToken = (text: string): boolean => text.startsWith('pwt_')
@@ -51,7 +53,7 @@ async function hashOf (secret: string): Promise<string> {
   return hex(new Uint8Array(await crypto.subtle.digest('SHA-256', new TextEncoder().encode(secret))))
 }
 
-/** A new token and what is kept of it; its text is nowhere else. */
+/** Generates a token and its stored record. The token string cannot be recovered from the record. */
 export async function newToken (
   grant: Grant,
   now: number,
@@ -65,7 +67,7 @@ export async function newToken (
   }
 }
 
-/** The record of a token that is valid now. Digests are compared whole, so that the time shows nothing. */
+/** Returns the record of a token that is valid at `now`. Digests are compared in constant time. */
 export async function checkToken (source: TokenSource, text: string, now: number): Promise<TokenRecord | undefined> {
   const [, id, secret] = form.exec(text) ?? []
   if (id === undefined || secret === undefined) return undefined
@@ -123,7 +125,7 @@ function recordFromJson (value: Json): TokenRecord {
 export const encodeTokens = (tokens: readonly TokenRecord[]): string =>
   `${encodeJson({ tokens: tokens.map(recordToJson) })}\n`
 
-/** Throws if any part cannot be read. Half of the tokens would say wrong things about who may do what. */
+/** Parses the token file. Throws if any part is invalid, because a partial list would misrepresent permissions. */
 export function decodeTokens (text: string): readonly TokenRecord[] {
   if (text.length > maxTokensLength) {
     throw new DecodeError(`tokens: the file is too long: the limit is ${maxTokensLength} characters`)

@@ -1,4 +1,4 @@
-/** Reads answers: JSON values, lines, failures. */
+/** Parses API responses: JSON values, line streams and errors. */
 import type { Json, JsonObject } from '../../encoding/go/json.ts'
 import { asInteger, asList, asObject, asText, parseJson } from '../../encoding/go/json.ts'
 import type { Candidates } from '../../errors.ts'
@@ -30,23 +30,23 @@ const candidatesOf = (value: Json | undefined): readonly Candidates[] | undefine
 const errorOf = ({ code, message, candidates }: JsonObject): ApiError =>
   new ApiError(asInteger(code, 'code'), asText(message, 'message'), { candidates: candidatesOf(candidates) })
 
-/** The failure an answer tells; any other body, as of a proxy in between, is its own message. */
+/** Converts an error response to an ApiError. A body in another format, such as a proxy's, becomes the message. */
 async function failureOf ({ status, body }: ClientResponse): Promise<ApiError> {
   const text = await textOf(body)
   try {
     const error = errorOf({ code: status, ...asObject(parseJson(text), 'error') })
     if (error.message !== '') return error
-  } catch { /* not of the API */ }
+  } catch { /* not an API error body */ }
   return new ApiError(status, text.trim() === '' ? `HTTP status ${status}` : text.trim().slice(0, 2000))
 }
 
-/** Throws unless the answer is a good one: a 2xx, or the status `also`. */
+/** Throws unless the response status is 2xx or `also`. */
 export async function checked (response: ClientResponse, also?: number): Promise<ClientResponse> {
   if ((response.status >= 200 && response.status < 300) || response.status === also) return response
   throw await failureOf(response)
 }
 
-/** The one value of an answer; undefined when it has no body. */
+/** Parses the response body as one JSON value. Returns undefined if the body is empty. */
 export async function valueOf (response: ClientResponse, also?: number): Promise<Json | undefined> {
   const text = await textOf((await checked(response, also)).body)
   if (text === '') return undefined
@@ -57,7 +57,7 @@ export async function valueOf (response: ClientResponse, also?: number): Promise
   }
 }
 
-/** Texts between line ends. */
+/** Splits the body into non-empty lines. */
 async function* textLines (body: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
   const decoder = new TextDecoder()
   let rest = ''
@@ -82,7 +82,10 @@ function throwTrailers (trailers: ReadonlyArray<readonly [string, string]>): voi
   if (failures.length > 0) throw new ApiError(500, failures.join('; '))
 }
 
-/** The lines of a streaming answer. Throws at its end what failed on the way, and when the end is missing. */
+/**
+ * Yields the JSON lines of a streaming response. Throws at the end if the server reported a failure or the stream was
+ * truncated.
+ */
 export async function* linesOf (response: ClientResponse): AsyncGenerator<Json> {
   await checked(response)
   if (response.status === 204) return

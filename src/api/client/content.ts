@@ -1,4 +1,4 @@
-/** What a client reads back: files, directories, symlinks. */
+/** Client-side decoding of downloaded files, directories and symlinks. */
 import type { AbortOptions } from '../../component.ts'
 import { concat } from '../../encoding/bytes.ts'
 import { nameOfBytes } from '../../encoding/file-names.ts'
@@ -57,7 +57,7 @@ async function* entriesOf (response: ClientResponse): AsyncGenerator<DirectoryEn
   for await (const line of linesOf(response)) yield entryOf(line)
 }
 
-/** The content, or an error when fewer bytes came than were announced. */
+/** Yields the content, and throws if its length differs from the announced size. */
 async function* wholeContent (response: ClientResponse, size: bigint | undefined): AsyncGenerator<Uint8Array> {
   let received = 0n
   for await (const chunk of response.body) {
@@ -78,7 +78,7 @@ function metadataOf (response: ClientResponse): FileMetadata {
   }
 }
 
-/** The node that an answer to `/ipfs/…` carries. */
+/** Decodes an `/ipfs/…` response into a file, directory or symlink. */
 export async function nodeOf (response: ClientResponse): Promise<RemoteNode> {
   await checked(response)
   const type = response.header('content-type') ?? ''

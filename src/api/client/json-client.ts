@@ -1,6 +1,6 @@
 /**
- * Every call of the REST API, with answers as the JSON that was sent. `ClusterClient` gives them types; programs that
- * print JSON use this one.
+ * A client for every REST API call that returns the responses as raw JSON. `ClusterClient` adds types on top; programs
+ * that print JSON use this client directly.
  */
 import type { RemoveOptions } from '../../cluster/cluster.ts'
 import type { VerifyOptions } from '../../cluster/ipfs/verify.ts'
@@ -31,9 +31,12 @@ import { failingAs, webTransport } from './transport.ts'
 export interface ClientOptions {
   /** @default 'http://127.0.0.1:9094' */
   readonly url?: string | undefined
-  /** For servers that ask who is there; a token wins over a password. @default none */
+  /** Credentials for servers that require authentication. A token takes precedence over a password. @default none */
   readonly credentials?: { readonly user: string, readonly password: string } | { readonly token: string } | undefined
-  /** @default fetch, which in Node gives up where no answer begins within five minutes: `repoGc` may take longer */
+  /**
+   * Sends the requests. Defaults to fetch, which in Node times out if no response starts within five minutes; `repoGc`
+   * may take longer.
+   */
   readonly transport?: Transport | undefined
 }
 
@@ -41,14 +44,14 @@ const gcQuery = (local = false, force = false): URLSearchParams =>
   new URLSearchParams({ local: String(local), ...force ? { force: 'true' } : {} })
 
 export interface ScopeOptions extends AbortOptions {
-  /** Ask only the peer that is connected to. @default false */
+  /** Query only the peer that the client is connected to. @default false */
   readonly local?: boolean | undefined
 }
 
 export interface AddCallOptions extends AddRequest, AbortOptions {
   /**
-   * Bytes of the body handed to the network so far. The upload is then a stream, which fetch in browsers sends over
-   * HTTP/2 only.
+   * Called with the number of body bytes sent so far. Setting it makes the upload a stream, which browsers send only
+   * over HTTP/2.
    */
   readonly onUpload?: ((bytes: number) => void) | undefined
 }
@@ -59,23 +62,23 @@ interface Call extends AbortOptions {
   readonly headers?: Readonly<Record<string, string>> | undefined
   readonly body?: ClientRequest['body']
 }
-/** A listing, and which part of it is wanted. */
+/** A list request with an optional filter and page selection. */
 interface ListingCall extends Call {
   readonly selection?: SelectionRequest | undefined
 }
 
-/** `/ipfs/<cid>…` and the like stay; anything else is taken for a CID, or a CID and a path. */
+/** Converts a CID, optionally followed by a path, to an `/ipfs/` path. Absolute paths are returned unchanged. */
 export const contentPath = (target: Identifier): string => {
   const text = target.toString()
   return text.startsWith('/') ? text : `/ipfs/${text}`
 }
 const escapedPath = (path: string): string => path.split('/').map(percentEncode).join('/')
 
-/** Servers take addresses of some kB. */
-const cidsTogether = 100
+/** Maximum number of CIDs per request, because servers limit URLs to a few kB. */
+const cidsPerRequest = 100
 
-async function* inParts<I, O> (items: readonly I[], list: (some: readonly I[]) => AsyncIterable<O>): AsyncGenerator<O> {
-  for (let at = 0; at < items.length; at += cidsTogether) yield* list(items.slice(at, at + cidsTogether))
+async function* batched<I, O> (items: readonly I[], list: (some: readonly I[]) => AsyncIterable<O>): AsyncGenerator<O> {
+  for (let at = 0; at < items.length; at += cidsPerRequest) yield* list(items.slice(at, at + cidsPerRequest))
 }
 
 async function* counted (
@@ -89,10 +92,7 @@ async function* counted (
   }
 }
 
-/**
- * The error for a stream that ended early: the reason of the signal, what the API said, or what was wrong with the
- * bytes.
- */
+/** Returns the error for a stream that ended early: the abort reason, the API's error, or the decoding error. */
 function unreadable (cause: unknown, path: string, signal: AbortSignal | undefined): unknown {
   if (signal?.aborted === true) return signal.reason
   return cause instanceof Error && cause.name === 'ApiError'
@@ -127,7 +127,7 @@ export class JsonClient {
   ): Promise<ClientResponse> {
     signal.throwIfAborted()
     const url = `${this.#url}${path}${query === undefined || query.size === 0 ? '' : `?${query.toString()}`}`
-    const told = (cause: unknown): unknown => {
+    const toError = (cause: unknown): unknown => {
       const inner = cause instanceof Error && cause.cause !== undefined ? `: ${errorText(cause.cause)}` : ''
       return signal.aborted
         ? signal.reason
@@ -138,11 +138,11 @@ export class JsonClient {
       return {
         status: response.status,
         header: (name) => response.header(name),
-        body: failingAs(response.body, told),
+        body: failingAs(response.body, toError),
         trailers: response.trailers
       }
     } catch (cause) {
-      throw told(cause)
+      throw toError(cause)
     }
   }
 
@@ -166,7 +166,7 @@ export class JsonClient {
       query,
       headers: { Accept: statusLineType, ...call.headers }
     })
-    // Go's peers know neither the closing line nor selections. They answer everything.
+    // Go peers support neither the closing status line nor selections, and always return the full list.
     const isSelected = selecting.size === 0 || hasStatusLine(response.header('content-type'))
     try {
       const lines = isSelected ? linesOf(response) : selectLines(linesOf(response), selection)
@@ -185,7 +185,7 @@ export class JsonClient {
   peers (options: AbortOptions = {}): AsyncGenerator<JsonObject> {
     return this.#stream('GET', '/peers', options)
   }
-  /** Not known to Go's peers. */
+  /** Lists the members. Go peers do not support this route. */
   async members (options: AbortOptions = {}): Promise<readonly Json[]> {
     return await this.#list('GET', '/members', options)
   }
@@ -216,7 +216,7 @@ export class JsonClient {
   async allocation (cid: Identifier, options: AbortOptions = {}): Promise<JsonObject> {
     return await this.#value('GET', `/allocations/${encodeURIComponent(cid.toString())}`, options)
   }
-  /** `filter`: comma list of pin types. */
+  /** Lists pins. `filter` is a comma-separated list of pin types. */
   allocations (
     { filter = 'all', signal, ...selection }: SelectionRequest & AbortOptions & {
       readonly filter?: string | undefined
@@ -231,7 +231,9 @@ export class JsonClient {
       query: new URLSearchParams({ local: String(local) })
     })
   }
-  /** `filter`: comma list of statuses; with `cids` only those, whatever their status. */
+  /**
+   * Lists pin statuses. `filter` is a comma-separated list of statuses; `cids` selects those CIDs regardless of status.
+   */
   statusAll (
     { local = false, filter = '', cids = [], signal, ...selection }: SelectionRequest & ScopeOptions & {
       readonly filter?: string | undefined,
@@ -244,7 +246,7 @@ export class JsonClient {
         selection,
         query: new URLSearchParams({ local: String(local), filter, cids: some.map(String).join(',') })
       })
-    return cids.length <= cidsTogether ? listing(cids) : inParts(cids, listing)
+    return cids.length <= cidsPerRequest ? listing(cids) : batched(cids, listing)
   }
 
   async recover (cid: Identifier, { local = false, ...options }: ScopeOptions = {}): Promise<JsonObject> {
@@ -260,12 +262,12 @@ export class JsonClient {
   async repoGc ({ local, force, ...options }: RepoGcOptions = {}): Promise<JsonObject> {
     return await this.#value('POST', '/ipfs/gc', { ...options, query: gcQuery(local, force) })
   }
-  /** The same answer as it comes, for reports that are too long to be held. */
+  /** Like `repoGc`, but streams the raw response, for reports too large to buffer. */
   async repoGcBytes ({ local, force, ...options }: RepoGcOptions = {}): Promise<AsyncIterable<Uint8Array>> {
     return (await checked(await this.#send('POST', '/ipfs/gc', { ...options, query: gcQuery(local, force) }))).body
   }
 
-  /** Pins that are not as they should be, and once a second `progress`. */
+  /** Yields the pins that fail verification, and a `progress` line once a second. */
   verify ({ full = false, repair = false, signal }: VerifyOptions = {}): AsyncGenerator<JsonObject> {
     return this.#stream('POST', '/ipfs/verify', {
       signal,
@@ -276,7 +278,7 @@ export class JsonClient {
   async health (options: AbortOptions = {}): Promise<void> {
     await valueOf(await this.#send('GET', '/health', options))
   }
-  /** Not ready is an answer, too. */
+  /** Returns the readiness report. A 503 response (not ready) is a result, not an error. */
   async ready (options: AbortOptions = {}): Promise<JsonObject> {
     return asObject(await valueOf(await this.#send('GET', '/health/ready', options), 503), '/health/ready')
   }
@@ -305,14 +307,14 @@ export class JsonClient {
   async raft (options: AbortOptions = {}): Promise<RaftJson> {
     return await this.#value('GET', '/raft', options) as RaftJson
   }
-  /** A route below `/rewards`. */
+  /** Calls a route under `/rewards`. */
   async rewards (method: Method, path: string, options: AbortOptions = {}): Promise<JsonObject> {
     return await this.#value(method, `/rewards${path}`, options)
   }
   async storage (options: AbortOptions = {}): Promise<JsonObject> {
     return await this.#value('GET', '/storage', options)
   }
-  /** A join link; `secret: false` leaves the secret out. */
+  /** Creates a join link. `secret: false` omits the cluster secret. */
   async invite (
     { role = 'member', secret = true, ...options }: InviteRequest & AbortOptions = {}
   ): Promise<JsonObject> {
@@ -321,7 +323,7 @@ export class JsonClient {
       query: new URLSearchParams({ role, secret: String(secret) })
     })
   }
-  /** Server-sent events as they come; ends when the peer ends them. */
+  /** Yields server-sent events until the peer closes the stream. */
   async *events ({ signal, ...wanted }: AbortOptions & EventsRequest = {}): AsyncGenerator<SentEvent> {
     const response = await checked(
       await this.#send('GET', '/events', {
@@ -368,7 +370,7 @@ export class JsonClient {
     else for (const added of await this.#list('POST', '/add', call)) yield asObject(added, '/add')
   }
 
-  /** What is at `<cid>[/path]` or `/ipfs/<cid>[/path]`. */
+  /** Requests the content at `<cid>[/path]` or `/ipfs/<cid>[/path]`. */
   async content (
     target: Identifier,
     options: ContentOptions & { readonly offset?: bigint | number | undefined } = {}

@@ -1,30 +1,30 @@
-/** Many calls to one API. */
+/** Runs many calls against one API concurrently. */
 import type { Outcome } from '../../async/concurrently.ts'
 import { mapConcurrently } from '../../async/concurrently.ts'
 
-/** A server writes what comes together at once. */
-const atOnce = 64
+/** Number of concurrent calls. The server batches writes that arrive together. */
+const concurrency = 64
 
 const codeOf = (error: unknown): number | undefined =>
   error instanceof Error && error.name === 'ApiError' && 'code' in error ? Number(error.code) : undefined
-/** No other call would fare better: nobody answers, or nobody is let in. */
-const endsAll = (error: unknown): boolean => [0, 401, 403].includes(codeOf(error) ?? -1)
+/** Whether the error would affect every other call too: the server is unreachable or denies access. */
+const isFatal = (error: unknown): boolean => [0, 401, 403].includes(codeOf(error) ?? -1)
 
-/** What became of each item, in their order. Throws what would meet all the others, too. */
+/** Yields the outcome of each item in input order. Throws errors that would affect all other items too. */
 export async function* outcomes<I, O> (
   items: Iterable<I>,
   work: (item: I) => Promise<O>,
   signal: AbortSignal
 ): AsyncGenerator<Outcome<I, O>> {
-  for await (const outcome of mapConcurrently(items, atOnce, work)) {
+  for await (const outcome of mapConcurrently(items, concurrency, work)) {
     signal.throwIfAborted()
-    if ('error' in outcome && endsAll(outcome.error)) throw outcome.error
+    if ('error' in outcome && isFatal(outcome.error)) throw outcome.error
     yield outcome
   }
   signal.throwIfAborted()
 }
 
-/** Undefined for what is not in the pinset; throws any other failure. */
+/** Returns undefined for a 404 error (not in the pinset), and rethrows any other error. */
 export function absent (error: unknown): undefined {
   if (codeOf(error) !== 404) throw error
 }

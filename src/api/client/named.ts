@@ -1,7 +1,7 @@
 /**
- * Keeps Vue from wrapping a client that a page puts into `ref` or `reactive`. Private members do not work in such a
- * wrap. Vue wraps only objects whose tag is that of a plain one, so this sets another. It is no member of the type, so
- * stand-ins for a client do not need it.
+ * Prevents Vue from proxying a client stored in `ref` or `reactive`, because private members do not work through a
+ * proxy. Vue only proxies objects with the plain object tag, so this sets a different one. The tag is not part of the
+ * type, so mock clients do not need it.
  */
 export const named = (type: { readonly prototype: object }): void => {
   Object.defineProperty(type.prototype, Symbol.toStringTag, { value: 'Client' })

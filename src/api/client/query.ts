@@ -1,4 +1,4 @@
-/** Query strings of requests, from options. */
+/** Builds request query strings from options. */
 import type { AddOptions } from '../../adder/adder.ts'
 import { formatGoTime } from '../../encoding/go/time.ts'
 import type { JoinRole } from '../../join/join-link.ts'
@@ -21,9 +21,9 @@ export type AddRequest =
     | 'noPin'
   >
   & {
-    /** Keep the address of what was downloaded in place of a copy. @default false */
+    /** Store a reference to the source URL instead of a copy of the data. @default false */
     readonly nocopy?: boolean | undefined,
-    /** Answer line by line; else all at once when everything is added. @default true */
+    /** Stream the response line by line. If false, respond once everything is added. @default true */
     readonly streamChannels?: boolean | undefined
   }
 
@@ -43,7 +43,7 @@ const pinEntries = (pin: PinRequest): ReadonlyArray<readonly [string, string | u
   ['origins', pin.origins?.map(String).join(',')]
 ]
 
-/** An empty value is one, too. */
+/** Encodes metadata as query parameters, keeping empty values. */
 const metadataEntries = ({ metadata = {} }: Pick<PinRequest, 'metadata'>): string[][] =>
   Object.entries(metadata).map(([key, value]) => [`meta-${key}`, value])
 
@@ -69,19 +69,19 @@ export const addQuery = (add: AddRequest): URLSearchParams => new URLSearchParam
   ])
 ])
 
-/** Which pins a listing is about. The order of listings never changes, so a page can begin after any pin. */
+/** Filters and pages a pin list. The list order is stable, so a page can start after any pin. */
 export interface SelectionRequest {
-  /** The whole name. */
+  /** Match the exact pin name. */
   readonly name?: string | undefined
-  /** What the name begins with. */
+  /** Match pins whose name starts with this prefix. */
   readonly namePrefix?: string | undefined
-  /** Entries that the metadata has. */
+  /** Match pins whose metadata contains these entries. */
   readonly metadata?: Readonly<Record<string, string>> | undefined
-  /** Whose token they were pinned with. */
+  /** Match pins created with a token of this owner. */
   readonly owner?: string | undefined
-  /** Only what comes behind this CID, whether it is pinned still or not: the last one of the page before. */
+  /** Start after this CID, usually the last one of the previous page. The CID need not be pinned any more. */
   readonly after?: Identifier | undefined
-  /** Length of a page; a shorter one is the last. @default all */
+  /** Page size. A shorter page is the last one. @default unlimited */
   readonly limit?: number | undefined
 }
 
@@ -98,7 +98,7 @@ export const selectionQuery = (
   ...metadataEntries({ metadata })
 ])
 
-/** What kind of join link. */
+/** Options for creating a join link. */
 export interface InviteRequest {
   /** @default 'member' */
   readonly role?: JoinRole | undefined
@@ -106,14 +106,14 @@ export interface InviteRequest {
   readonly secret?: boolean | undefined
 }
 
-/** Which events; what is left out, or empty, leaves nothing out. */
+/** Event filters. An omitted or empty filter matches all events. */
 export interface EventsRequest {
   readonly types?: ReadonlyArray<ApiEvent['type']> | undefined
-  /** Only what is about one of these. Events of peers, alerts and `sync:progressed` are about no CID. */
+  /** Match only events about these CIDs. Peer events, alerts and `sync:progressed` have no CID. */
   readonly cids?: readonly Identifier[] | undefined
   /**
-   * Only events about one of these peers. `pin:added` and `pin:removed` are about no peer. Statuses and progress are
-   * about the peer that is asked.
+   * Match only events about these peers. `pin:added` and `pin:removed` have no peer. Status and progress events refer
+   * to the queried peer.
    */
   readonly peers?: readonly Identifier[] | undefined
 }

@@ -1,4 +1,4 @@
-/** The routes of rewards, with their types. Apart from the client, so that apps without rewards do not carry them. */
+/** Typed calls for the rewards routes. Separate from the client so that apps without rewards do not bundle them. */
 import type { AbortOptions } from '../../component.ts'
 import type { AuditJson, EpochJson, FileJson, OverviewJson, PeerRewardsJson, RecordsJson } from '../../rewards/views.ts'
 import type { JsonClient } from './json-client.ts'

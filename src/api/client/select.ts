@@ -1,4 +1,4 @@
-/** Filters and pages the answers of a server that cannot do so: Go's. It lists in any order. */
+/** Client-side filtering and paging for Go peers, which support neither and list pins in arbitrary order. */
 import type { Json, JsonObject } from '../../encoding/go/json.ts'
 import { asObject, asText } from '../../encoding/go/json.ts'
 import { textKey } from '../../pin/keys.ts'
@@ -11,7 +11,7 @@ interface Line {
   readonly line: JsonObject
 }
 
-/** A page is read to the end of the listing, of which it holds twice its length at most. */
+/** Applies a selection to a list. Paging reads the entire list, but buffers at most twice the page size. */
 export async function* selectLines (
   lines: AsyncIterable<Json>,
   { name = '', namePrefix, metadata, owner = '', after, limit = Infinity }: SelectionRequest

@@ -1,4 +1,4 @@
-/** How requests of a client reach a peer: by fetch, inside the same process, or as a program brings along. */
+/** Transports that deliver client requests to a peer: fetch, in-process, or a custom one. */
 import type { Api } from '../api.ts'
 import type { ApiResponse, HeaderList } from '../http/response.ts'
 import { toStream } from '../http/response.ts'
@@ -16,11 +16,11 @@ export interface ClientResponse {
   readonly status: number
   readonly header: (name: string) => string | null
   readonly body: AsyncIterable<Uint8Array>
-  /** Where the transport can read them; settles after the body. */
+  /** The response trailers, if the transport can read them. Settles after the body ends. */
   readonly trailers?: Promise<HeaderList> | undefined
 }
 
-/** Sends a request; rejects only when no answer came. */
+/** Sends a request. Rejects only if no response was received. */
 export type Transport = (request: ClientRequest) => Promise<ClientResponse>
 
 async function* chunksOf (stream: ReadableStream<Uint8Array> | null): AsyncGenerator<Uint8Array> {
@@ -35,7 +35,7 @@ async function* chunksOf (stream: ReadableStream<Uint8Array> | null): AsyncGener
   }
 }
 
-/** Over the platform's fetch, or one like it. Trailers are out of its reach. */
+/** Creates a transport based on fetch or a compatible function. It cannot read trailers. */
 export const webTransport =
   (fetchLike: typeof fetch = globalThis.fetch): Transport => async ({ method, url, headers, body, signal }) => {
     const isStream = typeof body === 'object' && !(body instanceof Blob)
@@ -49,15 +49,15 @@ export const webTransport =
     return { status: response.status, header: (name) => response.headers.get(name), body: chunksOf(response.body) }
   }
 
-/** The same bytes; a failure on the way is thrown as `told` has it. */
+/** Passes the body through, converting any error with `toError`. */
 export async function* failingAs (
   body: AsyncIterable<Uint8Array>,
-  told: (cause: unknown) => unknown
+  toError: (cause: unknown) => unknown
 ): AsyncGenerator<Uint8Array> {
   try {
     yield* body
   } catch (cause) {
-    throw told(cause)
+    throw toError(cause)
   }
 }
 
@@ -72,10 +72,10 @@ function bodyOf (body: ClientRequest['body'] | ApiResponse['body']): AsyncIterab
   return body instanceof Blob ? chunksOf(body.stream()) : body
 }
 
-/** To an API in the same process: no bytes leave it. */
+/** Creates a transport that calls an API in the same process, without using the network. */
 export const localTransport = (api: Api): Transport => async ({ method, url, headers, body, signal }) => {
   const lower = new Map(Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value]))
-  const answer = await api.fetch({
+  const response = await api.fetch({
     method,
     url,
     headers: { get: (name) => lower.get(name.toLowerCase()) ?? null },
@@ -84,9 +84,9 @@ export const localTransport = (api: Api): Transport => async ({ method, url, hea
     signal
   })
   return {
-    status: answer.status,
-    header: (name) => answer.headers.find(([known]) => known.toLowerCase() === name.toLowerCase())?.[1] ?? null,
-    body: bodyOf(answer.body),
-    trailers: answer.trailers
+    status: response.status,
+    header: (name) => response.headers.find(([known]) => known.toLowerCase() === name.toLowerCase())?.[1] ?? null,
+    body: bodyOf(response.body),
+    trailers: response.trailers
   }
 }

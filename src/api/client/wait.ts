@@ -5,20 +5,21 @@ import type { JsonObject } from '../../encoding/go/json.ts'
 import { asObject, asText } from '../../encoding/go/json.ts'
 
 export interface WaitOptions extends AbortOptions {
-  /** How many peers must get there; 0 = all that are to. @default 0 */
+  /** Number of peers that must reach the status; 0 means all allocated peers. @default 0 */
   readonly limit?: number | undefined
   /**
-   * Count only copies on servers, not in browser tabs. One is enough, or `limit`, whatever the other members say.
+   * Count only copies on servers, not in browser tabs. One copy (or `limit` copies) is enough, regardless of the other
+   * peers' status.
    * @default false
    */
   readonly durable?: boolean | undefined
-  /** Time between questions, in ms. @default 1000 */
+  /** Polling interval, in ms. @default 1000 */
   readonly interval?: number | undefined
   /** @default systemClock */
   readonly clock?: Clock | undefined
 }
 
-/** Some peer says that the status will not be reached. */
+/** Thrown when a peer reports an error, so that the target status will not be reached. */
 export class WaitFailedError extends Error {
   override name = 'WaitFailedError'
   readonly status: JsonObject
@@ -42,14 +43,14 @@ const known = new Set([
   'unexpectedly_unpinned'
 ])
 
-const wordsOf = (status: JsonObject, except: ReadonlySet<string> = new Set()): readonly string[] =>
+const statusesOf = (status: JsonObject, except: ReadonlySet<string> = new Set()): readonly string[] =>
   Object.entries(asObject(status['peer_map'] ?? {}, 'peer_map')).filter(([peer]) => !except.has(peer)).map(([, info]) =>
     asText(asObject(info, 'peer_map')['status'], 'status')
   )
 
 /**
- * Whether so many servers have the status. Absent ones may come back, and single failures need not matter. Throws
- * WaitFailedError if all have failed.
+ * Checks whether `limit` servers have reached the status. Offline servers and individual failures are tolerated. Throws
+ * WaitFailedError if all servers have failed.
  */
 function isDurable (
   status: JsonObject,
@@ -57,34 +58,34 @@ function isDurable (
   limit: number,
   tabs: ReadonlySet<string>
 ): boolean {
-  const words = wordsOf(status, tabs).filter((word) => word !== 'remote')
-  if (words.length > 0 && words.every((word) => word === 'pin_error' || word === 'unpin_error')) {
+  const statuses = statusesOf(status, tabs).filter((word) => word !== 'remote')
+  if (statuses.length > 0 && statuses.every((word) => word === 'pin_error' || word === 'unpin_error')) {
     throw new WaitFailedError(target, status)
   }
-  return words.filter((word) => word === target).length >= Math.max(1, limit)
+  return statuses.filter((word) => word === target).length >= Math.max(1, limit)
 }
 
-/** Whether the answer says that the wait is over. Throws WaitFailedError. */
+/** Checks whether enough peers have reached the target status. Throws WaitFailedError if a peer reports an error. */
 export function isReached (status: JsonObject, target: 'pinned' | 'unpinned', limit: number): boolean {
-  const words = wordsOf(status)
-  if (words.some((word) => failed.has(word) || !known.has(word))) throw new WaitFailedError(target, status)
-  if (limit > 0) return words.filter((word) => word === target).length >= Math.min(limit, words.length)
-  return words.every((word) => word === target || (target === 'pinned' && word === 'remote'))
+  const statuses = statusesOf(status)
+  if (statuses.some((word) => failed.has(word) || !known.has(word))) throw new WaitFailedError(target, status)
+  if (limit > 0) return statuses.filter((word) => word === target).length >= Math.min(limit, statuses.length)
+  return statuses.every((word) => word === target || (target === 'pinned' && word === 'remote'))
 }
 
 /**
- * Asks until the status is reached, and returns the last answer. `tabs`: the members that do not count where only
- * durable copies do.
+ * Polls until the status is reached, and returns the last response. `tabs` returns the peers to ignore when only
+ * durable copies count.
  */
 export async function waitForStatus (
-  ask: () => Promise<JsonObject>,
+  poll: () => Promise<JsonObject>,
   target: 'pinned' | 'unpinned',
   { limit = 0, interval = 1000, clock = systemClock, signal }: WaitOptions = {},
   tabs?: () => Promise<ReadonlySet<string>>
 ): Promise<JsonObject> {
   for (;;) {
     signal?.throwIfAborted()
-    const status = await ask()
+    const status = await poll()
     if (tabs === undefined ? isReached(status, target, limit) : isDurable(status, target, limit, await tabs())) {
       return status
     }

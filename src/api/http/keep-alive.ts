@@ -1,11 +1,14 @@
-/** Signs of life in answers that may say nothing for long: proxies end a connection that is silent for a minute. */
+/** Keep-alive for slow responses, because proxies close connections that are idle for a minute. */
 import type { Clock } from '../../component.ts'
 import { timeSince } from '../../component.ts'
 
 const encoder = new TextEncoder()
 const lineEnd = encoder.encode('\n')
 
-/** Pieces of JSON, each of whole tokens, as bytes; a line end after each `interval` in which none came, in ms. */
+/**
+ * Encodes JSON fragments (each made of whole tokens) as bytes, and inserts a newline after every `interval` ms without
+ * data.
+ */
 export async function* withPulse (
   pieces: AsyncIterable<string>,
   clock: Clock,
@@ -15,7 +18,7 @@ export async function* withPulse (
   const ended = new AbortController()
   let last = clock.now()
   let wake = (): void => {}
-  // One timer for all pieces. A timer for each would cost more than the piece.
+  // Use a single timer, because a timer per fragment would cost more than encoding the fragment.
   const watch = async (): Promise<void> => {
     for (;;) {
       await clock.sleep(Math.max(1, interval - timeSince(clock, last)), { signal: ended.signal })

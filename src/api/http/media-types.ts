@@ -1,10 +1,10 @@
-/** Types of answers that are no file. */
+/** Content types of responses that are not regular files. */
 export const directoryType = 'application/x-ndjson; kind=directory'
 export const symlinkType = 'inode/symlink'
 export const rawType = 'application/vnd.ipld.raw'
 export const carType = 'application/vnd.ipld.car; version=1; order=dfs; dups=n'
 
-/** Content types by the end of a name: those that browsers show or play. */
+/** Content types by file extension, for formats that browsers display or play. */
 const types: Readonly<Record<string, string>> = {
   txt: 'text/plain; charset=utf-8',
   md: 'text/markdown; charset=utf-8',
@@ -43,7 +43,7 @@ const types: Readonly<Record<string, string>> = {
   car: 'application/vnd.ipld.car'
 }
 
-/** `application/octet-stream` when the name says nothing. */
+/** Returns the content type for a file name, or `application/octet-stream` if the extension is unknown. */
 export function contentTypeOf (name: string): string {
   const extension = /\.([^./]+)$/.exec(name)?.[1]?.toLowerCase() ?? ''
   return Object.hasOwn(types, extension) ? types[extension] ?? '' : 'application/octet-stream'

@@ -1,7 +1,7 @@
 import type { Candidates } from '../../errors.ts'
 import type { ApiResponse, HeaderList } from './response.ts'
 
-/** An error as an answer: status, text, more headers, and what is known of the peers that could not hold a pin. */
+/** Builds an error response from a status, a message, extra headers, and details on peers that could not hold a pin. */
 export type Problem = (
   status: number,
   message: string,

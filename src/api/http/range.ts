@@ -1,4 +1,4 @@
-/** `Range` of one part (RFC 9110 §14); other forms are ignored, as the standard allows. */
+/** Parses a single-range `Range` header (RFC 9110 §14). Other forms are ignored, as the standard allows. */
 export interface ByteRange {
   readonly offset: bigint
   readonly length: bigint

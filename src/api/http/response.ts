@@ -1,4 +1,4 @@
-/** What a route answers: a web Response, its trailers beside it (the web's Response has no room for them). */
+/** Request and response types for routes. Unlike the web Response, an ApiResponse can carry trailers. */
 import { errorText } from '../../component.ts'
 import type { Json } from '../../encoding/go/json.ts'
 import { encodeJson } from '../../encoding/go/json.ts'
@@ -9,16 +9,16 @@ import { statusOf } from '../errors.ts'
 export type HeaderList = ReadonlyArray<readonly [name: string, value: string]>
 export type Body = string | Uint8Array | AsyncIterable<Uint8Array>
 
-/** The part of a web Request that routes read; a Request is one. */
+/** The subset of a web Request that routes use. A Request satisfies this interface. */
 export interface ApiRequest {
   readonly method: string
   /** Absolute URL. */
   readonly url: string
   readonly headers: { readonly get: (name: string) => string | null }
-  /** All headers as they came, repeated ones too, where a binding has them. */
+  /** All headers as received, including repeated ones, if the server binding provides them. */
   readonly headerList?: HeaderList | undefined
   readonly body: AsyncIterable<Uint8Array> | null
-  /** IP of who asks, where a network is in between. */
+  /** The client's IP address, for requests received over a network. */
   readonly remoteAddress?: string | undefined
   /**
    * The client is in the same process (`localTransport`), so it has full access to the peer anyway. A network server
@@ -26,7 +26,7 @@ export interface ApiRequest {
    * @default false
    */
   readonly isInProcess?: boolean | undefined
-  /** Fires when the client is gone. */
+  /** Aborts when the client disconnects. */
   readonly signal: AbortSignal
 }
 
@@ -37,7 +37,7 @@ interface ResponseParts {
   readonly trailers?: Promise<HeaderList> | undefined
 }
 
-/** An answer. Bindings write its parts; everybody else takes `response`. */
+/** An API response. Server bindings write its fields directly; other callers use `response`. */
 export class ApiResponse {
   readonly status: number
   readonly headers: HeaderList
@@ -53,7 +53,7 @@ export class ApiResponse {
     this.trailers = trailers
   }
 
-  /** The same answer with more headers. */
+  /** Returns this response with additional headers. */
   with (headers: HeaderList): ApiResponse {
     return headers.length === 0
       ? this
@@ -65,7 +65,7 @@ export class ApiResponse {
       })
   }
 
-  /** The answer as a web Response; made once, since its body can be read once. */
+  /** The equivalent web Response. It is cached, because the body can be read only once. */
   get response (): Response {
     this.#response ??= new Response(webBody(this.body), {
       status: this.status,
@@ -80,7 +80,7 @@ function webBody (body: Body | undefined): BodyInit | null {
   return typeof body === 'string' || body instanceof Uint8Array ? body as BodyInit : toStream(body)
 }
 
-/** A stream that reads the source as it is read itself, and leaves it when cancelled. */
+/** Converts an iterable to a pull-based stream. Cancelling the stream closes the iterator. */
 export function toStream (source: AsyncIterable<Uint8Array>): ReadableStream<Uint8Array> {
   const iterator = source[Symbol.asyncIterator]()
   return new ReadableStream(

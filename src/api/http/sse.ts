@@ -1,4 +1,4 @@
-/** Server-sent events (HTML standard, section 9.2), as far as they are used here: written and read. */
+/** Encodes and decodes the subset of server-sent events (HTML standard, section 9.2) that the API uses. */
 import { DecodeError } from '../../errors.ts'
 
 export interface SentEvent {
@@ -6,18 +6,18 @@ export interface SentEvent {
   readonly data: string
 }
 
-/** Longest event that is read, in characters. */
+/** Maximum size of a received event, in characters. */
 const maxEvent = 16 * 2 ** 20
 const lineEnds = /\r\n|\n|\r/g
 const encoder = new TextEncoder()
 
-/** One event; its data has no line ends, as JSON has none. */
+/** Encodes one event. The data must not contain line breaks, which holds for compact JSON. */
 export const encodeSentEvent = ({ type, data }: SentEvent): Uint8Array =>
   encoder.encode(`event: ${type}\ndata: ${data}\n\n`)
-/** Nobody reads it, but it shows that the other side is there. */
+/** Encodes a comment line, which clients ignore. Used as a keep-alive. */
 export const encodeComment = (text: string): Uint8Array => encoder.encode(`: ${text}\n\n`)
 
-/** Events as they come. Throws DecodeError when one does not end. */
+/** Yields events as they arrive. Throws DecodeError if an event exceeds the size limit. */
 export async function* sentEvents (body: AsyncIterable<Uint8Array>): AsyncGenerator<SentEvent> {
   const decoder = new TextDecoder()
   /**
@@ -31,7 +31,7 @@ export async function* sentEvents (body: AsyncIterable<Uint8Array>): AsyncGenera
   let size = 0
   for await (const chunk of body) {
     const text = decoder.decode(chunk, { stream: true })
-    // A carriage return at the very end may be half of a line end.
+    // A trailing carriage return may be the first half of a CRLF.
     const isHalf = held.at(-1)?.endsWith('\r') === true
     held.push(text)
     length += text.length

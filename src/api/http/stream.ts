@@ -1,10 +1,10 @@
 /**
- * Streaming answers: one JSON line for each item. The first item decides the status, and a trailer tells how it ended.
+ * Streaming responses with one JSON line per item. The first item determines the status code, and a trailer reports how
+ * the stream ended.
  *
  * Browsers cannot read trailers. A client that sends `Accept: application/x-ndjson; status=line` gets that content type
- * and one more line at the end,
- * `{"stream_status":"complete"}` or `{"stream_status":"failed","code":500,"message":"…"}`. An answer without that line
- * was cut off.
+ * and one extra final line, `{"stream_status":"complete"}` or `{"stream_status":"failed","code":500,"message":"…"}`. A
+ * response without that line was truncated.
  */
 import { errorText } from '../../component.ts'
 import type { Json } from '../../encoding/go/json.ts'
@@ -15,7 +15,7 @@ import type { ApiRequest, HeaderList } from './response.ts'
 import { ApiResponse, failure, noContent } from './response.ts'
 
 export const statusLineType = 'application/x-ndjson; status=line'
-/** Whether an Accept or Content-Type header names lines with a closing status. */
+/** Checks whether an Accept or Content-Type header specifies the format with a closing status line. */
 export const hasStatusLine = (header: string | null): boolean =>
   header !== null && /application\/x-ndjson\s*;(?:[^,]*;)?\s*status=line/i.test(header)
 
@@ -23,10 +23,10 @@ const streamError: HeaderList = [['Trailer', 'X-Stream-Error']]
 const encoder = new TextEncoder()
 const newline = 10
 
-/** One item as a line. */
+/** Encodes one item as a JSON line. */
 export const jsonLine = (value: Json): Uint8Array => encoder.encode(`${encodeJson(value)}\n`)
 
-/** Lines without ends, as one chunk with ends. */
+/** Joins lines into one chunk, appending a newline to each. */
 export function joinLines (lines: readonly Uint8Array[]): Uint8Array {
   let length = lines.length
   for (const line of lines) length += line.length
@@ -42,7 +42,7 @@ export function joinLines (lines: readonly Uint8Array[]): Uint8Array {
 
 export interface StreamSettings {
   readonly headers?: HeaderList
-  /** Whether an end without failure sends an empty trailer. @default true */
+  /** Whether to send an empty trailer on success. @default true */
   readonly emptyTrailer?: boolean
 }
 
@@ -58,7 +58,7 @@ const closingLine = (failed: unknown): Uint8Array =>
       }
   )
 
-/** A 200 answer of these chunks of whole lines; a failure on the way is told at the end. */
+/** Creates a 200 response from chunks of whole lines. An error during streaming is reported at the end. */
 export function streamed (
   request: Pick<ApiRequest, 'headers'>,
   source: AsyncIterable<Uint8Array>,
@@ -87,7 +87,7 @@ export function streamed (
   })
 }
 
-/** As `streamed`, but a failure before the first item is an error answer, and nothing at all is 204. */
+/** Like `streamed`, but returns an error response if the first item fails, and 204 if there are no items. */
 export async function listing (request: ApiRequest, source: AsyncIterable<Uint8Array>): Promise<ApiResponse> {
   const iterator = source[Symbol.asyncIterator]()
   let first: IteratorResult<Uint8Array>
@@ -100,7 +100,7 @@ export async function listing (request: ApiRequest, source: AsyncIterable<Uint8A
   return streamed(request, continued(first.value, iterator))
 }
 
-/** An item that has been taken already, then the rest; whoever leaves early lets go of it. */
+/** Yields an item that was already read, then the rest of the iterator. Closes the iterator on early exit. */
 export async function* continued<T> (first: T, iterator: AsyncIterator<T>): AsyncGenerator<T> {
   try {
     yield first
@@ -110,7 +110,7 @@ export async function* continued<T> (first: T, iterator: AsyncIterator<T>): Asyn
   }
 }
 
-/** Items as chunks of lines. */
+/** Encodes each item as a JSON line. */
 export async function* linesOf<T> (
   items: AsyncIterable<T> | Iterable<T>,
   encode: (item: T) => Json
@@ -118,12 +118,12 @@ export async function* linesOf<T> (
   for await (const item of items) yield jsonLine(encode(item))
 }
 
-/** Chunks of lines of text, without ends, as they are written. */
+/** Encodes each batch of strings as one chunk of newline-terminated lines. */
 export async function* textChunksOf (chunks: AsyncIterable<readonly string[]>): AsyncGenerator<Uint8Array> {
   for await (const lines of chunks) if (lines.length > 0) yield encoder.encode(`${lines.join('\n')}\n`)
 }
 
-/** Chunks of pre-serialised lines as they are written; empty chunks are left out. */
+/** Joins each batch of serialized lines into one chunk, skipping empty batches. */
 export async function* chunksOf (chunks: AsyncIterable<readonly Uint8Array[]>): AsyncGenerator<Uint8Array> {
   for await (const lines of chunks) if (lines.length > 0) yield joinLines(lines)
 }

@@ -1,15 +1,18 @@
 /**
- * A streaming answer to an upload. If a network is in between, it begins after the last byte of the upload: a proxy
- * stops sending an upload once its answer has begun.
+ * A streaming response to an upload. Over a network it starts only after the last byte of the upload, because proxies
+ * stop forwarding an upload once the response has started.
  */
 import type { Body, HeaderList } from './response.ts'
 import { ApiResponse } from './response.ts'
 
 export interface UploadAnswerComponents {
   readonly answer: ApiResponse
-  /** Begin while the upload is still coming in. */
+  /** Start the response while the upload is still in progress. */
   readonly isEarly: boolean
-  /** The answer instead of this one if it failed before it began. `error` is a failure that its body does not know. */
+  /**
+   * Returns the error response to send if the upload failed before this response started. `error` is a failure from
+   * outside the response body.
+   */
   readonly instead: (error?: unknown) => ApiResponse | undefined
 }
 
@@ -32,7 +35,7 @@ export class UploadAnswer extends ApiResponse {
   }
 }
 
-/** The same answer with this in place of its body. */
+/** Returns a copy of the response with a different body. */
 export function withBody (answer: ApiResponse, body: Body): ApiResponse {
   const { status, headers, trailers } = answer
   const changed = new ApiResponse({ status, headers, body, trailers })

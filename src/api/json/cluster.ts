@@ -1,4 +1,4 @@
-/** ConnectGraph, Bandwidth, GlobalRepoGC and AddedOutput. */
+/** JSON codecs for ConnectGraph, Bandwidth, GlobalRepoGC and AddedOutput. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { Added } from '../../adder/adder.ts'
@@ -85,7 +85,7 @@ export const repoGcFromJson = (value: Json): ReadonlyMap<string, RepoGc> =>
 
 const lackings: readonly Lacking[] = ['consensus', 'ipfs', 'sync']
 
-/** What a peer lacks; words of a later version that are not known here are left out. */
+/** Decodes the unmet readiness conditions. Unknown values from newer versions are ignored. */
 export const readinessFromJson = (value: Json): readonly Lacking[] =>
   asList(asObject(value, 'readiness')['missing'], 'missing').flatMap((word) =>
     lackings.filter((known) => known === word)
@@ -93,7 +93,7 @@ export const readinessFromJson = (value: Json): readonly Lacking[] =>
 
 const cidText = (cid: CID): string => cid.version === 0 ? base58(cid.bytes) : cid.toString()
 
-/** Zero sizes and empty allocations are left out. */
+/** Encodes an added entry, omitting zero sizes and empty allocations. */
 export const addedToJson = (added: Added): JsonObject => ({
   name: added.name,
   cid: added.cid === undefined ? null : cidText(added.cid),
@@ -102,7 +102,7 @@ export const addedToJson = (added: Added): JsonObject => ({
   allocations: added.allocations.length === 0 ? undefined : idsToJson(added.allocations)
 })
 
-/** The same as text, for thousands of them: what their allocations say is written once. */
+/** Returns a fast string encoder equivalent to `addedToJson`. It serializes shared allocations only once. */
 export function addedTexts (): (added: Added) => string {
   let [last, text]: readonly [Added['allocations'], string] = [[], '']
   return ({ name, cid, bytes = 0, size = 0, allocations }) => {

@@ -1,4 +1,4 @@
-/** Events of `GET /events`, and the states beside them, as JSON. */
+/** JSON codecs for the events of `GET /events` and for the sync and storage states. */
 import type { StorageState, SyncState } from '../../cluster/types.ts'
 import type { Json, JsonObject } from '../../encoding/go/json.ts'
 import { asBigInt, asBoolean, asInteger, asObject, asText } from '../../encoding/go/json.ts'
@@ -89,7 +89,7 @@ export function syncFromJson (value: Json): SyncState {
   }
 }
 
-/** `persisted` is left out where nothing evicts. */
+/** Encodes the storage state. `persisted` is omitted for storage that is not subject to eviction. */
 export const storageToJson = (state: StorageState): JsonObject => ({
   kind: state.kind,
   repo_size: state.repoSize,
@@ -131,7 +131,7 @@ export function eventDataToJson (event: ApiEvent): Json {
   }
 }
 
-/** Undefined for a type this program does not know. */
+/** Decodes an event. Returns undefined for an unknown event type. */
 export function eventFromJson (type: string, value: Json): ApiEvent | undefined {
   switch (type) {
     case 'pin:added':

@@ -9,7 +9,7 @@ import { asList, asObject, asText } from '../../encoding/go/json.ts'
 import { peerIdOfText } from '../../encoding/parse-address.ts'
 import { DecodeError, InvalidValueError } from '../../errors.ts'
 
-/** Never the empty text: Go's decoder refuses it, so an unknown ID is left out. */
+/** Encodes an optional peer ID. An unknown ID is omitted, because the Go decoder rejects an empty string. */
 export const optionalId = (id: PeerId | undefined): string | undefined => id?.toString()
 export const idsToJson = (ids: readonly PeerId[]): Json => ids.map((id) => id.toString())
 export const addressesToJson = (addresses: readonly Multiaddr[]): Json => addresses.map((address) => address.toString())
@@ -33,7 +33,7 @@ export function addressOf (value: Json | undefined, at: string): Multiaddr {
     throw new InvalidValueError(at, 'not a multiaddr', { cause })
   }
 }
-/** Addresses with protocols that are not known here are left out: one of them must not hide a whole peer. */
+/** Decodes multiaddrs, skipping those with unknown protocols so that one address cannot invalidate a whole peer. */
 export const addressesOf = (value: Json | undefined, at: string): readonly Multiaddr[] =>
   asList(value, at).flatMap((item) => {
     const text = asText(item, at)
@@ -55,11 +55,11 @@ export function cidOf (value: Json | undefined, at: string): CID {
 export const optionalCidOf = (value: Json | undefined, at: string): CID | undefined =>
   value == null ? undefined : cidOf(value, at)
 
-/** Entries of an object used as a map; null is empty. */
+/** Returns the entries of an object used as a map. Null counts as empty. */
 export const entriesOf = (value: Json | undefined, at: string): ReadonlyArray<readonly [string, Json]> =>
   value == null ? [] : Object.entries(asObject(value, at) as Readonly<Record<string, Json>>)
 
-/** A map as an object with sorted keys, as Go writes maps. */
+/** Converts a map to an object with sorted keys, as Go encodes maps. */
 export const mapToJson = <V>(map: ReadonlyMap<string, V>, encode: (value: V) => Json): JsonObject =>
   Object.fromEntries(
     [...map].toSorted(([a], [b]) => a < b ? -1 : a > b ? 1 : 0).map(([key, value]) => [key, encode(value)])

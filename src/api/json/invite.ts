@@ -1,4 +1,4 @@
-/** The answer of `GET /invite`. */
+/** JSON codec for the `GET /invite` response. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Json } from '../../encoding/go/json.ts'
 import { asBoolean, asObject, asText } from '../../encoding/go/json.ts'
@@ -6,11 +6,11 @@ import { DecodeError } from '../../errors.ts'
 import type { JoinRole } from '../../join/join-link.ts'
 import { addressesOf } from './ids.ts'
 
-/** A join link as a peer made it. */
+/** A join link created by a peer. */
 export interface Invite {
-  /** What follows `#` in the link: `<address of a dashboard>#<fragment>`. */
+  /** The URL fragment of the link: `<dashboard URL>#<fragment>`. */
   readonly fragment: string
-  /** False where it was not asked for, or this client may not have it: the newcomer is asked. */
+  /** False if the secret was not requested or the client may not have it. The joining user is then prompted for it. */
   readonly hasSecret: boolean
   readonly role: JoinRole
   readonly clusterName: string

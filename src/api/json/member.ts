@@ -1,11 +1,11 @@
-/** Members, silent ones included, as JSON. */
+/** JSON codec for `Member`. */
 import type { Member } from '../../cluster/types.ts'
 import type { Json, JsonObject } from '../../encoding/go/json.ts'
 import { asInteger, asObject, asText } from '../../encoding/go/json.ts'
 import { DecodeError } from '../../errors.ts'
 import { peerIdOf } from './ids.ts'
 
-/** `last_seen`, in unix ms, is left out where it was never heard. */
+/** Encodes a member. `last_seen` is in Unix ms, and is omitted if the peer has never been seen. */
 export const memberToJson = ({ id, name, kind, state, lastSeen }: Member): JsonObject => ({
   id: id.toString(),
   name,

@@ -1,4 +1,4 @@
-/** Metric and Alert: int64 nanoseconds stay exact. */
+/** JSON codecs for Metric and Alert. int64 nanosecond values keep their full precision. */
 import type { Json, JsonObject } from '../../encoding/go/json.ts'
 import { asBigInt, asBoolean, asObject, asText } from '../../encoding/go/json.ts'
 import type { Alert, Metric } from '../../monitor/metric.ts'

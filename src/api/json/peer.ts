@@ -1,4 +1,4 @@
-/** PeerInfo and Version. */
+/** JSON codecs for PeerInfo and Version. */
 import type { Json, JsonObject } from '../../encoding/go/json.ts'
 import { asObject, asText } from '../../encoding/go/json.ts'
 import type { IpfsId } from '../../ipfs/ipfs.ts'
@@ -11,7 +11,9 @@ const ipfsToJson = (ipfs: IpfsId | undefined): JsonObject => ({
   error: ipfs?.error ?? ''
 })
 
-/** A peer that did not answer has null arrays and empty texts beside `id` and `error`. */
+/**
+ * Encodes peer info. For a peer that did not respond, all fields but `id` and `error` are null arrays or empty strings.
+ */
 export function peerInfoToJson (peer: PeerInfo): JsonObject {
   const lists = peer.error === ''
     ? {
@@ -29,7 +31,7 @@ export function peerInfoToJson (peer: PeerInfo): JsonObject {
     error: peer.error,
     ipfs: ipfsToJson(peer.ipfs),
     peername: peer.peerName,
-    // Only tabs have it: answers for full peers are the reference's.
+    // Set only for light peers, so that the output for full peers matches the Go implementation.
     light: peer.light === true ? true : undefined
   }
 }

@@ -1,10 +1,10 @@
-/** The answer of `GET /raft`. */
+/** JSON form of the `GET /raft` response. */
 import type { RaftStatus } from '../../consensus/consensus.ts'
 
 export type RaftVoterJson = {
   readonly id: string,
   readonly peername: string,
-  /** These are null where it does not answer. */
+  /** `term` and the fields below are null if the voter does not respond. */
   readonly term: number | null,
   readonly last_index: number | null,
   /**
@@ -12,13 +12,13 @@ export type RaftVoterJson = {
    * omits this field.
    */
   readonly last_term?: number | null,
-  /** Entries by which it is behind the leader, or behind the newest log where no leader answers. */
+  /** Number of entries that the voter is behind the leader, or behind the newest log if no leader responds. */
   readonly lag: number | null
 }
 
 export type RaftJson = {
   readonly role: RaftStatus['role'],
-  /** Empty where there is none. */
+  /** The leader's peer ID, or empty if there is no leader. */
   readonly leader: string,
   readonly term: number,
   readonly commit_index: number,
@@ -61,7 +61,7 @@ function newestLog<T extends Omit<RaftVoterJson, 'lag'>> (voters: readonly T[]):
   )[0]
 }
 
-/** What the state means for users, in a sentence. */
+/** Summarizes the Raft state for users. */
 export function raftSummary ({ role, leader, voters }: RaftJson): string {
   if (role === 'joining') return 'This peer has not joined a cluster yet.'
   const answering = voters.filter(({ term }) => term !== null).length

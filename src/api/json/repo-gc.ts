@@ -1,10 +1,10 @@
-/** GlobalRepoGC as text while it comes: `{"peer_map":{ID:{"peer","peername","keys":[…],"error"}}}`. */
+/** Streaming JSON encoder for GlobalRepoGC: `{"peer_map":{ID:{"peer","peername","keys":[…],"error"}}}`. */
 import type { JsonObject } from '../../encoding/go/json.ts'
 import { encodeJson } from '../../encoding/go/json.ts'
 import type { RepoGcKey } from '../../ipfs/ipfs.ts'
 import type { RepoGc } from '../../rpc/methods.ts'
 
-/** Some keys of one peer. Its parts follow each other, and its error is in the last one. */
+/** A batch of removed keys from one peer. A peer's batches are consecutive, and the last one carries its error. */
 export interface GcPart {
   readonly peer: string
   readonly peername: string
@@ -23,7 +23,7 @@ export async function* gcPartsToJson (parts: AsyncIterable<RepoGc>): AsyncGenera
   }
 }
 
-/** The text in pieces, each of whole tokens; with `indent` as `encodeJson` indents. */
+/** Yields the JSON in fragments of whole tokens. `indent` works as in `encodeJson`. */
 export async function* repoGcText (parts: AsyncIterable<GcPart>, indent = ''): AsyncGenerator<string> {
   const line = (depth: number): string => indent === '' ? '' : `\n${indent.repeat(depth)}`
   const colon = indent === '' ? ':' : ': '

@@ -1,4 +1,4 @@
-/** GlobalPinInfo: the answer of every status and recover call. */
+/** JSON codec for GlobalPinInfo, the response of all status and recover calls. */
 import type { Json, JsonObject } from '../../encoding/go/json.ts'
 import { asBoolean, asInteger, asObject, asText } from '../../encoding/go/json.ts'
 import type { GlobalPinInfo, PinInfoShort, PinSummary } from '../../pin/pin-info.ts'
@@ -17,7 +17,7 @@ import {
 } from './ids.ts'
 import { formatTime, timeOf } from './time.ts'
 
-/** Null when there is none, as the reference writes it. */
+/** Encodes pin metadata. Empty metadata becomes null, as in the Go implementation. */
 export const metadataToJson = (metadata: Readonly<Record<string, string>>): Json =>
   Object.keys(metadata).length === 0 ? null : mapToJson(new Map(Object.entries(metadata)), (value) => value)
 
@@ -38,7 +38,7 @@ export const globalPinInfoToJson = (info: GlobalPinInfo): JsonObject => ({
   peer_map: mapToJson(info.peerMap, shortToJson)
 })
 
-/** Unknown words are `undefined`, which every reader must expect. */
+/** Decodes a tracker status. Unknown values become the status `undefined`, which every caller must handle. */
 export const statusOf = (value: Json | undefined): TrackerStatus => {
   const text = asText(value, 'status')
   return Object.hasOwn(trackerStatusBits, text) ? statusFromBits(trackerStatusBits[text as TrackerStatus]) : 'undefined'

@@ -1,11 +1,11 @@
-/** Times inside JSON: RFC 3339; Go's zero time and null mean unset. */
+/** JSON timestamps in RFC 3339 format. Go's zero time and null mean unset. */
 import type { Json } from '../../encoding/go/json.ts'
 import { asText } from '../../encoding/go/json.ts'
 import { formatGoTime, isZeroTime, parseGoTime } from '../../encoding/go/time.ts'
 
 export { formatGoTime as formatTime }
 
-/** Unix ms; undefined when unset. */
+/** Decodes a timestamp to Unix ms. Returns undefined if it is unset. */
 export function timeOf (value: Json | undefined, at: string): number | undefined {
   if (value == null) return undefined
   const ms = parseGoTime(asText(value, at), at)

@@ -1,6 +1,6 @@
 /**
- * What a verification finds, as lines: `{"cid","name","status","missing","corrupt","mended","error"}` for each pin, and
- * `{"progress":{…}}` between them.
+ * JSON lines for verification results: `{"cid","name","status","missing","corrupt","mended","error"}` for each pin,
+ * interleaved with `{"progress":{…}}`.
  */
 import type { VerifyProgress, VerifyStep } from '../../cluster/ipfs/verify.ts'
 import type { Json, JsonObject } from '../../encoding/go/json.ts'

@@ -1,4 +1,4 @@
-/** What the parts of an upload add. */
+/** Converts the parts of a multipart upload to entries to add. */
 import type { AddEntry } from '../../adder/adder.ts'
 import { concat } from '../../encoding/bytes.ts'
 import { nameOfBytes, percentDecode } from '../../encoding/file-names.ts'
@@ -7,19 +7,19 @@ import type { Part } from './parser.ts'
 
 const maxTargetBytes = 4096
 
-/** The file name in a Content-Disposition; quoted ones may hold escaped quotes. */
+/** Extracts the file name from a Content-Disposition header. Quoted names may contain escaped quotes. */
 function fileNameIn (header: string): string {
   const [, quoted, token] = /;\s*filename=(?:"((?:[^"\\]|\\.)*)"|([^;\s]*))/i.exec(header) ?? []
   return quoted?.replaceAll(/\\(["\\])/g, '$1') ?? token ?? ''
 }
 
-/** As Go's QueryUnescape; a text that is not escaped stays. What is escaped may be no text. */
+/** Decodes like Go's QueryUnescape, but returns invalid input unchanged. The decoded bytes need not be valid UTF-8. */
 function unescape (text: string): string {
   if (!/[+%]/.test(text)) return text
   return percentDecode(text.replaceAll('+', ' ')) ?? text
 }
 
-/** Relative path without empty and `.` segments; `..` never leaves. */
+/** Normalizes to a relative path without empty or `.` segments. Throws on `..` and NUL. */
 function cleanPath (path: string): string {
   if (path !== '' && !/(?:^|\/)\.{0,2}(?:\/|$)|\0/.test(path)) return path
   const segments = path.split('/').filter((segment) => segment !== '' && segment !== '.')
@@ -41,7 +41,10 @@ async function targetOf (body: AsyncIterable<Uint8Array>): Promise<string> {
   return nameOfBytes(concat(parts))
 }
 
-/** The entry of one part; at once, unless it has to be read for that. Its content must be read before the next part is. */
+/**
+ * Converts a part to an entry, synchronously except for symlinks. The entry's content must be read before the next
+ * part.
+ */
 export function entryOf ({ headers, body, whole }: Part): AddEntry | Promise<AddEntry> {
   const path = cleanPath(unescape(fileNameIn(headers.get('content-disposition') ?? '')))
   const type = (headers.get('content-type') ?? '').split(';')[0]?.trim().toLowerCase()

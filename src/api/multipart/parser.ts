@@ -1,10 +1,10 @@
 /**
- * Streaming reader of `multipart/*` bodies. It holds at most one chunk and one block of headers, and reads on only when
- * the part is read.
+ * Streaming parser for `multipart/*` bodies. It buffers at most one chunk and one header block, and advances only as
+ * parts are consumed.
  *
- * It is our own because no library fits. `busboy` and `it-multipart` need Node. `@remix-run/multipart-parser` buffers
- * whole parts. `multipasta` 0.2.8 loses the end of a body whose closing `--` is cut by a chunk, and drops part names
- * that are plain UTF-8.
+ * No library fits: `busboy` and `it-multipart` need Node. `@remix-run/multipart-parser` buffers whole parts.
+ * `multipasta` 0.2.8 loses the end of a body whose closing `--` is split across chunks, and drops part names that are
+ * plain UTF-8.
  */
 import { nameOfBytes } from '../../encoding/file-names.ts'
 import { DecodeError } from '../../errors.ts'
@@ -14,15 +14,15 @@ const maxPreambleBytes = 65_536
 const cr = 13
 
 export interface Part {
-  /** Lower-case names; a repeated one keeps its first value. */
+  /** Headers by lowercase name. A repeated header keeps its first value. */
   readonly headers: ReadonlyMap<string, string>
-  /** Must be read before the next part; what is left is skipped. */
+  /** The part's content. Must be read before the next part; any unread remainder is skipped. */
   readonly body: AsyncIterable<Uint8Array>
-  /** The same, where it is here already: most small parts are. */
+  /** The complete body, if it is already buffered, as it is for most small parts. */
   readonly whole?: Uint8Array | undefined
 }
 
-/** The boundary that a Content-Type names; undefined when it is not multipart. */
+/** Extracts the boundary from a Content-Type header. Returns undefined if the type is not multipart. */
 export function boundaryOf (contentType: string | null): string | undefined {
   if (contentType === null || !/^\s*multipart\//i.test(contentType)) return undefined
   const [, quoted, token] = /;\s*boundary=(?:"([^"]+)"|([^;\s]+))/i.exec(contentType) ?? []
@@ -30,7 +30,7 @@ export function boundaryOf (contentType: string | null): string | undefined {
   return boundary !== undefined && boundary.length <= 200 ? boundary : undefined
 }
 
-/** How far a search may skip for each byte at the end of the needle (Horspool). So most content is never read. */
+/** Builds the Boyer-Moore-Horspool skip table, which lets the search skip most of the content. */
 function skipsOf (needle: Uint8Array): Uint8Array {
   const skips = new Uint8Array(256).fill(Math.min(needle.length, 255))
   for (let i = 0; i < needle.length - 1; i++) skips[needle[i] as number] = Math.min(needle.length - 1 - i, 255)
@@ -48,7 +48,7 @@ function indexOf (haystack: Uint8Array, needle: Uint8Array, skips: Uint8Array): 
   return -1
 }
 
-/** Length of the longest end of `bytes` that could begin `needle`. */
+/** Returns the length of the longest suffix of `bytes` that is a prefix of `needle`. */
 function partialMatch (bytes: Uint8Array, needle: Uint8Array): number {
   for (
     let at = bytes.indexOf(cr, Math.max(0, bytes.length - needle.length + 1));
@@ -86,12 +86,12 @@ function parseHeaders (block: Uint8Array): ReadonlyMap<string, string> {
   return headers
 }
 
-/** Reads one body. */
+/** Parses one multipart body. */
 class MultipartReader {
   readonly #source: AsyncIterator<Uint8Array>
   readonly #delimiter: Uint8Array
   readonly #skips: Uint8Array
-  // The first delimiter may stand at the very start; the line end that belongs to it is added here.
+  // The first delimiter may be at the very start of the body, so prepend the CRLF that is part of a delimiter.
   #buffer: Uint8Array = new Uint8Array([cr, 10])
 
   constructor (source: AsyncIterator<Uint8Array>, boundary: string) {
@@ -106,7 +106,7 @@ class MultipartReader {
     this.#buffer = concat(this.#buffer, value)
   }
 
-  /** Everything before the next delimiter, which is taken too. */
+  /** Yields everything before the next delimiter, and consumes the delimiter. */
   async *#untilDelimiter (): AsyncGenerator<Uint8Array> {
     for (;;) {
       const at = indexOf(this.#buffer, this.#delimiter, this.#skips)
@@ -119,7 +119,7 @@ class MultipartReader {
     }
   }
 
-  /** The headers of the next part, null at the closing delimiter, undefined where more has to come first. */
+  /** Returns the headers of the next part, null at the closing delimiter, or undefined if more input is needed. */
   #headers (): ReadonlyMap<string, string> | null | undefined {
     if (this.#buffer.length < 2) return undefined
     if (this.#buffer[0] === 45 && this.#buffer[1] === 45) return null
@@ -133,12 +133,12 @@ class MultipartReader {
       if (byte !== 32 && byte !== 9) throw new DecodeError('multipart: malformed boundary')
     }
     const block = this.#buffer.subarray(line, at)
-    // The last line end stays: it begins the delimiter of an empty body.
+    // Keep the last CRLF: if the body is empty, it is the start of the delimiter.
     this.#buffer = this.#buffer.subarray(at + 2)
     return parseHeaders(block)
   }
 
-  /** A body that has come whole, with its delimiter; undefined where there is more to come. */
+  /** Returns the part's body if it is fully buffered, consuming its delimiter. Otherwise returns undefined. */
   #whole (): Uint8Array | undefined {
     const at = indexOf(this.#buffer, this.#delimiter, this.#skips)
     if (at < 0) return undefined
@@ -176,7 +176,7 @@ class MultipartReader {
         continue
       }
       const body = withoutFirst(this.#untilDelimiter(), 2)
-      // There is no `return`, because a caller that leaves a part early must not leave the reader in the middle of it.
+      // The iterator has no `return`, so a caller that abandons a part cannot stop the reader in the middle of it.
       const next = async (): Promise<IteratorResult<Uint8Array>> => await body.next()
       yield [{ headers, body: { [Symbol.asyncIterator]: () => ({ next }) } }]
       while ((await body.next()).done !== true);
@@ -185,7 +185,7 @@ class MultipartReader {
   }
 }
 
-/** The source without its first `count` bytes; nothing at all stays nothing. */
+/** Skips the first `count` bytes of the source. Yields no empty chunks. */
 async function* withoutFirst (source: AsyncIterable<Uint8Array>, count: number): AsyncGenerator<Uint8Array> {
   let left = count
   for await (const chunk of source) {
@@ -195,7 +195,10 @@ async function* withoutFirst (source: AsyncIterable<Uint8Array>, count: number):
   }
 }
 
-/** The parts of a body in their order, as many at a time as came. DecodeError when it is malformed or ends early. */
+/**
+ * Yields the parts of a body in order, grouped as they arrive. Throws DecodeError if the body is malformed or
+ * truncated.
+ */
 export async function* partGroups (body: AsyncIterable<Uint8Array>, boundary: string): AsyncGenerator<readonly Part[]> {
   const source = body[Symbol.asyncIterator]()
   try {
@@ -205,7 +208,7 @@ export async function* partGroups (body: AsyncIterable<Uint8Array>, boundary: st
   }
 }
 
-/** The same, one after the other. */
+/** Yields the parts of a multipart body one at a time. */
 export async function* parseMultipart (body: AsyncIterable<Uint8Array>, boundary: string): AsyncGenerator<Part> {
   for await (const group of partGroups(body, boundary)) yield* group
 }

@@ -4,7 +4,7 @@ import { bytesOfName, percentEncode } from '../../encoding/file-names.ts'
 
 export type Content = Blob | Uint8Array | AsyncIterable<Uint8Array>
 
-/** One entry to upload, depth first; `source` is the address that it was downloaded from. */
+/** One entry of an upload, in depth-first order. `source` is the URL that the file was downloaded from. */
 export type UploadEntry =
   | { readonly kind: 'file', readonly path: string, readonly content: Content, readonly source?: string | undefined }
   | { readonly kind: 'directory', readonly path: string }
@@ -12,7 +12,7 @@ export type UploadEntry =
 
 const escaped = (code: number): string => `%${code.toString(16).toUpperCase().padStart(2, '0')}`
 
-/** As Go's QueryEscape. */
+/** Escapes a path like Go's QueryEscape. */
 const escapeName = (path: string): string =>
   /^[\w./-]*$/.test(path)
     ? path.replaceAll('/', '%2F')
@@ -34,16 +34,16 @@ const headOf = (entry: UploadEntry, boundary: string, first: boolean): string =>
     entry.kind === 'file' && entry.source !== undefined ? `Abspath-Encoded: ${escapeName(entry.source)}\r\n` : ''
   }Content-Type: ${types[entry.kind]}\r\n\r\n`
 
-/** Random, so that no content holds it. */
+/** Generates a random boundary, so that it cannot occur in the content. */
 export const newBoundary = (): string => `pinswarm-${crypto.randomUUID()}`
 export const contentTypeOf = (boundary: string): string => `multipart/form-data; boundary=${boundary}`
 
 const encoder = new TextEncoder()
 
-/** Bytes that go out together: thousands of small files are few packets. */
+/** Target chunk size in bytes. Small files are coalesced to reduce the number of packets. */
 const packet = 65_536
 
-/** The body as chunks, read as they are taken. */
+/** Yields the multipart body in chunks, reading the content on demand. */
 export async function* multipartChunks (
   entries: AsyncIterable<UploadEntry> | Iterable<UploadEntry>,
   boundary: string
@@ -69,7 +69,7 @@ export async function* multipartChunks (
       add(entry.content)
     } else if (entry.kind === 'file') {
       const { content } = entry
-      // Nobody knows when the next bytes come.
+      // Flush first, because the content stream may be slow.
       yield take()
       if (content instanceof Uint8Array) yield content
       else yield* content instanceof Blob ? content.stream() as unknown as AsyncIterable<Uint8Array> : content
@@ -81,8 +81,8 @@ export async function* multipartChunks (
 }
 
 /**
- * The body as one Blob that refers to its files: browsers upload it without reading it into memory. Undefined when some
- * content is a stream.
+ * Builds the body as one Blob that references the files, which browsers upload without loading it into memory. Returns
+ * undefined if any content is a stream.
  */
 export function multipartBlob (entries: readonly UploadEntry[], boundary: string): Blob | undefined {
   const parts: BlobPart[] = []

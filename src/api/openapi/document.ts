@@ -1,4 +1,4 @@
-/** The OpenAPI 3.1 description of the REST API, made of the same table that serves it. */
+/** Generates the OpenAPI 3.1 document of the REST API from the route table. */
 import type { JsonObject } from '../../encoding/go/json.ts'
 import { ownVersion } from '../../version.ts'
 import { statusLineType } from '../http/stream.ts'
@@ -24,11 +24,14 @@ const security = {
 
 interface Path {
   readonly template: string
-  readonly names: readonly string[] /** Told apart where one pattern is several paths. */
+  readonly names: readonly string[] /** `suffix` distinguishes the paths of one pattern. */
   readonly suffix: string
 }
 
-/** The paths of a pattern: `:name` and `:name{.+}` are variables, `:name{(?:a|b)}` is a path for each. */
+/**
+ * Expands a route pattern to paths. `:name` and `:name{.+}` become variables; `:name{(?:a|b)}` yields one path per
+ * choice.
+ */
 function pathsOf (pattern: string): readonly Path[] {
   const [whole = '', choices = ''] = /:\w+\{\(\?:([\w|]+)\)\}/.exec(pattern) ?? []
   if (whole !== '') {
@@ -79,7 +82,7 @@ function operationOf (name: OperationName, { names, suffix }: Path, method: stri
       ...path[variable]
     })
   )
-  const asks = isSecured && !isOpen
+  const needsAuth = isSecured && !isOpen
   return {
     operationId: `${name}${suffix}`,
     summary,
@@ -90,8 +93,8 @@ function operationOf (name: OperationName, { names, suffix }: Path, method: stri
       ...Object.fromEntries(Object.entries(answers).map(([status, each]) => [status, responseOf(each)])),
       ...Object.fromEntries(Object.entries(failures).map(([status, when]) => [status, failure(when)])),
       ...names.includes('path') ? { 301: responseRef('Cleaned'), 307: responseRef('WithoutSlash') } : {},
-      ...asks ? { 401: responseRef('Unauthorized') } : {},
-      ...asks || !['GET', 'HEAD'].includes(method) ? { 403: responseRef('Forbidden') } : {},
+      ...needsAuth ? { 401: responseRef('Unauthorized') } : {},
+      ...needsAuth || !['GET', 'HEAD'].includes(method) ? { 403: responseRef('Forbidden') } : {},
       431: responseRef('HeadersTooLarge')
     },
     security: !isSecured ? undefined : isOpen ? [] : [{ basic: [] }, { bearer: [] }]
@@ -121,7 +124,7 @@ const responses = (isSecured: boolean): JsonObject => ({
     : {}
 })
 
-/** `isSecured`: this API asks for a login. */
+/** Builds the OpenAPI document. `isSecured` means that the API requires authentication. */
 export function openApiOf (endpoints: readonly Endpoint[], { isSecured }: { readonly isSecured: boolean }): JsonObject {
   const paths: Record<string, Record<string, JsonObject>> = {}
   for (const [method, pattern, operation] of endpoints) {

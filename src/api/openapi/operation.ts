@@ -1,16 +1,16 @@
-/** How a route is described beside its handler: what OpenAPI 3.1 says of it, in few words. */
+/** Types and helpers for describing a route concisely in OpenAPI 3.1 terms. */
 import { statusLineType } from '../http/stream.ts'
 import type { Schema } from './schema.ts'
 import type { ValueName } from './values.ts'
 import { ref } from './values.ts'
 
-/** A header of an answer, or none of its own. */
+/** Maps response header names to their descriptions. */
 export type Headers = Readonly<Record<string, string>>
 
 export interface Media {
   readonly schema?:
     | Schema
-    | undefined /** Of each line, where the body is lines of JSON: OpenAPI 3.1 has no word for those. */
+    | undefined /** `x-item-schema` describes each line of a JSON Lines body, which OpenAPI 3.1 cannot express. */
   readonly 'x-item-schema'?: Schema | undefined
 }
 
@@ -25,7 +25,7 @@ export interface Parameter {
   readonly in: 'query' | 'path' | 'header'
   readonly description: string
   readonly schema: Schema
-  /** How an object stands in the query. @default one value */
+  /** How an object is serialized in the query. If omitted, the parameter is a single value. */
   readonly style?: 'form' | undefined
   readonly explode?: boolean | undefined
 }
@@ -35,28 +35,28 @@ export interface RequestBody {
   readonly content: Readonly<Record<string, Media>>
 }
 
-/** Statuses of failures that a route names; their body is an `Error`. */
+/** The error statuses that a route can document. Their body is an `Error`. */
 type Failure = 400 | 401 | 404 | 406 | 409 | 500 | 504
 
 export interface Operation {
   readonly summary: string
   readonly description?: string | undefined
-  /** In the query and in headers. @default none */
+  /** Query and header parameters. @default none */
   readonly parameters?: readonly Parameter[] | undefined
-  /** Variables of the path, by name. @default none */
+  /** Path parameters, by name. @default none */
   readonly path?: Readonly<Record<string, Omit<Parameter, 'name' | 'in'>>> | undefined
   /** @default none */
   readonly body?: RequestBody | undefined
-  /** By status. */
+  /** Responses by status code. */
   readonly answers: Readonly<Record<number, Answer>>
-  /** When it fails with which status. */
+  /** The cause of each error status. */
   readonly failures: Readonly<Partial<Record<Failure, string>>>
-  /** It asks for no login, whatever the API asks for. @default false */
+  /** The route never requires authentication. @default false */
   readonly isOpen?: boolean | undefined
 }
 
 export const jsonOf = (schema: Schema): Readonly<Record<string, Media>> => ({ 'application/json': { schema } })
-/** One value. */
+/** Describes a response with a single JSON value. */
 export const answer = (description: string, schema: Schema): Answer => ({ description, content: jsonOf(schema) })
 export const value = (name: ValueName, description: string): Readonly<Record<number, Answer>> => ({
   200: answer(description, ref(name))
@@ -76,7 +76,7 @@ export const streamOf = (name: ValueName, description: string, headers?: Headers
   description: `${description}, a JSON value a line`,
   ...lines(name, headers)
 })
-/** Lines of JSON, or nothing at all. */
+/** Describes a JSON Lines response that is 204 if there are no items. */
 export const listing = (name: ValueName, description: string): Readonly<Record<number, Answer>> => ({
   200: streamOf(name, description),
   204: { description: 'there are none', headers: { Trailer: 'X-Stream-Error' } }

@@ -1,6 +1,6 @@
 /**
- * The description of each endpoint, by the name of its route. Routes import these names only as types, so the texts are
- * loaded only where they are served.
+ * The description of each endpoint, by route name. Routes import these names only as types, so the descriptions are
+ * bundled only by peers that serve them.
  */
 import type { Operation } from './operation.ts'
 import { contentOperations } from './operations/content.ts'
@@ -21,5 +21,5 @@ const all = {
 export type OperationName = keyof typeof all
 export const operations: Readonly<Record<OperationName, Operation>> = all
 
-/** A method and a path pattern of the router, with the name of what is said of it. */
+/** An HTTP method, a router path pattern, and the name of the OpenAPI operation that describes them. */
 export type Endpoint = readonly [method: string, pattern: string, operation: OperationName]

@@ -1,4 +1,4 @@
-/** Parameters that several routes read, as `query.ts` reads them. */
+/** OpenAPI parameters shared by several routes. `query.ts` parses them. */
 import { pinTypes } from '../../pin/pin.ts'
 import { trackerStatusBits } from '../../pin/status.ts'
 import type { Parameter } from './operation.ts'
@@ -6,7 +6,7 @@ import { inQuery } from './operation.ts'
 import { choice, integer, text } from './schema.ts'
 import { ref } from './values.ts'
 
-/** Empty is as good as absent: programs send both. */
+/** Also allows an empty string, which clients send to mean that the parameter is absent. */
 const orEmpty = (schema: Parameter['schema']): Parameter['schema'] => ({
   anyOf: [schema, { type: 'string', maxLength: 0 }]
 })
@@ -53,7 +53,7 @@ export const pinOptionParameters: readonly Parameter[] = [
   inQuery('origins', 'comma list of multiaddrs with /p2p/ where the content is', text())
 ]
 
-/** Of listings. */
+/** Filter and paging parameters of the list routes. */
 export const selectionParameters: readonly Parameter[] = [
   inQuery('name', 'the whole name of the pin', text()),
   inQuery('name-prefix', 'what its name begins with', text()),

@@ -1,4 +1,4 @@
-/** JSON Schema (2020-12, the dialect of OpenAPI 3.1) in few words. */
+/** Helpers for writing JSON Schema 2020-12, the dialect of OpenAPI 3.1. */
 import type { JsonObject } from '../../encoding/go/json.ts'
 
 export type Schema = JsonObject
@@ -13,7 +13,7 @@ export const integer = (description?: string, more: Schema = {}): Schema => ({
   ...description === undefined ? {} : { description },
   ...more
 })
-/** An int64: clients whose numbers are doubles lose its last digits. */
+/** Describes an int64. Clients that parse numbers as doubles lose its last digits. */
 export const int64 = (description?: string): Schema => integer(description, { format: 'int64' })
 export const boolean = (description?: string): Schema => ({
   type: 'boolean',
@@ -28,7 +28,7 @@ export const mapOf = (values: Schema, description?: string): Schema => ({
 })
 export const orNull = (schema: Schema): Schema => ({ anyOf: [schema, { type: 'null' }] })
 
-/** An object with these fields; `optional` ones may be left out. */
+/** Describes an object with these properties. All are required except those listed in `optional`. */
 export const object = (properties: Readonly<Record<string, Schema>>, optional: readonly string[] = []): Schema => ({
   type: 'object',
   properties,

@@ -1,4 +1,4 @@
-/** The values that the API answers, as schemas. */
+/** JSON Schemas of the API's response bodies. */
 import { pinTypes } from '../../pin/pin.ts'
 import { trackerStatusBits } from '../../pin/status.ts'
 import type { Schema } from './schema.ts'
@@ -192,7 +192,7 @@ const peers = {
   Token: object({ token: text('a JSON Web Token') })
 } satisfies Record<string, Schema>
 
-/** By name, as they stand under `components.schemas`. */
+/** All schemas by name, as listed under `components.schemas`. */
 export const values = { ...plain, ...pins, ...peers }
 export type ValueName = keyof typeof values
 

@@ -1,4 +1,4 @@
-/** The pin that a request carries: `cid`, and `name`, `origins`, `meta` where wanted. */
+/** Parses the pin in a request body: `cid`, and optionally `name`, `origins` and `meta`. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
 import { errorText } from '../../component.ts'
@@ -14,7 +14,7 @@ import type { ApiRequest } from '../http/response.ts'
 import { metadataOf } from '../json/status.ts'
 import { isLongName, maxNameLength } from './query.ts'
 
-/** Bytes: what a thousand entries of `meta` need, and well below what the pinset can carry. */
+/** Maximum body size: enough for a thousand `meta` entries, and well below the pinset's limit. */
 const maxBodyBytes = 256 * 1024
 
 export interface PinBody {
@@ -60,7 +60,7 @@ function decode (text: string): PinBody {
   }
 }
 
-/** Throws ApiError 400, or 413 for one that is too long. */
+/** Reads the pin from a request. Throws ApiError 400 if the body is invalid, or 413 if it is too large. */
 export async function readPin ({ body }: ApiRequest): Promise<PinBody> {
   try {
     return decode(await textOf(body))

@@ -1,17 +1,17 @@
 /**
- * When a pin was created, as the Pinning Service API reports it. The pinset keeps whole seconds, and the CID gives the
- * fraction. So two pins of one second have the same order on every peer and in every answer, and a client can continue
- * after either of them.
+ * Pin creation times for the Pinning Service API. The pinset stores whole seconds, so the fraction is derived from the
+ * CID. Pins created in the same second then sort identically on every peer and in every response, and a client can
+ * resume paging after any of them.
  */
 import { formatGoTime, parseGoTime } from '../../encoding/go/time.ts'
 
 const fractionLength = 9
 const secondsLength = '0000-00-00T00:00:00'.length
 
-/** The end of a CID, which its hash is in. */
+/** Number of trailing CID characters to hash. They are part of the CID's digest. */
 const hashedLength = 16
 
-/** FNV-1a with a last mixing: near texts end far from each other. */
+/** Computes FNV-1a with a final mixing step, so that similar strings get very different hashes. */
 function hash (text: string): number {
   let state = 0x811c9dc5
   for (let at = Math.max(0, text.length - hashedLength); at < text.length; at++) {
@@ -24,15 +24,15 @@ function hash (text: string): number {
 
 const withFraction = (time: string, fraction: string): string => `${time.slice(0, secondsLength)}.${fraction}Z`
 
-/** `2026-11-25T12:00:00.123456789Z` for a time in UTC. These texts sort as their times do. */
+/** Formats a UTC time as `2026-11-25T12:00:00.123456789Z`. These strings sort chronologically. */
 export const createdOf = (time: string, cid: string): string =>
   withFraction(time, String(hash(cid) % 1e9).padStart(fractionLength, '0'))
 
-/** The same form of a time that a client names. Throws InvalidValueError. */
+/** Normalizes a client-supplied time to the format of `createdOf`. Throws InvalidValueError. */
 export function parseCreated (text: string): string {
   const [, fraction = ''] = /[.,](\d+)/.exec(text) ?? []
   return withFraction(formatGoTime(parseGoTime(text)), fraction.slice(0, fractionLength).padEnd(fractionLength, '0'))
 }
 
-/** What clients keep of it whose times have milliseconds. */
+/** Truncates a creation time to milliseconds, the precision that some clients keep. */
 export const millisecondOf = (created: string): string => created.slice(0, secondsLength + 4)

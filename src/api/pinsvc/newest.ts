@@ -1,4 +1,4 @@
-/** The newest of a listing that may have millions, without holding the others. */
+/** Selects the newest entries of a list that may have millions, in bounded memory. */
 import { millisecondOf } from './created.ts'
 
 interface Created {
@@ -9,12 +9,12 @@ interface Created {
 const newestFirst = (a: Created, b: Created): number =>
   a.created > b.created ? -1 : a.created < b.created ? 1 : a.key < b.key ? -1 : 1
 
-/** Counts what it is given and keeps the newest of it. */
+/** Counts all added items and keeps the newest ones. */
 export class Newest<T extends Created> {
   readonly #limit: number
-  /** At most twice as many as are wanted. */
+  /** The current candidates, at most about twice the limit. */
   #kept: T[] = []
-  /** What is older has no chance. */
+  /** Items older than this cannot be on the page. */
   #oldest = ''
   #count = 0
 
@@ -30,16 +30,16 @@ export class Newest<T extends Created> {
     this.#count++
     if (item.created < this.#oldest) return
     this.#kept.push(item)
-    if (this.#kept.length >= 2 * (this.#limit + 1)) this.#cut()
+    if (this.#kept.length >= 2 * (this.#limit + 1)) this.#trim()
   }
 
   /**
-   * The page, newest first. A client continues with `before` the time of the last entry, and must miss nothing of that
-   * time. So a page never ends between entries of one nanosecond, and where possible not between those of one
-   * millisecond, since some clients have no finer times.
+   * Returns the page, newest first. A client continues by setting `before` to the time of the last entry, and must not
+   * miss other entries with that time. A page therefore never splits entries of the same nanosecond, and if possible
+   * not those of the same millisecond, since some clients have no finer precision.
    */
   page (): readonly T[] {
-    this.#cut()
+    this.#trim()
     const page = this.#kept.slice(0, this.#limit)
     const next = this.#kept[this.#limit]
     if (next === undefined) return page
@@ -48,8 +48,8 @@ export class Newest<T extends Created> {
     ).find(({ length }) => length > 0) ?? page
   }
 
-  /** One more than the page has: it tells what comes after. */
-  #cut (): void {
+  /** Trims to the page size plus one. The extra item shows where the next page starts. */
+  #trim (): void {
     this.#kept = this.#kept.sort(newestFirst).slice(0, this.#limit + 1)
     if (this.#kept.length > this.#limit) this.#oldest = this.#kept.at(-1)?.created ?? ''
   }

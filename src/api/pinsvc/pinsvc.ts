@@ -1,4 +1,4 @@
-/** The Pinning Service API of a peer, which `ipfs pin remote` speaks. */
+/** The peer's Pinning Service API, as used by `ipfs pin remote`. */
 import type { Cluster } from '../../cluster/cluster.ts'
 import { encodeJson } from '../../encoding/go/json.ts'
 import { candidatesText } from '../../errors.ts'

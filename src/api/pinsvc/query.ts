@@ -1,4 +1,4 @@
-/** What a listing is asked for. */
+/** Parses the query of a Pinning Service API list request. */
 import type { CID } from 'multiformats/cid'
 import { errorText } from '../../component.ts'
 import { decodeCid } from '../../encoding/content-name.ts'
@@ -13,13 +13,13 @@ import type { PinView, Status } from './status.ts'
 import { statuses } from './status.ts'
 
 export const maxNameLength = 255
-/** Results of one answer; who wants more pages on. */
+/** Maximum number of results per response. Clients page to get more. */
 export const maxLimit = 10_000
 const defaultLimit = 10
-/** CIDs that one listing may name. */
+/** Maximum number of CIDs in one list request. */
 const maxCids = 1000
 
-/** Characters as people count them. */
+/** Checks whether a name exceeds the limit, counting Unicode code points. */
 export const isLongName = (name: string): boolean =>
   name.length > maxNameLength && Array.from(name).length > maxNameLength
 
@@ -32,16 +32,15 @@ const attempt = <T>(what: string, parse: () => T): T => {
 }
 const shown = (text: string): string => text.slice(0, 64)
 
-/** What is, or was meant as, one of the filters. */
+/** Matches parameter names that are filters, or were probably meant as filters. */
 const looksLikeFilter = /^(?:cids?|names?|match|status(?:es)?|before|after|limit|meta(?:data)?)(?![a-z])/i
 const exactFilter = /^(?:name|match|before|after|limit|meta)$/
 const listFilter = /^(cid|status)(?:\[\d*\])?$/
 const metaEntry = /^meta\[([^[\]]+)\]$/
 
 /**
- * The filters by their usual names: libraries write lists as `cid[]=…` and objects as `meta[key]=…`. A filter that
- * cannot be read is refused. Without it the answer would have the pins of others, too, and some programs delete all
- * that is listed.
+ * Normalizes filter names: libraries send lists as `cid[]=…` and objects as `meta[key]=…`. An unrecognized filter is
+ * rejected, because ignoring it would also list unrelated pins, and some programs delete everything that is listed.
  */
 function filtersOf (query: URLSearchParams): URLSearchParams {
   const filters = new URLSearchParams()
@@ -64,13 +63,13 @@ function filtersOf (query: URLSearchParams): URLSearchParams {
 }
 
 export interface ListOptions {
-  /** Empty: all. */
+  /** The CIDs to list. Empty means all pins. */
   readonly cids: readonly CID[]
   readonly statuses: ReadonlySet<Status>
   readonly limit: number
-  /** What the pinset selects by itself: whole names and metadata. */
+  /** The filters that the pinset applies itself: exact name and metadata. */
   readonly conditions: PinConditions
-  /** Whether one of those is asked for; `status` included. */
+  /** Checks whether a pin matches the request's filters, including `status`. */
   readonly matches: (pin: PinView) => boolean
 }
 
@@ -82,7 +81,7 @@ function cidsOf (query: URLSearchParams): readonly CID[] {
   return texts.map((item) => attempt(`error decoding cid ${shown(item)}`, () => decodeCid(item)))
 }
 
-/** Unknown names beside known ones are ignored; absent: all. */
+/** Parses the `status` filter, which defaults to all statuses. Unknown names are ignored if at least one is known. */
 function statusesOf (query: URLSearchParams): ReadonlySet<Status> {
   const text = query.get('status') ?? ''
   if (text === '') return new Set(statuses)
@@ -124,7 +123,7 @@ function metadataWanted (query: URLSearchParams): PinConditions['metadata'] {
   return texts.length === 0 ? undefined : Object.fromEntries(wanted)
 }
 
-/** Throws ApiError 400 for what it cannot read. */
+/** Parses the list options. Throws ApiError 400 for invalid parameters. */
 export function listOptions (given: URLSearchParams): ListOptions {
   const query = filtersOf(given)
   const [cids, wanted, limit, before, after] = [
@@ -136,7 +135,7 @@ export function listOptions (given: URLSearchParams): ListOptions {
   ]
   const wantedName = query.get('name') ?? ''
   if (isLongName(wantedName)) throw badRequest(`error in 'name' query param: longer than ${maxNameLength} chars`)
-  // An unknown strategy is `exact`; without a name there is nothing to match.
+  // An unknown match strategy falls back to `exact`. Without a name, the strategy is ignored.
   const match = query.get('match') ?? ''
   const isPart = wantedName !== '' && Object.hasOwn(partly, match) ? partly[match] : undefined
   const conditions: PinConditions = {

@@ -21,7 +21,7 @@ import { listOptions } from './query.ts'
 import type { PinView } from './status.ts'
 import { statusToJson, trackerFilter, viewOf } from './status.ts'
 
-/** What a route of this API is given. */
+/** The context passed to Pinning Service API handlers. */
 export interface PinsvcContext extends RequestParts {
   readonly cluster: Cluster
 }
@@ -66,7 +66,9 @@ const get: Handler = async (context) => {
   return json(statusToJson(view))
 }
 
-/** What was asked for is queued; how it goes on is told by its status. */
+/**
+ * Builds the 202 response for a new pin. It always reports `queued`; clients follow progress through the pin status.
+ */
 function accepted ({ cluster, clock }: PinsvcContext, pin: Pin): ApiResponse {
   const cid = pin.cid.toString()
   const created = createdOf(formatGoTime(pin.timestamp ?? clock.now()), cid)
@@ -89,7 +91,7 @@ const add: Handler = async (context) => {
   return accepted(context, await context.cluster.pin(cid, options, context.request))
 }
 
-/** The same content with what the request names anew; the rest stays as it was. */
+/** Pins the same CID again with the options that the request sets, keeping all other options. */
 async function renew ({ cluster, request }: PinsvcContext, old: Pin, { cid, options }: PinBody): Promise<Pin> {
   const { replicationFactorMin, replicationFactorMax, mode, expireAt } = old
   return await cluster.pin(cid, {
@@ -110,7 +112,7 @@ const replace: Handler = async (context) => {
   const old = await cluster.pinGet(from, request)
   if (body.cid.equals(from)) return accepted(context, await renew(context, old, body))
   const pin = await cluster.pin(body.cid, { ...body.options, pinUpdate: from }, request)
-  // Whether or not the client still waits: it would have both.
+  // Unpin even if the client has disconnected, or both pins would remain.
   await cluster.unpin(from)
   return accepted(context, pin)
 }

@@ -1,4 +1,4 @@
-/** PinStatus: what the Pinning Service API says of a pin. */
+/** Builds the PinStatus objects of the Pinning Service API. */
 import type { Json, JsonObject } from '../../encoding/go/json.ts'
 import { asList, asObject, asText } from '../../encoding/go/json.ts'
 import type { StatusFilter } from '../../pin/status.ts'
@@ -8,31 +8,31 @@ import { metadataOf, metadataToJson } from '../json/status.ts'
 import { createdOf } from './created.ts'
 
 /**
- * Statuses in the order in which they count: one peer that failed makes the pin `failed`. A lost copy is pinned again,
- * so it is `queued`.
+ * Maps API statuses to tracker statuses, in order of precedence: one failed peer makes the pin `failed`. A lost copy is
+ * pinned again, so it counts as `queued`.
  */
-const trackerWords = {
+const trackerStatuses = {
   failed: 'error',
   queued: 'pin_queued,unexpectedly_unpinned',
   pinning: 'pinning',
   pinned: 'pinned'
 } as const
-export type Status = keyof typeof trackerWords
-export const statuses: readonly Status[] = Object.keys(trackerWords) as Status[]
+export type Status = keyof typeof trackerStatuses
+export const statuses: readonly Status[] = Object.keys(trackerStatuses) as Status[]
 const bits: ReadonlyMap<Status, StatusFilter> = new Map(
-  statuses.map((status) => [status, parseStatusFilter(trackerWords[status])])
+  statuses.map((status) => [status, parseStatusFilter(trackerStatuses[status])])
 )
 
 /**
- * What trackers must list to tell the pins of these statuses from all others: these statuses, and those that count
- * more.
+ * Returns the tracker filter needed to identify pins with these statuses. It also includes all statuses of higher
+ * precedence.
  */
 export function trackerFilter (wanted: ReadonlySet<Status>): StatusFilter {
   const last = statuses.findLastIndex((status) => wanted.has(status))
   return statuses.slice(0, last + 1).reduce((filter, status) => filter | (bits.get(status) ?? 0), 0)
 }
 
-/** What it says of a pin; `status` undefined: the pin counts as absent. */
+/** A pin as this API reports it. An undefined `status` means that the pin is treated as absent. */
 export interface PinView {
   readonly cid: string
   readonly name: string
@@ -46,30 +46,30 @@ export interface PinView {
 const textsOf = (value: Json | undefined, at: string): readonly string[] =>
   asList(value, at).map((item) => asText(item, at))
 
-function statusOf (words: number): Status | undefined {
-  if (words === 0) return 'failed'
-  return statuses.find((status) => (words & (bits.get(status) ?? 0)) !== 0)
+function statusOf (mask: number): Status | undefined {
+  if (mask === 0) return 'failed'
+  return statuses.find((status) => (mask & (bits.get(status) ?? 0)) !== 0)
 }
 
-/** Of one GlobalPinInfo as JSON. */
+/** Converts a GlobalPinInfo in JSON form to a PinView. */
 export function viewOf (value: Json): PinView {
   const info = asObject(value, 'status')
   const cid = asText(info['cid'], 'cid')
   const allocations = textsOf(info['allocations'], 'allocations')
-  let words = 0
+  let mask = 0
   const delegates: string[] = []
   for (const [peer, entry] of entriesOf(info['peer_map'], 'peer_map')) {
     const short = asObject(entry, 'peer_map')
     const word = asText(short['status'], 'status')
-    // A member that cannot be asked says nothing about pins that are not its own.
+    // Ignore an unreachable peer if the pin is not allocated to it.
     if (word === 'cluster_error' && allocations.length > 0 && !allocations.includes(peer)) continue
-    words |= parseStatusFilter(word)
+    mask |= parseStatusFilter(word)
     delegates.push(...textsOf(short['ipfs_peer_addresses'], 'ipfs_peer_addresses'))
   }
   return {
     cid,
     delegates,
-    status: statusOf(words),
+    status: statusOf(mask),
     name: asText(info['name'], 'name'),
     created: createdOf(asText(info['created'], 'created'), cid),
     origins: textsOf(info['origins'], 'origins'),

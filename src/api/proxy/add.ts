@@ -1,6 +1,6 @@
 /**
- * `add` into the cluster, with kubo's answers. A complete upload is added completely, even if nobody waits for the
- * answer.
+ * Handles kubo's `add` by adding to the cluster, with kubo-style responses. A complete upload is added in full even if
+ * the client disconnects.
  */
 import type { Added } from '../../adder/adder.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
@@ -24,8 +24,8 @@ const addedToKubo = ({ name, cid, bytes, size }: Added): JsonObject => ({
   Size: size === undefined || size === 0 ? undefined : String(size)
 })
 
-/** The source, which is read to its end even when nobody takes more of it. */
-async function* toTheEnd (source: AsyncIterable<Added>, log: Logger): AsyncGenerator<Added> {
+/** Yields from the source, and drains it in the background if the consumer stops early. */
+async function* drained (source: AsyncIterable<Added>, log: Logger): AsyncGenerator<Added> {
   const iterator = source[Symbol.asyncIterator]()
   let ended = false
   const rest = async (): Promise<void> => {
@@ -33,7 +33,7 @@ async function* toTheEnd (source: AsyncIterable<Added>, log: Logger): AsyncGener
   }
   try {
     for (;;) {
-      // A source that failed has ended.
+      // If `next` throws, the source has ended and must not be drained.
       ended = true
       const next = await iterator.next()
       if (next.done === true) return
@@ -57,7 +57,7 @@ export const add: ProxyHandler = async (context) => {
       add: (entries, chosen) => cluster.add(withoutEmptyFolders(entries, options.wrapWithDirectory === true), chosen)
     }
     : cluster
-  const added = toTheEnd(
+  const added = drained(
     await addUpload(into, request, options).catch((cause: unknown) => {
       throw new KuboApiError(500, `error reading request: ${errorText(cause)}`, { cause })
     }),

@@ -1,4 +1,4 @@
-/** Answers in the form of kubo's RPC API. */
+/** Builds responses in the format of kubo's RPC API. */
 import { errorText } from '../../component.ts'
 import type { Json } from '../../encoding/go/json.ts'
 import { encodeJson } from '../../encoding/go/json.ts'
@@ -10,7 +10,7 @@ export const kuboJson = (value: Json, status = 200): ApiResponse => new ApiRespo
 export const kuboError = (message: string, status = 500): ApiResponse =>
   kuboJson({ Message: message, Code: 0, Type: 'error' }, status)
 
-/** A failure whose answer has a status of its own. */
+/** An error with a specific HTTP status. */
 export class KuboApiError extends Error {
   override name = 'KuboApiError'
   readonly status: number
@@ -25,13 +25,13 @@ export const kuboFailure = (error: unknown): ApiResponse =>
 
 export interface LineSettings {
   readonly headers?: HeaderList
-  /** What went wrong beside the lines, asked for at their end: one trailer each. */
+  /** Returns non-fatal errors. Called after the last line; each error becomes a trailer. */
   readonly failures?: () => readonly string[]
-  /** Begin while an upload is still coming in. @default false */
+  /** Start the response while the upload is still in progress. @default false */
   readonly isEarly?: boolean
 }
 
-/** A 200 answer of pieces of text as they come; what goes wrong on the way is told in trailers. */
+/** Creates a streaming 200 response from text fragments. Errors during streaming are reported in trailers. */
 export function kuboLines (
   pieces: AsyncIterable<string>,
   { headers = [], failures = () => [], isEarly = false }: LineSettings = {}

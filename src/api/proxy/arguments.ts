@@ -1,4 +1,4 @@
-/** What a command is about: its arguments, in the query and in the body. */
+/** Reads the arguments of a kubo command from the query and the body. */
 import type { CID } from 'multiformats/cid'
 import { errorText } from '../../component.ts'
 import { concat } from '../../encoding/bytes.ts'
@@ -8,7 +8,7 @@ import type { ProxyContext } from './context.ts'
 import type { Target } from './target.ts'
 import { parseTarget } from './target.ts'
 
-/** Bytes of arguments in a body: some 250,000 CIDs. */
+/** Maximum size of the arguments in a body: about 250,000 CIDs. */
 const maxBodyBytes = 16 * 1024 * 1024
 
 export function target (text: string, message = 'Error parsing IPFS Path'): Target {
@@ -19,7 +19,10 @@ export function target (text: string, message = 'Error parsing IPFS Path'): Targ
   }
 }
 
-/** What the client read from its standard input, behind the first line: one argument a line, in a file. */
+/**
+ * Reads the arguments that the client took from stdin after the first line. They arrive as a file with one argument per
+ * line.
+ */
 async function bodyArguments ({ request: { headers, body } }: ProxyContext): Promise<readonly string[]> {
   const boundary = boundaryOf(headers.get('content-type'))
   if (boundary === undefined || body === null) return []
@@ -37,7 +40,7 @@ async function bodyArguments ({ request: { headers, body } }: ProxyContext): Pro
   return new TextDecoder().decode(concat(chunks)).split('\n').map((line) => line.trim()).filter((line) => line !== '')
 }
 
-/** Every argument, all understood before anything is done. */
+/** Parses all arguments up front, so that an invalid one fails before anything changes. */
 export async function targets (context: ProxyContext): Promise<readonly Target[]> {
   const given = [...context.query.getAll('arg'), ...await bodyArguments(context)]
   return (given.length === 0 ? [''] : given).map((text) => target(text))

@@ -1,15 +1,17 @@
-/** What hijacked endpoints are given. */
+/** The context passed to the handlers of intercepted kubo commands. */
 import type { CID } from 'multiformats/cid'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { AbortOptions, Clock, Logger } from '../../component.ts'
 import type { ApiRequest, ApiResponse } from '../http/response.ts'
 
-/** Answers what is not the cluster's: a kubo that it is sent to, or the embedded store. Rejects where nobody answers. */
+/**
+ * Forwards a request that the cluster does not handle to kubo or the embedded store. Rejects if there is no response.
+ */
 export type Forward = (request: ApiRequest) => Promise<ApiResponse>
 
 export interface ProxyComponents {
   readonly forward: Forward
-  /** CID at the end of a path. */
+  /** Resolves a path to a CID. */
   readonly resolve: (path: string, options?: AbortOptions) => Promise<CID>
 }
 
@@ -17,7 +19,7 @@ export interface ProxyContext extends ProxyComponents {
   readonly cluster: Cluster
   readonly clock: Clock
   readonly log: Logger
-  /** Fires when the proxy closes. */
+  /** Aborts when the proxy closes. */
   readonly closing: AbortSignal
   readonly request: ApiRequest
   readonly query: URLSearchParams

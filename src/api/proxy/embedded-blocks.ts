@@ -1,4 +1,4 @@
-/** `block/get`, `block/stat` and `block/put` of an embedded store. */
+/** Implements `block/get`, `block/stat` and `block/put` for the embedded store. */
 import * as dagCbor from '@ipld/dag-cbor'
 import * as dagPb from '@ipld/dag-pb'
 import { CID } from 'multiformats/cid'
@@ -39,7 +39,10 @@ const stat: EmbeddedCommand = async (context) => {
   return kuboJson({ Key: cid.toString(), Size: bytes.length })
 }
 
-/** Whose links are known here, or that have none. Kubo takes their numbers, too. */
+/**
+ * Supported codecs: those whose links can be parsed, and those without links. Like kubo, this also accepts numeric
+ * codes.
+ */
 const codecs = new Map<string, number>([
   ['raw', raw.code],
   ['dag-pb', dagPb.code],
@@ -52,7 +55,7 @@ const codecOf = (text: string): number | undefined =>
   codecs.get(text) ?? [...codecs.values()].find((code) => text !== '' && code === Number(text))
 const formats = new Map<string, string>([['raw', 'raw'], ['protobuf', 'dag-pb'], ['cbor', 'dag-cbor']])
 
-/** How the CIDs of what is put are made. Refuses what this store does not do, before anything is read. */
+/** Returns the function that computes CIDs for `block/put`. Rejects unsupported options before the body is read. */
 function cidMaker ({ query }: EmbeddedContext): (bytes: Uint8Array) => Promise<CID> {
   const format = query.get('format') ?? ''
   const isV0 = format === 'v0'

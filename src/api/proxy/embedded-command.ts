@@ -1,4 +1,4 @@
-/** What a command of an embedded IPFS is given. */
+/** The context passed to kubo commands that the embedded IPFS store implements. */
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { IpfsConnector } from '../../ipfs/ipfs.ts'
 import type { ApiRequest, ApiResponse } from '../http/response.ts'
@@ -8,9 +8,9 @@ export interface EmbeddedContext {
   readonly connector: Pick<IpfsConnector, 'id' | 'resolve' | 'blockGet' | 'blockGetLocal' | 'blockPutStream'>
   readonly request: ApiRequest
   readonly query: URLSearchParams
-  /** The one argument. */
+  /** The command's single argument. */
   readonly arg: string
-  /** Fires when the client is gone, or has waited as long as it wanted to. */
+  /** Aborts when the client disconnects or its requested timeout expires. */
   readonly signal: AbortSignal
 }
 

@@ -1,4 +1,4 @@
-/** `cat`, `ls` and `resolve` of an embedded store. */
+/** Implements `cat`, `ls` and `resolve` for the embedded store. */
 import { errorText } from '../../component.ts'
 import type { JsonObject } from '../../encoding/go/json.ts'
 import { encodeJson } from '../../encoding/go/json.ts'
@@ -8,14 +8,14 @@ import { KuboApiError, kuboJson } from './answers.ts'
 import type { EmbeddedCommand, EmbeddedContext } from './embedded-command.ts'
 import { parseTarget } from './target.ts'
 
-/** An answer that is not JSON, as kubo marks it. */
+/** The headers that kubo sets on non-JSON responses. */
 export const rawStream: HeaderList = [
   ['X-Stream-Output', '1'],
   ['Content-Type', 'application/octet-stream'],
   ['X-Content-Type-Options', 'nosniff']
 ]
 
-/** The argument as a path. */
+/** Converts the command's argument to an IPFS path. */
 export function pathOf ({ arg }: Pick<EmbeddedContext, 'arg'>): string {
   if (arg === '') throw new KuboApiError(400, 'argument "ipfs-path" is required')
   const target = parseTarget(arg)

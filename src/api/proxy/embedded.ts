@@ -1,4 +1,4 @@
-/** Answers kubo's calls from this peer's store, where the result is the same. Refuses the rest with 501. */
+/** Serves kubo RPC calls from the embedded store if the result would be the same. Other calls get 501. */
 import { abortWith, alarm, TimeoutError, withTimeout } from '../../async/signals.ts'
 import { longestTimer, systemClock } from '../../component.ts'
 import { parseDuration } from '../../encoding/go/duration.ts'
@@ -40,7 +40,7 @@ const commands: ReadonlyMap<string, EmbeddedCommand> = new Map<string, EmbeddedC
   ...blockCommands
 ])
 
-/** As long as the client says that it waits. */
+/** Returns a signal that aborts when the client disconnects or its `timeout` parameter expires. */
 function signalOf (request: ApiRequest, query: URLSearchParams): AbortSignal {
   const text = query.get('timeout') ?? ''
   if (text === '') return request.signal
@@ -51,7 +51,7 @@ function signalOf (request: ApiRequest, query: URLSearchParams): AbortSignal {
     throw new KuboApiError(400, `invalid timeout ${JSON.stringify(text.slice(0, 64))}`, { cause })
   }
   if (ms <= 0 || ms > longestTimer) return request.signal
-  // The answer may be read long after it began, and nothing tells when the timer is no longer needed.
+  // The timer is never cancelled: the response may be read long after it starts, and its end is not visible here.
   const limit = new AbortController()
   alarm(systemClock, ms, () => {
     limit.abort(new TimeoutError())
@@ -60,7 +60,7 @@ function signalOf (request: ApiRequest, query: URLSearchParams): AbortSignal {
   return limit.signal
 }
 
-/** Answers from these parts of a peer that has an embedded store. Never rejects. */
+/** Creates a `Forward` function backed by the peer's embedded store. It never rejects. */
 export const embeddedIpfs =
   (cluster: EmbeddedContext['cluster'], connector: EmbeddedContext['connector']): Forward => async (request) => {
     const { path, search } = splitUrl(request.url)

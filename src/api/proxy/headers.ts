@@ -1,4 +1,4 @@
-/** Headers that answers of the cluster take over from kubo, so that browsers and clients see one API. */
+/** Copies headers from kubo to the proxy's own responses, so that browsers and clients see one consistent API. */
 import { withTimeout } from '../../async/signals.ts'
 import type { Clock, Logger } from '../../component.ts'
 import { errorText, timeSince } from '../../component.ts'
@@ -6,24 +6,24 @@ import type { ApiRequest, ApiResponse, HeaderList } from '../http/response.ts'
 import type { Forward } from './context.ts'
 
 export interface HeaderOptions {
-  /** Names to take beside `Access-Control-Expose-Headers`. @default none */
+  /** Headers to copy in addition to `Access-Control-Expose-Headers`. @default none */
   readonly extractHeadersExtra?: readonly string[] | undefined
   /** @default '/api/v0/version' */
   readonly extractHeadersPath?: string | undefined
-  /** Ms that what was extracted is kept; 0 = for ever. @default 300_000 */
+  /** How long extracted headers are cached, in ms; 0 means forever. @default 300_000 */
   readonly extractHeadersTtl?: number | undefined
 }
 
 const corsNames = ['Access-Control-Allow-Origin', 'Vary', 'Access-Control-Allow-Credentials']
-/** Longest wait for headers; answers then go without them. */
-const patience = 5000
+/** Timeout for fetching headers from kubo, in ms. After it, responses are sent without them. */
+const headerTimeout = 5000
 
 const valuesOf = (headers: HeaderList, names: readonly string[]): HeaderList =>
   names.flatMap((name) =>
     headers.flatMap(([found, value]) => found.toLowerCase() === name.toLowerCase() ? [[name, value] as const] : [])
   )
 
-/** Lets go of an answer of which only the headers matter. */
+/** Discards the body of a response when only its headers are needed. */
 async function discard ({ body }: ApiResponse): Promise<void> {
   if (typeof body === 'object' && Symbol.asyncIterator in body) { for await (const _ of body) break }
 }
@@ -50,7 +50,7 @@ export class KuboHeaders {
     this.#ttl = extractHeadersTtl
   }
 
-  /** For the answer to this request. Never rejects. */
+  /** Returns the headers to add to the response to this request. Never rejects. */
   async of (request: ApiRequest, path: string): Promise<HeaderList> {
     const [cors] = await Promise.all([this.#cors(request, path), this.#extract()])
     return [...cors, ...this.#extracted?.headers ?? []]
@@ -58,14 +58,14 @@ export class KuboHeaders {
 
   async #cors ({ headers, method }: Pick<ApiRequest, 'headers' | 'method'>, path: string): Promise<HeaderList> {
     const origin = headers.get('origin')
-    const found = await this.#ask('OPTIONS', path, [...origin === null ? [] : [['Origin', origin] as const], [
+    const found = await this.#request('OPTIONS', path, [...origin === null ? [] : [['Origin', origin] as const], [
       'Access-Control-Request-Method',
       method
     ]])
     return valuesOf(found ?? [], corsNames)
   }
 
-  /** Whether kubo lets pages of this origin use a command. Not where it does not answer. */
+  /** Checks whether kubo allows this origin to call a command. Returns false if kubo does not respond. */
   async allows (origin: string, path: string): Promise<boolean> {
     const headers = await this.#cors({ method: 'POST', headers: new Headers({ Origin: origin }) }, path)
     return headers.some(([name, value]) =>
@@ -73,21 +73,21 @@ export class KuboHeaders {
     )
   }
 
-  /** One request at a time; when it fails, what is known stays. */
+  /** Refreshes the cached headers, one request at a time. Keeps the old ones on failure. */
   async #extract (): Promise<void> {
     if (this.#extracted !== undefined && (this.#ttl === 0 || timeSince(this.#clock, this.#extracted.at) < this.#ttl)) {
       return
     }
-    this.#extracting ??= this.#ask('POST', this.#path, []).then((headers) => {
+    this.#extracting ??= this.#request('POST', this.#path, []).then((headers) => {
       if (headers !== undefined) this.#extracted = { headers: valuesOf(headers, this.#names), at: this.#clock.now() }
       this.#extracting = undefined
     })
     await this.#extracting
   }
 
-  async #ask (method: string, path: string, headerList: HeaderList): Promise<HeaderList | undefined> {
+  async #request (method: string, path: string, headerList: HeaderList): Promise<HeaderList | undefined> {
     try {
-      return await withTimeout(this.#clock, patience, {}, async ({ signal }) => {
+      return await withTimeout(this.#clock, headerTimeout, {}, async ({ signal }) => {
         const answer = await this.#forward({
           method,
           url: `http://localhost${path}`,

@@ -1,18 +1,18 @@
 /**
- * Options of kubo's `add` as the cluster takes them. An option that changes the CID and that the cluster cannot follow
- * is refused.
+ * Translates the options of kubo's `add` to cluster options. Unsupported options that would change the CID are
+ * rejected.
  */
 import type { AddEntry } from '../../adder/adder.ts'
 import { errorText } from '../../component.ts'
 import { addOptions } from '../routes/add.ts'
 import { KuboApiError } from './answers.ts'
 
-/** Longest name that kubo takes, in bytes. */
+/** Maximum pin name length in kubo, in bytes. */
 const maxNameBytes = 255
-/** Most links that `max-file-links` may allow: a node of a file stays well below the size of a block. */
-const mostLinks = 8192
+/** Upper bound for `max-file-links`, which keeps a file node well below the block size limit. */
+const maxLinks = 8192
 
-/** The name in that option; empty where there is none. */
+/** Returns the pin name in this option, or an empty string if it is not set. */
 export function nameIn (query: URLSearchParams, option: string): string {
   const name = query.get(option) ?? ''
   if (new TextEncoder().encode(name).length > maxNameBytes) {
@@ -28,8 +28,8 @@ const isSet = (value: string): boolean => value !== ''
 const atKubo = 'add it with the kubo of a member, then `pin add` the CID here'
 
 /**
- * Options that are refused, with the values that change something, and what to do instead. Others (`silent`, `fscache`,
- * `fast-provide-root`…) change neither the CID nor the pin.
+ * Unsupported options, each with a test for the values that have an effect, and a suggested alternative. Other options
+ * (`silent`, `fscache`, `fast-provide-root`…) affect neither the CID nor the pin.
  */
 const refused: ReadonlyArray<readonly [option: string, asks: (value: string) => boolean, instead: string]> = [
   ['inline', isTrue, atKubo],
@@ -48,36 +48,36 @@ function maxFileLinks (query: URLSearchParams): number | undefined {
   const text = query.get('max-file-links') ?? ''
   const links = Number(text)
   if (text === '' || links === 0) return undefined
-  if (!Number.isInteger(links) || links < 2 || links > mostLinks) {
-    throw new KuboApiError(500, `max-file-links must be from 2 to ${mostLinks}`)
+  if (!Number.isInteger(links) || links < 2 || links > maxLinks) {
+    throw new KuboApiError(500, `max-file-links must be from 2 to ${maxLinks}`)
   }
   return links
 }
 
-/** Options of an upload from its query; `now` in unix ms. Throws what kubo or Go's proxy would answer. */
+/** Parses the add options from the query. `now` is in Unix ms. Throws the same errors as kubo or the Go proxy. */
 export function kuboAddOptions (
   query: URLSearchParams,
   now: number,
   signal: AbortSignal
 ): ReturnType<typeof addOptions> {
-  for (const [option, asks, instead] of refused) {
-    if (asks(query.get(option) ?? '')) {
+  for (const [option, isUsed, instead] of refused) {
+    if (isUsed(query.get(option) ?? '')) {
       throw new KuboApiError(500, `${option} is not supported when adding to cluster: ${instead}`)
     }
   }
-  const asked = new URLSearchParams(query)
+  const params = new URLSearchParams(query)
   const name = nameIn(query, 'pin-name')
   if (name !== '') {
     if (query.get('pin') === 'false') throw new KuboApiError(500, 'pin-name option requires pin to be set')
-    asked.set('name', name)
+    params.set('name', name)
   }
-  // As kubo chooses.
-  if (!query.has('cid-version') && !/^(?:sha2-256)?$/i.test(query.get('hash') ?? '')) asked.set('cid-version', '1')
-  if (query.get('trickle') === 'true') asked.set('layout', 'trickle')
-  if (query.get('pin') === 'false') asked.set('no-pin', 'true')
+  // Like kubo, default to CIDv1 for any hash other than sha2-256.
+  if (!query.has('cid-version') && !/^(?:sha2-256)?$/i.test(query.get('hash') ?? '')) params.set('cid-version', '1')
+  if (query.get('trickle') === 'true') params.set('layout', 'trickle')
+  if (query.get('pin') === 'false') params.set('no-pin', 'true')
   try {
     return {
-      ...addOptions(asked, now, signal),
+      ...addOptions(params, now, signal),
       onlyHash: query.get('only-hash') === 'true',
       maxFileLinks: maxFileLinks(query)
     }
@@ -88,8 +88,8 @@ export function kuboAddOptions (
 }
 
 /**
- * The entries without empty folders (`empty-dirs=false`). As in kubo, the top stays, and so does a folder that has only
- * empty folders. Entries come depth first.
+ * Filters empty directories out of depth-first entries (`empty-dirs=false`). As in kubo, the root is kept, and so is a
+ * directory that contains only empty directories.
  */
 export async function* withoutEmptyFolders (entries: AsyncIterable<AddEntry>, wrap: boolean): AsyncGenerator<AddEntry> {
   let folder: AddEntry | undefined

@@ -1,15 +1,14 @@
 /**
- * Which web pages may change something through the proxy. Kubo refuses those of other sites by a rule of its own,
- * unless its CORS headers allow their origin. The same must hold for the commands that the cluster answers. Programs
- * are always let in.
+ * Cross-origin protection for the proxy. Kubo rejects requests from other sites unless its CORS headers allow their
+ * origin, and the commands that the cluster handles must do the same. Non-browser clients are always allowed.
  */
 import type { ApiRequest } from '../http/response.ts'
 import { ApiResponse } from '../http/response.ts'
 
-/** Names that no stranger's DNS can point here. */
+/** Checks for localhost or an IP address, which DNS rebinding cannot point at this machine. */
 const isOwnName = (host: string): boolean => /^(localhost|\d{1,3}(\.\d{1,3}){3}|\[[0-9a-f:.]+\])(:\d+)?$/i.test(host)
 
-/** As kubo answers. */
+/** Builds the same 403 response as kubo. */
 export const forbidden = (): ApiResponse =>
   new ApiResponse({
     status: 403,
@@ -25,14 +24,16 @@ function originOf (referer: string): string {
   }
 }
 
-/** Whether a page asks that may not; `allows` says whether kubo lets pages of an origin in. */
+/**
+ * Checks whether the request comes from a web page that is not allowed. `allows` checks whether kubo accepts an origin.
+ */
 export async function isForbidden (
   { headers }: ApiRequest,
   allows: (origin: string) => Promise<boolean>
 ): Promise<boolean> {
   const [origin, referer, host] = [headers.get('origin'), headers.get('referer'), headers.get('host') ?? '']
   const pages = new Set([...origin === null ? [] : [origin], ...referer === null ? [] : [originOf(referer)]])
-  // Some requests of a page do not say whose it is.
+  // Some browser requests have neither Origin nor Referer, so fall back to the user agent.
   if (pages.size === 0) return /^Mozilla(?!.*Electron)/s.test(headers.get('user-agent') ?? '')
   for (const page of pages) if (!(isOwnName(host) && page === `http://${host}`) && !await allows(page)) return true
   return false

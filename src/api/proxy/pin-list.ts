@@ -1,4 +1,4 @@
-/** `pin/ls` of the pinset. */
+/** Implements `pin/ls` on the cluster's pinset. */
 import type { JsonObject } from '../../encoding/go/json.ts'
 import { encodeJson } from '../../encoding/go/json.ts'
 import type { Pin, PinMode } from '../../pin/pin.ts'
@@ -10,10 +10,10 @@ import { resolved, target } from './arguments.ts'
 import type { ProxyContext, ProxyHandler } from './context.ts'
 import { nameIn } from './options.ts'
 
-/** Which pins are listed, and how. */
+/** The filter and output format of a `pin/ls` request. */
 interface Listing {
   readonly isListed: (pin: Pin) => boolean
-  /** The type that was asked for, where it was not all. */
+  /** The requested pin type, or undefined for all types. */
   readonly mode: PinMode | undefined
   readonly withNames: boolean
   readonly isStream: boolean
@@ -40,16 +40,16 @@ function listingOf (query: URLSearchParams): Listing {
   }
 }
 
-/** `Name` as kubo adds it when asked for names. */
+/** Builds a list entry. Like kubo, includes `Name` only if names were requested. */
 const entryOf = ({ mode, name }: Pin, { withNames }: Listing): JsonObject => ({
   Type: mode,
   Name: withNames && name !== '' ? name : undefined
 })
 
-/** Characters of the listing that are sent at once. */
+/** Size of each response chunk, in characters. */
 const pieceLength = 16_384
 
-/** Joins small texts. */
+/** Coalesces short strings into larger chunks. */
 async function* pieces (texts: AsyncIterable<string>): AsyncGenerator<string> {
   let piece = ''
   for await (const text of texts) {
@@ -80,7 +80,10 @@ async function* allListed ({ cluster, request }: ProxyContext, { isListed }: Lis
   for await (const pin of cluster.pins({ types: allPinTypes, signal: request.signal })) if (isListed(pin)) yield pin
 }
 
-/** Those that are named, each once. Kubo fails where one is not pinned, or not in that way, and looks at no name. */
+/**
+ * Looks up the pins given as arguments, without duplicates. Like kubo, fails if one is not pinned with the requested
+ * type, and ignores the name filter.
+ */
 async function named (context: ProxyContext, args: readonly string[], { mode }: Listing): Promise<readonly Pin[]> {
   const pins = new Map<string, Pin>()
   for (const arg of args) {
@@ -98,7 +101,7 @@ const notPinned = (arg: string, cause?: unknown): KuboApiError =>
   new KuboApiError(500, `Error: path '${arg}' is not pinned`, { cause })
 
 /**
- * Streams a listing of any length. A failure before the first piece gives an error answer. A later one cuts the
+ * Streams a list of any length. A failure before the first chunk produces an error response; a later one closes the
  * connection.
  */
 async function whole (texts: AsyncGenerator<string>): Promise<ApiResponse> {
@@ -115,7 +118,7 @@ export const pinList: ProxyHandler = async (context) => {
   const args = context.query.getAll('arg').filter((arg) => arg !== '')
   if (args.length > 0) {
     const pins = await named(context, args, listing)
-    // As Go ends it: without a newline.
+    // No trailing newline, as in the Go implementation.
     return listing.isStream
       ? new ApiResponse({ status: 200, body: pins.map((pin) => line(pin, listing)).join('\n') })
       : kuboJson({ Keys: Object.fromEntries(pins.map((pin) => [pin.cid.toString(), entryOf(pin, listing)])) })

@@ -8,10 +8,10 @@ import type { ProxyContext, ProxyHandler } from './context.ts'
 import { nameIn } from './options.ts'
 import type { Target } from './target.ts'
 
-/** Changes of the pinset at a time: their commits join. */
+/** Number of concurrent pinset changes. Concurrent changes share a commit. */
 const concurrency = 64
 
-/** In the order of the items. */
+/** Applies `change` to the items in concurrent batches, and returns the pins in input order. */
 async function changeEach<T> (items: readonly T[], change: (item: T) => Promise<Pin>): Promise<readonly Pin[]> {
   const pins: Pin[] = []
   for (let start = 0; start < items.length; start += concurrency) {
@@ -20,7 +20,7 @@ async function changeEach<T> (items: readonly T[], change: (item: T) => Promise<
   return pins
 }
 
-const pinsAnswer = (pins: readonly Pin[]): ApiResponse => kuboJson({ Pins: pins.map(({ cid }) => cid.toString()) })
+const pinsResponse = (pins: readonly Pin[]): ApiResponse => kuboJson({ Pins: pins.map(({ cid }) => cid.toString()) })
 
 function addOptions (query: URLSearchParams): Partial<PinOptions> {
   const type = query.get('type') ?? ''
@@ -35,14 +35,14 @@ const pinTo = async ({ cluster, request }: ProxyContext, what: Target, options: 
 
 export const pinAdd: ProxyHandler = async (context) => {
   const options = addOptions(context.query)
-  return pinsAnswer(await changeEach(await targets(context), async (what) => await pinTo(context, what, options)))
+  return pinsResponse(await changeEach(await targets(context), async (what) => await pinTo(context, what, options)))
 }
 
 export const pinRemove: ProxyHandler = async (context) => {
   const { cluster, request, query } = context
   const cids: CID[] = []
   for (const what of await targets(context)) cids.push(await resolved(context, what))
-  // `--recursive=false` is for direct pins alone.
+  // `--recursive=false` may only remove direct pins.
   if (query.get('recursive') === 'false') {
     for (const cid of cids) {
       if ((await cluster.pinGet(cid, request)).mode === 'recursive') {
@@ -50,7 +50,7 @@ export const pinRemove: ProxyHandler = async (context) => {
       }
     }
   }
-  return pinsAnswer(await changeEach(cids, async (cid) => await cluster.unpin(cid, request)))
+  return pinsResponse(await changeEach(cids, async (cid) => await cluster.unpin(cid, request)))
 }
 
 export const pinUpdate: ProxyHandler = async (context) => {
@@ -63,11 +63,11 @@ export const pinUpdate: ProxyHandler = async (context) => {
     target(second, 'error parsing "to-path" argument')
   ]
   const [old, cid] = [await resolved(context, from), await resolved(context, to)]
-  // Pinned anew it would lose its options.
+  // Updating a pin to the same CID is a no-op, because pinning it again would lose its options.
   if (cid.equals(old)) await cluster.pinGet(old, request)
   else {
     await cluster.pin(cid, { pinUpdate: old }, request)
-    // Whether or not the client still waits: it would have both.
+    // Unpin even if the client has disconnected, or both pins would remain.
     if (query.get('unpin') !== 'false') await cluster.unpin(old)
   }
   return kuboJson({ Pins: [old.toString(), cid.toString()] })

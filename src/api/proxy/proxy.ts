@@ -1,4 +1,4 @@
-/** The IPFS proxy of a peer: kubo's RPC API, of which some commands act on the cluster. */
+/** The IPFS proxy: serves kubo's RPC API and intercepts some commands to run them on the cluster. */
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { Clock, ComponentLogger } from '../../component.ts'
 import { errorText, silentLogger, systemClock } from '../../component.ts'
@@ -37,12 +37,12 @@ const commands = new Map<string, ProxyHandler>([
   ['dag/put', dagPut]
 ])
 const methods = new Set(['POST', 'GET', 'PUT'])
-/** They change nothing, and pages cannot read what they answer. */
+/** Read-only commands. They skip the origin check, because cross-origin pages cannot read their responses. */
 const reading = new Set([pinList, repoStat])
 
 interface Hijacked {
   readonly handler: ProxyHandler
-  /** The argument, where it stands in the path. */
+  /** The command's argument, if it is given in the URL path. */
   readonly arg: string | undefined
 }
 
@@ -55,8 +55,8 @@ const decoded = (text: string): string => {
 }
 
 /**
- * The command that the cluster answers itself. Old clients send `pin/add/<arg>`, and kubo also reads `pin%2Fadd`. Both
- * must be recognised, or kubo would pin without the cluster.
+ * Returns the handler if the cluster intercepts this command. Old clients send `pin/add/<arg>`, and kubo also accepts
+ * `pin%2Fadd`. Both must be recognized, or kubo would pin without the cluster.
  */
 function hijacked (method: string, escaped: string): Hijacked | undefined {
   const path = decoded(escaped)
@@ -70,7 +70,7 @@ function hijacked (method: string, escaped: string): Hijacked | undefined {
   return { handler: inPath, arg: /^(?:ipfs|ipns|ipld)\//.test(rest) ? `/${rest}` : rest }
 }
 
-/** What every answer of a command says; nothing else that is set may contradict it. */
+/** Headers set on every response to an intercepted command. They override headers copied from kubo. */
 const ownHeaders: HeaderList = [['Content-Type', 'application/json'], ['Server', `ipfs-cluster/ipfsproxy/${version}`]]
 const ownNames = new Set(ownHeaders.map(([name]) => name.toLowerCase()))
 
@@ -103,10 +103,10 @@ export function createProxy (
         && await isForbidden(request, async (origin) => await headers.allows(origin, path))
       ) return forbidden()
       const ofKubo = await headers.of(request, path)
-      const answer = await Promise.resolve(
+      const response = await Promise.resolve(
         command.handler({ ...components, cluster, clock, log, closing: closing.signal, request, query })
       ).catch(kuboFailure)
-      return answer.with([...ofKubo.filter(([name]) => !ownNames.has(name.toLowerCase())), ...ownHeaders])
+      return response.with([...ofKubo.filter(([name]) => !ownNames.has(name.toLowerCase())), ...ownHeaders])
     }
   }
 }

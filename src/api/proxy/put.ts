@@ -1,4 +1,4 @@
-/** `block/put` and `dag/put` with `pin=true`: the IPFS stores, the cluster pins. */
+/** Handles `block/put` and `dag/put` with `pin=true`: IPFS stores the blocks and the cluster pins them. */
 import type { CID } from 'multiformats/cid'
 import { errorText } from '../../component.ts'
 import { decodeCid } from '../../encoding/content-name.ts'
@@ -10,7 +10,7 @@ import { ApiResponse } from '../http/response.ts'
 import { kuboLines } from './answers.ts'
 import type { ProxyContext, ProxyHandler } from './context.ts'
 
-/** What was stored, and what is said of it. */
+/** A stored CID and the response line that reports it. */
 interface Stored {
   readonly cid: CID
   readonly answer: JsonObject
@@ -44,7 +44,7 @@ const putting =
       for await (const chunk of lineChunks(bytesOf(answer.body))) {
         for (const line of chunk) {
           const stored = decode(parseJson(line))
-          // The others are still pinned.
+          // Record a failure and continue with the remaining blocks.
           await cluster.pin(stored.cid, {}, request).catch((error: unknown) => {
             log.error(`pinning ${stored.cid.toString()}:`, errorText(error))
             failures.push(errorText(error))
@@ -61,7 +61,7 @@ const putting =
     return kuboLines(lines(), { failures: () => failures })
   }
 
-/** The address with `pin=false`: kubo pins nothing, the cluster does. */
+/** Returns the request URL with `pin=false`, so that the cluster pins instead of kubo. */
 function withoutPin ({ request, query }: ProxyContext): string {
   const changed = new URLSearchParams(query)
   changed.set('pin', 'false')

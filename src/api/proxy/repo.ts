@@ -1,4 +1,4 @@
-/** `repo/stat` and `repo/gc` of the whole cluster. */
+/** Implements `repo/stat` and `repo/gc` for the whole cluster. */
 import { encodeJson } from '../../encoding/go/json.ts'
 import type { RepoGcKey } from '../../ipfs/ipfs.ts'
 import { gcPartsOf } from '../gc-parts.ts'

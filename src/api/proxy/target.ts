@@ -1,4 +1,4 @@
-/** Arguments that name content: a CID, or a path that the IPFS has to resolve. */
+/** Parses content arguments: a CID, or a path that IPFS has to resolve. */
 import type { CID } from 'multiformats/cid'
 import { errorText } from '../../component.ts'
 import { contentPathOf, decodeCid, readContentName } from '../../encoding/content-name.ts'
@@ -27,12 +27,14 @@ function parsePath (text: string): Target {
   }
 }
 
-/** `/ipfs/<cid>/a`, `/ipns/…`, `/ipld/…`, or another form in which people write it. Throws what Go's paths say. */
+/**
+ * Parses `/ipfs/<cid>/a`, `/ipns/…`, `/ipld/…` and other common notations. Throws the same errors as Go's path parser.
+ */
 export function parseTarget (text: string): Target {
   try {
     return parsePath(text)
   } catch (error) {
-    // What was asked for is what the error names.
+    // Try the other notations, but keep the original error, which quotes the input as given.
     try {
       return parsePath(contentPathOf(readContentName(text)))
     } catch {

@@ -1,4 +1,4 @@
-/** `POST /add`: the upload is read as the adder takes it. */
+/** `POST /add`: streams the upload to the adder, with backpressure. */
 import type { Added, AddEntries, AddEntry, AddOptions } from '../../adder/adder.ts'
 import { Channel } from '../../async/bounded-queue.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
@@ -31,7 +31,7 @@ function cidVersion (query: URLSearchParams): 0 | 1 {
 
 const nonEmpty = (text: string | null): string | undefined => text === null || text === '' ? undefined : text
 
-/** Options of an upload from its query; `now` in unix ms. */
+/** Parses the add options from the query. `now` is in Unix ms. */
 export function addOptions (
   query: URLSearchParams,
   now: number,
@@ -62,7 +62,7 @@ export function addOptions (
   }
 }
 
-/** The entries, of which the first parts have been read already. */
+/** Converts the parts to entries, starting with the group that was already read. */
 function entriesOf (first: readonly Part[], parts: AsyncIterable<readonly Part[]>): AddEntries {
   const made = async (group: readonly Part[]): Promise<readonly AddEntry[]> => {
     const entries: AddEntry[] = []
@@ -84,8 +84,8 @@ function entriesOf (first: readonly Part[], parts: AsyncIterable<readonly Part[]
   }
 }
 
-/** Ends the upload when nothing more is added. Does not wait for that, because the client may never send on. */
-async function* andThenLeave (added: AsyncIterable<Added>, parts: AsyncGenerator<unknown>): AsyncGenerator<Added> {
+/** Closes the upload when adding ends. The close is not awaited, because the client may never send more data. */
+async function* closingUpload (added: AsyncIterable<Added>, parts: AsyncGenerator<unknown>): AsyncGenerator<Added> {
   try {
     yield* added
   } finally {
@@ -93,7 +93,7 @@ async function* andThenLeave (added: AsyncIterable<Added>, parts: AsyncGenerator
   }
 }
 
-/** Adds what a request uploads; rejects where it cannot be read as an upload. */
+/** Adds the content of an upload request. Rejects if the body is not a valid multipart upload. */
 export async function addUpload (
   cluster: Pick<Cluster, 'add'>,
   request: ApiRequest,
@@ -114,30 +114,33 @@ export async function addUpload (
     throw badRequest(error instanceof Error ? error.message : 'multipart: unreadable', error)
   })
   if (first.done === true) throw badRequest('multipart: the body has no parts')
-  return andThenLeave(cluster.add(entriesOf(first.value, parts), options), parts)
+  return closingUpload(cluster.add(entriesOf(first.value, parts), options), parts)
 }
 
-/** Objects that wait for whoever reads the answer. */
-const toldTogether = 256
+/** Maximum number of added entries that are buffered for the response. */
+const maxBatch = 256
 
-/** What is added and what was told meanwhile, as many at a time as came: thousands of small files are told in few pieces. */
-async function* together (added: AsyncIterable<Added>, told: Channel<Added>): AsyncGenerator<readonly Added[]> {
+/**
+ * Merges `added` with the entries reported through the channel, and yields them in batches, so that thousands of small
+ * files need few writes.
+ */
+async function* inBatches (added: AsyncIterable<Added>, reported: Channel<Added>): AsyncGenerator<readonly Added[]> {
   const passOn = async (): Promise<void> => {
-    for await (const one of added) await told.push(one)
+    for await (const one of added) await reported.push(one)
   }
   passOn().then(() => {
-    told.end()
+    reported.end()
   }, (error: unknown) => {
-    told.end(error)
+    reported.end(error)
   })
-  for await (const one of told) {
-    const several: Added[] = []
+  for await (const one of reported) {
+    const batch: Added[] = []
     for (
       let next: Added | undefined = one;
       next !== undefined;
-      next = several.length < toldTogether ? told.takeReady() : undefined
-    ) several.push(next)
-    yield several
+      next = batch.length < maxBatch ? reported.takeReady() : undefined
+    ) batch.push(next)
+    yield batch
   }
 }
 
@@ -150,16 +153,16 @@ const add: Handler = async ({ cluster, clock, request, query }) => {
     )
   if (asStream) {
     let failed: unknown
-    const told = new Channel<Added>(toldTogether)
+    const reported = new Channel<Added>(maxBatch)
     const onAdded = (one: Added): Promise<void> | undefined => {
-      if (told.ended) throw new Error('nobody reads what is added')
-      return told.add(one)
+      if (reported.ended) throw new Error('nobody reads what is added')
+      return reported.add(one)
     }
     const added = await addUpload(cluster, request, { ...options, onAdded })
     const textOf = addedTexts()
     const lines = async function* (): AsyncGenerator<string> {
       try {
-        for await (const several of together(added, told)) yield several.map((each) => `${textOf(each)}\n`).join('')
+        for await (const batch of inBatches(added, reported)) yield batch.map((each) => `${textOf(each)}\n`).join('')
       } catch (error) {
         throw failed = error
       }

@@ -80,7 +80,7 @@ function section (...parts: readonly Uint8Array[]): Uint8Array {
   return concat([varint.encodeTo(length, new Uint8Array(varint.encodingLength(length))), ...parts])
 }
 
-/** Blocks that are requested ahead of the one that is sent. */
+/** Number of blocks to prefetch ahead of the one being sent. */
 const readAhead = 8
 
 /** Yields a block and the DAG below it, depth first and each block once. */
@@ -104,7 +104,7 @@ async function* blocksBelow (
     for (const next of stack.slice(-readAhead)) {
       if (next.bytes !== undefined || seen.has(next.cid.toString())) continue
       next.bytes = blockGet(next.cid, options)
-      // A failure is thrown when the block is due.
+      // A prefetch error is thrown later, when that block is awaited.
       next.bytes.catch(() => {})
     }
   }

@@ -1,15 +1,15 @@
 /**
- * `GET /ipfs/<cid>[/path]`, which Go does not have: reads content of the cluster back.
+ * `GET /ipfs/<cid>[/path]` downloads content from the cluster. The Go implementation does not have this route.
  *
- * - A file answers its bytes (Content-Length, Range).
- * - A directory answers one JSON line for each entry, `{"name","cid","size","type"}`. Its content type has
- *   `kind=directory`. To read a tree, ask for the CIDs of the entries.
- * - A symlink answers its target as `inode/symlink`.
+ * - A file returns its bytes, with Content-Length and Range support.
+ * - A directory returns one JSON line per entry, `{"name","cid","size","type"}`, and a content type with
+ *   `kind=directory`. To read a tree, request the CIDs of the entries.
+ * - A symlink returns its target as `inode/symlink`.
  * - `format=raw` and `format=car` return the block or the DAG instead (see content-formats.ts).
  *
- * Content must never run as a page of this origin. So it is sandboxed, browsers may not guess its type, and scripts
- * come as text. As at IPFS gateways,
- * `filename=` gives a file a name and a type, and with `download=true` browsers save it.
+ * Content must never run as a page of this origin, so it is sandboxed, type sniffing is disabled, and scripts are
+ * served as text. As on IPFS gateways, `filename=` sets a file's name and type, and `download=true` makes browsers save
+ * it.
  */
 import { abortWith, alarm } from '../../async/signals.ts'
 import { errorText } from '../../component.ts'
@@ -30,14 +30,14 @@ import { carOf, formatOf } from './content-formats.ts'
 import type { Handler, RestRoute, RouteContext } from './route.ts'
 
 /**
- * The dashboard may load scripts of this origin, and so may content that is opened from it. So no content is served as
- * a script.
+ * Returns the content type for a name, with scripts served as plain text. The dashboard, and content opened from it,
+ * may load scripts from this origin.
  */
 const typeOf = (name: string): string => contentTypeOf(name).replace('javascript', 'plain')
 
 /**
- * `type`: of a file. PDFs are not sandboxed, since their viewers would stay blank. Without type sniffing a PDF is never
- * run as a page.
+ * Returns the headers of every content response. `type` is a file's content type. PDFs are not sandboxed, since PDF
+ * viewers would stay blank; without type sniffing, a PDF never runs as a page.
  */
 const commonHeaders = (type?: string): HeaderList => [
   ['Vary', 'Accept'],
@@ -59,7 +59,7 @@ const contentHeaders = ({ mode, mtime }: ContentNode, etag: string, type?: strin
   ...mtime === undefined ? [] : [['X-Unixfs-Mtime', String(mtime)] as const]
 ]
 
-/** For old clients in ASCII, then as it is (RFC 6266). */
+/** Builds a Content-Disposition header with an ASCII fallback for old clients and the UTF-8 name (RFC 6266). */
 const disposition = (kind: string, name: string): string =>
   `${kind}; filename="${name.replaceAll(/[^ -~]|["%\\]/g, '_')}"; filename*=UTF-8''${
     encodeURIComponent(name).replaceAll(/['()*]/g, (mark) => `%${mark.charCodeAt(0).toString(16)}`)
@@ -67,11 +67,13 @@ const disposition = (kind: string, name: string): string =>
 
 const etagOf = ({ cid }: ContentNode, suffix = ''): string => `"${cid.toString()}${suffix}"`
 
-/** The client has it already. */
-const isKnown = (etag: string, { headers }: ApiRequest): boolean => headers.get('if-none-match') === etag
+/** Checks whether the client's cached copy is current. */
+const isCached = (etag: string, { headers }: ApiRequest): boolean => headers.get('if-none-match') === etag
 
-/** `isBlock`: the node holds the bytes of a block, which is another representation of the same CID. */
-function fileAnswer (
+/**
+ * Builds a file response. `isBlock` means that the node holds a raw block, a different representation of the same CID.
+ */
+function fileResponse (
   node: Extract<ContentNode, { kind: 'file' }>,
   { request, query }: RouteContext,
   isBlock = false
@@ -80,7 +82,7 @@ function fileAnswer (
   const type = isBlock ? rawType : typeOf(name === '' ? node.name : name)
   const etag = etagOf(node, isBlock ? '.raw' : '')
   const common = contentHeaders(node, etag, type)
-  if (isKnown(etag, request)) return new ApiResponse({ status: 304, headers: common })
+  if (isCached(etag, request)) return new ApiResponse({ status: 304, headers: common })
   const headers: HeaderList = [
     ['Content-Type', type],
     ['Accept-Ranges', 'bytes'],
@@ -117,7 +119,7 @@ function fileAnswer (
   })
 }
 
-function directoryAnswer (node: Extract<ContentNode, { kind: 'directory' }>, request: ApiRequest): ApiResponse {
+function directoryResponse (node: Extract<ContentNode, { kind: 'directory' }>, request: ApiRequest): ApiResponse {
   const lines = linesOf(node.entries(), ({ name, cid, size, kind }) => ({
     name,
     cid: cid.toString(),
@@ -138,7 +140,7 @@ function directoryAnswer (node: Extract<ContentNode, { kind: 'directory' }>, req
   })
 }
 
-async function blockAnswer (
+async function blockResponse (
   format: Format,
   path: string,
   context: RouteContext,
@@ -165,16 +167,16 @@ async function blockAnswer (
   const content = async function* ({ offset, length } = { offset: 0n, length: size }): AsyncGenerator<Uint8Array> {
     yield bytes.subarray(Number(offset), Number(offset + length))
   }
-  return fileAnswer({ kind: 'file', cid, name: `${cid}.bin`, size, content }, context, true)
+  return fileResponse({ kind: 'file', cid, name: `${cid}.bin`, size, content }, context, true)
 }
 
-async function unixFsAnswer (path: string, context: RouteContext, signal: AbortSignal): Promise<ApiResponse> {
+async function unixFsResponse (path: string, context: RouteContext, signal: AbortSignal): Promise<ApiResponse> {
   const { cluster, request } = context
   const node = await cluster.content(path, { signal })
-  if (node.kind === 'file') return await withFirstChunk(fileAnswer(node, context))
+  if (node.kind === 'file') return await withFirstChunk(fileResponse(node, context))
   const headers = contentHeaders(node, etagOf(node))
-  if (isKnown(etagOf(node), request)) return new ApiResponse({ status: 304, headers })
-  if (node.kind === 'directory') return directoryAnswer(node, request)
+  if (isCached(etagOf(node), request)) return new ApiResponse({ status: 304, headers })
+  if (node.kind === 'directory') return directoryResponse(node, request)
   return new ApiResponse({
     status: 200,
     headers: [['Content-Type', symlinkType], ...headers],
@@ -197,7 +199,7 @@ async function withFirstChunk (answer: ApiResponse): Promise<ApiResponse> {
 function pathOf ({ param }: RouteContext): string {
   const [first = '', ...rest] = param('path').split('/')
   try {
-    // Whatever base it came in.
+    // Normalize the CID to its canonical base.
     return `/ipfs/${[decodeCid(first), ...rest].join('/')}`
   } catch (cause) {
     throw badRequest(`invalid path ${JSON.stringify(`/ipfs/${param('path')}`)}: ${errorText(cause)}`, cause)
@@ -218,7 +220,7 @@ function timeoutOf (query: URLSearchParams): number {
   }
 }
 
-/** Names of errors by which stores and exporters say that a path leads nowhere. */
+/** Names of the errors that stores and exporters throw if a path does not exist. */
 const absent = new Set(['NotFoundError', 'BlockNotFoundError', 'NoPropError', 'ERR_NOT_FOUND', 'ERR_NO_PROP'])
 
 async function* followedBy<T> (items: AsyncIterable<T>, end: () => void): AsyncGenerator<T> {
@@ -229,7 +231,10 @@ async function* followedBy<T> (items: AsyncIterable<T>, end: () => void): AsyncG
   }
 }
 
-/** The timeout ends with the headers. After them, a slow transfer is limited only by the timeout of the connector. */
+/**
+ * Serves content. The timeout applies only until the headers are sent; after that, only the connector's timeout limits
+ * a slow transfer.
+ */
 const content: Handler = async (context) => {
   const { request, query, clock } = context
   const [path, format, timeout] = [pathOf(context), formatOf(query, request.headers.get('accept')), timeoutOf(query)]
@@ -251,8 +256,8 @@ const content: Handler = async (context) => {
   })
   try {
     const { status, headers, body, trailers } = format === undefined
-      ? await unixFsAnswer(path, context, reading.signal)
-      : await blockAnswer(format, path, context, reading.signal)
+      ? await unixFsResponse(path, context, reading.signal)
+      : await blockResponse(format, path, context, reading.signal)
     if (request.method === 'GET' && isStream(body)) {
       return new ApiResponse({ status, headers, body: followedBy(body, end), trailers })
     }

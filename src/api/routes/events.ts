@@ -1,4 +1,4 @@
-/** `GET /events`: what happens at this peer, as it happens. */
+/** `GET /events`: streams this peer's events live. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { anySignal, onAbort } from '../../async/signals.ts'
@@ -15,9 +15,12 @@ import { encodeComment, encodeSentEvent } from '../http/sse.ts'
 import { eventDataToJson, eventTypes, isEventType } from '../json/events.ts'
 import type { RestRoute, RouteContext } from './route.ts'
 
-/** Events kept for a client that reads slowly; beyond them the oldest are left out, and it is told. */
+/**
+ * Maximum number of events queued for a slow client. On overflow, the queued events are dropped and the client is
+ * notified.
+ */
 const maxWaiting = 10_000
-/** A sign of life for proxies and for clients that watch for silence, in ms. */
+/** Keep-alive interval for proxies and for clients that detect idle connections, in ms. */
 const heartbeat = 15_000
 
 type Listeners = { readonly [K in keyof ClusterEvents]: (event: ClusterEvents[K]) => ApiEvent }
@@ -33,7 +36,7 @@ const eventOf: Listeners = {
   'sync:progressed': ({ detail }) => ({ type: 'sync:progressed', data: detail })
 }
 
-/** What one client has not read yet. */
+/** The queue of unread events for one client. */
 class Outbox {
   readonly #waiting: ApiEvent[] = []
   #dropped = 0
@@ -54,7 +57,7 @@ class Outbox {
     this.#wake()
   }
 
-  /** Wakes a reader up so that it sees that its signal has fired. */
+  /** Wakes the reader so that it notices an aborted signal. */
   wake (): void {
     this.#wake()
   }
@@ -85,15 +88,18 @@ class Outbox {
 const encode = (event: ApiEvent): Uint8Array =>
   encodeSentEvent({ type: event.type, data: encodeJson(eventDataToJson(event)) })
 
-interface Wanted {
+interface EventFilter {
   readonly types: ReadonlySet<string>
-  /** Undefined: all, and events without a CID. */
+  /** CID filter. Undefined matches all events, including those without a CID. */
   readonly cids: ReadonlySet<string> | undefined
-  /** Undefined: all, and events without a peer. */
+  /** Peer filter. Undefined matches all events, including those without a peer. */
   readonly peers: ReadonlySet<string> | undefined
 }
 
-/** What an event is about. The pinset belongs to all peers. Statuses and progress are about this peer. */
+/**
+ * Returns the CID and peer that an event refers to. Pinset events have no peer; status and progress events refer to
+ * this peer.
+ */
 function subjectOf (event: ApiEvent, self: PeerId): { readonly cid?: CID | string, readonly peer?: PeerId | string } {
   switch (event.type) {
     case 'pin:added':
@@ -124,7 +130,7 @@ const isIn = (set: ReadonlySet<string> | undefined, value: CID | PeerId | string
 function listen<K extends keyof ClusterEvents> (
   cluster: Cluster,
   type: K,
-  { cids, peers }: Wanted,
+  { cids, peers }: EventFilter,
   outbox: Outbox
 ): () => void {
   const listener = (given: ClusterEvents[K]): void => {
@@ -141,7 +147,7 @@ function listen<K extends keyof ClusterEvents> (
 async function* stream (
   cluster: Cluster,
   clock: Clock,
-  wanted: Wanted,
+  wanted: EventFilter,
   signals: AbortSignal[]
 ): AsyncGenerator<Uint8Array> {
   const signal = anySignal(signals)
@@ -177,7 +183,7 @@ function typesOf ({ query }: RouteContext): ReadonlySet<string> {
   return new Set(types)
 }
 
-/** Texts that a parameter lists, as the cluster writes them; undefined where it lists none. */
+/** Parses a comma-separated parameter into canonical strings. Returns undefined if it is empty. */
 function listed (
   query: URLSearchParams,
   name: string,
@@ -198,7 +204,7 @@ function listed (
 export const eventRoutes: readonly RestRoute[] = [
   ['GET', '/events', (context) => new ApiResponse({
     status: 200,
-    // The second header keeps proxies from collecting the events.
+    // X-Accel-Buffering stops proxies from buffering the events.
     headers: [['Content-Type', 'text/event-stream'], ['Cache-Control', 'no-cache'], ['X-Accel-Buffering', 'no']],
     body: stream(context.cluster, context.clock, {
       types: typesOf(context),

@@ -1,4 +1,4 @@
-/** Health, metrics, collection of garbage. */
+/** Routes for health, metrics and garbage collection. */
 import { ApiError } from '../errors.ts'
 import { gcPartsOf } from '../gc-parts.ts'
 import { withPulse } from '../http/keep-alive.ts'
@@ -12,7 +12,10 @@ import { verifyStepToJson } from '../json/verify.ts'
 import { cidParameter, flag, isLocal } from '../query.ts'
 import type { Handler, RestRoute } from './route.ts'
 
-/** It may take hours and list millions of blocks: the answer begins at once and is written while blocks go. */
+/**
+ * Runs garbage collection. It may take hours and list millions of blocks, so the response starts immediately and
+ * streams as blocks are removed.
+ */
 const collect: Handler = ({ cluster, clock, request, query }) => {
   const options = { signal: request.signal, local: isLocal(query), force: flag(query, 'force') }
   return new ApiResponse({
@@ -22,7 +25,7 @@ const collect: Handler = ({ cluster, clock, request, query }) => {
   })
 }
 
-/** The first step is there within a second, or the reason why there is none. */
+/** Verifies pins. The first step or error arrives within a second and determines the response status. */
 const verify: Handler = async ({ cluster, request, query }) => {
   const options = { signal: request.signal, full: flag(query, 'full'), repair: flag(query, 'repair') }
   if (cluster.verify === undefined) throw new ApiError(404, 'this peer cannot verify its pins')

@@ -1,4 +1,4 @@
-/** `GET /invite`: a join link from a running peer, and who may read the secret in it. */
+/** `GET /invite`: creates a join link and decides whether it may include the cluster secret. */
 import { encodeJoinFragment, noTabsInRaft } from '../../join/join-link.ts'
 import { ApiError, badRequest } from '../errors.ts'
 import type { ApiResponse } from '../http/response.ts'
@@ -7,18 +7,18 @@ import type { Invitation } from './route.ts'
 import type { RouteContext } from './route.ts'
 
 /**
- * Whether the answer may have the secret. The address of the request proves nothing: a reverse proxy on this machine
- * has the address of a local program, and passes on what strangers ask.
+ * Checks whether the response may include the secret. The remote address proves nothing: a reverse proxy on this
+ * machine forwards external requests from a local address.
  */
 async function mayHaveSecret ({ request, isAuthenticated, grant, tokens, clock }: RouteContext): Promise<boolean> {
   if (isAuthenticated || request.isInProcess === true) return true
-  // An API without a login has not looked at the token yet.
+  // If the API has no authentication, the token has not been checked yet.
   const [, token = ''] = /^bearer\s+(\S+)\s*$/i.exec(request.headers.get('authorization') ?? '') ?? []
   const found = grant ?? await tokens?.check(token, clock.now())
   return found?.scopes.some((scope) => scope === 'invite' || scope === 'admin') === true
 }
 
-/** The answer; throws ApiError for parameters it does not know, and where there is no secret to join with. */
+/** Builds the invite response. Throws ApiError for invalid parameters, or if browsers cannot join this cluster. */
 export async function invite (context: RouteContext, { secret, ...link }: Invitation): Promise<ApiResponse> {
   const { query } = context
   const role = query.get('role') ?? 'member'

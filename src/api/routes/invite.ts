@@ -1,4 +1,4 @@
-/** How a browser joins. */
+/** The route that creates join links for browsers. */
 import { ApiError } from '../errors.ts'
 import { invite } from './invitation.ts'
 import type { RestRoute } from './route.ts'

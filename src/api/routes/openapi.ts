@@ -1,4 +1,4 @@
-/** `GET /openapi.json`: what this API is. It asks for the same login as the routes that it tells of. */
+/** `GET /openapi.json`: serves the API description. It requires the same authentication as the routes it describes. */
 import { ApiError } from '../errors.ts'
 import { json } from '../http/response.ts'
 import type { RestRoute } from './route.ts'

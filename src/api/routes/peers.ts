@@ -1,4 +1,4 @@
-/** Identity and members. */
+/** Routes for peer identity and the peerset. */
 import type { Json } from '../../encoding/go/json.ts'
 import { asObject, parseJson } from '../../encoding/go/json.ts'
 import { ApiError, badRequest } from '../errors.ts'

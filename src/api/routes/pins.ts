@@ -1,4 +1,4 @@
-/** The pinset and the status of what is in it. */
+/** Routes for the pinset and pin status. */
 import type { CID } from 'multiformats/cid'
 import { errorText } from '../../component.ts'
 import { decodeCid } from '../../encoding/content-name.ts'
@@ -24,14 +24,14 @@ import type { Handler, RestRoute, RouteContext } from './route.ts'
 
 const concurrentStatus = 16
 
-const pinAnswer = (pin: Pin) => jsonText(stringifyGo(pinToJson(pin)))
-const lineAnswer = (line: Uint8Array) => new ApiResponse({ status: 200, headers: jsonType, body: joinLines([line]) })
-const statusAnswer = (info: GlobalPinInfo) => json(globalPinInfoToJson(info))
+const pinReply = (pin: Pin) => jsonText(stringifyGo(pinToJson(pin)))
+const lineReply = (line: Uint8Array) => new ApiResponse({ status: 200, headers: jsonType, body: joinLines([line]) })
+const statusReply = (info: GlobalPinInfo) => json(globalPinInfoToJson(info))
 const statusListing = async ({ request }: RouteContext, items: AsyncIterable<GlobalPinInfo>) =>
   await listing(request, linesOf(items, globalPinInfoToJson))
 const scope = ({ request, query }: RouteContext) => ({ signal: request.signal, local: isLocal(query) })
 
-/** A CID alone, or a path that the IPFS has to resolve. */
+/** Parses the path parameters into a bare CID, or a path that IPFS has to resolve. */
 function target (param: RouteContext['param']): { readonly cid: CID } | { readonly path: string } {
   const namespace = param('namespace')
   const path = `/${namespace}/${param('path')}`
@@ -46,21 +46,21 @@ function target (param: RouteContext['param']): { readonly cid: CID } | { readon
 }
 
 const pin: Handler = async ({ cluster, clock, request, query, param }) =>
-  pinAnswer(await cluster.pin(cidParameter(param('cid')), pinOptions(query, clock.now()), request))
+  pinReply(await cluster.pin(cidParameter(param('cid')), pinOptions(query, clock.now()), request))
 const unpin: Handler = async ({ cluster, request, param }) =>
-  pinAnswer(await cluster.unpin(cidParameter(param('cid')), request))
+  pinReply(await cluster.unpin(cidParameter(param('cid')), request))
 
 const pinPath: Handler = async ({ cluster, clock, request, query, param }) => {
   const what = target(param)
   const options = pinOptions(query, clock.now())
-  return pinAnswer(
+  return pinReply(
     'cid' in what ? await cluster.pin(what.cid, options, request) : await cluster.pinPath(what.path, options, request)
   )
 }
 
 const unpinPath: Handler = async ({ cluster, request, param }) => {
   const what = target(param)
-  return pinAnswer('cid' in what ? await cluster.unpin(what.cid, request) : await cluster.unpinPath(what.path, request))
+  return pinReply('cid' in what ? await cluster.unpin(what.cid, request) : await cluster.unpinPath(what.path, request))
 }
 
 const statusAll: Handler = async (context) => {
@@ -96,7 +96,7 @@ export const pinRoutes: readonly RestRoute[] = [
   [
     'GET',
     '/allocations/:cid',
-    async ({ cluster, request, param }) => lineAnswer(await cluster.pinLine(cidParameter(param('cid')), request)),
+    async ({ cluster, request, param }) => lineReply(await cluster.pinLine(cidParameter(param('cid')), request)),
     'pinGet'
   ],
   ['GET', '/pins', statusAll, 'statusAll'],
@@ -109,13 +109,13 @@ export const pinRoutes: readonly RestRoute[] = [
   [
     'POST',
     '/pins/:cid/recover',
-    async (context) => statusAnswer(await context.cluster.recover(cidParameter(context.param('cid')), scope(context))),
+    async (context) => statusReply(await context.cluster.recover(cidParameter(context.param('cid')), scope(context))),
     'recover'
   ],
   [
     'GET',
     '/pins/:cid',
-    async (context) => statusAnswer(await context.cluster.status(cidParameter(context.param('cid')), scope(context))),
+    async (context) => statusReply(await context.cluster.status(cidParameter(context.param('cid')), scope(context))),
     'status'
   ],
   ['POST', '/pins/:cid', pin, 'pin'],

@@ -1,4 +1,4 @@
-/** What only a peer with Raft answers. Tabs do not carry it. */
+/** Routes that require Raft consensus. They are not bundled for browser tabs. */
 import type { Consensus } from '../../consensus/consensus.ts'
 import { ApiError } from '../errors.ts'
 import { json, noContent } from '../http/response.ts'

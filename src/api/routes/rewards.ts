@@ -1,4 +1,4 @@
-/** What only a peer with rewards answers. Tabs do not carry it. */
+/** Routes that require rewards. They are not bundled for browser tabs. */
 import { errorText } from '../../component.ts'
 import type { Json } from '../../encoding/go/json.ts'
 import { readPeerId } from '../../input/peer-id.ts'

@@ -1,4 +1,4 @@
-/** What every route is given and what it gives. */
+/** Types for routes and their handlers. */
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { Clock } from '../../component.ts'
 
@@ -10,30 +10,31 @@ import type { Grant } from '../auth/tokens.ts'
 import type { ApiRequest, ApiResponse } from '../http/response.ts'
 import type { OperationName } from '../openapi/operations.ts'
 
-/** What a peer tells newcomers; its addresses as they are now. An empty secret: the cluster has none. */
+/** The data for a join link, with the peer's current addresses. An empty secret means that the cluster has none. */
 export interface Invitation extends Omit<JoinLink, 'role' | 'secret'> {
   readonly secret: string
 }
 
-/** A request, taken apart. */
+/** A parsed request. */
 export interface RequestParts {
   readonly clock: Clock
-  /** Fires when the API is to end what has no end of its own. */
+  /** Aborts when the API closes, to end long-lived responses. */
   readonly closing: AbortSignal
   readonly request: ApiRequest
-  /** Credentials were asked for, and were right. */
+  /** True if the API requires credentials and the request had valid ones. */
   readonly isAuthenticated: boolean
-  /** What the scoped token of the request allows; undefined where none was used: then it may do everything. */
+  /**
+   * The permissions of the request's scoped token. Undefined if none was used, in which case access is unrestricted.
+   */
   readonly grant: Grant | undefined
   readonly query: URLSearchParams
-  /** A variable of the path, decoded. */
+  /** Returns a decoded path parameter. */
   readonly param: (name: string) => string
 }
 
 /**
- * A method and a path pattern with its handler; of two that match, the first counts. A scoped token needs all of the
- * scopes.
- * @default ['admin']
+ * A method, a path pattern and its handler. The first matching route wins. A scoped token needs all of `scopes`, which
+ * defaults to `['admin']`.
  */
 export type Route<C> = readonly [
   method: 'GET' | 'HEAD' | 'POST' | 'DELETE' | 'PUT',
@@ -42,17 +43,17 @@ export type Route<C> = readonly [
   scopes?: readonly Scope[]
 ]
 
-/** For the routes of the REST API. */
+/** The context passed to REST API handlers. */
 export interface RouteContext extends RequestParts {
   readonly cluster: Cluster
-  /** What a join link says; undefined where this API makes none. */
+  /** Provides the contents of join links. Undefined if this API does not create them. */
   readonly invitation: (() => Invitation | Promise<Invitation>) | undefined
-  /** What looks at scoped tokens; undefined where this API takes none. */
+  /** Validates scoped tokens. Undefined if this API does not accept them. */
   readonly tokens: TokenGate | undefined
-  /** The description of this API; undefined where it has none. */
+  /** Returns the OpenAPI document. Undefined if this API has none. */
   readonly openApi: (() => JsonObject) | undefined
 }
-/** A route and the name of what `/openapi.json` says of it. */
+/** A REST route and the name of its operation in `/openapi.json`. */
 export type RestRoute = readonly [
   method: Route<RouteContext>[0],
   path: string,

@@ -1,6 +1,6 @@
 /**
- * Durations as Go prints and reads them (`1h30m`, `500ms`). Days and weeks are read but never written, because Go does
- * not know them. Values are in ms, and may have fractions.
+ * Parses and formats Go durations (`1h30m`, `500ms`). Days and weeks are parsed but never written, because Go does not
+ * support them. Values are in ms and may be fractional.
  */
 import { InvalidValueError } from '../../errors.ts'
 
@@ -16,11 +16,11 @@ const unitMs: Readonly<Record<string, number>> = {
   d: 86_400_000,
   w: 604_800_000
 }
-/** What int64 nanoseconds can hold. */
+/** The longest duration that fits in int64 nanoseconds. */
 const maxMs = 9_223_372_036_854.775
 const part = /(\d+\.?\d*|\.\d+)([^\d.]*)/gy
 
-/** Ms of a duration. Throws InvalidValueError with Go's text. */
+/** Parses a duration into milliseconds. Throws InvalidValueError with Go's error message. */
 export function parseDuration (text: string): number {
   const quoted = JSON.stringify(text.slice(0, 64))
   const invalid = (): InvalidValueError => new InvalidValueError('time', `invalid duration ${quoted}`)
@@ -43,11 +43,11 @@ export function parseDuration (text: string): number {
   return negative ? -total : total
 }
 
-/** A number of seconds, minutes… with its fraction, without trailing zeros. */
+/** Formats a number with up to `digits` decimals, without trailing zeros. */
 const trimmed = (value: number, digits: number): string =>
   digits === 0 ? String(value) : value.toFixed(digits).replace(/\.?0+$/, '')
 
-/** Go's text of a duration: `1h0m0s`, `1.5s`, `250ms`, `0s`. */
+/** Formats a duration as Go does: `1h0m0s`, `1.5s`, `250ms`, `0s`. */
 export function formatDuration (ms: number): string {
   const nanoseconds = Math.round(Math.min(Math.abs(ms), maxMs) * 1e6)
   if (nanoseconds === 0) return '0s'

@@ -1,4 +1,4 @@
-/** JSON text as Go reads and writes it: int64 stays exact (bigint), HTML characters are escaped. */
+/** Go-compatible JSON: int64 values keep their precision as bigints, and HTML characters are escaped. */
 import { DecodeError, InvalidValueError } from '../../errors.ts'
 import { isObject } from '../object-fields.ts'
 
@@ -15,7 +15,7 @@ const quote = (text: string): string => {
   return escapes.test(quoted) ? quoted.replaceAll(everyEscape, escapeOne) : quoted
 }
 
-/** Compact JSON text; undefined fields are left out. With `indent`, one field or element a line, as Go's MarshalIndent. */
+/** Encodes compact JSON, omitting undefined fields. With `indent`, formats like Go's MarshalIndent. */
 export function encodeJson (value: Json, indent = '', margin = '\n'): string {
   if (typeof value === 'string') return quote(value)
   if (value === null || typeof value !== 'object') return String(value)
@@ -43,7 +43,7 @@ const exactIntegers = (_key: string, value: unknown, context?: { readonly source
     ? BigInt(context.source)
     : value
 
-/** One JSON value; DecodeError when the text is not JSON. */
+/** Parses one JSON value. Throws DecodeError if the input is invalid. */
 export function parseJson (text: string): Json {
   try {
     return JSON.parse(text, longInteger.test(text) ? exactIntegers : undefined) as Json
@@ -52,34 +52,34 @@ export function parseJson (text: string): Json {
   }
 }
 
-/** The value as an object; `at` names it in the error. */
+/** Returns the value as an object, or throws. `at` names the field in the error. */
 export function asObject (value: Json | undefined, at: string): JsonObject {
   if (!isObject(value)) throw new InvalidValueError(at, 'not an object')
   return value
 }
 
-/** The value as a list; null and absent are empty, as Go's clients read them. */
+/** Returns the value as an array. Null and undefined become empty, as in Go clients. */
 export function asList (value: Json | undefined, at: string): readonly Json[] {
   if (value == null) return []
   if (!Array.isArray(value)) throw new InvalidValueError(at, 'not a list')
   return value as readonly Json[]
 }
 
-/** A text; null and absent are empty. */
+/** Returns the value as a string. Null and undefined become empty. */
 export function asText (value: Json | undefined, at: string): string {
   if (value == null) return ''
   if (typeof value !== 'string') throw new InvalidValueError(at, 'not a text')
   return value
 }
 
-/** An integer that a number holds exactly; null and absent are 0. */
+/** Returns the value as a safe integer. Null and undefined become 0. */
 export function asInteger (value: Json | undefined, at: string): number {
   if (value == null) return 0
   if (typeof value !== 'number' || !Number.isSafeInteger(value)) throw new InvalidValueError(at, 'not an integer')
   return value
 }
 
-/** An int64; null and absent are 0. */
+/** Returns an int64 value as a bigint. Null and undefined become 0. */
 export function asBigInt (value: Json | undefined, at: string): bigint {
   if (value == null) return 0n
   if (typeof value === 'bigint') return value

@@ -3,8 +3,8 @@
  * in the encoders. All other code sees them as empty.
  */
 
-/** A list that Go holds as nil. */
+/** Sentinel for a nil Go slice. */
 export const nilList: readonly never[] = Object.freeze([])
 
-/** A map of strings that Go holds as nil. */
+/** Sentinel for a nil Go map of strings. */
 export const nilMap: Readonly<Record<string, string>> = Object.freeze({})

@@ -1,4 +1,4 @@
-/** JSON text with the escapes of Go's encoder, so that both kinds of peers print the same bytes. */
+/** JSON with the same escapes as Go's encoder, so that pinswarm and Go peers produce identical bytes. */
 
 const escapes: Readonly<Record<string, string>> = {
   '<': '\\u003c',

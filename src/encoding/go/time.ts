@@ -1,9 +1,9 @@
-/** Times as Go prints and reads them in JSON: RFC 3339; its zero time means unset. Values are unix ms. */
+/** Parses and formats Go's JSON timestamps (RFC 3339). Go's zero time means unset. Values are in Unix ms. */
 import { InvalidValueError } from '../../errors.ts'
 
 /** Go's zero time, 0001-01-01T00:00:00Z, in unix ms. */
 export const zeroTime = -62_135_596_800_000
-/** Last ms of year 9999. */
+/** The last millisecond of the year 9999. */
 export const maxTime = 253_402_300_799_999
 
 /** Whether a time is unset: undefined or Go's zero time. */
@@ -11,9 +11,9 @@ export const isZeroTime = (ms: number | undefined): boolean => ms === undefined 
 
 const unset = '0001-01-01T00:00:00Z'
 
-/** RFC 3339 in UTC, without trailing zeros of the fraction; unset is `0001-01-01T00:00:00Z`. */
+/** Formats a time as RFC 3339 in UTC, without trailing zeros in the fraction. Unset becomes `0001-01-01T00:00:00Z`. */
 export function formatGoTime (ms: number | undefined): string {
-  // Most pins never expire, and a listing has a million of them.
+  // Fast path: most pins never expire, and a list can contain a million of them.
   if (isZeroTime(ms)) return unset
   const text = new Date(Math.max(zeroTime, Math.min(maxTime, ms ?? zeroTime))).toISOString()
   if (text.endsWith('.000Z')) return text.slice(0, -5) + 'Z'
@@ -22,7 +22,7 @@ export function formatGoTime (ms: number | undefined): string {
 
 const rfc3339 = /^(\d{4})-(\d\d)-(\d\d)[Tt](\d\d):(\d\d):(\d\d)(?:[.,](\d{1,18}))?([Zz]|[+-]\d\d:\d\d)$/
 
-/** Unix ms of an RFC 3339 time in any zone; digits beyond ms are dropped. Throws InvalidValueError for `field`. */
+/** Parses an RFC 3339 time in any zone to Unix ms, dropping finer digits. Throws InvalidValueError for `field`. */
 export function parseGoTime (text: string, field = 'time'): number {
   const invalid = (): InvalidValueError =>
     new InvalidValueError(field, `${JSON.stringify(text.slice(0, 64))} is not an RFC 3339 time`)

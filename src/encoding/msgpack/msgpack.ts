@@ -1,4 +1,4 @@
-/** Schemas: how each type of value is written and read as msgpack, as Go's codec does it. */
+/** Schemas that encode and decode each type as msgpack, compatible with Go's codec. */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
@@ -11,34 +11,37 @@ import { multiaddrFromBytes, peerIdFromBytes, peerIdToBytes } from '../peer-ids.
 import { Reader } from './reader.ts'
 import { Writer } from './writer.ts'
 
-/** One type on the wire. */
+/** The msgpack codec for one type. */
 export interface Schema<T> {
   readonly write: (writer: Writer, value: T) => void
   readonly read: (reader: Reader) => T
-  /** What nil or an absent field reads as; without it the value is required. */
+  /** The result of decoding nil or an absent field. If omitted, the value is required. */
   readonly zero?: { readonly value: T }
-  /** Go's zero value: left out where a struct says omitempty. */
+  /** Checks for Go's zero value, which omitempty struct fields leave out. */
   readonly isZero: (value: T) => boolean
 }
 
 const never = (): boolean => false
 const writer = new Writer()
 
-/** Bytes of one value. */
+/** Encodes one value. */
 export function encode<T> (schema: Schema<T>, value: T): Uint8Array {
   writer.reset()
   schema.write(writer, value)
   return writer.take()
 }
 
-/** The same in parts. Large bytes in the value are not copied, so they must not change until they are sent. */
+/**
+ * Encodes one value as a list of buffers. Large byte arrays are not copied, so they must not change until they are
+ * sent.
+ */
 export function encodeParts<T> (schema: Schema<T>, value: T): readonly Uint8Array[] {
   writer.reset()
   schema.write(writer, value)
   return writer.takeParts()
 }
 
-/** `prefix` and then the value: a header and its body in one piece. */
+/** Encodes a value after `prefix`, producing a header and its body in one buffer. */
 export function encodeAfter<T> (prefix: Uint8Array, schema: Schema<T>, value: T): Uint8Array {
   writer.reset()
   writer.raw(prefix)
@@ -46,7 +49,7 @@ export function encodeAfter<T> (prefix: Uint8Array, schema: Schema<T>, value: T)
   return writer.take()
 }
 
-/** The one value these bytes hold. Throws DecodeError, also when bytes are left over. */
+/** Decodes exactly one value. Throws DecodeError if the input is invalid or has trailing bytes. */
 export function decode<T> (schema: Schema<T>, bytes: Uint8Array): T {
   const reader = new Reader(bytes)
   const value = schema.read(reader)
@@ -68,7 +71,7 @@ const noBytes = new Uint8Array(0)
 export const str = simple('', (to, value: string) => {
   to.str(value)
 }, (from) => from.str())
-/** Signed integer that a number holds exactly. */
+/** A signed integer in the safe integer range. */
 export const int = simple(0, (to, value: number) => {
   to.int(value)
 }, (from) => from.int())
@@ -84,7 +87,7 @@ export const uint64 = simple(0n, (to, value: bigint) => {
 export const bool = simple(false, (to, value: boolean) => {
   to.bool(value)
 }, (from) => from.bool())
-/** Bytes; what is read is a view of the message. */
+/** A byte array. The decoded value is a view into the message, not a copy. */
 export const bytes: Schema<Uint8Array> = {
   zero: { value: noBytes },
   write: (to, value) => {
@@ -94,7 +97,7 @@ export const bytes: Schema<Uint8Array> = {
   isZero: (value) => value.length === 0
 }
 
-/** Unix ms; Go's zero time is `zeroTime`. Parts of a ms are written but not read. */
+/** A time in Unix ms; Go's zero time is `zeroTime`. Fractions of a millisecond are encoded but dropped on decoding. */
 export const time: Schema<number> = {
   zero: { value: zeroTime },
   isZero: (value) => value === zeroTime,
@@ -119,7 +122,7 @@ export const cid: Schema<CID> = {
     to.bytes(value.bytes)
   },
   read: (from) => {
-    // A copy: a CID outlives the message it came in.
+    // Copy the bytes, because the CID outlives the message buffer.
     const binary = from.bytes().slice()
     try {
       return cidOfBytes(binary)
@@ -143,7 +146,7 @@ export const multiaddr: Schema<Multiaddr> = {
   read: (from) => multiaddrFromBytes(from.bytes())
 }
 
-/** A value that may be unset: nil, or left out. */
+/** Makes a value optional. Undefined is encoded as nil or omitted. */
 export const optional = <T>(schema: Schema<T>): Schema<T | undefined> => ({
   zero: { value: undefined },
   isZero: (value) => value === undefined || schema.isZero(value),
@@ -154,7 +157,7 @@ export const optional = <T>(schema: Schema<T>): Schema<T | undefined> => ({
   read: (from) => from.nil() ? undefined : schema.read(from)
 })
 
-/** The same bytes, another value in TypeScript. */
+/** Maps a schema to another TypeScript type with the same wire format. */
 export const mapped = <Wire, T>(
   schema: Schema<Wire>,
   fromWire: (value: Wire) => T,
@@ -174,7 +177,7 @@ export const optionalTime: Schema<number | undefined> = mapped(
   (value) => value ?? zeroTime
 )
 
-/** A list; `nilList` is Go's nil. */
+/** A list of at most `max` items. `nilList` represents Go's nil. */
 export const list = <T>(schema: Schema<T>, max = 65_536): Schema<readonly T[]> => ({
   zero: { value: nilList },
   isZero: (value) => value === nilList,
@@ -196,7 +199,7 @@ export const list = <T>(schema: Schema<T>, max = 65_536): Schema<readonly T[]> =
   }
 })
 
-/** Texts by text; `nilMap` is Go's nil. */
+/** A map of strings to strings. `nilMap` represents Go's nil. */
 export const metadata: Schema<Readonly<Record<string, string>>> = {
   zero: { value: nilMap },
   isZero: (value) => value === nilMap,
@@ -216,7 +219,7 @@ export const metadata: Schema<Readonly<Record<string, string>>> = {
   }
 }
 
-/** `struct{}`: reads nil, an empty map or an empty list, and skips fields it does not know. */
+/** Go's `struct{}`. Accepts nil, an empty map or an empty list, and skips unknown fields. */
 export const empty: Schema<Record<string, never>> = {
   zero: { value: {} },
   isZero: () => true,
@@ -229,7 +232,7 @@ export const empty: Schema<Record<string, never>> = {
   }
 }
 
-/** Key on the wire, type, and whether a zero value is written all the same. */
+/** A struct field: its wire key, its schema, and whether to encode it even if it is zero. */
 export type Field<T> = readonly [key: string, schema: Schema<T>, rule?: 'always']
 /** A field for each property, in wire order. */
 export type Fields<T> = { readonly [K in keyof T]-?: Field<T[K]> }
@@ -242,7 +245,7 @@ interface StructField {
   readonly always: boolean
 }
 
-/** A Go struct: a map by field key that leaves zero values out. Unknown keys are skipped. */
+/** Creates the schema of a Go struct: a map by field key that omits zero values. Unknown keys are skipped. */
 export function struct<T extends object> (title: string, fields: Fields<T>): Schema<T> {
   const all: readonly StructField[] = Object.entries<Field<unknown>>(fields as Record<string, Field<unknown>>).map((
     [name, [key, schema, rule]]

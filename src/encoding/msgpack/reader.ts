@@ -1,4 +1,6 @@
-/** Reads msgpack as tolerantly as the Go peers: any width of integer and any kind of string. Everything has a limit. */
+/**
+ * Decodes msgpack as leniently as Go peers do, accepting any integer width and any string type. All sizes are bounded.
+ */
 import { DecodeError } from '../../errors.ts'
 import { ValueScanner } from './scanner.ts'
 
@@ -16,7 +18,7 @@ export interface Instant {
   readonly nanoseconds: number
 }
 
-/** A cursor over bytes that hold whole values. Throws DecodeError. */
+/** A cursor over a buffer of complete msgpack values. Its methods throw DecodeError on invalid input. */
 export class Reader {
   readonly #bytes: Uint8Array
   readonly #view: DataView
@@ -31,7 +33,7 @@ export class Reader {
     return this.#bytes.length - this.#at
   }
 
-  /** Takes a nil if that is what comes next. */
+  /** Consumes the next value if it is nil, and returns whether it was. */
   nil (): boolean {
     if (this.#bytes[this.#at] !== 0xc0) return false
     this.#at++
@@ -55,7 +57,7 @@ export class Reader {
     return this.#bytes[this.#take(1)] as number
   }
 
-  /** Any integer; a float counts when it is exactly one. */
+  /** Reads an integer of any width. Floats with an integer value are accepted too. */
   #integer (): number | bigint {
     const tag = this.#tag()
     if (tag <= 0x7f) return tag
@@ -86,7 +88,7 @@ export class Reader {
     }
   }
 
-  /** An integer that a number holds exactly. */
+  /** Reads a safe integer. */
   int (): number {
     const value = this.#integer()
     const number = Number(value)
@@ -118,7 +120,7 @@ export class Reader {
     return tag === 0xc3
   }
 
-  /** Length of a string or binary whose first byte is `tag`; undefined when it is neither. */
+  /** Reads the length of a string or binary with this tag. Returns undefined for other types. */
   #rawLength (tag: number): number | undefined {
     if (tag >= 0xa0 && tag <= 0xbf) return tag & 31
     switch (tag) {
@@ -136,7 +138,7 @@ export class Reader {
     }
   }
 
-  /** A view of a string's or binary's bytes. */
+  /** Reads a string or binary as a view into the buffer. */
   bytes (): Uint8Array {
     const tag = this.#tag()
     const length = this.#rawLength(tag)
@@ -145,7 +147,7 @@ export class Reader {
     return this.#bytes.subarray(start, start + length)
   }
 
-  /** A text; short ASCII ones take no decoder. */
+  /** Reads a string. Short ASCII strings bypass the TextDecoder. */
   str (): string {
     const tag = this.#tag()
     const length = this.#rawLength(tag)
@@ -161,7 +163,7 @@ export class Reader {
     return text
   }
 
-  /** A time: 4, 8 or 12 bytes in a string, a binary or the timestamp extension. */
+  /** Reads a time: 4, 8 or 12 bytes in a string, a binary or the timestamp extension. */
   time (): Instant {
     const tag = this.#tag()
     const length = this.#timestampLength(tag) ?? this.#rawLength(tag)
@@ -181,7 +183,7 @@ export class Reader {
     return length
   }
 
-  /** Entries of a list; never more than there are bytes for. */
+  /** Reads the length of an array. Throws if it exceeds the number of remaining bytes. */
   arrayHeader (): number {
     const tag = this.#tag()
     if (tag >= 0x90 && tag <= 0x9f) return this.#count(tag & 15)
@@ -190,7 +192,7 @@ export class Reader {
     throw unexpected(tag, 'a list')
   }
 
-  /** Entries of a map. An empty list counts as an empty map, as in Go. */
+  /** Reads the size of a map. An empty array counts as an empty map, as in Go. */
   mapHeader (): number {
     const tag = this.#tag()
     if (tag >= 0x80 && tag <= 0x8f) return this.#count(tag & 15)

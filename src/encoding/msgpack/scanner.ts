@@ -36,9 +36,9 @@ const fixedSizes: Readonly<Record<number, number>> = {
   0xd8: 17
 }
 
-/** By first byte: payload of known size. */
+/** The fixed payload size for each tag byte. */
 const payload = new Uint8Array(256)
-/** By first byte: how many bytes of length follow. */
+/** The size of the length field for each tag byte. */
 const lengths = new Uint8Array(256)
 for (let tag = 0; tag < 256; tag++) {
   if (tag >= 0xa0 && tag <= 0xbf) payload[tag] = tag & 31
@@ -47,22 +47,24 @@ for (let tag = 0; tag < 256; tag++) {
   lengths[tag] = lengthSizes[tag] ?? 0
 }
 
-/** Scans one value. It looks at every byte once, and skips payloads. */
+/** Scans one value in a single pass, skipping payloads. */
 export class ValueScanner {
-  /** Values still to come: one, and those inside it. */
+  /** Number of values left to scan, including nested ones. */
   #values = 1
-  /** Bytes of the current payload still to come. */
+  /** Number of bytes left in the current payload. */
   #skip = 0
   #tag = 0
   #lengthBytes = 0
   #length = 0
 
-  /** Least number of bytes still missing. */
+  /** A lower bound on the number of bytes still needed. */
   get owed (): number {
     return this.#values + this.#skip + this.#lengthBytes
   }
 
-  /** Index after the value's last byte, or -1 when the value continues in the next chunk. Throws DecodeError. */
+  /**
+   * Returns the index after the value's last byte, or -1 if the value continues in the next chunk. Throws DecodeError.
+   */
   scan (bytes: Uint8Array, start: number): number {
     let at = start
     while (at < bytes.length) {

@@ -3,22 +3,22 @@ import { DecodeError } from '../../errors.ts'
 import { concat } from '../bytes.ts'
 import { ValueScanner } from './scanner.ts'
 
-/** Reads whole values off a byte stream, each byte once, one value in memory at a time. */
+/** Reads complete values from a byte stream in a single pass, holding one value in memory at a time. */
 export class ValueReader {
   readonly #source: AsyncIterator<Uint8Array>
   #chunk: Uint8Array = new Uint8Array(0)
   #at = 0
   readonly #onHeld: (bytes: number) => void
 
-  /** `onHeld` gets the change in the number of bytes kept for an incomplete value, and may throw. */
+  /** `onHeld` is called with each change in the number of bytes buffered for an incomplete value. It may throw. */
   constructor (source: AsyncIterable<Uint8Array>, onHeld: (bytes: number) => void = () => {}) {
     this.#source = source[Symbol.asyncIterator]()
     this.#onHeld = onHeld
   }
 
   /**
-   * Bytes of the next value; undefined when the stream ended before it began. `onBytes` is called whenever some of them
-   * have come. Throws DecodeError when it is broken, cut off or larger than `maxBytes`.
+   * Returns the bytes of the next value, or undefined at the end of the stream. `onBytes` is called whenever part of
+   * the value arrives. Throws DecodeError if the value is malformed, truncated or larger than `maxBytes`.
    */
   async next (maxBytes: number, onBytes: () => void = () => {}): Promise<Uint8Array | undefined> {
     const parts: Uint8Array[] = []
@@ -29,7 +29,7 @@ export class ValueReader {
     }
   }
 
-  /** The next value, if all of it has come already. Throws DecodeError as `next` does. */
+  /** Returns the next value if it is already fully buffered. Throws DecodeError like `next`. */
   ready (maxBytes: number): Uint8Array | undefined {
     const end = new ValueScanner().scan(this.#chunk, this.#at)
     if (end === -1) return undefined
@@ -54,7 +54,7 @@ export class ValueReader {
     return count
   }
 
-  /** Some of the bytes that follow, whatever they are: at least one, at most `maxBytes`. */
+  /** Reads between 1 and `maxBytes` raw bytes, ignoring value boundaries. */
   async raw (maxBytes: number): Promise<Uint8Array> {
     while (this.#at >= this.#chunk.length) {
       if (!await this.#pull()) throw new DecodeError('msgpack: the stream ended in the middle of a value')
@@ -86,7 +86,7 @@ export class ValueReader {
     }
   }
 
-  /** Reads and drops the rest; ends with the stream, throws when it is reset. */
+  /** Discards the rest of the stream. Throws if the stream is reset. */
   async drain (): Promise<void> {
     do {
       this.#at = this.#chunk.length

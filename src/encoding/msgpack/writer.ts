@@ -4,30 +4,30 @@ import { concat } from '../bytes.ts'
 
 const textEncoder = new TextEncoder()
 const keptBytes = 64 * 1024
-/** Bytes from which on they are referred to, not copied. */
+/** Byte arrays of this size or larger are referenced instead of copied. */
 const largeBytes = 16 * 1024
 const two32 = 2 ** 32
 
-/** Grows a buffer; `take` and `takeParts` end one message and make room for the next. */
+/** Writes to a growable buffer. `take` and `takeParts` finish one message and reset the writer for the next. */
 export class Writer {
   #bytes = new Uint8Array(keptBytes)
   #view = new DataView(this.#bytes.buffer)
   #length = 0
-  /** What stands before the buffer: earlier buffers, and large bytes between them. */
+  /** The output that precedes the current buffer: earlier buffers and the large byte arrays between them. */
   #parts: Uint8Array[] = []
 
-  /** Drops what a failed write left behind. */
+  /** Discards any partial output from a failed write. */
   reset (): void {
     this.#length = 0
     this.#parts = []
   }
 
-  /** The bytes written since the last message. */
+  /** Returns the bytes written since the last message. */
   take (): Uint8Array {
     return concat(this.takeParts())
   }
 
-  /** The same in parts; large bytes are those that were written themselves. */
+  /** Like `take`, but returns a list of buffers. Large byte arrays are the originals, not copies. */
   takeParts (): readonly Uint8Array[] {
     const parts = this.#parts
     if (this.#length > 0 || parts.length === 0) parts.push(this.#takeBuffer())
@@ -45,7 +45,7 @@ export class Writer {
     return taken
   }
 
-  /** Makes room for `count` more bytes and returns where they start. */
+  /** Reserves `count` more bytes and returns their offset. */
   #grow (count: number): number {
     const start = this.#length
     this.#length += count
@@ -91,7 +91,7 @@ export class Writer {
     this.#view.setBigInt64(at + 1, value)
   }
 
-  /** A signed integer (int64). */
+  /** Writes a signed integer (int64). */
   int (value: number): void {
     if (!Number.isSafeInteger(value)) throw new RangeError(`${value} is not an integer`)
     if (value >= -32 && value <= 127) this.byte(value & 0xff)
@@ -107,7 +107,7 @@ export class Writer {
     else throw new RangeError(`${value} is not an int64`)
   }
 
-  /** An unsigned integer (uint64). */
+  /** Writes an unsigned integer (uint64). */
   uint (value: number): void {
     if (!Number.isSafeInteger(value) || value < 0) throw new RangeError(`${value} is not an unsigned integer`)
     if (value <= 127) this.byte(value)
@@ -133,13 +133,13 @@ export class Writer {
     else this.#tagged(0xdb, 4, length)
   }
 
-  /** Bytes as the old-spec raw string that Go uses for everything binary. */
+  /** Writes bytes as an old-spec raw string, which Go uses for all binary data. */
   bytes (value: Uint8Array): void {
     this.#rawHeader(value.length)
     this.raw(value)
   }
 
-  /** A text; short ASCII ones take no encoder. */
+  /** Writes a string. Short ASCII strings bypass the TextEncoder. */
   str (value: string): void {
     if (value.length < 32 && this.#ascii(value)) return
     this.bytes(textEncoder.encode(value))
@@ -171,7 +171,7 @@ export class Writer {
     else this.#tagged(0xdf, 4, count)
   }
 
-  /** Time since 1970 as Go writes it: 4, 8 or 12 bytes in a raw string. */
+  /** Writes a Unix time as Go does: 4, 8 or 12 bytes in a raw string. */
   time (seconds: number, nanoseconds: number): void {
     if (seconds >= 0 && seconds < two32 && nanoseconds === 0) {
       this.#tagged(0xa4, 4, seconds)

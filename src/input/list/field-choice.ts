@@ -3,7 +3,7 @@ import { cidsIn } from './cids.ts'
 import type { Entry, Value } from './entry.ts'
 import { isCidKey, isDescriptive, isMainCidKey, isPeerKey, storageKindOf } from './entry.ts'
 
-/** How clearly a field's name says that it holds the entry's own CID. Lower is better. */
+/** Ranks how clearly a field's name identifies it as the entry's own CID. Lower is better. */
 const ranks = { main: 0, cid: 1, other: 2, descriptive: 3, none: 4 } as const
 
 function rankOf (value: Value): number {
@@ -16,7 +16,9 @@ interface Field {
   rank: number
   /** The number of values with a CID. */
   count: number
-  /** Some entry has a CID in a better field as well, so this one does not stand in for a missing CID. */
+  /**
+   * True if some entry also has a CID in a better field. This field is then not used as a fallback for a missing CID.
+   */
   isSecondary: boolean
 }
 

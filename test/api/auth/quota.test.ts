@@ -1,4 +1,4 @@
-/** A quota of pins holds however pins are committed: one by one, or in batches that are acknowledged before. */
+/** Pin quotas hold whether pins are committed one by one or acknowledged first and committed in batches. */
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import type { AddOptions } from '../../../src/adder/adder.ts'
@@ -14,7 +14,7 @@ const refusal = 'forbidden: quota: ana may have 2 pins'
 const isExpected = (error: unknown): boolean =>
   error instanceof Error && (error.message === refusal || error.message === 'pin is not part of the pinset')
 
-it('a burst of queued pins takes no more places than there are', async () => {
+it('enforces the quota for a burst of queued pins', async () => {
   const cluster = new TestCluster()
   const { peer } = cluster.create({ crdt: { batching: { maxBatchSize: 100, maxBatchAge: 5_000 } } })
   await cluster.start()
@@ -30,7 +30,7 @@ it('a burst of queued pins takes no more places than there are', async () => {
   })
 })
 
-/** Adds small files side by side. Hears of them as `POST /add` does. */
+/** Adds small top-level files, with an `onAdded` callback as `POST /add` has. */
 const upload = async (
   cluster: Pick<Cluster, 'add'>,
   names: readonly string[],
@@ -44,14 +44,14 @@ const upload = async (
     })
   )
 
-it('an upload takes as many places as it makes pins, and makes none where they are too many', async () => {
+it('counts every pin of an upload, and creates none if they would exceed the quota', async () => {
   const cluster = new TestCluster()
   const { peer } = cluster.create()
   await cluster.start()
   const ana = granted(peer, { owner: 'ana', scopes: ['pin'], maxPins: 2 })
   await expect(upload(ana, ['a', 'b', 'c'])).rejects.toThrow(refusal)
   expect(peer.pinCount()).toBe(0)
-  // A shard, the cluster DAG and the root.
+  // A sharded add creates three pins: a shard, the cluster DAG and the root.
   await expect(upload(ana, ['a'], { shard: true })).rejects.toThrow(refusal)
   expect(peer.pinCount()).toBe(0)
   await upload(ana, ['a', 'b'])
@@ -62,7 +62,7 @@ it('an upload takes as many places as it makes pins, and makes none where they a
   expect(peer.pinCount()).toBe(2)
 })
 
-it('uploads whose pins are queued take places', async () => {
+it('counts uploads whose pins are still queued', async () => {
   const cluster = new TestCluster()
   const { peer } = cluster.create({ crdt: { batching: { maxBatchSize: 100, maxBatchAge: 5_000 } } })
   await cluster.start()
@@ -75,7 +75,7 @@ it('uploads whose pins are queued take places', async () => {
   })
 })
 
-it("what takes the place of another's pin is the owner's of the token, and counts", async () => {
+it("assigns an update of another owner's pin to the token's owner and counts it against the quota", async () => {
   const cluster = new TestCluster()
   const { peer } = cluster.create()
   await cluster.start()
@@ -94,7 +94,7 @@ it("what takes the place of another's pin is the owner's of the token, and count
     replicationFactorMax: 1,
     allocations: theirs.allocations
   })
-  // Her own pin is updated as ever.
+  // Updating the owner's own pin works as usual.
   expect(await ana.pin(testCid(2), { pinUpdate: copy.cid, name: 'mine' })).toMatchObject({
     name: 'mine',
     metadata: { owner: 'ana', a: 'b' },
@@ -111,7 +111,7 @@ const step = fc.oneof(
   fc.record({ kind: fc.constant('wait' as const), ms: fc.constantFrom(10, 1000) })
 )
 
-it('never more pins than the quota, whatever is pinned and unpinned when; and no place is lost', async () => {
+it('never exceeds the quota or leaks a slot in any sequence of pins and unpins', async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.array(step, { maxLength: 16 }),
@@ -148,7 +148,7 @@ it('never more pins than the quota, whatever is pinned and unpinned when; and no
             if (!each.together) await work
           }
           await Promise.all(running)
-          // What is queued is committed at the latest when its age is over.
+          // Queued changes are committed after maxBatchAge at the latest.
           for (let round = 0; round < 4; round++) {
             await cluster.clock.advance(1000)
             await settle()

@@ -1,4 +1,4 @@
-/** Scoped tokens in front of the REST API and the Pinning Service API. */
+/** Tests scoped tokens on the REST API and the Pinning Service API. */
 import fc from 'fast-check'
 import { CID } from 'multiformats/cid'
 import { expect, test } from 'vitest'
@@ -21,8 +21,8 @@ const cids = [
   'bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy'
 ] as const
 
-/** Tells of pins, as a running peer does. */
-class TellingCluster extends MemoryCluster {
+/** A mock cluster that emits pin events, as a real peer does. */
+class EmittingCluster extends MemoryCluster {
   override async pin (cid: CID, options?: Partial<PinOptions>): Promise<Pin> {
     const pin = await super.pin(cid, options)
     this.emitter.emit('pin:added', pin)
@@ -36,12 +36,12 @@ class TellingCluster extends MemoryCluster {
   }
 }
 
-interface Answer {
+interface Reply {
   readonly status: number
   readonly text: string
 }
 
-async function ask (api: Api, method: string, path: string, token: string, body?: string): Promise<Answer> {
+async function ask (api: Api, method: string, path: string, token: string, body?: string): Promise<Reply> {
   const { status, response } = await api.fetch(
     new Request(`http://x${path}`, {
       method,
@@ -53,7 +53,7 @@ async function ask (api: Api, method: string, path: string, token: string, body?
 }
 
 async function opened (grant: Partial<Grant> = {}, expiresAt?: number) {
-  const cluster = new TellingCluster()
+  const cluster = new EmittingCluster()
   const records = new Map<string, TokenRecord>()
   const issue = async (more: Partial<Grant> = {}) => {
     const { token, record } = await newToken({ owner: 'ana', scopes: ['admin'], ...grant, ...more }, 1000, expiresAt)
@@ -75,7 +75,7 @@ async function opened (grant: Partial<Grant> = {}, expiresAt?: number) {
   }
 }
 
-test('every endpoint but health is refused to a token without its scope, and told which it lacks', async () => {
+test('rejects a token without the required scope on every endpoint but health, and names the missing scope', async () => {
   const { rest, cluster, token } = await opened({ scopes: [] })
   for (const [method, pattern, operation] of endpoints) {
     const needed = restScopes[operation]
@@ -95,7 +95,7 @@ test('every endpoint but health is refused to a token without its scope, and tol
   expect(cluster.pinset.size).toBe(0)
 })
 
-test('each scope opens its own routes only; the Pinning Service asks for the same', async () => {
+test('grants each scope only its own routes, in both the REST and Pinning Service APIs', async () => {
   const { rest, pinsvc, issue } = await opened()
   const [read, pin, unpin] = [
     (await issue({ scopes: ['read'] })).token,
@@ -119,7 +119,7 @@ test('each scope opens its own routes only; the Pinning Service asks for the sam
   })
 })
 
-test('a token that is wrong, expired or revoked is no login, and its text is in no answer', async () => {
+test('rejects a wrong, expired or revoked token without echoing it', async () => {
   const { rest, token, id, records } = await opened()
   expect((await ask(rest, 'GET', '/id', token)).status).toBe(200)
   const wrong = [
@@ -145,7 +145,7 @@ test('a token that is wrong, expired or revoked is no login, and its text is in 
   expect((await ask(rest, 'GET', '/id', token)).status).toBe(401)
 })
 
-test('programs that know only Basic send a scoped token as password or as user', async () => {
+test('accepts a scoped token as the Basic auth password or user name', async () => {
   const { rest, token, records } = await opened({ scopes: ['read'] })
   const statusOf = async (credentials: string, path = '/id'): Promise<number> =>
     (await rest.fetch(
@@ -170,7 +170,7 @@ test('programs that know only Basic send a scoped token as password or as user',
   expect([await statusOf(`any:${token}`), await statusOf('root:password')]).toEqual([401, 200])
 })
 
-test('basic login and its tokens allow everything as before', async () => {
+test('does not restrict tokens issued for Basic credentials', async () => {
   const { rest } = await opened({ scopes: [] })
   const basic = await rest.fetch(
     new Request('http://x/token', {
@@ -182,7 +182,7 @@ test('basic login and its tokens allow everything as before', async () => {
   expect((await ask(rest, 'POST', `/pins/${cids[0]}`, token)).status).toBe(200)
 })
 
-test('what is pinned with a token has its owner, whatever the request says; the name prefix keeps to its own pins', async () => {
+test("sets the token's owner on every pin and enforces its name prefix", async () => {
   const { rest, pinsvc, cluster, token } = await opened({ scopes: ['pin', 'unpin'], namePrefix: 'ana/' })
   await cluster.pin(CID.parse(cids[1]), { ...defaultPinOptions, name: 'bob/1' })
   expect((await ask(rest, 'POST', `/pins/${cids[0]}?name=bob/1`, token)).status).toBe(403)
@@ -191,14 +191,14 @@ test('what is pinned with a token has its owner, whatever the request says; the 
   expect((await ask(rest, 'DELETE', `/pins/ipns/x`, token)).status).toBe(403)
   expect((await ask(rest, 'POST', `/pins/${cids[0]}?name=ana/1&meta-owner=bob&meta-a=b`, token)).status).toBe(200)
   expect(cluster.pinset.get(cids[0])?.metadata).toEqual({ owner: 'ana', a: 'b' })
-  // Another's pin is neither taken over nor removed, by neither API.
+  // Neither API lets the token overwrite or remove another owner's pin.
   expect((await ask(rest, 'POST', `/pins/${cids[1]}?name=ana/2`, token)).status).toBe(403)
   expect((await ask(rest, 'DELETE', `/pins/${cids[1]}`, token)).status).toBe(403)
   expect((await ask(pinsvc, 'POST', `/pins/${cids[1]}`, token, JSON.stringify({ cid: cids[2], name: 'ana/3' }))).status)
     .toBe(403)
   expect((await ask(pinsvc, 'DELETE', `/pins/${cids[1]}`, token)).status).toBe(403)
   expect([...cluster.pinset.keys()].toSorted()).toEqual([cids[0], cids[1]].toSorted())
-  // What takes the place of a pin keeps its name where it is given none.
+  // A replacement without a name keeps the old pin's name.
   expect((await ask(pinsvc, 'POST', `/pins/${cids[0]}`, token, JSON.stringify({ cid: cids[2], name: 'bob/2' }))).status)
     .toBe(403)
   expect((await ask(pinsvc, 'POST', `/pins/${cids[0]}`, token, JSON.stringify({ cid: cids[2] }))).status).toBe(202)
@@ -207,7 +207,7 @@ test('what is pinned with a token has its owner, whatever the request says; the 
   expect((await ask(rest, 'DELETE', `/pins/${cids[0]}`, token)).status).toBe(200)
 })
 
-test('a quota counts the pins of the owner, also those made before and elsewhere, and those on their way', async () => {
+test("counts the owner's existing and in-progress pins against the quota", async () => {
   const { rest, pinsvc, cluster, token } = await opened({ scopes: ['pin', 'unpin'], maxPins: 2 })
   await cluster.pin(CID.parse(cids[2]), { ...defaultPinOptions, metadata: { owner: 'ana' } })
   const both = await Promise.all(
@@ -222,7 +222,7 @@ test('a quota counts the pins of the owner, also those made before and elsewhere
     JSON.stringify({ cid: both[0] === 200 ? cids[1] : cids[0] })
   )
   expect(JSON.parse(refused.text)).toEqual({ error: { reason: 'forbidden: quota: ana may have 2 pins' } })
-  // A pin that is there already may be pinned again.
+  // Pinning an already pinned CID needs no quota.
   expect((await ask(rest, 'POST', `/pins/${cids[2]}?name=new`, token)).status).toBe(200)
   expect((await ask(rest, 'DELETE', `/pins/${cids[2]}`, token)).status).toBe(200)
   expect(
@@ -231,13 +231,13 @@ test('a quota counts the pins of the owner, also those made before and elsewhere
   expect((await ask(rest, 'POST', `/pins/${cids[2]}`, token)).status).toBe(403)
 })
 
-test('a failed pin gives its place back', async () => {
+test('releases the quota slot of a failed pin', async () => {
   const { rest, token } = await opened({ scopes: ['pin'], maxPins: 1 })
   expect((await ask(rest, 'POST', `/pins/${cids[0]}?replication-min=9&replication-max=9`, token)).status).toBe(500)
   expect((await ask(rest, 'POST', `/pins/${cids[0]}`, token)).status).toBe(200)
 })
 
-test('tokens are written without their secrets and read as they were', async () => {
+test('round-trips token records without storing their secrets', async () => {
   const made = await newToken(
     { owner: 'ana', scopes: [...scopes], namePrefix: 'a "b"', maxPins: 0 },
     1_700_000_000_000,
@@ -249,7 +249,7 @@ test('tokens are written without their secrets and read as they were', async () 
   expect(await checkToken({ find: async () => made.record }, made.token, 1_700_000_000_001)).toBe(made.record)
 })
 
-test('nothing that stands in the file is more than refused', () => {
+test('either rejects an arbitrary token file or returns valid records', () => {
   const texts = fc.oneof(
     fc.string(),
     fc.json(),

@@ -66,7 +66,7 @@ const codecs: Readonly<Record<string, Codec>> = {
   }))
 }
 
-/** Only closed methods carry these: they never cross the network. */
+/** Types used only by closed RPC methods, which never cross the network. */
 const closed = new Set([
   'api.PinPath',
   'api.GlobalPinInfo',
@@ -79,7 +79,7 @@ const closed = new Set([
   'api.BandwidthByProtocol'
 ])
 
-/** Values without the identity they are about, which nothing here can use. */
+/** Vectors that lack their required CID or peer ID, which pinswarm rejects. */
 const refused = new Set(['peer-id-empty', 'metric-zero', 'id-zero', 'pin-zero'])
 
 const keptJson = (json: unknown): unknown =>
@@ -91,20 +91,20 @@ describe('golden msgpack', () => {
     const codecOf = codecs[type]
     if (codecOf === undefined) throw new Error(`no codec for ${type}`)
     if (refused.has(name)) {
-      it(`refuses ${name}`, () => {
+      it(`rejects ${name}`, () => {
         expect(() => codecOf.decode(fromHex(hex))).toThrow(expect.objectContaining({ name: 'DecodeError' }))
       })
       continue
     }
-    it(`reads ${name}`, () => {
+    it(`decodes ${name}`, () => {
       expect(codecOf.json(fromHex(hex))).toEqual(keptJson(json))
     })
-    it(`writes ${name} as Go does`, () => {
+    it(`encodes ${name} as Go does`, () => {
       expect(toHex(codecOf.again(fromHex(hex)))).toBe(kept(hex))
     })
   }
 
-  it('reads a metric without values as long as it names its peer, and skips keys it does not know', () => {
+  it('decodes a metric with only a name and a peer, skipping unknown keys', () => {
     const bytes = fromHex(
       '83a16ea470696e67a37a7a7a8201a3616263920203c0a170da00260024080112208a88e3dd7409f195fd52db2d3cba5d72ca6709bf1d94121bf3748801b40f6f5c'
         .replace('a3616263920203c0', '92a361626302c301')
@@ -113,7 +113,7 @@ describe('golden msgpack', () => {
   })
 })
 
-describe('tolerance', () => {
+describe('lenient decoding', () => {
   const schemaOf = (name: string): Codec => {
     const wanted: ReadonlyArray<readonly [RegExp, string]> = [
       [/^cid/, 'api.Cid'],
@@ -134,11 +134,11 @@ describe('tolerance', () => {
   for (const { Name: name, Hex: hex, Result: result } of tolerance) {
     const codecOf = name.startsWith('peer.ID') ? peer : name.startsWith('metric') ? named : schemaOf(name)
     if (result.startsWith('ERROR')) {
-      it(`refuses ${name}`, () => {
+      it(`rejects ${name}`, () => {
         expect(() => codecOf.decode(fromHex(hex))).toThrow(expect.objectContaining({ name: 'DecodeError' }))
       })
     } else {
-      it(`reads ${name}`, () => {
+      it(`decodes ${name}`, () => {
         const json = JSON.parse(result.slice(3)) as Record<string, unknown>
         const read = codecOf.json(fromHex(hex))
         if (name.startsWith('metric')) expect(json).toMatchObject(read as object)
@@ -151,7 +151,7 @@ describe('tolerance', () => {
 describe('integers', () => {
   const hexOf = <T>(schema: m.Schema<T>, value: T): string => toHex(m.encode(schema, value))
 
-  it('are written with the widths of Go', () => {
+  it('encodes integers with the same widths as Go', () => {
     expect(
       [-32, -33, -128, -129, 127, 128, 255, 32_767, 32_768, -32_769, 2 ** 31 - 1, 2 ** 31, -(2 ** 31), -(2 ** 31) - 1]
         .map((value) => hexOf(m.int, value))
@@ -190,7 +190,7 @@ describe('integers', () => {
     expect(hexOf(m.uint64, 2n ** 64n - 1n)).toBe('cfffffffffffffffff')
   })
 
-  it('out of range are refused, both ways', () => {
+  it('rejects out-of-range integers when encoding and decoding', () => {
     expect(() => m.encode(m.int64, 2n ** 63n)).toThrow(RangeError)
     expect(() => m.encode(m.uint64, -1n)).toThrow(RangeError)
     expect(() => m.encode(m.int, 1.5)).toThrow(RangeError)
@@ -209,7 +209,7 @@ describe('integers', () => {
   })
 })
 
-it('refers to large bytes instead of copying them, and means the same', () => {
+it('references large byte arrays instead of copying them, with identical output', () => {
   fc.assert(
     fc.property(
       fc.constantFrom(0, 1, 31, 16_383, 16_384, 70_000, 300_000),

@@ -28,14 +28,14 @@ async function valuesOf (reader: ValueReader, max = limit): Promise<string[]> {
 }
 
 describe('value reader', () => {
-  it('finds the values whatever the pieces they come in', async () => {
+  it('splits values correctly for any chunk size', async () => {
     const bytes = fromHex(golden.join(''))
     for (const sizes of [[1], [2], [7, 1, 30], [bytes.length], [0, 3]]) {
       expect(await valuesOf(new ValueReader(chunksOf(bytes, sizes)))).toEqual(golden)
     }
   })
 
-  it('gives what has come already without waiting, and never more', async () => {
+  it('returns only fully buffered values from ready()', async () => {
     const bytes = fromHex(golden.join(''))
     await fc.assert(
       fc.asyncProperty(fc.array(fc.integer({ min: 1, max: 400 }), { minLength: 1, maxLength: 8 }), async (sizes) => {
@@ -55,7 +55,7 @@ describe('value reader', () => {
     expect(() => two.ready(6)).toThrow('more than 6 bytes')
   })
 
-  it('knows every kind of value', async () => {
+  it('recognizes every msgpack type', async () => {
     const kinds = [
       'cac0000000',
       'cbc000000000000000',
@@ -94,7 +94,7 @@ describe('value reader', () => {
     expect(await valuesOf(new ValueReader(chunksOf(fromHex(kinds.join('')), [3])))).toEqual(kinds)
   })
 
-  it('tells an end between values from one in the middle', async () => {
+  it('distinguishes a clean end of stream from a truncated value', async () => {
     for (const hex of golden.filter((text) => text.length > 2)) {
       const cut = new ValueReader(chunksOf(fromHex('c0' + hex.slice(0, -2)), [5]))
       expect(await cut.next(limit)).toEqual(fromHex('c0'))
@@ -105,7 +105,7 @@ describe('value reader', () => {
     }
   })
 
-  it('refuses a value larger than allowed as soon as its length is known', async () => {
+  it('rejects an oversized value as soon as its length is known', async () => {
     let taken = 0
     async function* endless (): AsyncIterable<Uint8Array> {
       yield fromHex('db10000000')
@@ -124,20 +124,20 @@ describe('value reader', () => {
     }
   })
 
-  it('refuses nesting without end', async () => {
+  it('rejects unbounded nesting', async () => {
     async function* nested (): AsyncIterable<Uint8Array> {
       for (;;) yield new Uint8Array(1000).fill(0x91)
     }
     await expect(new ValueReader(nested()).next(100_000)).rejects.toMatchObject({ name: 'DecodeError' })
   })
 
-  it('reads a block of several MiB in small pieces in linear time', async () => {
+  it('reads a block of several MiB from small chunks in linear time', async () => {
     const block = m.encode(m.bytes, new Uint8Array(4 << 20).fill(0x91))
     const value = await new ValueReader(chunksOf(block, [100])).next(8 << 20)
     expect(value?.length).toBe(block.length)
   })
 
-  it('writes values that outgrow the buffer at any place', () => {
+  it('encodes values that outgrow the write buffer at any offset', () => {
     const metric = m.decode(metricSchema, fromHex(vectors.find(({ name }) => name === 'metric-freespace')?.hex ?? ''))
     for (let size = 65_400; size < 65_560; size++) {
       const value = { ...metric, value: 'x'.repeat(size) }
@@ -145,7 +145,7 @@ describe('value reader', () => {
     }
   })
 
-  it('drops the rest when drained', async () => {
+  it('discards the remaining values when drained', async () => {
     const reader = new ValueReader(chunksOf(fromHex(golden.join('')), [10]))
     await reader.next(limit)
     await reader.drain()

@@ -14,7 +14,7 @@ const [name, found] = [
 ].map((text) => multiaddr(text))
 if (name === undefined || found === undefined) throw new Error('two addresses')
 
-it('puts into join links what announced names stand for: a page cannot look them up', async () => {
+it('resolves announced dnsaddr names for join links, because a page cannot resolve them', async () => {
   const asked: string[] = []
   const resolve = async (address: typeof name): Promise<readonly [typeof found]> => {
     asked.push(address.toString())
@@ -23,11 +23,11 @@ it('puts into join links what announced names stand for: a page cannot look them
   const announcing = { ...config, cluster: { ...config.cluster, announceMultiaddress: [name] } }
   expect((await invitationByNames(announcing, self, [name], resolve)).addresses.map(String)).toEqual([found.toString()])
   expect(new Set(asked)).toEqual(new Set([name.toString()]))
-  // as `invite` does while the peer is stopped
+  // The `invite` command uses this function while the peer is stopped.
   expect((await configuredAddresses(announcing, self, {}, resolve)).map(String)).toEqual([found.toString()])
 })
 
-it('asks for nothing where there are no names, and leaves out what is not found', async () => {
+it('keeps addresses that need no lookup, and omits names that do not resolve', async () => {
   const refuse = async (): Promise<never> => {
     throw new Error('no such name')
   }
@@ -37,7 +37,7 @@ it('asks for nothing where there are no names, and leaves out what is not found'
   ])
 })
 
-it('names the address whose peer ID is cut, where addresses were typed', () => {
+it('names the address with a truncated peer ID in an invitation given as addresses', () => {
   const address = `/ip4/10.0.0.1/tcp/9096/p2p/${testPeer(1).toString()}`
   expect(readInvitation(address).addresses.map(String)).toEqual([address])
   expect(() => readInvitation(address.slice(0, -1))).toThrow(

@@ -1,4 +1,4 @@
-/** `@nftstorage/ipfs-cluster`, the public client that others' programs use, unchanged against a peer of ours: all that it has. */
+/** Runs every method of the unmodified third-party client `@nftstorage/ipfs-cluster` against a pinswarm peer. */
 import { CarWriter } from '@ipld/car'
 import * as functions from '@nftstorage/ipfs-cluster'
 import { Cluster, TrackerStatusPinned } from '@nftstorage/ipfs-cluster'
@@ -50,7 +50,7 @@ async function car (text: string): Promise<{ readonly cid: string, readonly blob
   return { cid: cid.toString(), blob: new Blob(parts) }
 }
 
-test('every method of the class is called here', () => {
+test('covers every method of the client class', () => {
   const methods = Object.getOwnPropertyNames(Cluster.prototype).filter((name) => name !== 'constructor').toSorted()
   expect(methods).toEqual([
     'add',
@@ -70,7 +70,7 @@ test('every method of the class is called here', () => {
   for (const name of methods) expect(Object.keys(functions)).toContain(name)
 })
 
-test('version, info, peerList, metricNames', async () => {
+test('supports version, info, peerList and metricNames', async () => {
   expect(await client.version()).toBe(version)
   const info = await client.info()
   expect(info).toMatchObject({
@@ -87,7 +87,7 @@ test('version, info, peerList, metricNames', async () => {
   }, { timeout: 20_000 })
 })
 
-test('add a file and a blob, with options', async () => {
+test('adds a file and a blob with options', async () => {
   const expireAt = new Date('2100-01-02T03:04:05Z')
   const added = await client.add(new File(['hello world'], 'hello.txt'), {
     name: 'greeting',
@@ -112,7 +112,7 @@ test('add a file and a blob, with options', async () => {
   await expect(client.add('text' as unknown as Blob)).rejects.toThrow('invalid file')
 })
 
-test('add a directory', async () => {
+test('adds a directory', async () => {
   const files = await client.addDirectory([new File(['one'], 'one.txt'), new File(['two'], 'deep/two.txt')], {
     name: 'folder'
   })
@@ -124,14 +124,14 @@ test('add a directory', async () => {
   expect(await read.text()).toBe('two')
 })
 
-test('add a CAR', async () => {
+test('adds a CAR file', async () => {
   const { cid, blob } = await car('in a car')
   expect((await client.addCAR(blob, { name: 'car' })).cid).toBe(cid)
   await pinnedAt(cid)
   await expect(client.addCAR(new Blob(['no car']))).rejects.toThrow()
 })
 
-test('pin, status, statusAll, allocation, recover, unpin', async () => {
+test('supports pin, status, statusAll, allocation, recover and unpin', async () => {
   const { cid } = await client.add(new Blob(['to be pinned again']))
   const pinned = await client.pin(cid, {
     name: 'again',
@@ -173,7 +173,7 @@ test('pin, status, statusAll, allocation, recover, unpin', async () => {
   await expect(client.allocation(cid)).rejects.toMatchObject({ response: { status: 404 } })
 })
 
-test('errors have their status, and signals end requests', async () => {
+test('reports the HTTP status in errors, and aborts requests by signal', async () => {
   await expect(client.pin('no-cid')).rejects.toMatchObject({ response: { status: 400 } })
   await expect(client.unpin(hello)).rejects.toMatchObject({ response: { status: 404 } })
   await expect(new Cluster(peer.base).version()).rejects.toMatchObject({ response: { status: 401 } })

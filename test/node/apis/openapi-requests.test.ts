@@ -1,4 +1,4 @@
-/** The same requests as in test/api, to a daemon with its embedded store, as anybody could send them who has its address and its description. */
+/** Sends the requests that test/api generates from the OpenAPI document to a real daemon with an embedded store. */
 import fc from 'fast-check'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { openApiOf } from '../../../src/api/openapi/document.ts'
@@ -15,7 +15,7 @@ import { ask } from '../http/ask.ts'
 const secret = 'c0ffee'.repeat(10) + 'c0fe'
 const description = JSON.parse(encodeJson(openApiOf(serverEndpoints, { isSecured: false }))) as OpenApi
 
-/** The documented failures of a peer. */
+/** The documented server errors. */
 const named = [
   /^cluster\.replication_factor_m(?:in|ax) is (?:larger than max|wrong)$/,
   /^cluster\.replication_factor_min and max must be -1 when one of them is$/,
@@ -35,7 +35,8 @@ beforeAll(async () => {
   peer = await createPeerProcess({ name: 'described', secret, ipfs: 'helia' })
   await peer.start()
 })
-// Content that nobody has would be looked for until the client leaves; what is unpinned is collected.
+// Add the content before each test: a search for missing content runs until the client disconnects, and unpinned
+// content is garbage collected.
 beforeEach(async () => {
   const body = upload(['d/a.txt', 'abc'], ['d/a/b', 'x'])
   const answer = await fetch(`${peer.base}/add?stream-channels=false`, { method: 'POST', headers: multipart, body })
@@ -48,17 +49,17 @@ afterAll(async () => {
   await peer.remove()
 })
 
-describe('requests of the description, to a daemon', () => {
-  test('it describes itself as here', async () => {
+describe('requests generated from the OpenAPI document, sent to a daemon', () => {
+  test('serves the same OpenAPI document that the test generates', async () => {
     expect(await (await fetch(`${peer.base}/openapi.json`)).json()).toEqual(description)
   })
 
   const described = new DescribedAnswers(description)
   test.each(operationsOf(description))('%s %s', async (template, method, operation) => {
     await fc.assert(
-      fc.asyncProperty(requestsTo(template, method, operation, fc.constantFrom(...roots)), async (question) => {
-        const answer = await ask(where, false, question)
-        expect(described.wrong(question.method, question.path, answer), answer.text.slice(0, 300)).toBeUndefined()
+      fc.asyncProperty(requestsTo(template, method, operation, fc.constantFrom(...roots)), async (request) => {
+        const answer = await ask(where, false, request)
+        expect(described.wrong(request.method, request.path, answer), answer.text.slice(0, 300)).toBeUndefined()
         if (answer.status >= 500) {
           expect(named.some((text) => text.test((JSON.parse(answer.text) as { message: string }).message)), answer.text)
             .toBe(true)

@@ -1,4 +1,4 @@
-/** The description is OpenAPI 3.1 to a validator that is not ours. */
+/** Checks the OpenAPI 3.1 document with a third-party validator. */
 import { Validator } from '@seriousme/openapi-schema-validator'
 import { expect, test } from 'vitest'
 import { createApi } from '../../../src/api/api.ts'
@@ -7,7 +7,7 @@ import { ClusterClient, localTransport } from '../../../src/api/client.ts'
 import { openApiOf } from '../../../src/api/openapi/document.ts'
 import { MemoryCluster } from '../../api/memory-cluster.ts'
 
-test.each([[undefined], [{ ana: 'secret' }]])('valid, with credentials %j', async (credentials) => {
+test.each([[undefined], [{ ana: 'secret' }]])('is valid OpenAPI 3.1 with credentials %j', async (credentials) => {
   const client = new ClusterClient({
     transport: localTransport(
       createApi(new MemoryCluster(), {
@@ -21,7 +21,7 @@ test.each([[undefined], [{ ana: 'secret' }]])('valid, with credentials %j', asyn
   const validator = new Validator()
   expect(await validator.validate(description)).toEqual({ valid: true })
   expect(validator.version).toBe('3.1')
-  // Every reference leads somewhere.
+  // Every reference must resolve.
   expect(() => validator.resolveRefs()).not.toThrow()
   expect(await new Validator().validate({ ...description, paths: { '/x': { get: { responses: 7 } } } })).toMatchObject({
     valid: false

@@ -1,4 +1,4 @@
-/** An API over TLS whose certificate is renewed while it runs: certificates last for weeks, peers run for months. */
+/** Tests TLS certificate renewal while the API runs. Certificates last for weeks, but peers run for months. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { once } from 'node:events'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
@@ -14,7 +14,7 @@ import { defaultConfig } from '../../../src/config/config.ts'
 import { MemoryCluster } from '../../api/memory-cluster.ts'
 import { certificate } from '../http/certificate.ts'
 
-test('who connects is shown the new one, once its key is there, too', async () => {
+test('serves a renewed certificate once its matching key is also present', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-renewed-'))
   onTestFinished(async () => {
     await rm(folder, { recursive: true, force: true })

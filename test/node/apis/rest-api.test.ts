@@ -1,4 +1,4 @@
-/** The contract of the REST API over real connections: TCP, TLS, a Unix socket; and what only they show. */
+/** Runs the REST API contract over TCP, TLS and a Unix socket, and tests connection-level behavior. */
 import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
 import type { RequestOptions } from 'node:http'
@@ -62,7 +62,7 @@ restApiContract(
   )
 )
 
-describe('clients that misbehave', () => {
+describe('misbehaving clients', () => {
   async function serve () {
     const cluster = new MemoryCluster()
     const server = createHttpServer(
@@ -90,7 +90,7 @@ describe('clients that misbehave', () => {
     ['POST', `/pins/${cid}`]
   ] as const
 
-  test('who has said all and closes its side still gets the answer', async () => {
+  test('responds to a client that half-closes the connection after its request', async () => {
     const { cluster, open, answers } = await serve()
     for (
       const [head, status] of [
@@ -117,7 +117,7 @@ describe('clients that misbehave', () => {
     expect(await answers()).toBe(true)
   })
 
-  test('who closes in the middle of a request changes nothing', async () => {
+  test('changes nothing if the client disconnects in the middle of a request', async () => {
     const { cluster, open, answers } = await serve()
     for (const [method, path] of endpointsWithBodies.slice(0, 3)) {
       for (const framing of ['Content-Length: 100000', 'Transfer-Encoding: chunked']) {
@@ -133,7 +133,7 @@ describe('clients that misbehave', () => {
           await once(socket, 'ready')
           if (end === 'end') {
             socket.end()
-            // Never an answer that looks complete.
+            // The response must never look complete.
             expect(await text(socket)).not.toMatch(/^HTTP\/1\.1 200 [^]*\r\n0\r\n(?:X-Stream-Error: )?\r\n\r\n$/)
           } else socket.destroy()
         }
@@ -148,7 +148,7 @@ describe('clients that misbehave', () => {
     expect(await answers()).toBe(true)
   })
 
-  test('who leaves an endless answer is forgotten', async () => {
+  test('removes the event listeners when a client disconnects from the event stream', async () => {
     const { cluster, open } = await serve()
     const socket = open()
     socket.write('GET /events HTTP/1.1\r\nHost: x\r\n\r\n')
@@ -162,7 +162,7 @@ describe('clients that misbehave', () => {
     }, patience)
   })
 
-  test('what is no HTTP, or too long for it, is refused', async () => {
+  test('rejects invalid HTTP and oversized headers', async () => {
     const { cluster, open, answers } = await serve()
     const bad: ReadonlyArray<readonly [string, number]> = [
       [`GET /pins?x=${'y'.repeat(140_000)} HTTP/1.1\r\nHost: x\r\n\r\n`, 431],

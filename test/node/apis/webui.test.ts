@@ -1,4 +1,6 @@
-/** The dashboard's files on the API listener: types, caching, no login, nothing from outside their folder. */
+/**
+ * Tests how the API listener serves the dashboard: content types, caching, no authentication, and no path traversal.
+ */
 import { once } from 'node:events'
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import type { IncomingMessage } from 'node:http'
@@ -52,7 +54,7 @@ async function serve (
   return { folder, port, base: `http://127.0.0.1:${port}` }
 }
 
-/** Bodies of what a raw request line gets. */
+/** Sends a GET request without normalizing the path, and returns the raw response. */
 async function raw (port: number, path: string): Promise<string> {
   const socket = connect(port, '127.0.0.1')
   socket.write(`GET ${path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n`)
@@ -61,7 +63,7 @@ async function raw (port: number, path: string): Promise<string> {
   return answer
 }
 
-test('pages need no login, calls do', async () => {
+test('serves the dashboard without credentials, but requires them for API calls', async () => {
   const { base } = await serve()
   const page = await fetch(`${base}/webui/`)
   expect(page.status).toBe(200)
@@ -82,7 +84,7 @@ test('a browser that opens / is redirected to the dashboard, without credentials
   expect((await fetch(`${base}/`)).status).toBe(401)
 })
 
-test('the page is asked for anew each time, what has a hash in its name never again', async () => {
+test('revalidates the page on every load, and caches hashed assets as immutable', async () => {
   const { base, folder } = await serve()
   const page = await fetch(`${base}/webui/index.html`)
   expect(page.headers.get('cache-control')).toBe('no-cache')
@@ -98,7 +100,7 @@ test('the page is asked for anew each time, what has a hash in its name never ag
   expect([head.status, head.headers.get('content-length'), await head.text()]).toEqual([200, '9', ''])
 })
 
-test('only scripts of its own run, and no other page frames it', async () => {
+test('sets a Content-Security-Policy that allows only same-origin scripts and forbids framing', async () => {
   const { base } = await serve()
   const policy = (await fetch(`${base}/webui/`)).headers.get('content-security-policy') ?? ''
   const directives = new Map(policy.split('; ').map((directive) => [directive.split(' ')[0], directive]))
@@ -109,7 +111,7 @@ test('only scripts of its own run, and no other page frames it', async () => {
   expect(policy).not.toContain('unsafe-inline')
 })
 
-test('nothing outside the folder is served', async () => {
+test('serves nothing outside the dashboard folder', async () => {
   const { port } = await serve()
   for (const path of [
     '/webui/../secret.txt',
@@ -130,7 +132,7 @@ test('nothing outside the folder is served', async () => {
   }
 })
 
-test('where it is not built, it says how', async () => {
+test('explains how to build the dashboard if it is missing', async () => {
   const missing = webUi(join(await temporary(), 'webui'))
   const answer = await missing({
     method: 'GET',
@@ -143,7 +145,7 @@ test('where it is not built, it says how', async () => {
   expect(answer?.body).toContain('npm run build:webui')
 })
 
-test('the folder is that of the package, from wherever the program runs', async () => {
+test('locates the dashboard folder relative to the package root', async () => {
   const outer = await temporary()
   await mkdir(join(outer, 'dist/chunks/node'), { recursive: true })
   await writeFile(join(outer, 'package.json'), '{}')
@@ -152,7 +154,7 @@ test('the folder is that of the package, from wherever the program runs', async 
   }
 })
 
-test('over TLS', async () => {
+test('serves the dashboard over TLS', async () => {
   const { port } = await serve({ tls: certificate() })
   const outgoing = request({ host: '127.0.0.1', port, path: '/webui/', rejectUnauthorized: false })
   outgoing.end()

@@ -1,4 +1,4 @@
-/** What is said of uploads, and of content that is read back. */
+/** OpenAPI operations for uploading and downloading content. */
 import { carType, directoryType, rawType, symlinkType } from '../../http/media-types.ts'
 import type { Operation } from '../operation.ts'
 import { inHeader, inQuery, streamOf } from '../operation.ts'

@@ -1,4 +1,4 @@
-/** What is said of health, metrics and events. */
+/** OpenAPI operations for health, metrics and events. */
 import { eventTypes } from '../../json/events.ts'
 import type { Operation } from '../operation.ts'
 import { answer, cidInPath, inQuery, listing, nothing, value } from '../operation.ts'

@@ -1,4 +1,4 @@
-/** What is said of identity and members. */
+/** OpenAPI operations for peer identity and the peerset. */
 import type { Operation } from '../operation.ts'
 import { answer, inQuery, jsonOf, listing, nothing, value } from '../operation.ts'
 import { goBoolean } from '../parameters.ts'

@@ -1,4 +1,4 @@
-/** What is said of the pinset and the status of what is in it. */
+/** OpenAPI operations for the pinset and pin status. */
 import type { Operation } from '../operation.ts'
 import { cidInPath, listing, notACid, value } from '../operation.ts'
 import {

@@ -1,4 +1,4 @@
-/** What is said of Raft. */
+/** OpenAPI operations for Raft. */
 import type { Operation } from '../operation.ts'
 import { answer, nothing } from '../operation.ts'
 import { choice, integer, listOf, object, orNull, text } from '../schema.ts'

@@ -1,4 +1,4 @@
-/** What is said of rewards. */
+/** OpenAPI operations for rewards. */
 import { fileFormats, verdicts } from '../../../rewards/views.ts'
 import { answer, inQuery, type Operation } from '../operation.ts'
 import { choice, integer, listOf, object, orNull, type Schema, text } from '../schema.ts'
