@@ -1,4 +1,4 @@
-/** The components of a full peer, made from its configuration. */
+/** Creates the components of a full peer from its configuration. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { memberComponents } from '../src/cluster/assembly/default-components.ts'
 import type { MemberNetwork } from '../src/cluster/assembly/network-components.ts'
@@ -36,11 +36,11 @@ export interface AssembleComponents {
   readonly folder: Folder
   readonly logger: ComponentLogger
   readonly store: Store
-  /** Where the components count what they do. */
+  /** Registry in which the components record their metrics. */
   readonly measures: Measures
-  /** @default nothing is traced */
+  /** Tracing is disabled if omitted. */
   readonly tracing?: PeerTracing | undefined
-  /** Members known from before: the peerstore file, those to join through. */
+  /** Addresses of previously known peers (from the peerstore file) and of bootstrap peers. */
   readonly knownAddresses: readonly Multiaddr[]
 }
 
@@ -49,7 +49,7 @@ export interface Assembled {
   readonly components: PeerComponents
   readonly options: PeerOptions
   readonly network: MemberNetwork
-  /** The parts of the peer that was made of `components`. */
+  /** Returns the context of the peer created from `components`. */
   readonly context: () => PeerContext
 }
 
@@ -178,7 +178,7 @@ export const peerOptions = (
   tracker: { ...stateless, share: maxStorage === 0 ? undefined : shareWithin(maxStorage) }
 })
 
-/** Nothing is started yet; the store stays the caller's. */
+/** Creates the components without starting them. The caller keeps ownership of the store. */
 export async function assemble (components: AssembleComponents): Promise<Assembled> {
   const { config, logger, store, measures, tracing } = components
   const { crdt } = config.consensus
@@ -190,7 +190,7 @@ export async function assemble (components: AssembleComponents): Promise<Assembl
   const { connector, services } = await openConnector(components, network)
   const { disk, pinqueue, tags } = config.informer
   let context: PeerContext | undefined
-  const noteContext = (peer: PeerContext): Startable => {
+  const captureContext = (peer: PeerContext): Startable => {
     context = peer
     return { start: async () => {}, stop: async () => {} }
   }
@@ -206,7 +206,7 @@ export async function assemble (components: AssembleComponents): Promise<Assembl
       network,
       store,
       connector,
-      services: [...services, noteContext],
+      services: [...services, captureContext],
       measures,
       tracing,
       logger,

@@ -1,4 +1,4 @@
-/** The entry point `pinswarm/node`: the ready-made full peer, and its parts for who builds another. */
+/** The `pinswarm/node` entry point: a ready-made full peer, and the building blocks for custom ones. */
 export { createNodePeer } from './peer.ts'
 export type { NodeAddOptions, NodePeer, NodePeerOptions } from './peer.ts'
 export { FolderLockedError } from './folder/lock.ts'

@@ -1,4 +1,4 @@
-/** The ready-made full peer. It takes a configuration folder, and is a member of the cluster. */
+/** The ready-made full peer, which runs a cluster peer from a configuration folder. */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
@@ -25,66 +25,73 @@ import type { RunningPeer } from './running-peer.ts'
 import { runPeer } from './running-peer.ts'
 
 export interface NodePeerOptions {
-  /** Where configuration, identity and data are. @default IPFS_CLUSTER_PATH, else ~/.ipfs-cluster */
+  /** Folder for the configuration, identity and data. Defaults to `IPFS_CLUSTER_PATH`, or else `~/.ipfs-cluster`. */
   readonly folder?: string | undefined
-  /** @default the folder's service.json; where there is none, a new one with the embedded store is written */
+  /** Defaults to the folder's service.json. If that is missing, a new one that uses the embedded store is written. */
   readonly config?: Config | undefined
-  /** @default the folder's identity.json */
+  /** Defaults to the folder's identity.json. */
   readonly identity?: Identity | undefined
-  /** `CLUSTER_*` variables, put in place of what the folder says. @default none */
+  /** `CLUSTER_*` environment variables that override the folder's configuration. @default {} */
   readonly environment?: Environment | undefined
-  /** Changes the configuration last, after file and environment. The change is not saved. */
+  /** Modifies the configuration after the file and environment variables are applied. The change is not saved. */
   readonly configure?: ((config: Config) => Config) | undefined
-  /** Serve the REST API and the other APIs over HTTP that the configuration has. @default true */
+  /** Serve the REST API and the other configured HTTP APIs. @default true */
   readonly restApi?: boolean | undefined
-  /** Members to join through; each ends in /p2p/<peer ID>. @default none */
+  /** Addresses of peers to join through, each ending in /p2p/<peer ID>. @default [] */
   readonly bootstrap?: readonly Multiaddr[] | undefined
-  /** Trust the members of `bootstrap` until this peer stops. @default true */
+  /** Trust the `bootstrap` peers until this peer stops. @default true */
   readonly trustBootstrap?: boolean | undefined
   /**
-   * Begin with an empty pinset where the folder holds the state of a Go peer. The other members then fill it.
-   * @default false: `start` rejects there
+   * Start with an empty pinset if the folder contains a Go peer's state, and sync it from the other peers. Otherwise
+   * `start` rejects in that case.
+   * @default false
    */
   readonly resync?: boolean | undefined
   /** @default silent */
   readonly logger?: ComponentLogger | undefined
 }
 
-/** Options of `add`; what is left out has the cluster's defaults. */
+/** Options for `add`. Omitted options use the cluster's defaults. */
 export type NodeAddOptions = Omit<AddOptions, 'pin'> & { readonly pin?: Partial<PinOptions> | undefined }
 
-/** A full peer in Node. */
+/** A full peer running in Node.js. */
 export interface NodePeer extends Startable {
   readonly peerId: PeerId
   readonly name: string
   readonly config: Config
   /**
-   * Applies the settings that need no restart: whom this peer trusts, and who may log in. Returns which keys those are,
-   * and which wait for the next start.
+   * Applies the settings that need no restart: trusted peers and API credentials. Returns the changed keys that were
+   * applied, and those that require a restart.
    */
   readonly reconfigure: (config: Config) => Pick<TakenOver, 'taken' | 'waiting'>
-  /** Everything a peer can do; the methods beside it are its most used ones. */
+  /** The complete cluster API. The other methods of this interface are shortcuts to its most common operations. */
   readonly cluster: Cluster
-  /** Where members reach this peer; each ends in /p2p/<peer ID>. */
+  /** Returns the addresses at which other peers reach this one, each ending in /p2p/<peer ID>. */
   readonly addresses: () => readonly Multiaddr[]
-  /** Multiaddresses of the REST API; none when it is off. */
+  /** Returns the multiaddrs of the REST API, or an empty list if it is disabled. */
   readonly restAddresses: () => readonly string[]
-  /** Multiaddresses of the Pinning Service API; none when it is off. */
+  /** Returns the multiaddrs of the Pinning Service API, or an empty list if it is disabled. */
   readonly pinsvcAddresses: () => readonly string[]
-  /** Multiaddresses of the IPFS proxy; none when it is off. */
+  /** Returns the multiaddrs of the IPFS proxy, or an empty list if it is disabled. */
   readonly proxyAddresses: () => readonly string[]
-  /** Resolves once the IPFS behind the peer has answered and it takes part; the API works before. */
+  /**
+   * Resolves once the peer's IPFS node has responded and the peer participates in the cluster. The API is available
+   * earlier.
+   */
   readonly ready: (options?: AbortOptions) => Promise<void>
-  /** With Raft: resolves with the reason when the peer is removed, or cannot be a member. It then stops by itself. */
+  /**
+   * With Raft, resolves with the reason when the peer is removed or cannot be a member. The peer then stops
+   * automatically.
+   */
   readonly ended: Promise<Error>
   readonly pin: (cid: CID, options?: Partial<PinOptions>, abort?: AbortOptions) => Promise<Pin>
   readonly unpin: (cid: CID, options?: AbortOptions) => Promise<Pin>
-  /** Adds files and pins them; the last entry that comes back is the root. */
+  /** Adds and pins files. The last entry yielded is the root. */
   readonly add: (
     entries: Iterable<AddEntry> | AsyncIterable<AddEntry>,
     options?: NodeAddOptions
   ) => AsyncIterable<Added>
-  /** What is below a CID, or `CID/path`, that the cluster keeps. */
+  /** Returns the file or directory at a CID or `CID/path` that the cluster stores. */
   readonly get: (path: CID | string, options?: AbortOptions) => Promise<ContentNode>
   readonly pins: (filter?: PinsFilter) => AsyncIterable<Pin>
   readonly status: (cid: CID, options?: LocalOptions) => Promise<GlobalPinInfo>
@@ -100,7 +107,7 @@ export interface NodePeer extends Startable {
 }
 
 /**
- * A peer of a configuration folder; `start` takes the folder's lock and runs it.
+ * Creates a peer from a configuration folder. `start` locks the folder and runs the peer.
  *
  * @example
  * const peer = await createNodePeer({ folder: './peer' })
@@ -213,7 +220,7 @@ class FullPeer implements NodePeer {
       resync
     }, abort)
     const { consensus } = this.#peer
-    // Raft joins by itself, since it has to decide about its log first.
+    // Raft handles joining itself, because it must first decide what to do with its log.
     if (consensus.name === 'crdt') this.#joining = this.#join()
     consensus.ended?.then(async (reason) => {
       this.#log.warn('this peer stops:', reason.message)
@@ -242,7 +249,7 @@ class FullPeer implements NodePeer {
 
   async #stop (): Promise<void> {
     this.#abort.abort(new Error('the peer stops'))
-    // A start that fails has told who asked for it.
+    // A startup error was already reported to the caller of `start`.
     await this.#starting?.catch(() => {})
     await this.#joining
     await this.#running?.stop()

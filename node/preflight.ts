@@ -1,7 +1,6 @@
 /**
- * Finds what would stop or disturb a start, apart from mistakes in the configuration itself: files that it names,
- * addresses that are in use, and the state of a Go peer. Each check is the one that the start itself makes, or asks the
- * system the same.
+ * Checks for startup problems beyond the configuration itself: unreadable files, addresses in use, and a Go peer's
+ * state. Each check reuses the startup code or makes the same system calls.
  */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { createSocket } from 'node:dgram'
@@ -34,49 +33,49 @@ export interface StartComponents {
 }
 
 /**
- * `resync` is the flag of `daemon`. Resolves with true where a peer runs in the folder. Whether its addresses are free
- * is then not known.
+ * Runs the checks. `resync` corresponds to `daemon --resync`. Returns true if a peer is running in the folder, in which
+ * case the listen addresses are not checked.
  */
 export async function inspectStart (components: StartComponents, { resync = false } = {}): Promise<boolean> {
   const { folder, config, findings } = components
   const { cluster, api: { restapi, pinsvcapi, ipfsproxy }, ipfsConnector } = config
-  const look = async (key: string, step: () => unknown): Promise<void> => {
+  const check = async (key: string, step: () => unknown): Promise<void> => {
     try {
       await step()
     } catch (error) {
       findings.add(error, key)
     }
   }
-  await look(
+  await check(
     'cluster.tls_cert_file',
     async () => await readCertificate(folder, 'cluster.tls', cluster.tlsCertFile, cluster.tlsKeyFile)
   )
   for (const [section, api] of [['restapi', restapi], ['pinsvcapi', pinsvcapi]] as const) {
     if (api !== undefined) {
-      await look(`api.${section}`, async () => {
+      await check(`api.${section}`, async () => {
         await inspectApi(section, api, folder)
       })
     }
   }
   if (ipfsConnector.kind === 'ipfshttp') {
-    await look('ipfs_connector.ipfshttp', () => originOf(ipfsConnector.ipfshttp.nodeMultiaddress))
+    await check('ipfs_connector.ipfshttp', () => originOf(ipfsConnector.ipfshttp.nodeMultiaddress))
   }
   if (ipfsproxy !== undefined && ipfsConnector.kind === 'ipfshttp') {
-    await look('api.ipfsproxy', () => upstreamOf(ipfsproxy.nodeMultiaddress, ipfsproxy.nodeHttps))
+    await check('api.ipfsproxy', () => upstreamOf(ipfsproxy.nodeMultiaddress, ipfsproxy.nodeHttps))
   }
   await readTokens(folder).catch((error: unknown) => {
     findings.warn('tokens.json', ` cannot be read, so no token is let in: ${String(error)}`)
   })
   if (!resync) {
-    await look('datastore', async () => {
+    await check('datastore', async () => {
       await inspectStore(folder, config)
     })
   }
   const isRunning = await inUse(folder, findings)
   if (!isRunning) {
-    for (const [key, addresses] of listened(config)) {
+    for (const [key, addresses] of listenAddresses(config)) {
       for (const address of addresses) {
-        await look(key, async () => {
+        await check(key, async () => {
           await tryAddress(key, address, addresses)
         })
       }
@@ -94,7 +93,7 @@ async function inspectStore (folder: Folder, config: Config): Promise<void> {
   const { raft } = config.consensus
   if (raft !== undefined) return await new RaftFolder(folder, raft, silentLogger.forComponent('raft')).refuseGos()
   await refuseForeign(folder, config)
-  // To open the store would tell for sure, and change it.
+  // Opening the store would be conclusive but would modify it, so inspect its log files instead.
   const place = folder.at(config.datastore.leveldb.folder)
   const logs = await Promise.all(['LOG', 'LOG.old'].map(async (name) => await readIfThere(`${place}/${name}`)))
   if (logs.some((text) => text?.includes('log@legend') === true)) {
@@ -116,8 +115,8 @@ async function inUse (folder: Folder, findings: Findings): Promise<boolean> {
   }
 }
 
-/** Addresses that a start listens on, by the keys that name them. */
-const listened = (
+/** Returns the addresses that the peer listens on, by configuration key. */
+const listenAddresses = (
   { cluster, api: { restapi, pinsvcapi, ipfsproxy }, observations: { metrics } }: Config
 ): ReadonlyArray<readonly [key: string, addresses: readonly Multiaddr[]]> => [
   [clusterKey, cluster.listenMultiaddress.filter((address) => !isQuic(address))],
@@ -128,7 +127,8 @@ const listened = (
 ]
 
 /**
- * Listens there for a moment. `all` are the addresses under the key. Throws InvalidConfigError where it cannot listen.
+ * Briefly listens on an address, and throws InvalidConfigError if that fails. `all` lists every address configured
+ * under `key`.
  */
 async function tryAddress (key: string, address: Multiaddr, all: readonly Multiaddr[]): Promise<void> {
   const [host, port] = address.getComponents()
@@ -146,12 +146,12 @@ async function tryAddress (key: string, address: Multiaddr, all: readonly Multia
     }
     return
   }
-  // What follows, as /ws, is spoken above TCP.
+  // Protocols after the port, such as /ws, run on top of TCP.
   if (host === undefined || (host.name !== 'unix' && port?.name !== 'tcp')) return
   const text = host.name === 'unix' ? address.toString() : `/${host.name}/${host.value}/tcp/${port?.value}`
   const server = createServer()
   const options = await listenOptions(text, key, all.map(String))
-  // libp2p leaves IPv4 alone, always.
+  // libp2p's IPv6 listeners are always IPv6-only.
   await listen(server, key === clusterKey ? { ...options, ipv6Only: true } : options, key)
   server.close()
   await once(server, 'close')

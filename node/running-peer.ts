@@ -1,4 +1,4 @@
-/** What runs while a peer in Node is started: lock, store, network, consensus, APIs. */
+/** Starts and stops the components of a Node.js peer: lock, store, network, consensus and APIs. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { raftRoutes } from '../src/api/routes/raft.ts'
 import { rewardsRoutes } from '../src/api/routes/rewards.ts'
@@ -33,12 +33,12 @@ export interface RunOptions {
   readonly folder: Folder
   readonly identity: Identity
   readonly logger: ComponentLogger
-  /** As it is now: some of it may change while the peer runs. */
+  /** Returns the current configuration, parts of which may be reloaded while the peer runs. */
   readonly config: () => Config
   readonly hasApis: boolean
-  /** The members that `--bootstrap` names. */
+  /** The peer addresses given by `--bootstrap`. */
   readonly joinThrough: readonly Multiaddr[]
-  /** Begin with an empty pinset where the folder holds the state of a Go peer. */
+  /** Start with an empty pinset if the folder contains a Go peer's state. */
   readonly resync: boolean
 }
 
@@ -51,10 +51,10 @@ export interface RunningPeer {
   readonly stop: () => Promise<void>
 }
 
-/** Starts everything; a failing step undoes those before it. */
+/** Starts all components. If a step fails, those already started are stopped. */
 export async function runPeer (options: RunOptions, abort: AbortOptions = {}): Promise<RunningPeer> {
   const opened: Startable[] = []
-  /** Starts the part, and has it stopped before those that were started before it. */
+  /** Starts a component and registers it to be stopped in reverse order. */
   const run = async <T extends Startable>(part: T): Promise<T> => {
     opened.push(part)
     await part.start(abort)
@@ -79,7 +79,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
       await store.close()
     })
     const measures = newMeasures()
-    // It closes after everything that it records.
+    // Tracing is opened first, so that it stops after the components that it records.
     const tracing = await openPeerTracing(options, closing)
     const { components, transport, network, context, options: peerOptions } = await assemble({
       config,
@@ -116,7 +116,8 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
       )
     }
     const apis = hasApis ? await openApis({ peer, transport, connector, tracing, rewards }, options) : {}
-    // Each gives its requests a while to end: the same while, or `docker stop` would not wait for it.
+    // Stop the APIs concurrently. Each has a grace period for requests, and their sum would exceed the `docker stop`
+    // timeout.
     closing(async () => {
       await Promise.all(
         Object.values(apis).map(async (api) => {
@@ -130,7 +131,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
       await run(serveToMembers(transport, apis.rest.accept))
     }
     if (config.observations.metrics.enableStats) {
-      // The library behind it is loaded only where it is used.
+      // Import lazily, so that the Prometheus client is only loaded if needed.
       const { openMetricsEndpoint } = await import('./observations/metrics-endpoint.ts')
       await run(openMetricsEndpoint({ cluster: peer, measures, logger }, config.observations.metrics))
     }
@@ -151,7 +152,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
   }
 }
 
-/** The state of a Go peer must not be taken for ours, nor be forgotten beside an empty pinset. */
+/** Prevents a Go peer's state from being opened as pinswarm's, or silently ignored in favor of an empty pinset. */
 async function checkForeign ({ folder, config, resync, logger }: RunOptions): Promise<void> {
   const { datastore, consensus: { crdt } } = config()
   if (!resync) {
@@ -164,7 +165,7 @@ async function checkForeign ({ folder, config, resync, logger }: RunOptions): Pr
   }
 }
 
-/** Undefined where tracing is off, so that its libraries are loaded only when used. */
+/** Sets up tracing, or returns undefined if it is disabled. Its libraries are imported lazily. */
 async function openPeerTracing (
   { config, identity, logger }: RunOptions,
   closing: (stop: () => Promise<void>) => void
@@ -186,7 +187,7 @@ interface ServedComponents extends Pick<RunningPeer, 'peer' | 'transport'> {
   readonly tracing: PeerTracing | undefined
 }
 
-/** Those that the configuration has; not listening yet. */
+/** Creates the configured API servers without starting them. */
 async function openApis (
   { peer, transport, connector, tracing, rewards }: ServedComponents,
   { config, folder, logger }: RunOptions

@@ -1,4 +1,6 @@
-/** The certificate of an API, in the files that its section names. Other programs renew it while the peer runs. */
+/**
+ * Loads the TLS certificate of an API from the configured files, which other programs may renew while the peer runs.
+ */
 import { readFile } from 'node:fs/promises'
 import { createSecureContext } from 'node:tls'
 import { errorText } from '../../src/component.ts'
@@ -9,10 +11,10 @@ import type { Folder } from '../folder/folder.ts'
 import type { Certificate, TlsOptions } from '../http/server.ts'
 import { fileVersion } from '../system/files.ts'
 
-/** First byte of DER and PKCS #12, which browsers and Windows also export. PEM never begins with it. */
+/** First byte of a DER or PKCS #12 file, as exported by browsers and Windows. A PEM file never starts with it. */
 const sequence = 0x30
 
-/** The text of a PEM file that the configuration names under this key. */
+/** Reads a PEM file. `key` is the configuration key to name in errors. */
 async function readPem (path: string, key: string): Promise<string> {
   try {
     const bytes = await readFile(path)
@@ -24,8 +26,8 @@ async function readPem (path: string, key: string): Promise<string> {
 }
 
 /**
- * Certificate and key that the section names, as `<at>_cert_file` and `<at>_key_file`; undefined where it names none.
- * Throws InvalidConfigError where they cannot be read, or do not belong together.
+ * Reads the certificate and key configured as `<at>_cert_file` and `<at>_key_file`. Returns undefined if none is
+ * configured. Throws InvalidConfigError if the files are unreadable or do not match.
  */
 export async function readCertificate (
   folder: Folder,
@@ -50,7 +52,10 @@ export async function readCertificate (
   return certificate
 }
 
-/** Undefined where none is named. Throws InvalidConfigError when it cannot be read. */
+/**
+ * Returns the TLS options of an API, or undefined if it has no certificate. Throws InvalidConfigError if the
+ * certificate is unreadable.
+ */
 export async function certificateOf (
   section: string,
   { sslCertFile, sslKeyFile }: HttpApiConfig,

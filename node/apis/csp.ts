@@ -1,6 +1,6 @@
 /**
- * The Content-Security-Policy of the dashboard. Only its own scripts run, and WebAssembly, which its cryptography
- * needs. It may connect anywhere, because users choose the peers' APIs and members.
+ * The Content-Security-Policy of the dashboard. Allows only its own scripts, plus WebAssembly for cryptography.
+ * Connections are unrestricted, because users choose which APIs and peers to connect to.
  */
 import type { Plugin } from 'vite'
 
@@ -19,8 +19,8 @@ export const pagePolicy = [
 ].join('; ')
 
 /**
- * Writes the policy into the page, because the page also shows content of others, and a web server that serves the
- * files may not send the policy.
+ * Embeds the policy in the HTML, because the page displays untrusted content and a third-party web server may not send
+ * the header.
  */
 export const policyInPage = (): Plugin => ({
   name: 'page-policy',

@@ -1,4 +1,4 @@
-/** An API with the keys of `api.restapi`, on the addresses that its section names. */
+/** Creates the HTTP server for an API whose configuration section has the same keys as `api.restapi`. */
 import type { WriteStream } from 'node:fs'
 import { createWriteStream } from 'node:fs'
 import type { Credentials } from '../../src/api/auth/auth.ts'
@@ -20,18 +20,18 @@ import { createHttpServer } from '../http/server.ts'
 import { certificateOf } from './certificate-files.ts'
 
 export interface ApiHost {
-  /** What relative paths in the section are below. */
+  /** Base folder for relative paths in the configuration. */
   readonly folder: Folder
   readonly logger: ComponentLogger
-  /** Who may log in now, where the section asks for a login. */
+  /** Returns the current credentials of an API that requires authentication. */
   readonly credentials: (section: 'restapi' | 'pinsvcapi') => Credentials
-  /** Records requests. @default nothing is traced */
+  /** Traces requests. Tracing is disabled if omitted. */
   readonly tracer?: Tracer | undefined
 }
 
 /**
- * Opens a section's own log file for its requests. Undefined where there is none, and requests go to the logger. After
- * a failure the next request opens it again, since the disk may have been full or not mounted yet.
+ * Opens the access log file of an API. Returns undefined if none is configured, in which case requests go to the
+ * logger. After an error, the next request reopens the file, since the disk may have been full or not yet mounted.
  */
 export function openAccessLog (
   path: string,
@@ -40,14 +40,14 @@ export function openAccessLog (
   { folder, logger }: Pick<ApiHost, 'folder' | 'logger'>
 ): { readonly write: (line: string) => void, readonly end: () => void } | undefined {
   if (path === '') return undefined
-  let isTold = false
+  let isLogged = false
   let file: WriteStream | undefined
   const open = (): WriteStream => {
     const opened = createWriteStream(folder.at(path), { flags: 'a', mode: 0o600 })
     opened.on('error', (error) => {
       file = undefined
-      if (!isTold) logger.forComponent(facility).error(key, error)
-      isTold = true
+      if (!isLogged) logger.forComponent(facility).error(key, error)
+      isLogged = true
     })
     return opened
   }
@@ -55,7 +55,7 @@ export function openAccessLog (
   return {
     write: (line) => {
       ;(file ??= open()).write(`${line}\n`, (error) => {
-        if (error === null || error === undefined) isTold = false
+        if (error === null || error === undefined) isLogged = false
       })
     },
     end: () => {
@@ -65,8 +65,8 @@ export function openAccessLog (
 }
 
 /**
- * Makes the server, which does not listen yet. `section` is also the facility that it logs as. Throws
- * InvalidConfigError when a file it names cannot be read.
+ * Creates the server without starting it. `section` is also its log facility. Throws InvalidConfigError if a configured
+ * file is unreadable.
  */
 export async function openHttpApi (
   section: 'restapi' | 'pinsvcapi',
@@ -134,7 +134,7 @@ export async function openHttpApi (
   }
 }
 
-/** The same API on streams of a libp2p host of its own; undefined where none is configured. */
+/** Serves the same API over a dedicated libp2p host. Returns undefined if none is configured. */
 async function openOverLibp2p (
   section: string,
   { id, privateKey, libp2pListenMultiaddress: listen }: HttpApiConfig,
@@ -142,7 +142,7 @@ async function openOverLibp2p (
 ): Promise<Libp2pHttpHost | undefined> {
   if (listen.length === 0) return undefined
   const identity = decodeIdentity(id, privateKey, `api.${section}`)
-  // Loaded only where it is used.
+  // Imported lazily, because most peers do not use it.
   const { openLibp2pHttp } = await import('../http/libp2p-http.ts')
   return await openLibp2pHttp({
     privateKey: identity.privateKey,

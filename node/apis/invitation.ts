@@ -1,4 +1,4 @@
-/** What the join links of a peer say, from its configuration and where it listens. */
+/** Builds the contents of a peer's join links from its configuration and listen addresses. */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Invitation } from '../../src/api/routes/route.ts'
@@ -9,7 +9,7 @@ import { browserAddresses } from '../../src/join/browser-addresses.ts'
 import type { NameResolver } from '../../src/transport/dial/dns-addresses.ts'
 import { isName, resolveNames } from '../../src/transport/dial/dns-addresses.ts'
 
-/** Newcomers trust the peers that this peer trusts, which include itself. */
+/** Builds an invitation. A joining peer trusts this peer and every peer that this peer trusts. */
 export function invitationOf (
   { cluster, rewards, consensus: { crdt, raft } }: Config,
   self: PeerId,
@@ -29,12 +29,12 @@ export function invitationOf (
   }
 }
 
-/** Ms that DNS has to answer. */
-const namesTimeout = 5_000
+/** DNS timeout, in ms. */
+const dnsTimeout = 5_000
 
 /**
- * The same, but with `/dnsaddr` names replaced by the addresses behind them. This peer can ask the DNS, and a page
- * cannot. Without `resolve` the system's DNS is used.
+ * Like `invitationOf`, but resolves `/dnsaddr` addresses first, because a browser cannot query DNS. `resolve` defaults
+ * to the system resolver.
  */
 export async function invitationByNames (
   config: Config,
@@ -44,11 +44,11 @@ export async function invitationByNames (
 ): Promise<Invitation> {
   const { announceMultiaddress: announced } = config.cluster
   if (![...addresses, ...announced].some(isName)) return invitationOf(config, self, addresses)
-  const [here, told] = await withTimeout(
+  const [here, sent] = await withTimeout(
     systemClock,
-    namesTimeout,
+    dnsTimeout,
     {},
     async (options) => await Promise.all([addresses, announced].map((list) => resolveNames(list, resolve, options)))
   )
-  return invitationOf({ ...config, cluster: { ...config.cluster, announceMultiaddress: told ?? [] } }, self, here ?? [])
+  return invitationOf({ ...config, cluster: { ...config.cluster, announceMultiaddress: sent ?? [] } }, self, here ?? [])
 }

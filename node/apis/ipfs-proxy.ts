@@ -1,4 +1,4 @@
-/** The IPFS proxy of a running peer as `api.ipfsproxy` configures it. */
+/** Creates the IPFS proxy of a running peer from the `api.ipfsproxy` configuration. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { jsonType } from '../../src/api/http/response.ts'
 import { kuboError } from '../../src/api/proxy/answers.ts'
@@ -21,13 +21,13 @@ import { openAccessLog } from './http-api.ts'
 export interface IpfsProxyComponents {
   readonly cluster: Cluster
   readonly connector: IpfsConnector
-  /** Whether the IPFS is a kubo; else the connector answers. */
+  /** True to forward requests to kubo; false to serve them through the connector. */
   readonly isKubo: boolean
 }
 
 const key = 'api.ipfsproxy.node_multiaddress'
 
-/** Throws InvalidConfigError for an address that no kubo has. */
+/** Converts kubo's API multiaddr to a connection target. Throws InvalidConfigError if the address is unsupported. */
 export function upstreamOf (address: Multiaddr, secure: boolean): Upstream {
   const [host, tcp] = address.getComponents()
   if (host?.name === 'unix' && host.value !== undefined) return { socketPath: host.value }
@@ -38,8 +38,8 @@ export function upstreamOf (address: Multiaddr, secure: boolean): Upstream {
   return { host: host.value, port: Number(tcp.value), secure }
 }
 
-/** The same, with a login for those that bring none of their own. */
-const loggedIn = (forward: Forwarder['forward'], login: string | undefined): Forwarder['forward'] =>
+/** Wraps `forward` to add an Authorization header to requests that have none. */
+const withAuth = (forward: Forwarder['forward'], login: string | undefined): Forwarder['forward'] =>
   login === undefined ? forward : async (request) => {
     const { method, url, headers, headerList = [], body, remoteAddress, signal } = request
     return await forward(
@@ -49,7 +49,7 @@ const loggedIn = (forward: Forwarder['forward'], login: string | undefined): For
     )
   }
 
-/** Not listening yet. */
+/** Creates the proxy server without starting it. */
 export function openIpfsProxy (
   { cluster, connector, isKubo }: IpfsProxyComponents,
   config: IpfsProxyConfig,
@@ -65,7 +65,7 @@ export function openIpfsProxy (
     {
       forward: kubo === undefined
         ? embeddedIpfs(cluster, connector)
-        : loggedIn(kubo.forward, kuboLogin(config.nodeAuthorization)),
+        : withAuth(kubo.forward, kuboLogin(config.nodeAuthorization)),
       resolve: async (path, options) => await connector.resolve(path, options)
     },
     {

@@ -1,7 +1,7 @@
 /**
- * The `api` file of a peer's folder: the addresses of the running peer's REST API, one multiaddress per line. Commands
- * on the same machine find the API through it, even if its port came from the environment or from the system. A first
- * line `tls` means that the API has a certificate.
+ * Manages the `api` file in a peer's folder, which lists the addresses of the running REST API, one multiaddr per line.
+ * Local commands use it to find the API, even if the port was set by an environment variable or chosen by the OS. If
+ * the first line is `tls`, the API uses HTTPS.
  */
 import { rmSync, writeFileSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
@@ -25,7 +25,7 @@ export const withApiFile = (server: HttpServer, folder: Folder, isTls: boolean, 
     await server.start()
     const lines = server.addresses().filter((address) => !address.includes('/p2p/')).map(dialable)
     try {
-      // A file that a crash left may belong to another user.
+      // A file left over from a crash may belong to another user.
       rmSync(pathIn(folder), { force: true })
       // Synchronous, so that the file exists before the first response.
       writeFileSync(pathIn(folder), [...isTls ? ['tls'] : [], ...lines, ''].join('\n'))
@@ -44,8 +44,8 @@ export interface LocalApi {
   /** Multiaddresses, separated by commas. */
   readonly host: string
   /**
-   * Clients do not verify the certificate. It names the public host, if any, and a connection to this machine's own
-   * address never leaves the machine.
+   * Whether to use HTTPS. Clients skip certificate verification: the certificate is issued for the public host name, if
+   * any, and a connection to a local address never leaves the machine.
    */
   readonly https: boolean
   readonly credentials: { readonly user: string, readonly password: string } | undefined

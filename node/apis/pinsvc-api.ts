@@ -1,4 +1,4 @@
-/** The Pinning Service API of a running peer as `api.pinsvcapi` configures it. */
+/** Creates the Pinning Service API of a running peer from the `api.pinsvcapi` configuration. */
 import { createPinsvcApi, pinsvcProblem } from '../../src/api/pinsvc/pinsvc.ts'
 import type { Cluster } from '../../src/cluster/cluster.ts'
 import type { HttpApiConfig } from '../../src/config/sections/http-api.ts'
@@ -6,6 +6,6 @@ import type { HttpServer } from '../http/server.ts'
 import type { ApiHost } from './http-api.ts'
 import { openHttpApi } from './http-api.ts'
 
-/** Not listening yet. */
+/** Creates the server without starting it. */
 export const openPinsvcApi = async (cluster: Cluster, config: HttpApiConfig, host: ApiHost): Promise<HttpServer> =>
   await openHttpApi('pinsvcapi', config, host, (options) => createPinsvcApi(cluster, options), pinsvcProblem)

@@ -1,4 +1,4 @@
-/** The REST API of a running peer as `api.restapi` configures it. */
+/** Creates the REST API of a running peer from the `api.restapi` configuration. */
 import { createApi } from '../../src/api/api.ts'
 import { openApiOf } from '../../src/api/openapi/document.ts'
 import type { Invitation, RestRoute } from '../../src/api/routes/route.ts'
@@ -11,7 +11,7 @@ import { openHttpApi } from './http-api.ts'
 import { withApiFile } from './local-api.ts'
 import { webUi, webUiFolder } from './webui.ts'
 
-/** Not listening yet; `invitation` is what join links say. */
+/** Creates the server without starting it. `invitation` provides the contents of join links. */
 export async function openRestApi (
   cluster: Cluster,
   config: HttpApiConfig,

@@ -1,6 +1,6 @@
 /**
- * `/webui`: the dashboard as static files. Everybody who reaches the API may load the pages, which hold nothing of the
- * cluster. Their calls need the login that the API asks for.
+ * Serves the dashboard's static files at `/webui`. The files need no authentication, as they contain no cluster data.
+ * The dashboard's API calls are authenticated like any others.
  */
 import { createHash } from 'node:crypto'
 import { existsSync } from 'node:fs'
@@ -20,10 +20,10 @@ const common: HeaderList = [
 ]
 const notBuilt =
   'The dashboard is not built: run `npm run build:webui` in the clone of pinswarm, then load this page again.\n'
-/** Names with a hash of their content in them, as the build gives them. */
+/** Returns true if the file name contains a content hash added by the build. */
 const isHashed = (path: string): boolean => /^assets\/.+-[\w-]{8}\.\w+$/.test(path)
 
-/** Where the built dashboard is: in `dist` of this package, in a clone and where it is installed. */
+/** Returns the folder of the built dashboard, both in a clone and in an installed package. */
 export const webUiFolder = (from?: string): string => join(packageFolder(from), 'dist', 'webui')
 
 const plain = (status: number, text: string, headers: HeaderList = []): ApiResponse =>
@@ -36,7 +36,8 @@ const plain = (status: number, text: string, headers: HeaderList = []): ApiRespo
 const toDashboard = (): ApiResponse => new ApiResponse({ status: 307, headers: [['Location', '/webui/'], ...common] })
 
 /**
- * The path below the folder; undefined where it is none: no file of the dashboard begins with a dot or needs an escape.
+ * Maps a URL path to a relative file path, or to undefined if it is invalid. No dashboard file name starts with a dot
+ * or needs escaping.
  */
 function fileOf (path: string): string | undefined {
   if (path === '') return 'index.html'
@@ -55,7 +56,9 @@ async function contentOf (folder: string, file: string): Promise<Uint8Array | un
   }
 }
 
-/** Serves the files of a folder below `/webui/`. They are read as they are asked for: a new build shows at once. */
+/**
+ * Serves the files of a folder under `/webui/`. Files are read on each request, so a rebuild takes effect immediately.
+ */
 export const webUi = (folder: string): Pages => async ({ method, headers }, path) => {
   // Other clients still get the API's 404 for `/`, as from the Go implementation.
   if (path === '/' && method === 'GET' && headers.get('accept')?.includes('text/html') === true) return toDashboard()

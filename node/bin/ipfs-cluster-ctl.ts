@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-/** The command line of a cluster; see ../commands/ctl. */
+/** Entry point of the cluster's command-line client. See ../commands/ctl. */
 import { keepCode } from './kept-code.ts'
 import { checkNode } from './node-version.ts'
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-/** Follower peers as a program; see ../commands/follow. */
+/** Entry point of the program that runs follower peers. See ../commands/follow. */
 import { keepCode } from './kept-code.ts'
 import { leanHeap } from './lean-heap.ts'
 import { checkNode } from './node-version.ts'

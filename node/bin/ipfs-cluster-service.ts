@@ -1,12 +1,12 @@
 #!/usr/bin/env node
-/** The peer as a program; see ../commands/service. */
+/** Entry point of the program that runs a peer. See ../commands/service. */
 import { keepCode } from './kept-code.ts'
 import { leanHeap } from './lean-heap.ts'
 import { checkNode } from './node-version.ts'
 
 checkNode()
 if (process.argv.includes('daemon')) leanHeap()
-else if (process.argv.includes('state')) leanHeap(25) // nobody waits for it, and it works through millions
+else if (process.argv.includes('state')) leanHeap(25) // batch job on millions of pins: save memory
 keepCode()
 const { runService } = await import('../commands/service/program.ts')
 const { finish, processStreams } = await import('./streams.ts')

@@ -1,8 +1,8 @@
 import module from 'node:module'
 
 /**
- * Keeps compiled code in the system's temporary folder, so that programs start faster. Users can turn it off by
- * `NODE_DISABLE_COMPILE_CACHE=1`.
+ * Caches compiled code in the system's temporary folder to speed up startup. Set `NODE_DISABLE_COMPILE_CACHE=1` to
+ * disable the cache.
  */
 export const keepCode = (): void => {
   module.enableCompileCache()

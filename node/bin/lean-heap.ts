@@ -1,30 +1,31 @@
 /**
- * Limits the memory of a peer that runs for months, which would otherwise keep what its busiest minute took.
+ * Limits the memory of a long-running peer, which would otherwise stay at its peak usage.
  *
- * V8's young generation grows to 134 MB under load, and its old one to more than twice what is needed.
- * docs/performance.md says what these limits save, and what tighter ones would cost uploads. Outside of V8, glibc gives
- * each thread its own heap (an arena). One thread allocates LevelDB's buffers and another frees them, which leaves
- * these heaps full of holes.
+ * Under load, V8's young generation grows to 134 MB, and the old generation to more than twice the live data.
+ * docs/performance.md shows how much these limits save, and how tighter ones would slow uploads. Outside V8, glibc
+ * gives each thread its own heap (an arena). LevelDB's buffers are allocated on one thread and freed on another, which
+ * fragments the arenas.
  */
 import { noBackgroundCode } from './node-version.ts'
 
-/** Size of the young generation, in MiB. It can only be set when a process begins. */
+/** Flag for the size of the young generation, in MiB. Can only be set at process start. */
 const youngLimit = '--max-semi-space-size'
 /**
- * Counts buffers as part of the heap. By default V8 marks the whole heap whenever 64 MB of buffers were made, however
- * short they lived. In an upload that is every 15 MiB. V8 refuses flags that it does not know, so this is only for the
- * versions that were tried.
+ * Flag that counts buffers as part of the heap. By default, V8 marks the whole heap after every 64 MB of buffer
+ * allocations, however short-lived, which happens every 15 MiB of an upload. V8 rejects unknown flags, so this one is
+ * only passed to tested Node.js versions.
  */
 const countBuffers = '--external-memory-accounted-in-global-limit'
 /**
- * Limits glibc's arenas; other C libraries ignore it. Threads here allocate so little that sharing one costs nothing.
+ * Environment variable that limits glibc's arenas; other C libraries ignore it. The threads allocate so little that
+ * sharing an arena has no cost.
  */
 const arenaLimit = 'MALLOC_ARENA_MAX'
 
 /**
- * Starts this process again with the limits, under the same process ID. The old generation may then grow by `percent`
- * of what is in use before it is collected. Does nothing where the user has chosen limits, or where the system cannot
- * do it.
+ * Re-executes this process with the memory limits, keeping its process ID. The old generation may then grow by
+ * `percent` of the live data between collections. Does nothing if the user has set limits or if the system lacks
+ * `execve`.
  */
 export function leanHeap (percent = 100): void {
   const chosen = [...process.execArgv, process.env['NODE_OPTIONS'] ?? ''].join(' ')
@@ -39,5 +40,5 @@ export function leanHeap (percent = 100): void {
       [arenaLimit]: '2',
       ...process.env
     })
-  } catch { /* not on Windows, and not where a sandbox forbids it: then as V8 likes it */ }
+  } catch { /* execve is unavailable on Windows and in some sandboxes: keep V8's defaults */ }
 }

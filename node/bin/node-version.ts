@@ -1,18 +1,17 @@
 import { setFlagsFromString } from 'node:v8'
 
-/** Keeps V8's workers from compiling code. It only works when given at the start of the process. */
+/** Flag that stops V8's worker threads from compiling code. Only effective at process start. */
 export const noBackgroundCode = '--no-maglev-build-code-on-background'
 
 /**
- * Stops with a plain message on a Node that cannot run the programs. It imports nothing that old versions lack, so that
- * they can run it.
+ * Exits with a clear message if the Node.js version is too old. This module imports nothing that old versions lack, so
+ * the check can run on them.
  */
 export function checkNode (versions: { readonly node: string } = process.versions): void {
   const [major = 0, minor = 0] = versions.node.split('.').map(Number)
-  // Node 24 may never end. `process.exit` waits for V8's workers, and a worker that compiles code waits for a garbage
-  // collection by the main thread. Programs that run long start again without background compilation (lean-heap.ts).
-  // The others only turn off this compiler: workers read its other flags, and V8 crashes when one of those changes
-  // while they run.
+  // Node 24 can deadlock on exit: `process.exit` waits for V8's workers, while a compiling worker waits for a garbage
+  // collection on the main thread. Long-running programs re-execute without background compilation (lean-heap.ts).
+  // The others just disable Maglev, because workers read its other flags, and V8 crashes if those change at run time.
   if (major === 24 && !process.execArgv.includes(noBackgroundCode)) setFlagsFromString('--no-maglev')
   if (major > 22 || (major === 22 && minor >= 19)) return
   process.stderr.write(

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /**
- * `pinswarm` runs a peer, and has the commands for daily use. `pinswarm ctl`, `pinswarm service` and `pinswarm follow`
- * are the programs of IPFS Cluster.
+ * Entry point of `pinswarm`, which runs a peer and provides the everyday commands. `pinswarm ctl`, `pinswarm service`
+ * and `pinswarm follow` run the corresponding IPFS Cluster programs.
  */
 import { extname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'

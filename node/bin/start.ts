@@ -1,3 +1,3 @@
 #!/usr/bin/env node
-/** `npm start`: the `pinswarm` program in a clone. */
+/** Entry point of `npm start`, which runs `pinswarm` from a clone. */
 await import('./pinswarm.ts')

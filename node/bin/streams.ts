@@ -1,10 +1,10 @@
-/** The process that a program runs in, as its commands see it. */
+/** Exposes the standard streams, environment and signals of the process to the commands. */
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { isatty } from 'node:tty'
 import { printableLines } from '../../src/encoding/printable.ts'
 
-/** What runs in a container writes to its log, on a terminal, too. */
+/** Detects a container. A container's output is logged, even if stdout is a terminal. */
 const isContainer = (): boolean =>
   ['container', 'KUBERNETES_SERVICE_HOST'].some((name) => process.env[name] !== undefined)
   || ['/.dockerenv', '/run/.containerenv'].some((path) => existsSync(path))
@@ -13,20 +13,20 @@ const clearLine = '\r\u001b[K'
 
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
-/** A running peer goes on when its log cannot be written: the disk may be full, or the terminal gone. */
+/** True while a peer is running. A peer ignores errors writing its log, such as a full disk or a closed terminal. */
 let isServing = false
 
-process.stderr.on('error', () => {}) // there is nowhere left to say so
+process.stderr.on('error', () => {}) // stderr errors cannot be reported anywhere
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (isServing) return
-  // a closed pipe (`… | head`) is the reader's choice, not an error
+  // A closed pipe (`… | head`) is not an error.
   if (error.code === 'EPIPE') process.exit(0)
   process.stderr.write(`what is printed cannot be written: ${error.message}\n`)
   process.exit(1)
 })
 
 export const processStreams = {
-  /** Opened when it is read, which most commands never do. */
+  /** A getter, so that stdin is only opened by the few commands that read it. */
   get stdin () {
     return process.stdin
   },
@@ -37,7 +37,10 @@ export const processStreams = {
   write: async (bytes: Uint8Array): Promise<void> => {
     if (!process.stdout.write(bytes)) await once(process.stdout, 'drain')
   },
-  /** Escapes control characters other than line feeds, tabs and the sequence with which a progress bar begins. */
+  /**
+   * Writes to stderr. Escapes control characters except line feeds, tabs and the progress bar's leading clear-line
+   * sequence.
+   */
   tell: (text: string): void => {
     const start = text.startsWith(clearLine) ? clearLine : ''
     process.stderr.write(start + printableLines(text.slice(start.length)))
@@ -54,13 +57,13 @@ export const processStreams = {
   hasTerminal: [0, 1, 2].some((stream) => isatty(stream)),
   outIsTerminal: isatty(1),
   outIsPrivate: isatty(1) && !isContainer(),
-  /** Ends now, whatever still runs. */
+  /** Exits immediately, without waiting for pending work. */
   exitNow: (code: number): void => {
     process.exit(code)
   }
 } as const
 
-/** Ends with this code once stdout is written; where it cannot be, its error ends the process. */
+/** Exits with `code` once stdout is flushed. If flushing fails, the stdout error handler exits instead. */
 export const finish = (code: number): void => {
   process.stdout.write('', (error) => {
     if (isServing || error === null || error === undefined) process.exit(code)

@@ -1,6 +1,6 @@
 /**
- * Builds the dashboard into dist/webui, where it is missing or older than its sources. Runs before `npm start` in a
- * clone, and for tests.
+ * Builds the dashboard into dist/webui if it is missing or out of date. Runs before `npm start` in a clone, and for
+ * tests.
  */
 import { join } from 'node:path'
 import { build } from 'vite'
@@ -8,7 +8,7 @@ import { isCurrent } from './up-to-date.ts'
 
 const root = join(import.meta.dirname, '../..')
 
-/** True where something was built. */
+/** Returns true if the dashboard was rebuilt. */
 export async function buildWebui (): Promise<boolean> {
   if (
     await isCurrent(

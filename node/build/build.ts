@@ -1,7 +1,7 @@
 /**
- * npm run build: makes the package as it is installed. Programs and entry points become plain JavaScript in dist/, with
- * declarations beside them. Libraries are bundled in the versions that were tested (docs/design.md). With
- * `--if-changed` it builds only what is older than its sources.
+ * Implements `npm run build`. Compiles the programs and entry points to JavaScript and type declarations in dist/.
+ * Dependencies are bundled at the tested versions (docs/design.md). With `--if-changed`, builds only if the output is
+ * out of date.
  */
 import type { BuildOptions, Plugin } from 'esbuild'
 import { build } from 'esbuild'
@@ -20,19 +20,19 @@ const dist = join(root, 'dist')
 const peers = ['pinswarm', 'ipfs-cluster-service', 'ipfs-cluster-follow']
 const ctl = 'ipfs-cluster-ctl'
 
-/** Imported from where they are installed: native addons, and the class of CIDs, which users compare with their own. */
-const outside = /^(?:multiformats|node-datachannel|classic-level\/binding\.js)(?:\/|$)/
-/** LevelDB itself is bundled: its binaries lie in dist/prebuilds. */
+/** Modules that are not bundled: native addons, and multiformats, so that users share the same CID class. */
+const externals = /^(?:multiformats|node-datachannel|classic-level\/binding\.js)(?:\/|$)/
+/** classic-level's JavaScript is bundled; its binaries are copied to dist/prebuilds. */
 const level = { folder: join(root, 'node_modules/classic-level'), binding: join(root, 'node/build/level-binding.cjs') }
 
-/** This package asks for its own package.json, which is not in the bundle. */
+/** The ssdp package requires its own package.json at run time, so the build inlines that file. */
 const ssdp = { path: /\/@achingbrain\/ssdp\/dist\/src\/ssdp\.js$/, manifest: "req('../../package.json')" }
 
 const bundledModules = new Set<string>()
 const bundled: Plugin = {
   name: 'bundled',
   setup: (builder) => {
-    builder.onResolve({ filter: outside }, ({ path }) => ({ path, external: true }))
+    builder.onResolve({ filter: externals }, ({ path }) => ({ path, external: true }))
     builder.onResolve(
       { filter: /^\.\/binding$/ },
       ({ importer }) => dirname(importer) === level.folder ? { path: level.binding } : undefined
@@ -70,7 +70,7 @@ const common: BuildOptions = {
   legalComments: 'none',
   logLevel: 'warning'
 }
-/** CommonJS packages inside the bundle ask for `require`. */
+/** Build options for Node.js. The banner defines `require` for bundled CommonJS packages. */
 const forNode: BuildOptions = {
   ...common,
   platform: 'node',
@@ -80,15 +80,15 @@ const forNode: BuildOptions = {
       "import { createRequire as createRequireOfNode } from 'node:module'; const require = createRequireOfNode(import.meta.url);"
   }
 }
-const doors = { index: 'src/index.ts', client: 'src/api/client.ts' }
+const entries = { index: 'src/index.ts', client: 'src/api/client.ts' }
 const programs = (names: readonly string[]): Record<string, string> =>
   Object.fromEntries(names.map((name) => [`bin/${name}`, `node/bin/${name}.ts`]))
 
 /**
- * The browser entry point holds all that it needs, resolved for browsers. So any bundler can use it, and a page can
- * load it directly.
+ * Builds the browser entry point with all dependencies included, so that it works with any bundler or directly in a
+ * page.
  */
-async function buildWebDoor (): Promise<void> {
+async function buildWebEntry (): Promise<void> {
   await buildForBrowsers({
     root,
     configFile: false,
@@ -117,7 +117,7 @@ async function buildTypes (): Promise<void> {
   ], { stdio: 'inherit' })
   const [code] = await once(tsc, 'exit') as [number | null]
   if (code !== 0) throw new Error('the declarations could not be made')
-  // tsc leaves the extensions of the sources in declarations
+  // tsc keeps the .ts import extensions in declarations, so rewrite them to .js.
   for (const entry of await readdir(join(dist, 'types'), { recursive: true, withFileTypes: true })) {
     if (!entry.isFile()) continue
     const path = join(entry.parentPath, entry.name)
@@ -135,19 +135,19 @@ async function buildPackage (): Promise<void> {
     cp(join(level.folder, 'prebuilds'), join(dist, 'prebuilds'), { recursive: true }),
     build({
       ...forNode,
-      entryPoints: { ...doors, node: 'node/index.ts', ...programs(peers) },
+      entryPoints: { ...entries, node: 'node/index.ts', ...programs(peers) },
       chunkNames: 'chunks/node/[name]-[hash]'
     }),
-    // `ctl` is run by hand and in loops. Built alone it has fewer files, and starts sooner.
+    // `ctl` is run often, including in loops. A separate build has fewer chunks and starts faster.
     build({ ...forNode, entryPoints: programs([ctl]), chunkNames: 'chunks/ctl/[name]-[hash]' }),
-    // The portable doors once more, for bundlers of pages.
+    // Build the portable entry points a second time, for browser bundlers.
     build({
       ...common,
-      entryPoints: Object.fromEntries(Object.entries(doors).map(([name, path]) => [`browser/${name}`, path])),
+      entryPoints: Object.fromEntries(Object.entries(entries).map(([name, path]) => [`browser/${name}`, path])),
       chunkNames: 'chunks/browser/[name]-[hash]',
       platform: 'browser'
     }),
-    buildWebDoor(),
+    buildWebEntry(),
     buildForBrowsers({ configFile: join(root, 'vite.config.ts'), logLevel: 'warn', plugins: [bundledForBrowsers] })
   ])
   for (const name of [...peers, ctl]) await chmod(join(dist, 'bin', `${name}.js`), 0o755)

@@ -1,15 +1,18 @@
 /**
- * Keeps bundles small. They get one copy of each version of a package, however often npm has installed it, and leave
- * out parts of libraries that nobody calls.
+ * Reduces bundle size: includes each package version once, even if npm installed several copies, and removes unused
+ * library code.
  */
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Plugin } from 'vite'
 
-/** Folder, name and the rest of a path below the innermost `node_modules`. */
+/** Splits a path at the innermost `node_modules` into package folder, package name and remainder. */
 const located = /^(.*\/node_modules\/((?:@[^/]+\/)?[^/]+))(\/.*)$/
 
-/** What gossipsub calls for scores: all weights are zero here, as in Go, so that every score is 0. */
+/**
+ * The peer scoring methods that gossipsub calls. They can be stubbed because all weights are zero, as in the Go
+ * implementation, so every score is 0.
+ */
 export const scoreCalls: readonly string[] = [
   'start',
   'stop',
@@ -29,10 +32,10 @@ export const scoreCalls: readonly string[] = [
 ]
 
 /**
- * Parts of files that are left out because nobody needs them: metrics (5 kB gzipped), scoring (3 kB), and the checks of
- * its parameters (1 kB).
+ * Unused gossipsub code, replaced from `begin` to the end of the file: metrics (5 kB gzipped), scoring (3 kB) and score
+ * parameter validation (1 kB).
  */
-const ends = [
+const stubs = [
   {
     file: '/@libp2p/gossipsub/dist/src/score/peer-score.js',
     begin: 'import ',
@@ -56,28 +59,31 @@ for (const name of ${JSON.stringify(scoreCalls)}) PeerScore.prototype[name] = ()
   }
 ]
 
-/** Files are imported by `addAll` alone; the other commands are 8 kB, gzipped. */
+/** Only `addAll` of @helia/unixfs is used. Removing the other commands saves 8 kB gzipped. */
 const unixfs = {
   file: '/@helia/unixfs/dist/src/unixfs.js',
   unused: /^\.\/commands\/(cat|chmod|cp|ls|mkdir|rm|stat|touch)\.js$/
 }
-/** Directories are ours. */
+/** pinswarm builds directories itself, so the importer's tree builder is unused. */
 const fileImporter = { file: '/ipfs-unixfs-importer/dist/src/index.js', unused: './tree-builder.js' }
 const leftOut = '\0left-out:'
 
-/** Short forms and iterators that it adds to databases: the stores use IndexedDB itself once it is open. */
+/** Unused shortcuts and iterators of idb. The stores use IndexedDB directly once the database is open. */
 const idbExtras = { file: '/idb/build/index.js', begin: 'const readMethods = ', end: 'export {' }
-/** Its place in tabs. */
+/** Browser replacement for @ipld/dag-json. */
 const dagJson = { name: '@ipld/dag-json', instead: join(import.meta.dirname, '../../web/ipfs/dag-json.ts') }
 
-/** They only define things, which their manifests do not say: what nobody uses of them is left out. */
+/** Packages that have no side effects but do not declare it. Marking them enables tree shaking. */
 const pure: ReadonlySet<string> = new Set(['@dnsquery/dns-packet', '@leichtgewicht/ip-codec', 'utf8-codec'])
 
-/** An enum or namespace as TypeScript writes it; bundlers keep it whether or not anybody uses it. */
+/** Matches a compiled TypeScript enum or namespace, which bundlers keep even if it is unused. */
 const namespaces = /^export (?:var|let) (\w+);\n\(function \(\1\) \{\n([\s\S]*?)\n\}\)\(\1 \|\| \(\1 = \{\}\)\);$/gm
 
-/** The same as calls that may be left out. One that is added to in a second place stays as it is. */
-const optional = (code: string): string =>
+/**
+ * Rewrites enums and namespaces as pure calls, so that unused ones are dropped. Those with several declarations are
+ * left unchanged.
+ */
+const markPure = (code: string): string =>
   code.replaceAll(
     namespaces,
     (whole, name: string, body: string) =>
@@ -86,7 +92,7 @@ const optional = (code: string): string =>
         : `export var ${name} = /* @__PURE__ */ (function (${name}) {\n${body}\nreturn ${name};\n})({});`
   )
 
-/** How messages of libp2p are read field by field, which nobody does: 4 kB, gzipped. */
+/** Matches the unused streaming field decoders of libp2p's messages (4 kB gzipped). */
 const fieldReaders = /^( +)\}, function\* \(reader, length, prefix, opts = \{\}\) \{\n[\s\S]*?\n\1\}\);/gm
 
 /** Trace-level log statements of libp2p, which no option of pinswarm enables. */
@@ -94,7 +100,7 @@ const traceLogs = /^ +(?:\w+\.)*log\??\.trace\(.*\);$/gm
 
 export function oneCopy (): Plugin {
   const versions = new Map<string, Promise<string>>()
-  /** By name and version: the folder that stands for all. */
+  /** Maps `name@version` to the folder of the one copy that is bundled. */
   const chosen = new Map<string, string>()
   const versionOf = async (folder: string): Promise<string> => {
     const known = versions.get(folder)
@@ -134,12 +140,12 @@ export function oneCopy (): Plugin {
         if (from < 0 || to < from) throw new Error(`${id} has changed: its extras cannot be left out`)
         return { code: code.slice(0, from) + code.slice(to), map: null }
       }
-      const end = ends.find(({ file }) => id.endsWith(file))
+      const end = stubs.find(({ file }) => id.endsWith(file))
       if (end === undefined) {
         const lean = /\/node_modules\/@?libp2p\//.test(id)
           ? code.replaceAll(fieldReaders, '$1});').replaceAll(traceLogs, ';')
           : code
-        const changed = id.includes('/node_modules/') ? optional(lean) : lean
+        const changed = id.includes('/node_modules/') ? markPure(lean) : lean
         return changed === code ? null : { code: changed, map: null }
       }
       const at = code.indexOf(end.begin)

@@ -1,6 +1,6 @@
 /**
- * LevelDB's binary in the built package, in the place of classic-level/binding.js. The binaries for all common machines come with the package: one
- * that had to be installed beside it would have an install script, which npm, pnpm and yarn stop or ask about.
+ * Replaces classic-level/binding.js in the built package, which ships LevelDB binaries for all common platforms. A
+ * separate dependency would need an install script, which npm, pnpm and yarn block or prompt about.
  */
 const { join } = require('node:path')
 const load = require('node-gyp-build')

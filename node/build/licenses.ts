@@ -1,4 +1,7 @@
-/** What is bundled, by which version and licence: most licences ask for their text to go with the code. */
+/**
+ * Lists the bundled packages with their versions and licenses. Most licenses require their text to be distributed with
+ * the code.
+ */
 import { readdir, readFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 
@@ -10,7 +13,7 @@ interface Manifest {
   readonly license?: string
 }
 
-/** The text of the notice for these modules, by their paths. */
+/** Returns the license notice for the given module paths. */
 export async function notice (modules: Iterable<string>): Promise<string> {
   const folders = new Set([...modules].flatMap((path) => packageOf.exec(path)?.[1] ?? []))
   const byText = new Map<string, Set<string>>()

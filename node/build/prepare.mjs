@@ -1,22 +1,23 @@
 /**
- * npm's `prepare` and `prepack`. They build dist/ for those who install the project from git, pack it, or import it in
- * a clone. This is plain JavaScript, because an old Node may run it before the project's own is installed.
+ * Implements npm's `prepare` and `prepack` scripts, which build dist/ when the project is installed from git, packed,
+ * or imported from a clone. Written in JavaScript, because an old Node.js may run it before the project's own version
+ * is installed.
  */
 import { spawnSync } from 'node:child_process'
 import { existsSync, realpathSync } from 'node:fs'
 
-/** The exit code; what is printed goes to stderr: stdout is npm's. */
+/** Runs a command and returns its exit code. Output goes to stderr, because stdout is reserved for npm. */
 const run = (command, args, options) => spawnSync(command, args, { stdio: ['ignore', 2, 2], ...options }).status ?? 1
 
-/** The project's own Node, which not every package manager puts on the path. */
+/** Path of the project's own Node.js, which not every package manager adds to the PATH. */
 const node = ['node_modules/node/bin/node.exe', 'node_modules/node/bin/node'].find(existsSync) ?? process.execPath
 
 const hasTools = () => existsSync('node_modules/esbuild') && existsSync('node_modules/typescript')
 
 /**
- * Whether npm installs this folder somewhere else, and not its dependencies here. With `--global` and a git URL, the
- * `npm install` that should fetch the build tools inherits `--global`. It then links npm's temporary clone into the
- * prefix instead, and only a failure keeps npm from reporting success.
+ * Returns true if npm is installing this folder as a package elsewhere, rather than installing its dependencies. With
+ * `--global` and a git URL, the `npm install` that should fetch the build tools inherits `--global` and links npm's
+ * temporary clone into the prefix instead. npm then reports success unless this script fails.
  */
 function isInstallation () {
   const { npm_config_global: global, npm_config_location: location, npm_config_local_prefix: project } = process.env
@@ -24,7 +25,7 @@ function isInstallation () {
 }
 
 if (hasTools()) process.exitCode = run(node, ['node/build/build.ts', '--if-changed'])
-// `npm pack` in a fresh clone. The installation comes back here, and builds.
+// `npm pack` in a fresh clone: `npm ci` runs this script again, which then builds.
 else if (process.env.npm_lifecycle_event === 'prepack') {
   process.exitCode = run('npm', ['ci', '--include=dev', '--dry-run=false', '--no-audit', '--no-fund'], {
     shell: process.platform === 'win32'

@@ -1,4 +1,4 @@
-/** Whether something was built since its sources changed last. */
+/** Checks whether a build output is newer than its sources. */
 import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 
@@ -21,13 +21,13 @@ const packageSources = [
   'tsconfig.build.json',
   'vite.config.ts'
 ].map((path) => join(root, path))
-/** What the build of the package writes last. */
+/** The last file that the package build writes. */
 export const lastBuilt = join(root, 'dist/LICENSES.txt')
 
-/** Whether dist/ is what the sources say. */
+/** Returns true if dist/ is up to date. */
 export const isPackageCurrent = async (): Promise<boolean> => await isCurrent(lastBuilt, packageSources)
 
-/** `sources` are files and folders. */
+/** Returns true if `built` is newer than all `sources`, which may be files or folders. */
 export async function isCurrent (built: string, sources: readonly string[]): Promise<boolean> {
   return await changedAt(built) > Math.max(...await Promise.all(sources.map(newestBelow)))
 }

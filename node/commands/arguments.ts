@@ -1,10 +1,10 @@
-/** Flags as the programs of Go take them: a long name after one dash or two, and switches with a value. */
+/** Supports Go-style flags: long names with one or two dashes, and boolean flags with a value. */
 import type { Command } from 'commander'
 import { parseBool } from '../../src/encoding/go/bool.ts'
 import { InvalidValueError } from '../../src/errors.ts'
 
 /**
- * Names of all flags of a program and its commands, and whether they are switches. A short name may be both: `-f` is
+ * Lists the flags of a command and its subcommands, and whether each is boolean. A short name can be both: `-f` is
  * --force in one command and --file in another.
  */
 const flagsOf = (command: Command): ReadonlyArray<readonly [name: string, isSwitch: boolean]> => [
@@ -17,9 +17,8 @@ const flagsOf = (command: Command): ReadonlyArray<readonly [name: string, isSwit
 ]
 
 /**
- * Rewrites Go's forms of flags to those that commander reads: `-name value` to `--name value`, `-c=value` to `-c
- * value`, and `--switch=true` to `--switch`. `--switch=false` is left out. Throws InvalidValueError where a switch has
- * another value.
+ * Rewrites Go-style flags for commander: `-name value` to `--name value`, `-c=value` to `-c value`, and `--switch=true`
+ * to `--switch`. Drops `--switch=false`. Throws InvalidValueError if a boolean flag has any other value.
  */
 export function plainFlags (args: readonly string[], command: Command): readonly string[] {
   const flags = [['help', true] as const, ...flagsOf(command)]
@@ -40,8 +39,8 @@ export function plainFlags (args: readonly string[], command: Command): readonly
 }
 
 /**
- * Makes the program and its commands write to these streams, and throw instead of ending the process. A second file is
- * refused where one is taken, while Go ignores it silently.
+ * Makes a command and its subcommands write to `streams` and throw instead of exiting. Excess arguments are rejected,
+ * whereas the Go implementation ignores them.
  */
 export function quiet (
   command: Command,

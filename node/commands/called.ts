@@ -1,4 +1,4 @@
-/** How a user runs the programs, for the commands that messages suggest. */
+/** Determines how the user invokes the programs, so that messages can suggest commands that work. */
 import { existsSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { packageFolder } from '../package-folder.ts'
@@ -22,7 +22,7 @@ function installed (): Record<'pinswarm' | 'start' | 'ctl' | 'service', string> 
   return { pinswarm: name, start: name, ctl: `${name} ctl`, service: `${name} service` }
 }
 
-/** A clone runs its sources through npm's scripts. */
+/** Command prefixes for use in messages. In a clone, the programs run through npm scripts. */
 export const called = import.meta.url.endsWith('.ts')
   ? { pinswarm: 'npm start -s --', start: 'npm start --', ctl: 'npm run -s ctl --', service: 'npm run -s service --' }
   : installed()

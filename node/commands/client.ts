@@ -1,4 +1,6 @@
-/** `pinswarm add`, `pinswarm status` and the other commands of `ipfs-cluster-ctl`, sent to the peer of a folder. */
+/**
+ * Runs `pinswarm add`, `pinswarm status` and the other `ipfs-cluster-ctl` commands against the peer in a local folder.
+ */
 import type { Environment } from '../../src/config/config.ts'
 import type { LocalApi } from '../apis/local-api.ts'
 import type { Flag } from './ctl/command.ts'
@@ -9,7 +11,7 @@ import { parseFlags } from './ctl/parse.ts'
 import type { ProgramStreams } from './ctl/program.ts'
 
 const config = text('folder', 'configuration and data folder', 'c')
-/** Without its default, to tell whether it was given. */
+/** The --host flag without its default value, to detect whether it was given. */
 const host: Flag<string | undefined> = { ...globalFlags.host, initial: undefined }
 const parse = (args: readonly string[]): ReturnType<typeof parseFlags> =>
   parseFlags(args, { ...globalFlags, config, host }, { leading: true })
@@ -21,14 +23,14 @@ export function isClientCommand (args: readonly string[]): boolean {
     const name = first === 'help' ? second : first
     return !help && values['version'] !== true && name !== 'completion' && commandNames.includes(name)
   } catch {
-    // The options of a peer, or a mistake that its parser reports.
+    // Either the flags are for starting a peer, or they are invalid and that command's parser reports them.
     return false
   }
 }
 
 /**
- * Returns undefined, which selects the default address, if the user names no folder and has none. The peer may then be
- * a system service or a container.
+ * Finds the API of the local peer. Returns undefined, which selects the default address, if no folder is given and the
+ * default folder has no configuration. The peer may then be a system service or a container.
  */
 async function findApi (path: string, environment: Environment): Promise<LocalApi | undefined> {
   const [{ readConfig }, { localApi }, { exists }, { defaultFolder, folderAt, readDocument }, { called }] =

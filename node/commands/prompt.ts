@@ -1,18 +1,17 @@
-/** Questions on the terminal, and whatever else comes by stdin. */
+/** Reads answers to prompts and other input from stdin. */
 import type { Readable } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { TextPieces } from '../../src/input/text.ts'
 
 /**
- * Text from a stream. All callers for one stream share it, so each continues where the last one stopped, and nothing is
- * lost between two questions.
+ * Reads text from a stream. All callers share one instance per stream, so no buffered input is lost between prompts.
  */
 export class Input {
   static readonly #known = new WeakMap<Readable, Input>()
   readonly #chunks: AsyncIterator<Uint8Array | string>
   readonly #pieces = new TextPieces('stdin')
-  #waiting = ''
-  #coming: Promise<boolean> | undefined
+  #buffer = ''
+  #reading: Promise<boolean> | undefined
 
   private constructor (stream: Readable) {
     this.#chunks = stream[Symbol.asyncIterator]() as AsyncIterator<Uint8Array | string>
@@ -24,48 +23,48 @@ export class Input {
     return input
   }
 
-  /** False at the end of the stream. */
+  /** Buffers the next chunk. Returns false at the end of the stream. */
   async #more (): Promise<boolean> {
-    this.#coming ??= this.#chunks.next().then(({ done, value }) => {
-      this.#coming = undefined
-      this.#waiting += done === true ? this.#pieces.end() : this.#pieces.next(Buffer.from(value))
+    this.#reading ??= this.#chunks.next().then(({ done, value }) => {
+      this.#reading = undefined
+      this.#buffer += done === true ? this.#pieces.end() : this.#pieces.next(Buffer.from(value))
       return done !== true
     })
-    return await this.#coming
+    return await this.#reading
   }
 
-  /** The next line; undefined at the end of the stream, and where none has come `within` so many ms. */
+  /** Reads the next line. Returns undefined at the end of the stream, or if no input arrives for `within` ms. */
   async line (within?: number): Promise<string | undefined> {
-    while (!this.#waiting.includes('\n')) {
+    while (!this.#buffer.includes('\n')) {
       const more = this.#more()
       const came = within === undefined
         ? await more
         : await Promise.race([more, sleep(within, undefined, { ref: false })])
-      if (came === undefined || (!came && this.#waiting === '')) return undefined
+      if (came === undefined || (!came && this.#buffer === '')) return undefined
       if (!came) break
     }
-    const [line = ''] = this.#waiting.split('\n', 1)
-    this.#waiting = this.#waiting.slice(line.length + 1)
+    const [line = ''] = this.#buffer.split('\n', 1)
+    this.#buffer = this.#buffer.slice(line.length + 1)
     return line.replace(/\r$/, '')
   }
 
-  /** All that is left, as it comes. */
+  /** Yields the remaining text as it arrives. */
   async *rest (): AsyncGenerator<string> {
     for (let isOpen = true; isOpen;) {
       isOpen = await this.#more()
-      yield this.#waiting
-      this.#waiting = ''
+      yield this.#buffer
+      this.#buffer = ''
     }
   }
 }
 
-/** The next line; undefined at the end of the stream. */
+/** Reads the next line from stdin. Returns undefined at the end of the stream. */
 export const nextLine = async ({ stdin }: Pick<Streams, 'stdin'>): Promise<string | undefined> =>
   await Input.of(stdin).line()
 
 export const isYes = (line: string): boolean => /^\s*y(?:es)?\s*$/i.test(line)
 
-/** `[y/n]`, up to three tries; nothing is no. Undefined where nobody is there to answer. */
+/** Asks a yes/no question, up to three times. An empty answer means no. Returns undefined if stdin has ended. */
 export async function confirm (streams: Streams, question: string): Promise<boolean | undefined> {
   for (let tries = 0; tries < 3; tries++) {
     streams.out(`${question} Continue? [y/n]: `)
@@ -80,8 +79,8 @@ export async function confirm (streams: Streams, question: string): Promise<bool
 export interface Streams {
   readonly stdin: Readable
   readonly out: (text: string) => void
-  /** Results in bulk: resolves when stdout takes more. */
+  /** Writes bulk output to stdout. Resolves when stdout can accept more. */
   readonly write: (bytes: Uint8Array) => Promise<void>
-  /** Talk: never results. */
+  /** Writes diagnostics to stderr. Never used for results. */
   readonly tell: (text: string) => void
 }

@@ -1,4 +1,4 @@
-/** The configuration folder: where it is, what is in it, and how it is made, read and written. */
+/** Locates, creates, reads and writes the configuration folder. */
 import { chmod, mkdir, readFile } from 'node:fs/promises'
 import { homedir, hostname } from 'node:os'
 import { join, resolve } from 'node:path'
@@ -22,7 +22,7 @@ export interface Folder {
   readonly path: string
   readonly config: string
   readonly identity: string
-  /** A path from the configuration, relative to the folder. */
+  /** Resolves a configured path relative to the folder. */
   readonly at: (path: string) => string
 }
 
@@ -36,7 +36,7 @@ export const folderAt = (path: string): Folder => {
   }
 }
 
-/** `IPFS_CLUSTER_PATH`, else `~/.ipfs-cluster`. */
+/** Returns `IPFS_CLUSTER_PATH` if set, or else `~/.ipfs-cluster`. */
 export const defaultFolder = (environment: Environment): string => {
   const given = environment['IPFS_CLUSTER_PATH']
   return given === undefined || given === '' ? join(environment['HOME'] ?? homedir(), '.ipfs-cluster') : given
@@ -51,11 +51,11 @@ export const createFolder = async (folder: Folder): Promise<void> => {
 export interface Loaded {
   readonly config: Config
   readonly identity: Identity
-  /** The file as it is, before the environment. */
+  /** The contents of `service.json`, before environment variables are applied. */
   readonly document: JsonObject
 }
 
-/** `service.json` as it is. */
+/** Reads `service.json` without applying environment variables. */
 export async function readDocument (folder: Folder): Promise<JsonObject> {
   let bytes: Uint8Array
   try {
@@ -73,26 +73,26 @@ export async function readDocument (folder: Folder): Promise<JsonObject> {
 export interface LoadOptions extends AbortOptions {
   readonly fetch?: typeof fetch
   /**
-   * Changes the configuration after the document is read and before the environment applies. `stored` is the file,
-   * which may only name its source.
+   * Transforms the document after it is read and before environment variables are applied. `stored` is the local file,
+   * which may contain only a `source` URL.
    */
   readonly adjust?: (full: JsonObject, stored: JsonObject) => JsonObject
 }
 
-/** What a folder holds, and all findings about it. */
+/** The configuration and identity of a folder, with all errors and warnings about them. */
 export interface Inspected {
-  /** To run with only if there are no errors. */
+  /** Only usable if `findings` has no errors. */
   readonly config: Config
   readonly identity: Identity | undefined
-  /** Whether the identity is in the configuration, as it was before it had its own file. */
+  /** Whether the identity is stored in `service.json` (the legacy format) instead of in its own file. */
   readonly isLegacy: boolean
   readonly document: JsonObject
   readonly findings: Findings
 }
 
 /**
- * Reads configuration and identity, and changes nothing. Throws InvalidConfigError where the configuration is too
- * broken to look for further mistakes.
+ * Reads the configuration and identity without modifying any file. Throws InvalidConfigError if the configuration is
+ * too malformed to validate.
  */
 export async function inspectFolder (
   folder: Folder,
@@ -109,8 +109,8 @@ export async function inspectFolder (
 }
 
 /**
- * Warns when CLUSTER_SECRET differs from the secret of the configuration, because a start without the variable uses the
- * other one.
+ * Warns if CLUSTER_SECRET differs from the configured secret, because a restart without the variable would use the
+ * configured one.
  */
 function inspectSecret (document: JsonObject, { cluster }: Config, environment: Environment, findings: Findings): void {
   const own = secretOf(document)
@@ -144,8 +144,8 @@ async function identityOf (
 }
 
 /**
- * Reads configuration and identity of a folder, applies the environment, and validates everything. Throws
- * InvalidConfigError with all mistakes.
+ * Reads the configuration and identity of a folder, applies environment variables and validates the result. Throws one
+ * InvalidConfigError that lists all errors.
  */
 export async function loadFolder (
   folder: Folder,
@@ -165,7 +165,7 @@ export async function loadFolder (
   return { config, identity, document }
 }
 
-/** The document as it is read, without the identity that old ones hold. */
+/** Separates the identity that legacy configurations contain from the rest of the document. */
 export function withoutLegacyIdentity (
   document: JsonObject
 ): { readonly rest: JsonObject, readonly id?: string, readonly key?: string } {
@@ -179,7 +179,7 @@ export function withoutLegacyIdentity (
   return { rest: { ...document, [name]: others }, id, key }
 }
 
-/** Writes `service.json`, readable only for the owner. Keeps the keys of `original` that this program does not know. */
+/** Writes `service.json`, readable only by its owner. Preserves unknown keys from `original`. */
 export const saveConfig = async (folder: Folder, config: Config, original?: JsonObject): Promise<void> => {
   await writeWhole(folder.config, configText(encodeConfig(config, original)), 0o600)
 }

@@ -1,7 +1,7 @@
 /**
- * Finds what a Go peer left in a configuration folder. Its engines (Pebble, Badger, BoltDB of Raft) cannot be read
- * here, and its LevelDB has another layout. None of it is touched. A peer does not begin with an empty pinset beside
- * it, unless it is told to.
+ * Detects state that a Go peer left in a configuration folder. pinswarm cannot read its storage engines (Pebble,
+ * Badger, Raft's BoltDB), and its LevelDB has a different layout. That data is never modified. A peer refuses to start
+ * with an empty pinset next to it, unless `--resync` is given.
  */
 import { rename } from 'node:fs/promises'
 import { basename, join } from 'node:path'
@@ -13,10 +13,10 @@ import { openLevelStore } from '../store/level-store.ts'
 import { hasStore } from '../store/replace-store.ts'
 import type { Folder } from './folder.ts'
 
-/** The state of a Go peer is here, and none of ours. */
+/** Thrown if the folder contains a Go peer's state but no pinswarm state. */
 export class ForeignStoreError extends Error {
   override name = 'ForeignStoreError'
-  /** Where that state is. */
+  /** Path of the Go peer's state. */
   readonly path: string
   constructor (engine: string, path: string, ours: string) {
     super(
@@ -30,10 +30,10 @@ export class ForeignStoreError extends Error {
   }
 }
 
-/** Files that the engines have from their first start on. */
+/** Matches the files that these engines create on first use. */
 const dataFile = /^(?:CURRENT|MANIFEST.*|raft\.db|.+\.(?:sst|vlog|mem|wal|snap))$/
 
-/** Throws ForeignStoreError where a Go peer's store holds data and ours does not exist. */
+/** Throws ForeignStoreError if a Go peer's store has data and no pinswarm store exists. */
 export async function refuseForeign (
   folder: Folder,
   { datastore: { leveldb, replaced } }: Pick<Config, 'datastore'>
@@ -61,7 +61,7 @@ export async function isGoLevel (path: string, namespace: string): Promise<boole
   }
 }
 
-/** Moves a Go peer's LevelDB out of the way of ours; where it is now. */
+/** Renames a Go peer's LevelDB so that pinswarm can use its path. Returns the new path. */
 export async function setGoLevelAside (path: string): Promise<string> {
   const taken = new Set(await namesIn(join(path, '..')))
   let number = 0

@@ -1,4 +1,4 @@
-/** Who this peer is: `identity.json`, or `CLUSTER_ID` and `CLUSTER_PRIVATEKEY`. */
+/** Loads and saves the peer's identity: `identity.json`, or `CLUSTER_ID` and `CLUSTER_PRIVATEKEY`. */
 import { generateKeyPair, privateKeyFromProtobuf, privateKeyToProtobuf } from '@libp2p/crypto/keys'
 import type { PeerId, PrivateKey } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
@@ -16,12 +16,12 @@ export interface Identity {
 
 const identityOf = (privateKey: PrivateKey): Identity => ({ privateKey, peerId: peerIdFromPrivateKey(privateKey) })
 
-/** A new Ed25519 identity. */
+/** Generates an Ed25519 identity. */
 export const createIdentity = async (): Promise<Identity> => identityOf(await generateKeyPair('Ed25519'))
 
 /**
- * Reads a key from standard base64 of its libp2p protobuf. `at`, or `names`, names the values in errors, which never
- * show the key.
+ * Decodes a base64 libp2p private key and checks it against `id`. Errors identify the values by `at` or `names`, and
+ * never include the key.
  */
 export function decodeIdentity (
   id: string,
@@ -44,7 +44,7 @@ export function decodeIdentity (
   return identity
 }
 
-/** The identity in a file, with the environment put in place of its values; undefined when there is neither. */
+/** Loads the identity from a file. Environment variables override its values. Returns undefined if neither exists. */
 export async function loadIdentity (path: string, environment: Environment): Promise<Identity | undefined> {
   const bytes = await bytesIfThere(path)
   const stored = bytes === undefined ? {} : lowerFields(parseDocument(bytes, 'identity.json'))
@@ -71,7 +71,7 @@ export async function loadIdentity (path: string, environment: Environment): Pro
   })
 }
 
-/** The text of `identity.json`: 4 spaces, no line end, as Go writes it. */
+/** Serializes `identity.json` as the Go implementation does: four-space indentation and no trailing newline. */
 export const identityText = ({ peerId, privateKey }: Identity): string =>
   JSON.stringify(
     { id: peerId.toString(), private_key: base64pad.baseEncode(privateKeyToProtobuf(privateKey)) },
@@ -79,7 +79,7 @@ export const identityText = ({ peerId, privateKey }: Identity): string =>
     4
   )
 
-/** Readable for the owner only. */
+/** Writes the identity file, readable only by its owner. */
 export const saveIdentity = async (path: string, identity: Identity): Promise<void> => {
   await writeWhole(path, identityText(identity), 0o600)
 }

@@ -1,17 +1,17 @@
 /**
- * Allows only one process for each configuration folder, by `cluster.lock`.
+ * Restricts a configuration folder to one process, using `cluster.lock`.
  *
- * Node has no file locks, so the file names its owner: the process ID, and when that process started. So an ID that is
- * used again after a crash or a reboot does not count. Where the system does not tell the start (macOS, Windows), a
- * process that began after the file was written is not its owner.
+ * Node.js has no file locks, so the file records its owner's process ID and start time. The start time detects an ID
+ * reused after a crash or reboot. On systems without `/proc` (macOS, Windows), a process that started after the file
+ * was written is not considered its owner.
  *
- * The file appears with its content, as a link to a finished file, so nobody reads half of it. exFAT and some network
- * shares have no links. There, a process that finds no content looks twice.
+ * The lock is created as a hard link to a complete file, so it is never read half-written. exFAT and some network
+ * shares lack hard links, so a process that finds an empty lock file reads it a second time.
  *
- * A Go peer's file is empty, and `/proc/locks` tells whether it is held.
+ * A Go peer's lock file is empty; `/proc/locks` shows whether it is held.
  *
- * Two processes that find the same stale lock race through a rename. LevelDB has its own lock, which the system
- * releases when the process ends. It protects the data in any case.
+ * If two processes find the same stale lock, a rename decides the race. In any case, the data is protected by LevelDB's
+ * own lock, which the OS releases when the process exits.
  */
 import { randomBytes } from 'node:crypto'
 import { link, readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
@@ -45,13 +45,13 @@ interface Owner {
 }
 
 /**
- * Tells a process from a later one with the same ID, by the boot and the clock ticks from there to its start. Empty
- * where the system does not tell.
+ * Returns a process's start time (clock ticks since boot) and the boot ID, which distinguish it from a later process
+ * with the same ID. Returns an empty string if they are unavailable.
  */
 async function startOf (pid: number): Promise<string> {
   try {
     const [line, boot] = await Promise.all([readFile(`/proc/${pid}/stat`, 'utf8'), bootId()])
-    // the command name, in parentheses, may hold spaces: field 22 is the 20th after it
+    // The command name in parentheses may contain spaces, so count from its end: field 22 is the 20th after it.
     return `${line.slice(line.lastIndexOf(')') + 2).split(' ')[19] ?? ''}@${boot}`
   } catch {
     return ''
@@ -79,15 +79,15 @@ function ownerOf (text: string): Owner | undefined {
 }
 
 /**
- * Whether the machine was booted since. Then another process may have the ID, and a sandbox such as `ProtectProc` of
- * systemd hides when that one began.
+ * Returns true if the machine has rebooted since the lock was taken. Another process may then have the same ID, and a
+ * sandbox such as systemd's `ProtectProc` hides its start time.
  */
 async function isOfEarlierBoot ({ started }: Owner): Promise<boolean> {
   const [, boot] = started.split('@')
   return boot !== undefined && boot !== await bootId().catch(() => boot)
 }
 
-/** A lock of the system on the file, as a Go peer holds it. Linux only. */
+/** Returns true if the file has an OS-level lock, as held by a Go peer. Linux only. */
 async function isLockedBySystem (path: string): Promise<boolean> {
   try {
     const [{ ino }, locks] = await Promise.all([stat(path), readFile('/proc/locks', 'utf8')])
@@ -108,8 +108,8 @@ async function isHeld (path: string, text: string): Promise<boolean> {
 }
 
 /**
- * Whether a process is younger than the file, and so cannot have written it. Some file systems store times in steps of
- * two seconds.
+ * Returns true if the process started after the file was written, and so cannot own it. Allows for file systems with
+ * two-second timestamp resolution.
  */
 async function beganAfter (pid: number, path: string): Promise<boolean> {
   const [start, written] = await Promise.all([
@@ -119,19 +119,19 @@ async function beganAfter (pid: number, path: string): Promise<boolean> {
   return start !== undefined && written !== undefined && start > written + 2000
 }
 
-/** Ms in which whoever made the file writes its content. */
+/** Time allowed for the creator of a lock file to write its content, in ms. */
 const writingTime = 50
 
-/** Locks of this very process. */
+/** Paths of the locks that this process holds. */
 const held = new Set<string>()
 
 /**
- * Takes the lock of a folder. Throws FolderLockedError when this or another process has it, or when the folder cannot
- * be written.
+ * Locks a folder. Throws FolderLockedError if any process, including this one, holds the lock, or if the folder is not
+ * writable.
  */
 export const lockFolder = async (folder: string): Promise<FolderLock> => await lockFile(join(folder, 'cluster.lock'))
 
-/** The same with a file of any name. */
+/** Like `lockFolder`, but with an explicit lock file path. */
 export async function lockFile (path: string): Promise<FolderLock> {
   const mine = `${path}.${process.pid}.${randomBytes(4).toString('hex')}`
   const content = JSON.stringify({ pid: process.pid, started: await startOf(process.pid) })
@@ -141,7 +141,7 @@ export async function lockFile (path: string): Promise<FolderLock> {
     await handOver(dirname(mine), [basename(mine)])
     for (let attempt = 0;; attempt++) {
       try {
-        await appear(mine, path, content)
+        await linkOrWrite(mine, path, content)
         break
       } catch (error) {
         if (codeOf(error) !== 'EEXIST' || attempt === 10) throw error
@@ -174,18 +174,19 @@ export async function lockFile (path: string): Promise<FolderLock> {
   }
 }
 
-/** Makes a finished file appear under another name; EEXIST where that is taken. */
-async function appear (finished: string, path: string, content: string): Promise<void> {
+/** Atomically creates `path` as a link to a complete file. Rejects with EEXIST if it exists. */
+async function linkOrWrite (finished: string, path: string, content: string): Promise<void> {
   try {
     await link(finished, path)
   } catch (error) {
     if (codeOf(error) === 'EEXIST') throw error
-    // This file system has no links, which systems report by many different errors. A real failure occurs again here.
+    // Assume that the file system lacks hard links, since the error code for that varies. Any other failure recurs in
+    // this write.
     await writeFile(path, content, { flag: 'wx', mode: 0o600 })
   }
 }
 
-/** Moves the stale file away. Puts it back when another process had replaced it in between. */
+/** Removes a stale lock file. Restores it if another process replaced it in the meantime. */
 async function removeStale (path: string, text: string, aside: string): Promise<void> {
   try {
     await rename(path, aside)
@@ -194,6 +195,6 @@ async function removeStale (path: string, text: string, aside: string): Promise<
     throw error
   }
   const found = await readIfThere(aside)
-  if (found !== undefined && found !== text) await appear(aside, path, found).catch(() => {})
+  if (found !== undefined && found !== text) await linkOrWrite(aside, path, found).catch(() => {})
   await rm(aside, { force: true })
 }

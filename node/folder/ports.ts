@@ -1,4 +1,4 @@
-/** Ports that are free on this machine, and those that another program has. */
+/** Finds free ports, and detects configured ports that are already in use. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
 import { createSocket } from 'node:dgram'
@@ -8,7 +8,7 @@ import type { Config } from '../../src/config/config.ts'
 import { codeOf } from '../system/files.ts'
 import { defaultPeerName } from './folder.ts'
 
-interface Place {
+interface Binding {
   readonly host: string | undefined
   readonly port: number
   readonly isUdp: boolean
@@ -18,15 +18,15 @@ interface Held {
   readonly release: () => Promise<void>
 }
 
-/** Binds the port, as a peer would; port 0 takes a free one. Rejects where that is not possible. */
-async function hold ({ host, port, isUdp }: Place): Promise<Held> {
+/** Binds a port as a peer would; port 0 selects a free one. Rejects if binding fails. */
+async function hold ({ host, port, isUdp }: Binding): Promise<Held> {
   if (isUdp) {
     const socket = createSocket(host?.includes(':') === true ? 'udp6' : 'udp4').bind({
       port,
       address: host,
       exclusive: true
     })
-    // One that is not bound keeps the process alive all the same.
+    // Close the socket on failure, because even an unbound socket keeps the process alive.
     try {
       await once(socket, 'listening')
     } catch (error) {
@@ -59,8 +59,11 @@ const releaseAll = async (held: readonly Held[]): Promise<void> => {
   }))
 }
 
-/** Where an address listens; undefined for Unix sockets, names, and QUIC, which is not listened on. */
-function placeOf (address: Multiaddr): Place | undefined {
+/**
+ * Extracts the host and port. Returns undefined for Unix sockets, DNS names and QUIC, which pinswarm does not listen
+ * on.
+ */
+function bindingOf (address: Multiaddr): Binding | undefined {
   const [, host, transport, port, rest = ''] = /^\/ip[46]\/([^/]+)\/(tcp|udp)\/(\d+)(.*)$/.exec(address.toString())
     ?? []
   return host === undefined || rest.startsWith('/quic')
@@ -69,7 +72,7 @@ function placeOf (address: Multiaddr): Place | undefined {
 }
 
 async function isTaken (address: Multiaddr): Promise<boolean> {
-  const place = placeOf(address)
+  const place = bindingOf(address)
   if (place === undefined || place.port === 0) return false
   try {
     await (await hold(place)).release()
@@ -82,7 +85,7 @@ async function isTaken (address: Multiaddr): Promise<boolean> {
 const withPort = (address: Multiaddr, port: number): Multiaddr =>
   multiaddr(address.toString().replace(/\/(tcp|udp)\/\d+/, `/$1/${port}`))
 
-/** Every list of addresses that a peer listens on, replaced by what `change` makes of it. */
+/** Returns the configuration with `change` applied to each list of listen addresses. */
 async function withListeners (
   config: Config,
   change: (addresses: readonly Multiaddr[], key: string) => Promise<readonly Multiaddr[]>
@@ -117,7 +120,7 @@ async function withListeners (
   }
 }
 
-/** Listen addresses whose port another program has now, each with its key. */
+/** Returns the listen addresses whose ports are in use, each with its configuration key. */
 export async function takenAddresses (config: Config): Promise<ReadonlyArray<readonly [key: string, address: string]>> {
   const found: Array<readonly [string, string]> = []
   await withListeners(config, async (addresses, key) => {
@@ -128,11 +131,11 @@ export async function takenAddresses (config: Config): Promise<ReadonlyArray<rea
 }
 
 /**
- * The configuration with free ports in place of those that `replace` selects. If the peer is named after its machine,
- * the first new port is added to its name, since another peer there has that name.
+ * Replaces the ports that `replace` selects with free ones. If the peer name is the host name, appends the first new
+ * port to it, to distinguish it from another peer on the same machine.
  */
 async function withFreePorts (config: Config, replace: (address: Multiaddr) => Promise<boolean>): Promise<Config> {
-  // All ports are held until the last one is known, so that they differ.
+  // Keep all ports bound until the end, so that they are distinct.
   const held: Held[] = []
   try {
     const changed = await withListeners(config, async (addresses) => {
@@ -157,9 +160,9 @@ async function withFreePorts (config: Config, replace: (address: Multiaddr) => P
   }
 }
 
-/** Every listen port replaced by a free one. */
+/** Replaces every listen port with a free one. */
 export const withRandomPorts = async (config: Config): Promise<Config> =>
   await withFreePorts(config, async (address) => await Promise.resolve(/\/(?:tcp|udp)\//.test(address.toString())))
 
-/** Listen ports that another program has replaced by free ones. */
+/** Replaces the listen ports that are in use with free ones. */
 export const withoutTakenPorts = async (config: Config): Promise<Config> => await withFreePorts(config, isTaken)

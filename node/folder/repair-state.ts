@@ -1,6 +1,6 @@
 /**
- * Repairs stores, and the CRDT state of a peer that does not run: files that cannot be read, and everything that is
- * derived from the blocks.
+ * Repairs the stores and CRDT state of a stopped peer: fixes unreadable files and rebuilds all data derived from the
+ * blocks.
  */
 import { readdir } from 'node:fs/promises'
 import type { ComponentLogger } from '../../src/component.ts'
@@ -12,7 +12,7 @@ import { openLevelStore } from '../store/level-store.ts'
 import { finishReplacing } from '../store/replace-store.ts'
 
 export interface RepairStoreOptions {
-  /** Told why the files are being mended, when they are. */
+  /** Called with the cause before damaged files are repaired. */
   readonly onDamage?: ((error: StoreError) => void) | undefined
 }
 
@@ -22,24 +22,24 @@ export interface RepairStateOptions extends RepairStoreOptions {
   readonly logger: ComponentLogger
 }
 
-/** Mends the files of any store, where they do not read; nothing where there is none. */
+/** Repairs the files of a store if they are unreadable. Does nothing if there is no store. */
 export async function repairStore (path: string, options: RepairStoreOptions): Promise<void> {
   if ((await readdir(path).catch(() => [])).length === 0) return
-  await mended(path, options, async () => {
+  await withRepair(path, options, async () => {
     await (await openLevelStore(path)).close()
   })
 }
 
-/** `path`: the folder of LevelDB. Resolves with what there is afterwards. */
+/** Repairs the LevelDB at `path` and rebuilds its CRDT state. Returns a summary of the result. */
 export async function repairState (path: string, options: RepairStateOptions): Promise<CrdtInfo> {
-  return await mended(path, options, async () => await rebuilt(path, options))
+  return await withRepair(path, options, async () => await rebuilt(path, options))
 }
 
-/** Does it at once, or after the files were mended. */
-async function mended<T> (path: string, { onDamage }: RepairStoreOptions, use: () => Promise<T>): Promise<T> {
+/** Runs `use`. If the store is damaged, repairs its files and then retries. */
+async function withRepair<T> (path: string, { onDamage }: RepairStoreOptions, use: () => Promise<T>): Promise<T> {
   try {
     await finishReplacing(path)
-    // Writing on top of damaged tables could end the process.
+    // Check first, because writing to a store with damaged tables can crash the process.
     await checkTables(path)
     return await use()
   } catch (error) {

@@ -1,4 +1,4 @@
-/** Scoped API tokens of a folder: `tokens.json`, readable for the owner only. */
+/** Stores a folder's scoped API tokens in `tokens.json`, readable only by its owner. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { TokenRecord, TokenSource } from '../../src/api/auth/tokens.ts'
 import { decodeTokens, encodeTokens } from '../../src/api/auth/tokens.ts'
@@ -11,7 +11,7 @@ import { FolderLockedError, lockFile } from './lock.ts'
 
 const pathOf = (folder: Folder): string => folder.at('tokens.json')
 
-/** All of them, expired ones too. Throws where the file cannot be read. */
+/** Reads all tokens, including expired ones. Throws if the file is unreadable. */
 export async function readTokens (folder: Folder): Promise<readonly TokenRecord[]> {
   const bytes = await bytesIfThere(pathOf(folder))
   if (bytes === undefined) return []
@@ -19,17 +19,17 @@ export async function readTokens (folder: Folder): Promise<readonly TokenRecord[
   try {
     return decodeTokens(text)
   } catch (error) {
-    // where it is no JSON, this says the place
+    // If the text is not valid JSON, this throws an error with the position.
     parseJsonText(text, 'tokens.json')
     throw error
   }
 }
 
-/** Attempts, and ms between them, to have one's turn: a change takes a few ms. */
+/** Number of attempts to take the lock, and the delay between them in ms. An update takes only a few ms. */
 const attempts = 200
 const pause = 50
 
-async function turn (path: string): Promise<FolderLock> {
+async function waitForLock (path: string): Promise<FolderLock> {
   for (let attempt = 1;; attempt++) {
     try {
       return await lockFile(path)
@@ -40,15 +40,15 @@ async function turn (path: string): Promise<FolderLock> {
   }
 }
 
-/** Puts what `change` makes of the tokens in their place; whoever else changes them waits. */
+/** Updates the tokens with `change`, holding a lock that blocks concurrent updates. */
 export async function changeTokens (
   folder: Folder,
   change: (tokens: readonly TokenRecord[]) => readonly TokenRecord[]
 ): Promise<void> {
-  const lock = await turn(folder.at('tokens.lock'))
+  const lock = await waitForLock(folder.at('tokens.lock'))
   try {
     const text = encodeTokens(change(await readTokens(folder)))
-    // A file beyond the limits could not be read again, which would lock out every token.
+    // Validate before writing: a file that exceeds the limits could not be read back, which would disable every token.
     decodeTokens(text)
     await writeWhole(pathOf(folder), text, 0o600)
   } finally {
@@ -57,8 +57,8 @@ export async function changeTokens (
 }
 
 /**
- * Reads the file again whenever it has changed, so that a running peer needs no restart. If it cannot be read, nobody
- * is let in.
+ * Returns a token source that reloads the file whenever it changes, so that no restart is needed. If the file is
+ * unreadable, all scoped tokens are rejected.
  */
 export function tokensOf (folder: Folder, log: Logger): TokenSource {
   let version: string | undefined
@@ -67,7 +67,7 @@ export function tokensOf (folder: Folder, log: Logger): TokenSource {
     try {
       return new Map((await readTokens(folder)).map((record) => [record.id, record]))
     } catch (error) {
-      // After a system error the file is read again, since that may succeed without a change of the file.
+      // Retry after a system error, which may clear without the file changing.
       if (codeOf(error) !== undefined) version = undefined
       log.error('tokens.json cannot be read, no scoped token is let in:', error)
       return new Map()

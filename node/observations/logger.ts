@@ -1,4 +1,4 @@
-/** The log on stderr, in go-log's format, with a level per facility. */
+/** Logger that writes to stderr in go-log's format, with a level per facility. */
 import { createWriteStream } from 'node:fs'
 import { basename, dirname } from 'node:path'
 import type { ComponentLogger, Logger } from '../../src/component.ts'
@@ -24,7 +24,10 @@ const colours: Readonly<Record<Level, string>> = {
   fatal: '\u001b[31m'
 }
 
-/** Facilities of the cluster: a bare level means all of them. Others keep `quiet` until they are named. */
+/**
+ * The facilities that a level without a facility applies to. Those in `quiet` keep their level unless it is set
+ * explicitly.
+ */
 const clusterFacilities = new Set([
   'cluster',
   'service',
@@ -69,20 +72,20 @@ const quiet: Readonly<Record<string, Level>> = {
 export interface LoggerOptions {
   /** `level` or `facility:level`, separated by commas. @default 'info' */
   readonly levels?: string | undefined
-  /** Everything at debug level. @default false */
+  /** Log everything at debug level. @default false */
   readonly debug?: boolean | undefined
   /** @default 'nocolor', or 'color' on a terminal */
   readonly format?: 'color' | 'nocolor' | 'json' | undefined
-  /** Put into every line. @default none */
+  /** Labels added to every line. @default {} */
   readonly labels?: Readonly<Record<string, string>> | undefined
-  /** Where a finished line goes. @default stderr */
+  /** Writes a formatted line. Defaults to stderr. */
   readonly write?: ((line: string) => void) | undefined
-  /** Texts that no line may hold: the cluster secret, private keys. */
+  /** Strings to redact from every line, such as the cluster secret and private keys. */
   readonly hidden?: readonly string[] | undefined
 }
 
 export interface NodeLogger extends ComponentLogger {
-  /** Adds a text that no line may hold from now on. */
+  /** Adds a string to redact from all later lines. */
   readonly hide: (text: string) => void
 }
 
@@ -97,7 +100,7 @@ const levelOf = (word: string): Level => {
   return level
 }
 
-/** Level of each facility from `level,facility:level,…`; the entry `''` is the overall one. */
+/** Parses `level,facility:level,…` into levels by facility. The key `''` holds the default level. */
 export function parseLevels (text: string): ReadonlyMap<string, Level> {
   const found = new Map<string, Level>()
   for (const part of text.split(',').map((item) => item.trim()).filter((item) => item !== '')) {
@@ -122,17 +125,17 @@ const textOf = (value: unknown): string => {
   return String(value)
 }
 
-/** Each `%s` and its kin takes a value; the values left over follow. */
+/** Substitutes values for placeholders such as `%s`, and appends the remaining values. */
 function fill (message: string, values: readonly unknown[]): string {
   let used = 0
   const text = message.replaceAll(/%[sdiocp]/gi, (place) => used < values.length ? textOf(values[used++]) : place)
   return [text, ...values.slice(used).map(textOf)].join(' ')
 }
 
-/** `folder/file.ts:12` of whoever called the logger. */
+/** Returns the source location of the logger's caller, as `folder/file.ts:12`. */
 function callerOf (): string {
   const usual = Error.stackTraceLimit
-  // Each further call in the text would cost as much as the rest of the line.
+  // Limit the stack depth: each extra frame costs as much as formatting the rest of the line.
   Error.stackTraceLimit = 4
   const frame = (new Error('where').stack ?? '').split('\n')[4] ?? ''
   Error.stackTraceLimit = usual
@@ -140,7 +143,7 @@ function callerOf (): string {
   return path === '' ? '-' : `${basename(dirname(path))}/${basename(path)}:${line}`
 }
 
-/** A logger whose levels come from the options. Throws InvalidConfigError for a level that does not exist. */
+/** Creates a logger. Throws InvalidConfigError for an unknown level. */
 export function createLogger (options: LoggerOptions = {}): NodeLogger {
   const chosen = parseLevels(options.levels ?? 'info')
   const hidden = (options.hidden ?? []).filter((text) => text !== '')
@@ -203,7 +206,7 @@ export function createLogger (options: LoggerOptions = {}): NodeLogger {
 const formats = ['color', 'nocolor', 'json'] as const
 const isFormat = (word: string | undefined): word is typeof formats[number] => formats.some((format) => format === word)
 
-/** Levels of go-log's variable, `level` or `facility=level`: wrong ones are told and left out. */
+/** Parses go-log's level variable (`level` or `facility=level`). Invalid entries are reported and skipped. */
 function levelsOf (text: string | undefined): string | undefined {
   const parts = (text ?? '').split(',').map((part) => part.trim().replace('=', ':')).filter((part) => {
     if (part === '') return false
@@ -218,7 +221,7 @@ function levelsOf (text: string | undefined): string | undefined {
   return parts.length === 0 ? undefined : parts.join(',')
 }
 
-/** `app=x,site=y` */
+/** Parses labels of the form `app=x,site=y`. */
 const labelsOf = (text = ''): Readonly<Record<string, string>> =>
   Object.fromEntries(
     text.split(',').map((pair) => pair.split('=')).flatMap(([key = '', value, ...more]) =>
@@ -226,11 +229,14 @@ const labelsOf = (text = ''): Readonly<Record<string, string>> =>
     )
   )
 
-/** A variable about the log; one that is set, but empty is as good as none, as in Go. */
+/** Reads a logging environment variable. An empty value counts as unset, as in the Go implementation. */
 export const valueOf = (environment: Environment, name: string): string | undefined =>
   environment[name] === '' ? undefined : environment[name]
 
-/** What the programs use: `--loglevel`, `--debug`, and go-log's own variables where no flag is given. */
+/**
+ * Creates the logger of the command-line programs from `--loglevel` and `--debug`, falling back to go-log's environment
+ * variables.
+ */
 export function loggerFromEnvironment (
   settings: { readonly loglevel?: string | undefined, readonly debug?: boolean | undefined },
   environment: Environment

@@ -1,4 +1,4 @@
-/** What `observations.metrics` switches on: the figures of a peer and of its process as Prometheus reads them. */
+/** Serves the peer's and the process's metrics to Prometheus. Enabled by `observations.metrics`. */
 import { collectDefaultMetrics, Counter, Gauge, Registry } from 'prom-client'
 import type { Api } from '../../src/api/api.ts'
 import { ApiResponse, empty } from '../../src/api/http/response.ts'
@@ -17,16 +17,16 @@ export interface MetricsComponents {
 }
 
 /** Metrics of the process, shared by all peers in it, because their observers cannot be removed. */
-let processFigures: Registry | undefined
+let processMetrics: Registry | undefined
 function ofProcess (): Registry {
-  if (processFigures === undefined) {
-    processFigures = new Registry()
-    collectDefaultMetrics({ register: processFigures })
+  if (processMetrics === undefined) {
+    processMetrics = new Registry()
+    collectDefaultMetrics({ register: processMetrics })
   }
-  return processFigures
+  return processMetrics
 }
 
-/** Registers the metric; the function brings it up to date. */
+/** Registers a metric and returns a function that updates it. */
 function register (
   { name, help, type, read }: ClusterMetric,
   registry: Registry,
@@ -44,7 +44,7 @@ function register (
   }
 }
 
-/** The figures as text, made for each request out of numbers that are kept anyway. */
+/** Returns a function that renders the metrics as text, computed per request from existing counters. */
 function metricsText ({ cluster, measures }: Pick<MetricsComponents, 'cluster' | 'measures'>): () => Promise<string> {
   const readings = (): Readings => ({ measures, sync: cluster.sync(), bandwidth: cluster.bandwidth(), now: Date.now() })
   const registry = new Registry()
@@ -58,7 +58,7 @@ function metricsText ({ cluster, measures }: Pick<MetricsComponents, 'cluster' |
   }
 }
 
-/** `GET /metrics` on the configured address. Not listening yet. */
+/** Creates the server for `GET /metrics` on the configured address, without starting it. */
 export function openMetricsEndpoint (
   { cluster, measures, logger }: MetricsComponents,
   { prometheusEndpoint }: MetricsConfig

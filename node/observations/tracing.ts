@@ -1,6 +1,6 @@
 /**
- * Sends traces of a peer to an OpenTelemetry collector (OTLP over HTTP). `observations.tracing` switches it on, and it
- * is loaded only then.
+ * Sends a peer's traces to an OpenTelemetry collector (OTLP over HTTP). Only loaded if `observations.tracing` enables
+ * it.
  */
 import type { Context, Span as RecordedSpan, TextMapGetter, Tracer as Recorder } from '@opentelemetry/api'
 import { ROOT_CONTEXT, SpanKind, SpanStatusCode, trace, TraceFlags } from '@opentelemetry/api'
@@ -29,15 +29,15 @@ export interface TracingComponents {
 
 export interface Tracing {
   readonly tracer: Tracer
-  /** Sends what waits; for a few seconds at most. */
+  /** Flushes the pending spans, waiting a few seconds at most. */
   readonly stop: () => Promise<void>
 }
 
-/** Ms for which one batch is tried. A collector that does not answer delays a stop by as much. */
+/** Timeout for exporting one batch, in ms. An unresponsive collector delays shutdown by this much. */
 const exportTimeout = 3000
-/** Spans that wait at most; further ones are dropped. */
+/** Maximum number of queued spans. Further spans are dropped. */
 const queueSize = 8192
-/** Ms between two log lines about a collector that refuses traces. */
+/** Minimum interval between warnings about failed exports, in ms. */
 const quietTime = 600_000
 
 const kinds = { internal: SpanKind.INTERNAL, server: SpanKind.SERVER, client: SpanKind.CLIENT } as const
@@ -48,14 +48,14 @@ const headersOf: TextMapGetter<Carrier> = {
   get: (carrier, name) => carrier.get(name) ?? undefined
 }
 
-/** Where OTLP/HTTP collectors take traces, unless the address names a path of its own. */
+/** Appends the standard OTLP/HTTP traces path, unless the endpoint already has a path. */
 export function tracesUrl (endpoint: string): string {
   const url = new URL(endpoint)
   if (url.pathname === '/') url.pathname = '/v1/traces'
   return url.href
 }
 
-/** Not sending yet: it does once there are spans. */
+/** Creates the tracer. Nothing is sent until spans are recorded. */
 export function openTracing (config: TracingConfig, components: TracingComponents): Tracing {
   const log = components.logger.forComponent('observations')
   const url = tracesUrl(config.otlpEndpoint)
@@ -67,12 +67,12 @@ export function openTracing (config: TracingConfig, components: TracingComponent
       'service.instance.id': components.clusterId,
       cluster_id: components.clusterId
     }),
-    // Go's client sends a context that is not sampled with each request; that says nothing about what is wanted here.
+    // The Go client marks every request's trace context as not sampled, so ignore that flag and apply the local ratio.
     sampler: new ParentBasedSampler({ root: ratio, remoteParentNotSampled: ratio }),
     spanLimits: { attributeValueLengthLimit: 1024 },
     spanProcessors: [
       new BatchSpanProcessor({
-        exporter: told(new OTLPTraceExporter({ url, timeoutMillis: exportTimeout }), url, log),
+        exporter: withErrorLog(new OTLPTraceExporter({ url, timeoutMillis: exportTimeout }), url, log),
         maxQueueSize: queueSize,
         exportTimeoutMillis: 2 * exportTimeout
       })
@@ -89,25 +89,25 @@ export function openTracing (config: TracingConfig, components: TracingComponent
   }
 }
 
-/** The exporter, its failures told now and then, and kept from whoever waits for it. */
-function told (exporter: SpanExporter, url: string, log: Logger): SpanExporter {
-  let [toldAt, lost, isTold] = [-Infinity, 0, false]
+/** Wraps an exporter so that failures are logged, with a rate limit, instead of being propagated. */
+function withErrorLog (exporter: SpanExporter, url: string, log: Logger): SpanExporter {
+  let [loggedAt, lost, isLogged] = [-Infinity, 0, false]
   return {
     export: (spans, done) => {
       exporter.export(spans, ({ code, error }) => {
         if (code !== ExportResultCode.SUCCESS) {
           lost += spans.length
-          if (performance.now() - toldAt > quietTime) {
-            toldAt = performance.now()
-            isTold = true
+          if (performance.now() - loggedAt > quietTime) {
+            loggedAt = performance.now()
+            isLogged = true
             log.warn(
               `the collector at ${url} does not take traces: ${lost} spans are lost:`,
               errorText(error ?? 'no reason was given')
             )
             lost = 0
           }
-        } else if (isTold) {
-          isTold = false
+        } else if (isLogged) {
+          isLogged = false
           log.info(`the collector at ${url} takes traces again`)
         }
         done({ code: ExportResultCode.SUCCESS })
@@ -125,10 +125,10 @@ function told (exporter: SpanExporter, url: string, log: Logger): SpanExporter {
 class PeerTracer implements Tracer {
   readonly #recorder: Recorder
   /**
-   * The span around the running code. It is this peer's own, whatever else is traced in the process. Code that outlives
-   * its request, such as a connection, still has the request's span here, so ended spans do not count.
+   * The current span, tracked per peer and independently of other tracing in the process. Code that outlives its
+   * request, such as a connection, still sees that request's span, so ended spans are ignored.
    */
-  readonly #around = new AsyncLocalStorage<PeerSpan>()
+  readonly #storage = new AsyncLocalStorage<PeerSpan>()
 
   constructor (recorder: Recorder) {
     this.#recorder = recorder
@@ -147,7 +147,7 @@ class PeerTracer implements Tracer {
       links: others.map((other) => ({ context: other })),
       ...attributes === undefined ? {} : { attributes }
     }, context)
-    return new PeerSpan(span, trace.setSpan(context, span), this.#around)
+    return new PeerSpan(span, trace.setSpan(context, span), this.#storage)
   }
 
   current (): TracePlace | undefined {
@@ -156,7 +156,7 @@ class PeerTracer implements Tracer {
   }
 
   #running (): PeerSpan | undefined {
-    const span = this.#around.getStore()
+    const span = this.#storage.getStore()
     return span?.isEnded === false ? span : undefined
   }
 }
@@ -165,12 +165,12 @@ class PeerSpan implements Span {
   readonly context: Context
   isEnded = false
   readonly #span: RecordedSpan
-  readonly #around: AsyncLocalStorage<PeerSpan>
+  readonly #storage: AsyncLocalStorage<PeerSpan>
 
   constructor (span: RecordedSpan, context: Context, around: AsyncLocalStorage<PeerSpan>) {
     this.#span = span
     this.context = context
-    this.#around = around
+    this.#storage = around
   }
 
   get place (): TracePlace {
@@ -185,7 +185,7 @@ class PeerSpan implements Span {
     this.#span.setStatus({ code: SpanStatusCode.ERROR, message: errorText(error).slice(0, 1024) })
   }
   run<T> (work: () => T): T {
-    return this.#around.run(this, work)
+    return this.#storage.run(this, work)
   }
 
   end (): void {

@@ -1,5 +1,5 @@
-/** Identifies the current boot of the machine. It tells a crash of the machine from a killed process. */
+/** Identifies the current boot, to distinguish a machine crash from a killed process. */
 import { readFile } from 'node:fs/promises'
 
-/** Differs from boot to boot. Rejects where the system does not tell. */
+/** Returns an ID that changes with every boot. Rejects if the system does not provide one. */
 export const bootId = async (): Promise<string> => (await readFile('/proc/sys/kernel/random/boot_id', 'utf8')).trim()

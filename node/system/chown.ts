@@ -1,27 +1,30 @@
 /**
- * When root runs a command on the folder of a service, the service must be able to use what that makes. So new files and
- * folders get the owner of the folder that they are in.
+ * Gives new files and folders the owner of their parent folder. When root runs a command on a service's folder, the
+ * service can then still use the files that it creates.
  */
 import type { Stats } from 'node:fs'
 import { lchown, lstat, mkdir, stat } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 
-/** The owner of a file or folder. Undefined where it is missing, and unless this is root, who alone can give files away. */
+/**
+ * Returns the stats of a path, for its owner. Returns undefined if the path is missing or the process is not root,
+ * since only root can change ownership.
+ */
 export const ownerOf = async (path: string): Promise<Stats | undefined> =>
   process.getuid?.() === 0 ? await stat(path).catch(() => undefined) : undefined
 
-/** Gives these files of a folder to its owner, as far as they are root's and the file system can do it. */
+/** Transfers the named root-owned files to the owner of their folder, if the file system supports it. */
 export async function handOver (folder: string, names: readonly string[]): Promise<void> {
   const owner = await ownerOf(folder)
   if (owner === undefined || owner.uid === 0) return
   for (const path of names.map((name) => join(folder, name))) {
     const file = await lstat(path).catch(() => undefined)
-    // A file with several links may belong elsewhere.
+    // Skip files with several hard links, which may belong to another location.
     if (file?.uid === 0 && file.nlink === 1) await lchown(path, owner.uid, owner.gid).catch(() => {})
   }
 }
 
-/** Makes a folder, and those above it, where they are missing. */
+/** Creates a folder and its missing parents. If run as root, gives them the owner of the nearest existing parent. */
 export async function makeFolder (path: string, mode?: number): Promise<void> {
   const first = await mkdir(path, { recursive: true, mode })
   if (first === undefined) return

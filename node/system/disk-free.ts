@@ -1,10 +1,10 @@
-/** Room on the disk of a folder. */
+/** Measures free disk space. */
 import { statfs } from 'node:fs/promises'
 import { homedir } from 'node:os'
 
 /**
- * Bytes that a user's programs can still write there. Undefined where there is no such folder, or the system does not
- * tell. `~` is the home of this user.
+ * Returns the bytes available to unprivileged users on a folder's disk, or undefined if the folder is missing or the
+ * size is unknown. `~` expands to the user's home folder.
  */
 export async function diskFree (folder: string): Promise<bigint | undefined> {
   try {

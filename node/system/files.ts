@@ -1,14 +1,14 @@
-/** Small file helpers that several files of this room share. */
+/** Small file system helpers. */
 import { randomBytes } from 'node:crypto'
 import { open, readFile, rename, rm, stat } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { ownerOf } from './chown.ts'
 
-/** `ENOENT`, `EACCES`… of a failed system call. */
+/** Returns the code of a failed system call, such as `ENOENT` or `EACCES`. */
 export const codeOf = (error: unknown): string | undefined =>
   error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : undefined
 
-/** The bytes of a file; undefined when there is none. */
+/** Reads a file, or returns undefined if it does not exist. */
 export async function bytesIfThere (path: string): Promise<Buffer | undefined> {
   try {
     return await readFile(path)
@@ -18,12 +18,12 @@ export async function bytesIfThere (path: string): Promise<Buffer | undefined> {
   }
 }
 
-/** The text of a file that only programs write, which is UTF-8; undefined when there is none. */
+/** Reads a program-generated UTF-8 file, or returns undefined if it does not exist. */
 export const readIfThere = async (path: string): Promise<string | undefined> => (await bytesIfThere(path))?.toString()
 
 /**
- * Identifies a version of a file, including its permissions. A file that is missing or cannot be read has a version,
- * too.
+ * Returns a string that changes whenever a file or its permissions change. A missing or unreadable file also has a
+ * version.
  */
 export async function fileVersion (path: string): Promise<string> {
   try {
@@ -35,8 +35,8 @@ export async function fileVersion (path: string): Promise<string> {
 }
 
 /**
- * Replaces a file as a whole. A reader, or a crash, sees either the old text or the new one. When root runs this, the
- * file keeps its owner, and a new file gets the owner of `like`, or root where there is none.
+ * Replaces a file atomically: readers see either the old or the new text, even after a crash. If run as root, an
+ * existing file keeps its owner, and a new file gets the owner of `like` (or root, if `like` is missing).
  */
 export async function writeWhole (path: string, text: string, mode: number, like = dirname(path)): Promise<void> {
   const owner = await ownerOf(path) ?? await ownerOf(like)
@@ -44,7 +44,7 @@ export async function writeWhole (path: string, text: string, mode: number, like
   try {
     const file = await open(temporary, 'wx', mode)
     try {
-      // not every file system can
+      // Not every file system supports chown.
       if (owner !== undefined) await file.chown(owner.uid, owner.gid).catch(() => {})
       await file.writeFile(text)
       await file.sync()

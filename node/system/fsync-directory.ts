@@ -1,9 +1,9 @@
-/** Names of files on the disk itself. */
 import { open } from 'node:fs/promises'
 import { codeOf } from './files.ts'
 
 /**
- * Names that files in a folder were given survive power loss only after this; systems that cannot do it are left alone.
+ * Fsyncs a directory, so that created and renamed entries survive a power loss. Does nothing on systems that do not
+ * support it.
  */
 export async function syncFolder (folder: string): Promise<void> {
   try {

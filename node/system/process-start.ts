@@ -1,11 +1,11 @@
-/** When a process began, where there is no `/proc`: asks a program of the system, so it is for rare questions. */
+/** Gets a process's start time on systems without `/proc`. Spawns a system program, so use it sparingly. */
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 
 const run = promisify(execFile)
 const timeout = 10_000
 
-/** `ps` of macOS, the BSDs and Linux; in English and UTC, to the second. */
+/** Queries `ps` on macOS, BSD and Linux. The result is in English and UTC, with one-second resolution. */
 async function fromPs (pid: number): Promise<string> {
   const { stdout } = await run('ps', ['-o', 'lstart=', '-p', String(pid)], {
     timeout,
@@ -14,7 +14,7 @@ async function fromPs (pid: number): Promise<string> {
   return `${stdout.trim()} UTC`
 }
 
-/** Tells also of processes of other users, which Get-Process does not. */
+/** Queries CIM on Windows. Unlike Get-Process, this also covers other users' processes. */
 async function fromPowerShell (pid: number): Promise<string> {
   const command =
     `(Get-CimInstance Win32_Process -Filter 'ProcessId=${pid}').CreationDate.ToUniversalTime().ToString('o')`
@@ -25,7 +25,7 @@ async function fromPowerShell (pid: number): Promise<string> {
   return stdout.trim()
 }
 
-/** Unix ms; undefined where the system does not tell. */
+/** Returns a process's start time in Unix ms, or undefined if it is unavailable. */
 export async function processStart (pid: number): Promise<number | undefined> {
   try {
     const start = Date.parse(await (process.platform === 'win32' ? fromPowerShell(pid) : fromPs(pid)))

@@ -1,17 +1,15 @@
-/**
- * Tells systemd how far the service is. Node has no Unix datagram sockets, so systemd's own program sends the messages.
- */
+/** Reports the service's state to systemd. Uses `systemd-notify`, because Node.js has no Unix datagram sockets. */
 import { execFile } from 'node:child_process'
 import type { Logger } from '../../src/component.ts'
 import type { Environment } from '../../src/config/config.ts'
 import { recoveryGuide } from '../../src/consensus/raft/errors.ts'
 
-/** Ms to wait for systemd, which must not hold up the peer. */
+/** Timeout for `systemd-notify` in ms, so that it cannot block the peer. */
 const patience = 5000
-/** Keeps the interval within the range of a timer, in ms. */
+/** Upper bound for the watchdog interval in ms, which keeps it within the range of a timer. */
 const maxWatchdogInterval = 60_000
 
-/** Sends this where a service manager waits for it (`Type=notify`, `NotifyAccess=all`). Never rejects. */
+/** Sends a notification if a service manager expects one (`Type=notify`, `NotifyAccess=all`). Never rejects. */
 async function notify (environment: Environment, log: Logger, args: readonly string[]): Promise<void> {
   if ((environment['NOTIFY_SOCKET'] ?? '') === '') return
   await new Promise<void>((resolve) => {
@@ -22,7 +20,7 @@ async function notify (environment: Environment, log: Logger, args: readonly str
   })
 }
 
-/** Sends `READY=1`, and what `systemctl status` shows. */
+/** Sends `READY=1`, and optionally the status text for `systemctl status`. */
 export const notifyReady = async (environment: Environment, log: Logger, status?: string): Promise<void> => {
   await notify(environment, log, ['--ready', ...status === undefined ? [] : [`--status=${status}`]])
 }
@@ -47,17 +45,17 @@ export function startWatchdog (environment: Environment, log: Logger): () => Pro
   }
 }
 
-/** Ms that the start of the service waits for an IPFS or a Raft leader. The machine's boot may wait for it, too. */
-const startPatience = 30_000
+/** How long service startup waits for IPFS or a Raft leader, in ms. The system boot may be waiting for it too. */
+const startTimeout = 30_000
 
 export interface StartOptions {
-  /** What is missing by now. */
+  /** Returns the components that are not ready yet. */
   readonly lacking: () => readonly string[]
-  /** Where the IPFS should be. */
+  /** Location of the IPFS node, for the status message. */
   readonly ipfs: string
-  /** The consensus depends on other peers, so it may never become ready. @default false */
+  /** True with Raft, which depends on other peers and so may never become ready. @default false */
   readonly isRaft?: boolean | undefined
-  /** @default 30_000 */
+  /** Time in ms until the service counts as started even if the peer is not ready. @default 30_000 */
   readonly patience?: number | undefined
 }
 
@@ -77,8 +75,8 @@ function obstacleOf ({ lacking, ipfs, isRaft }: StartOptions): readonly [status:
 }
 
 /**
- * Waits until the peer is ready, and notifies systemd. If the IPFS or a Raft leader is missing for long, the service
- * counts as started, and its status names what it waits for.
+ * Waits until the peer is ready, then notifies systemd. If IPFS or a Raft leader stays unavailable, reports the service
+ * as started, with a status that names the cause.
  */
 export async function startedService (
   ready: Promise<void>,
@@ -94,7 +92,7 @@ export async function startedService (
     reported = status
     log.warn(`${status}. ${remedy}`)
     sending = sending.then(async () => await notifyReady(environment, log, status))
-  }, options.patience ?? startPatience)
+  }, options.patience ?? startTimeout)
   try {
     await ready
   } finally {

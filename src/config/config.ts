@@ -1,4 +1,4 @@
-/** The whole configuration of a peer, and the one that a new peer begins with. */
+/** The complete configuration of a peer, and the defaults for a new one. */
 import { defaultsOf } from './schema/schema.ts'
 import type { GroupName, GroupValues, Section } from './sections.ts'
 import { groups } from './sections.ts'
@@ -18,10 +18,10 @@ export type IpfsConnectorConfig = { readonly kind: 'ipfshttp', readonly ipfshttp
   readonly helia: HeliaConfig
 }
 
-/** Every value a peer runs with. Durations in ms, sizes in bytes. An undefined component is off. */
+/** All settings of a peer. Durations are in ms and sizes in bytes. An undefined component is disabled. */
 export interface Config {
   readonly cluster: ClusterConfig
-  /** Where `raft` is set, `crdt` has its defaults and does not count. */
+  /** If `raft` is set, `crdt` holds its defaults and is ignored. */
   readonly consensus: GroupValues<'consensus'>
   readonly api: GroupValues<'api'>
   readonly ipfsConnector: IpfsConnectorConfig
@@ -36,13 +36,16 @@ export interface Config {
 
 export type Environment = Readonly<Record<string, string | undefined>>
 
-/** All components of a group. */
+/** Returns the defaults for all components of a group. */
 const defaultsIn = <G extends GroupName>(name: G): GroupValues<G> =>
   Object.fromEntries(
     Object.entries<Section>(groups[name]).map(([component, { schema }]) => [component, defaultsOf(schema)])
   ) as GroupValues<G>
 
-/** Browsers can join a peer with the embedded store as it is; a peer beside kubo listens as Go's does. */
+/**
+ * Returns the `cluster` defaults. A peer with the embedded store also listens for browsers; a peer with kubo uses the
+ * Go implementation's listeners.
+ */
 function defaultCluster (ipfs: 'ipfshttp' | 'helia'): ClusterConfig {
   const defaults = defaultsOf(clusterSchema)
   return ipfs === 'helia'
@@ -51,8 +54,8 @@ function defaultCluster (ipfs: 'ipfshttp' | 'helia'): ClusterConfig {
 }
 
 /**
- * What `init` writes: one consensus, one connector and one datastore, and all components of the other groups. The
- * platform supplies the name of the peer and a fresh secret.
+ * Returns the configuration that `init` writes: one consensus, one connector, one datastore, and every component of the
+ * other groups. The caller supplies the peer name and a new secret.
  */
 export const defaultConfig = (
   settings: { readonly peername: string, readonly secret: string, readonly ipfs: 'ipfshttp' | 'helia' }

@@ -1,4 +1,4 @@
-/** From a document to a configuration, or to all that is wrong with it. */
+/** Decodes a JSON document into a configuration, collecting all errors. */
 import { formatDuration } from '../encoding/go/duration.ts'
 import { isObject } from '../encoding/object-fields.ts'
 import type { Config, Environment, IpfsConnectorConfig } from './config.ts'
@@ -22,9 +22,9 @@ import { noRaftFollowers } from './sections/raft.ts'
 import { everybodyPins, noRewardsInRaft, rewardsSchema } from './sections/rewards.ts'
 
 export interface DecodeOptions {
-  /** Stands in for an empty `cluster.peername`. */
+  /** Fallback for an empty `cluster.peername`. */
   readonly peername: string
-  /** Told once per unknown key, per section that nothing here runs, and per key that has no effect. */
+  /** Called once for each unknown key, unsupported section and key that has no effect. */
   readonly warn: (message: string) => void
 }
 
@@ -37,14 +37,14 @@ export function decodeConfig (document: Json, { peername, warn }: DecodeOptions)
 }
 
 export interface ReadConfig {
-  /** To run with only if there are no errors: defaults stand in for what is wrong. */
+  /** Only usable if there are no errors, because invalid values are replaced by their defaults. */
   readonly config: Config
-  /** The document with the environment in place of its values. */
+  /** The document with environment variables applied. */
   readonly document: JsonObject
   readonly findings: Findings
 }
 
-/** The configuration that a document and the environment make, and all that there is to say about it. */
+/** Builds the configuration from a document and environment variables, and returns it with all errors and warnings. */
 export function readConfig (
   document: JsonObject,
   environment: Environment,
@@ -83,7 +83,7 @@ function read (document: Json, peername: string, findings: Findings): Config {
     findings.refuse('informer', 'no informers are passed')
   }
   warnOfOpenApis(config.api, findings)
-  warnOfTheRest(document, findings)
+  warnOfUnknown(document, findings)
   return withRewards(config, lookUp(document, 'rewards'), findings)
 }
 
@@ -117,7 +117,7 @@ function readGroup<G extends GroupName> (name: G, components: Components, findin
   ) as GroupValues<G>
 }
 
-/** Undefined where the component is off. */
+/** Reads a component's section. Returns undefined if the component is disabled. */
 function readComponent (
   { schema, absent }: Section,
   value: Json | undefined,
@@ -172,7 +172,7 @@ function readDatastore (engines: Components, consensus: Components, findings: Fi
   const names = [...engines.keys()].filter((name) => name === 'leveldb' || foreignEngines.includes(name))
   const [name] = names
   if (name === undefined || names.length > 1) {
-    // A configuration for Raft needs none.
+    // A Raft configuration needs no datastore section.
     if (name !== undefined || !consensus.has('raft')) {
       findings.refuse(
         'datastore',
@@ -189,7 +189,7 @@ function readDatastore (engines: Components, consensus: Components, findings: Fi
   return { leveldb: defaultsOf(leveldbSchema), replaced: replacedEngine(name, section ?? {}) }
 }
 
-function warnOfTheRest (document: JsonObject, findings: Findings): void {
+function warnOfUnknown (document: JsonObject, findings: Findings): void {
   for (const name of Object.keys(document)) {
     const key = name.toLowerCase()
     if (['cluster', 'rewards', 'source', 'state'].includes(key)) continue

@@ -1,4 +1,4 @@
-/** Finding sections in a document as it is: names of groups in any case, `null` for what is missing. */
+/** Looks up sections in a raw document. Group names are case-insensitive, and `null` counts as missing. */
 import { isObject, spellingOf } from '../encoding/object-fields.ts'
 import type { Json, JsonObject } from './json.ts'
 import type { Findings } from './schema/diagnostics.ts'
@@ -9,7 +9,7 @@ export const lookUp = (object: JsonObject, key: string): Json | undefined => {
   return name === undefined ? undefined : object[name] ?? undefined
 }
 
-/** The components of a group such as `api`, by name. */
+/** Returns the components of a group such as `api`, by name. */
 export function componentsIn (document: JsonObject, key: string, findings?: Findings): ReadonlyMap<string, Json> {
   const value = lookUp(document, key)
   if (value === undefined) return new Map()

@@ -1,4 +1,4 @@
-/** From a configuration to the text of `service.json`. */
+/** Serializes a configuration to `service.json`. */
 import type { Config } from './config.ts'
 import { componentsIn, lookUp } from './document.ts'
 import type { Json, JsonObject } from './json.ts'
@@ -10,7 +10,7 @@ import { clusterSchema } from './sections/cluster.ts'
 import { foreignEngines } from './sections/datastore.ts'
 import { rewardsSchema } from './sections/rewards.ts'
 
-/** The values of the components that run, by their names. */
+/** Returns the values of a group's enabled components, by name. */
 function runningIn (config: Config, name: GroupName): ReadonlyMap<string, Values<Fields>> {
   const { [name]: group, consensus: { raft } } = config
   if (name === 'consensus' && raft !== undefined) return new Map([['raft', raft]])
@@ -19,7 +19,10 @@ function runningIn (config: Config, name: GroupName): ReadonlyMap<string, Values
   )
 }
 
-/** The document to write: our sections, and what `original` has that we do not know, in Go's order. */
+/**
+ * Builds the document to write, in the Go implementation's key order. Preserves unknown sections and keys from
+ * `original`.
+ */
 export function encodeConfig (config: Config, original: JsonObject = {}): JsonObject {
   const written: Array<readonly [string, Json]> = [[
     'cluster',
@@ -27,14 +30,14 @@ export function encodeConfig (config: Config, original: JsonObject = {}): JsonOb
   ]]
   for (const { name, key, sections } of allGroups) {
     const kept = componentsIn(original, key)
-    // Go writes no datastore beside Raft.
+    // The Go implementation writes no datastore section for Raft.
     if (key === 'datastore' && config.consensus.raft !== undefined && kept.size === 0) continue
     const running = runningIn(config, name)
-    // The engine that a Go peer uses stays the only one in the file.
-    const isGos = key === 'datastore' && foreignEngines.some((engine) => kept.has(engine))
+    // If the file names a Go storage engine, keep it as the only datastore.
+    const hasGoEngine = key === 'datastore' && foreignEngines.some((engine) => kept.has(engine))
     const components = [...new Set([...sections.keys(), ...kept.keys()])].toSorted().flatMap((component) => {
       const schema = sections.get(component)?.schema
-      const values = isGos ? undefined : running.get(component)
+      const values = hasGoEngine ? undefined : running.get(component)
       const section = schema === undefined
         ? kept.get(component)
         : values && encodeSection(schema, values, kept.get(component))
@@ -52,7 +55,9 @@ export function encodeConfig (config: Config, original: JsonObject = {}): JsonOb
   return Object.fromEntries(written)
 }
 
-/** JSON as Go writes it: 2 spaces, `<`, `>` and `&` escaped, no line end. */
+/**
+ * Formats JSON as the Go implementation does: two-space indentation, `<`, `>` and `&` escaped, and no trailing newline.
+ */
 export const configText = (document: JsonObject): string =>
   JSON.stringify(document, null, 2).replaceAll(
     /[<>&\u2028\u2029]/g,

@@ -1,4 +1,4 @@
-/** `CLUSTER_*` variables in place of what a document says. */
+/** Overrides the values of a configuration document with `CLUSTER_*` environment variables. */
 import { isObject, spellingOf } from '../encoding/object-fields.ts'
 import type { Environment } from './config.ts'
 import { componentsIn } from './document.ts'
@@ -12,7 +12,7 @@ import { allGroups, prefixOf, schemaOf } from './sections.ts'
 import { clusterSchema } from './sections/cluster.ts'
 import { rewardsSchema } from './sections/rewards.ts'
 
-/** Components that run without their section are written out where a variable is about them. */
+/** Adds the default section of each implicitly enabled component that an environment variable refers to. */
 function withImplied (document: JsonObject, environment: Environment): JsonObject {
   const hasRewards = ['CLUSTER_REWARDS_PAYER', 'CLUSTER_REWARDS_PAYTO'].some((name) => (environment[name] ?? '') !== '')
   let complete = hasRewards && spellingOf(document, 'rewards') === undefined ? { ...document, rewards: {} } : document
@@ -22,7 +22,7 @@ function withImplied (document: JsonObject, environment: Environment): JsonObjec
       const prefix = `${prefixOf(component)}_`
       if (!Object.entries(environment).some(([name, text]) => name.startsWith(prefix) && text !== undefined)) continue
       const kept = componentsIn(complete, key)
-      // of the connectors there is one
+      // Only one IPFS connector is allowed.
       if (kept.has(component) || kept.has('helia')) continue
       const group = { ...Object.fromEntries(kept), [component]: encodeSection(schema, defaultsOf(schema)) }
       complete = { ...complete, [spellingOf(complete, key) ?? key]: group }
@@ -32,8 +32,8 @@ function withImplied (document: JsonObject, environment: Environment): JsonObjec
 }
 
 /**
- * Applies the `CLUSTER_*` variables to the document. They count for sections that it has, and for components that run
- * without a section. Throws InvalidConfigError, which names the variable.
+ * Applies the `CLUSTER_*` environment variables to the sections in the document, and to components that run without a
+ * section. Throws InvalidConfigError naming an invalid variable.
  */
 export function applyEnvironment (document: JsonObject, environment: Environment): JsonObject {
   const findings = new Findings()
@@ -43,7 +43,7 @@ export function applyEnvironment (document: JsonObject, environment: Environment
 }
 
 export function withVariables (document: JsonObject, environment: Environment, findings: Findings): JsonObject {
-  // In Go it means a network that anybody may enter.
+  // In the Go implementation, an empty secret means an open network.
   if (environment['CLUSTER_SECRET'] === '') {
     findings.warn('CLUSTER_SECRET', ' is set, but empty: cluster.secret of the configuration counts')
   }

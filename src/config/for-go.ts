@@ -1,4 +1,4 @@
-/** A configuration for a Go peer: what it would misread is taken out, or refused. */
+/** Converts a configuration for a Go peer, removing or rejecting anything that it would misread. */
 import { formatDuration, parseDuration } from '../encoding/go/duration.ts'
 import { isObject, spellingOf } from '../encoding/object-fields.ts'
 import { InvalidConfigError } from '../errors.ts'
@@ -9,17 +9,19 @@ import { durationKind } from './schema/value-types.ts'
 import { sections } from './sections.ts'
 import { rewardsSchema } from './sections/rewards.ts'
 
-/** The object with this part of it replaced; null takes it out. */
+/** Returns the object with the nested object at `key` transformed by `replace`. A null result disables that section. */
 export function replaced (object: JsonObject, key: string, replace: (part: JsonObject) => Json): JsonObject {
   const name = spellingOf(object, key)
   const part = name === undefined ? undefined : object[name]
   return name !== undefined && isObject(part) ? { ...object, [name]: replace(part) } : object
 }
 
-const isOurListener = (address: Json): boolean =>
+const isBrowserListener = (address: Json): boolean =>
   typeof address === 'string' && /\/(?:webrtc-direct|tls\/ws|wss)(?:\/|$)/.test(address)
 
-/** Go has no days and weeks. What is no duration stays, and is refused there as here. */
+/**
+ * Converts days and weeks, which Go durations lack, to hours. An invalid duration is left for the Go peer to reject.
+ */
 function hours (text: string): string {
   try {
     return /[dw]/.test(text) ? formatDuration(parseDuration(text)) : text
@@ -62,9 +64,10 @@ const sectionsForGo = (document: JsonObject): JsonObject =>
   )
 
 /**
- * Changes the document so that a Go peer can run it. Pebble replaces our LevelDB, which Go would open as its own. Keys
- * and listeners that only we have are removed. Throws InvalidConfigError if a Go peer cannot do the same job. For
- * example, Go does not know `ipfs_connector.helia`, and would drive the IPFS at port 5001 instead.
+ * Converts the document so that a Go peer can run it. Replaces LevelDB with Pebble, because a Go peer would open
+ * pinswarm's LevelDB as its own, and removes pinswarm-only keys and listeners. Throws InvalidConfigError if a Go peer
+ * cannot behave equivalently. For example, it would ignore `ipfs_connector.helia` and use the IPFS node on port 5001
+ * instead.
  */
 export function configForGo (document: JsonObject): JsonObject {
   const connector = spellingOf(document, 'ipfs_connector')
@@ -87,7 +90,7 @@ export function configForGo (document: JsonObject): JsonObject {
   const cluster = replaced(sectionsForGo(document), 'cluster', (own) => {
     const listen = spellingOf(own, 'listen_multiaddress')
     if (listen === undefined) return own
-    const addresses = [own[listen] ?? []].flat().filter((address) => !isOurListener(address))
+    const addresses = [own[listen] ?? []].flat().filter((address) => !isBrowserListener(address))
     return { ...own, [listen]: addresses.length === 1 ? addresses[0] ?? [] : addresses }
   })
   return replaced(cluster, 'datastore', (engines) => (engines['leveldb'] ?? null) === null ? engines : { pebble: {} })

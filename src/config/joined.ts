@@ -1,4 +1,4 @@
-/** `service.json` of a peer that changes to another cluster. */
+/** Rewrites `service.json` for a peer that joins another cluster. */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { isObject, spellingOf } from '../encoding/object-fields.ts'
@@ -8,31 +8,31 @@ import { defaultsOf } from './schema/schema.ts'
 import { encodeSection } from './schema/write-section.ts'
 import { raftSchema } from './sections/raft.ts'
 
-/** What the owner of a peer says. What he leaves out stays as before. */
+/** A node owner's reward settings. Omitted settings keep their current values. */
 export interface Offer {
   readonly payTo?: string | undefined
-  /** Bytes. */
+  /** Storage offered, in bytes. */
   readonly maxStorage?: number | undefined
 }
 
-/** What a member has to know of its cluster. */
+/** The settings that a peer needs to belong to a cluster. */
 export interface Membership extends Offer {
-  /** @default the cluster has no rewards */
+  /** Peer ID of the rewards payer. Omitted if the cluster has no rewards. */
   readonly payer?: string | undefined
   readonly secret: string
   readonly clusterName: string
   readonly trustedPeers: '*' | readonly PeerId[]
-  /** Members through which it finds the others at each start. */
+  /** Addresses of the peers to connect to at each start. */
   readonly addresses: readonly Multiaddr[]
-  /** It follows, and changes nothing. @default as before */
+  /** Whether the peer is a read-only follower. If omitted, the current setting is kept. */
   readonly isReader?: boolean | undefined
-  /** @default it has CRDT consensus */
+  /** Whether the cluster uses Raft instead of CRDT consensus. @default false */
   readonly isRaft?: boolean | undefined
-  /** @default as before */
+  /** If omitted, the current setting is kept. */
   readonly allowLightPeers?: boolean | undefined
 }
 
-/** Undefined takes the key out. */
+/** Sets keys in a section. A value of undefined removes the key. */
 function withKeys (section: JsonObject, values: Readonly<Record<string, Json | undefined>>): JsonObject {
   const kept = Object.entries(section).filter(([name]) => !Object.hasOwn(values, name.toLowerCase()))
   return Object.fromEntries([
@@ -43,7 +43,7 @@ function withKeys (section: JsonObject, values: Readonly<Record<string, Json | u
   ])
 }
 
-/** Sets keys of a section, which is made where it is missing. */
+/** Sets keys in a nested section, creating the section if necessary. */
 function withSection (object: JsonObject, [key, ...deeper]: readonly string[], values: JsonObject): JsonObject {
   if (key === undefined) return withKeys(object, values)
   const name = spellingOf(object, key) ?? key
@@ -62,7 +62,7 @@ export const withPayer = (document: JsonObject, payer: string | undefined, payTo
     ? withKeys(document, { rewards: undefined })
     : withSection(document, ['rewards'], { payer, ...payTo === undefined ? {} : { pay_to: payTo } })
 
-/** The embedded store has a limit of its own, which would be reached first. */
+/** Sets the storage budget. Also sets the embedded store's own limit, which could otherwise be reached first. */
 const withStorage = (document: JsonObject, bytes: number): JsonObject =>
   replaced(
     withSection(document, ['pin_tracker', 'stateless'], { max_storage: bytes }),
@@ -71,8 +71,9 @@ const withStorage = (document: JsonObject, bytes: number): JsonObject =>
   )
 
 /**
- * Replaces the membership in the document. `pinset` names a new folder for the state, if there was a state. Both change
- * in one write, because a new secret beside the old pinset would bring the old pins into the new cluster.
+ * Replaces the membership settings in the document. `pinset` names a new state folder, if the peer already had state.
+ * Both change in one write, because the new secret combined with the old pinset would leak the old pins into the new
+ * cluster.
  */
 export function joined (
   document: JsonObject,
@@ -96,11 +97,11 @@ export function joined (
       crdt: withKeys(isObject(crdt) ? crdt : {}, { cluster_name: clusterName, trusted_peers: trusted })
     }
   })
-  // A configuration for Raft may have no datastore.
+  // A Raft configuration may lack the datastore section.
   const whole = spellingOf(consensus, 'datastore') === undefined && (isRaft !== true || pinset !== undefined)
     ? { ...consensus, datastore: { leveldb: {} } }
     : consensus
-  // Sections of engines that Go has say nothing of where this peer keeps its state.
+  // Drop the sections of Go storage engines, which do not determine where this peer stores its state.
   return pinset === undefined ? whole : replaced(whole, 'datastore', (engines) => {
     const name = spellingOf(engines, 'leveldb')
     const leveldb = name === undefined ? undefined : engines[name]

@@ -1,4 +1,4 @@
-/** Changing the cluster secret: configurations between the old secret and the new one. */
+/** Edits the configuration during a rotation of the cluster secret. */
 import { spellingOf } from '../encoding/object-fields.ts'
 import { InvalidConfigError } from '../errors.ts'
 import { replaced } from './for-go.ts'
@@ -19,7 +19,7 @@ const listOf = (section: JsonObject, key: string): readonly string[] => {
 const without = (section: JsonObject, key: string): JsonObject =>
   Object.fromEntries(Object.entries(section).filter(([name]) => name.toLowerCase() !== key))
 
-/** The secret that the document has; empty where it has none. */
+/** Returns the document's cluster secret, or an empty string if it has none. */
 export function secretOf (document: JsonObject): string {
   let found = ''
   replaced(document, 'cluster', (section) => {
@@ -29,7 +29,7 @@ export function secretOf (document: JsonObject): string {
   return found
 }
 
-/** Whether the document still has secrets that it is leaving. */
+/** Returns true if the document still lists previous secrets. */
 export function isRotating (document: JsonObject): boolean {
   let found = false
   replaced(document, 'cluster', (section) => {
@@ -40,8 +40,9 @@ export function isRotating (document: JsonObject): boolean {
 }
 
 /**
- * Makes `next` the secret of the document. The peer still accepts and reaches members with the former secret. Throws
- * InvalidConfigError if there is no former secret, or if there are too many already. The error never holds a secret.
+ * Sets `next` as the cluster secret and keeps the current one as a previous secret, so that peers still using it can
+ * connect. Throws InvalidConfigError if there is no current secret or too many previous ones. The error never contains
+ * a secret.
  */
 export const withNewSecret = (document: JsonObject, next: string): JsonObject => {
   if (secretOf(document) === '') throw new InvalidConfigError('cluster.secret', 'there is none to change: it is empty')
@@ -62,6 +63,6 @@ export const withNewSecret = (document: JsonObject, next: string): JsonObject =>
   })
 }
 
-/** The document that knows its own secret only. */
+/** Removes the previous secrets from the document. */
 export const withoutPreviousSecrets = (document: JsonObject): JsonObject =>
   replaced(document, 'cluster', (section) => without(section, 'previous_secrets'))

@@ -1,6 +1,6 @@
 /**
- * The list of all sections of `service.json`. A new component is one line in it; defaults, reading, writing and
- * variables follow.
+ * Registry of all `service.json` sections. Adding a component takes one line here; its defaults, parsing, serialization
+ * and environment variables are derived from it.
  */
 import type { JsonObject } from './json.ts'
 import type { Fields, Schema, SchemaValues } from './schema/schema.ts'
@@ -26,19 +26,16 @@ import { raftSchema } from './sections/raft.ts'
 export interface Section {
   readonly schema: Schema<Fields>
   /**
-   * What it means when the file lacks the section.
-   * - `off`: the component does not run.
-   * - `defaults`: it runs with its defaults, and its variables count.
-   * - `refused`: its group needs it, or another one in its place.
-   * - an object: it runs as if the file had this section.
+   * The behavior if the file lacks the section:
+   * - `off`: the component is disabled.
+   * - `defaults`: the component runs with its defaults, and its environment variables apply.
+   * - `refused`: an error, unless another component of the group is configured.
+   * - an object: the component runs as if the file had this section.
    */
   readonly absent: 'off' | 'defaults' | 'refused' | JsonObject
 }
 
-/**
- * Groups and sections; groups in the order in which they are written. The property of a group is the camel case of its
- * key.
- */
+/** The sections by group, in written order. A group's property name is its key in camelCase. */
 export const groups = {
   consensus: { crdt: { schema: crdtSchema, absent: 'refused' }, raft: { schema: raftSchema, absent: 'off' } },
   api: {
@@ -52,7 +49,7 @@ export const groups = {
   },
   pinTracker: { stateless: { schema: statelessSchema, absent: 'defaults' } },
   monitor: { pubsubmon: { schema: pubsubmonSchema, absent: 'defaults' } },
-  // Files from before the allocator had a section chose by free space alone.
+  // Configurations that predate the allocator section allocated by free space only.
   allocator: { balanced: { schema: balancedSchema, absent: { allocate_by: ['freespace'] } } },
   informer: {
     disk: { schema: diskSchema, absent: 'off' },
@@ -66,14 +63,14 @@ export const groups = {
   datastore: { leveldb: { schema: leveldbSchema, absent: 'refused' } }
 } as const satisfies Readonly<Record<string, Readonly<Record<string, Section>>>>
 
-/** Components of Go that do not run here yet, by the key of their group: their sections are kept. */
+/** Components of the Go implementation that are not supported yet, by group key. Their sections are preserved. */
 export const later: Readonly<Record<string, readonly string[]>> = { informer: ['numpin'] }
 
 export type GroupName = keyof typeof groups
 
 type Off = { readonly absent: 'off' }
 type Merged<T> = { readonly [P in keyof T]: T[P] }
-/** The values of a group: those of each component by its name, undefined where it is off. */
+/** The values of a group's components by name. A disabled component is undefined. */
 export type GroupValues<G extends GroupName> = Merged<
   & {
     readonly [C in keyof (typeof groups)[G] as (typeof groups)[G][C] extends Off ? never : C]: SectionValues<
@@ -90,30 +87,30 @@ type SectionValues<S> = S extends { readonly schema: infer T } ? SchemaValues<T>
 
 export interface Group {
   readonly name: GroupName
-  /** Its key in the file. */
+  /** The group's key in the file. */
   readonly key: string
   readonly sections: ReadonlyMap<string, Section>
 }
-/** The same list for loops. */
+/** `groups` as an array, for iteration. */
 export const allGroups: readonly Group[] = Object.entries(groups).map(([name, sections]) => ({
   name: name as GroupName,
   key: keyOf(name),
   sections: new Map<string, Section>(Object.entries(sections))
 }))
 
-/** Whether this is the key of `cluster`, of `rewards` or of a group. */
+/** Returns true if `key` is `cluster`, `rewards` or the key of a group. */
 export const isKnown = (key: string): boolean =>
   key === 'cluster' || key === 'rewards' || allGroups.some((group) => group.key === key)
 
-/** What the variables of a component begin with. */
+/** Returns the prefix of a component's environment variables. */
 export const prefixOf = (component: string): string => variableOf('CLUSTER', component)
 
-/** What is read of a component's section; undefined where nothing here knows it. */
+/** Returns the schema of a component's section, or undefined if the component is unknown. */
 export const schemaOf = ({ key, sections }: Group, component: string): Schema<Fields> | undefined =>
   sections.get(component)?.schema
     ?? (key === 'datastore' && foreignEngines.includes(component) ? foreignSchema : undefined)
 
-/** Every section that is read here: where it stands, its keys, and what its environment variables begin with. */
+/** Every supported section, with its path, schema and environment variable prefix. */
 export const sections: ReadonlyArray<
   { readonly path: readonly string[], readonly schema: Schema<Fields>, readonly prefix: string }
 > = [

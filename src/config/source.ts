@@ -1,4 +1,4 @@
-/** A configuration that lives at a URL: `{"source": "https://…"}`. */
+/** Loads a remote configuration, referenced as `{"source": "https://…"}`. */
 import { withTimeout } from '../async/signals.ts'
 import type { AbortOptions } from '../component.ts'
 import { errorText, systemClock } from '../component.ts'
@@ -13,8 +13,8 @@ import { typeName } from './schema/schema.ts'
 const maxBytes = 4 * 2 ** 20
 
 /**
- * Parses a file as a JSON object. Throws InvalidConfigError with the place of the fault. The error never quotes the
- * file, which may hold a secret.
+ * Parses a file as a JSON object. Throws InvalidConfigError with the position of a syntax error. The error never quotes
+ * the file, which may contain a secret.
  */
 export function parseDocument (given: Uint8Array | string, name: string): JsonObject {
   let document: Json
@@ -27,7 +27,7 @@ export function parseDocument (given: Uint8Array | string, name: string): JsonOb
   return document
 }
 
-/** Where the document says the configuration is; undefined when it is the configuration itself. */
+/** Returns the URL of the remote configuration, or undefined if the document is itself the configuration. */
 export function sourceOf (document: JsonObject): string | undefined {
   const name = spellingOf(document, 'source')
   const source = name === undefined ? undefined : document[name]

@@ -1,4 +1,4 @@
-/** What of a changed configuration a running peer takes over, and what waits for its next start. */
+/** Determines which configuration changes a running peer can apply, and which require a restart. */
 import { isObject } from '../encoding/object-fields.ts'
 import type { Config } from './config.ts'
 import { encodeConfig } from './encode.ts'
@@ -6,18 +6,18 @@ import type { Json } from './json.ts'
 import type { HttpApiConfig } from './sections/http-api.ts'
 
 export interface TakenOver {
-  /** What the peer runs with now. */
+  /** The configuration now in effect. */
   readonly config: Config
-  /** Dotted keys; never values, which may be secrets. */
+  /** Dotted keys of the applied changes. Values are omitted, because they may be secrets. */
   readonly taken: readonly string[]
-  /** Keys that need a new start. */
+  /** Dotted keys of the changes that require a restart. */
   readonly waiting: readonly string[]
 }
 
-/** Group, component and key: what is below is part of the value. */
+/** Keys are compared down to group, component and key. Anything deeper is part of the value. */
 const depth = 3
 
-/** Dotted keys of what differs. */
+/** Returns the dotted keys whose values differ. */
 function changedKeys (one: Json | undefined, other: Json | undefined, path: readonly string[] = []): readonly string[] {
   if (path.length < depth && isObject(one) && isObject(other)) {
     return [...new Set([...Object.keys(one), ...Object.keys(other)])].flatMap((key) =>
@@ -27,8 +27,8 @@ function changedKeys (one: Json | undefined, other: Json | undefined, path: read
   return JSON.stringify(one) === JSON.stringify(other) ? [] : [path.join('.')]
 }
 
-/** An API without a login gets none while it runs, nor loses the one that it has. */
-const withLogin = <T extends HttpApiConfig | undefined>(
+/** Updates an API's credentials. Enabling or disabling authentication requires a restart. */
+const withCredentials = <T extends HttpApiConfig | undefined>(
   api: T,
   { basicAuthCredentials = null }: Partial<HttpApiConfig> = {}
 ): T =>
@@ -36,7 +36,10 @@ const withLogin = <T extends HttpApiConfig | undefined>(
     ? api
     : { ...api, basicAuthCredentials }
 
-/** Taken over are `consensus.crdt.trusted_peers`, and `basic_auth_credentials` of APIs that have some before and after. */
+/**
+ * Applies the reloadable settings: `consensus.crdt.trusted_peers`, and `basic_auth_credentials` of APIs that have
+ * credentials both before and after the change.
+ */
 export function takeOver (running: Config, next: Config): TakenOver {
   const config: Config = {
     ...running,
@@ -46,8 +49,8 @@ export function takeOver (running: Config, next: Config): TakenOver {
     },
     api: {
       ...running.api,
-      restapi: withLogin(running.api.restapi, next.api.restapi),
-      pinsvcapi: withLogin(running.api.pinsvcapi, next.api.pinsvcapi)
+      restapi: withCredentials(running.api.restapi, next.api.restapi),
+      pinsvcapi: withCredentials(running.api.pinsvcapi, next.api.pinsvcapi)
     }
   }
   const [before, now, then] = [running, config, next].map((each) => encodeConfig(each))

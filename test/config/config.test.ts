@@ -19,7 +19,7 @@ const read = (document: Json): { readonly config: Config, readonly warnings: rea
 }
 const fresh = (ipfs: 'ipfshttp' | 'helia' = 'ipfshttp'): JsonObject =>
   encodeConfig(defaultConfig({ peername: 'alpha', secret, ipfs }))
-/** The fresh document with the value at a dotted path replaced; undefined removes the key. */
+/** Returns the default document with the value at a dotted path replaced. Undefined removes the key. */
 const set = (path: string, value: Json | undefined, document: JsonObject = fresh()): JsonObject => {
   const [head = '', ...rest] = path.split('.')
   const inner = document[head]
@@ -38,7 +38,7 @@ const refused = (path: string, value: Json | undefined): string => {
 }
 
 describe('service.json', () => {
-  test('what Go wrote is read, and written back byte for byte', () => {
+  test('reads a file written by the Go implementation and writes it back byte for byte', () => {
     const { config, warnings } = read(go)
     expect(configText(encodeConfig(config, go))).toBe(JSON.stringify(goCrdt, null, 2))
     expect(warnings).toEqual([
@@ -46,7 +46,7 @@ describe('service.json', () => {
     ])
   })
 
-  test('our own sections have the keys, order and values of Go', () => {
+  test('writes default sections with the same keys, order and values as the Go implementation', () => {
     const ours = fresh()
     for (const name of [
       'cluster',
@@ -67,7 +67,7 @@ describe('service.json', () => {
     expect(read(ours).config).toEqual(defaultConfig({ peername: 'alpha', secret, ipfs: 'ipfshttp' }))
   })
 
-  test('lets browsers join a peer with the embedded store, and listens as Go does beside kubo', () => {
+  test('adds browser listeners for the embedded store, and uses the Go default listeners with kubo', () => {
     const listens = (ipfs: 'ipfshttp' | 'helia'): readonly string[] =>
       defaultConfig({ peername: 'alpha', secret, ipfs }).cluster.listenMultiaddress.map(String)
     expect(listens('ipfshttp')).toEqual(['/ip4/0.0.0.0/tcp/9096', '/ip4/0.0.0.0/udp/9096/quic'])
@@ -78,7 +78,7 @@ describe('service.json', () => {
     ])
   })
 
-  test('commits are fsynced unless our key or Go’s says not to', () => {
+  test('fsyncs commits unless sync is false or the Go option no_sync is true', () => {
     const synced = (leveldb: Json): boolean =>
       isSynced(read(set('datastore.leveldb', leveldb)).config.datastore.leveldb)
     expect([synced({}), synced({ sync: true }), synced({ leveldb_options: { no_sync: false } })]).toEqual([
@@ -107,7 +107,7 @@ describe('service.json', () => {
     expect(encodeConfig(read(off).config)).toMatchObject({ datastore: { leveldb: { sync: false } } })
   })
 
-  test('Helia in place of kubo', () => {
+  test('accepts the Helia connector instead of kubo, but not both', () => {
     const { config, warnings } = read(fresh('helia'))
     expect(warnings).toEqual([])
     expect(config.ipfsConnector).toMatchObject({ kind: 'helia', helia: { network: 'private', storageMax: 10e9 } })
@@ -119,7 +119,7 @@ describe('service.json', () => {
     )
   })
 
-  test('a bad value names its key', () => {
+  test('names the key of an invalid value in the error', () => {
     expect(refused('cluster.secret', 'zz')).toBe(
       'cluster.secret: must be exactly 64 hexadecimal characters (32 bytes); it has 2 characters, not all of them hexadecimal'
     )
@@ -174,7 +174,7 @@ describe('service.json', () => {
     expect(refused('cluster', undefined)).toBe('cluster: the section is missing')
   })
 
-  test("Go's section for Raft is read and written as it is, and what Go refuses is refused", () => {
+  test('round-trips the Go Raft section and rejects the same values as the Go implementation', () => {
     const withRaft = (raft: JsonObject): ReturnType<typeof decodeConfig> =>
       decodeConfig({ ...goRaft, consensus: { raft } }, { peername: '', warn: () => {} })
     const written = encodeConfig(withRaft(goRaft.consensus.raft))
@@ -197,7 +197,7 @@ describe('service.json', () => {
     )
   })
 
-  test('every wrong value is told at once', () => {
+  test('reports all invalid values in one error', () => {
     const message = refused('cluster', {
       secret,
       dial_peer_timeout: 3,
@@ -211,7 +211,7 @@ describe('service.json', () => {
     ])
   })
 
-  test('an address that names no peer is passed over, as by Go', () => {
+  test('warns about a peer address without a peer ID and skips it, as the Go implementation does', () => {
     const [known, unknown] = [
       '/ip4/1.2.3.4/tcp/1/p2p/12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5',
       '/ip4/1.2.3.4/tcp/2'
@@ -224,13 +224,13 @@ describe('service.json', () => {
     expect(encodeConfig(config, document)).toEqual(document)
   })
 
-  test('no message holds the secret or a password', () => {
+  test('never includes the secret or a password in an error message', () => {
     const hidden = 'a1'.repeat(31) + 'xy'
     expect(refused('cluster.secret', hidden)).not.toContain('a1a1')
     expect(refused('api.restapi.basic_auth_credentials', { user: ['hunter2'] })).not.toContain('hunter2')
   })
 
-  test('observations: figures and tracing', () => {
+  test('validates the metrics and tracing sections', () => {
     expect(refused('observations.metrics', { enable_stats: true })).toBe(
       'observations.metrics.prometheus_endpoint: the key is missing'
     )
@@ -284,7 +284,7 @@ describe('service.json', () => {
     expect(read(set('observations', undefined)).config.observations).toEqual(read(fresh()).config.observations)
   })
 
-  test('what is absent or zero', () => {
+  test('applies fallback values for absent, empty and zero keys', () => {
     const { config } = read({
       cluster: { secret, replication_factor_min: 0, state_sync_interval: '' },
       consensus: { crdt: {} },
@@ -323,7 +323,7 @@ describe('service.json', () => {
     )
   })
 
-  test('unknown keys, unknown sections and keys without effect are warned about once and kept', () => {
+  test('warns once about unknown keys, unknown sections and unused keys, and preserves them', () => {
     const document = set(
       'cluster.resource_manager.memory_limit_bytes',
       5,
@@ -345,7 +345,7 @@ describe('service.json', () => {
     expect(written).toEqual(document)
   })
 
-  test('a component may have the name of what every object has', () => {
+  test('handles a component named after an Object.prototype property', () => {
     const document = set('api.constructor', { a: 1 })
     const { config, document: complete, findings } = readConfig(document, {}, { peername: 'host' })
     expect(findings.all.map(findingText)).toEqual([
@@ -354,7 +354,7 @@ describe('service.json', () => {
     expect(encodeConfig(config, complete)).toEqual(document)
   })
 
-  test('keys match without regard to case, and are written in their own', () => {
+  test('matches keys case-insensitively', () => {
     const { config, warnings } = read(
       set('cluster', { Secret: secret, PeerName: 'x', Connection_Manager: { HIGH_WATER: 7, low_water: 6 } })
     )
@@ -362,11 +362,11 @@ describe('service.json', () => {
     expect(config.cluster).toMatchObject({ secret, peername: 'x', connectionManager: { highWater: 7, lowWater: 6 } })
   })
 
-  test('text is escaped as Go escapes it', () => {
+  test('escapes HTML characters in strings as the Go implementation does', () => {
     expect(configText({ a: '<b>&' })).toBe('{\n  "a": "\\u003cb\\u003e\\u0026"\n}')
   })
 
-  test('any JSON gives a configuration or an InvalidConfigError', () => {
+  test('returns a configuration or throws InvalidConfigError for any JSON input', () => {
     fc.assert(
       fc.property(
         fc.constantFrom(
@@ -400,7 +400,7 @@ describe('service.json', () => {
     )
   })
 
-  test('what is accepted survives writing and reading', () => {
+  test('round-trips any valid configuration', () => {
     fc.assert(
       fc.property(
         fc.record({
@@ -427,11 +427,11 @@ describe('service.json', () => {
   })
 })
 
-describe('environment', () => {
+describe('environment variables', () => {
   const with_ = (environment: Record<string, string>, document: JsonObject = fresh()): Config =>
     read(applyEnvironment(document, environment)).config
 
-  test('overrides the file', () => {
+  test('override values from the file', () => {
     const config = with_({
       CLUSTER_PEERNAME: 'env',
       CLUSTER_SECRET: 'ab'.repeat(32),
@@ -472,7 +472,7 @@ describe('environment', () => {
     expect(config.informer.tags?.tags).toEqual({ group: 'eu' })
   })
 
-  test('switches figures on, also where the file has no section for them', () => {
+  test('enable metrics and tracing even if the file lacks their sections', () => {
     const environment = {
       CLUSTER_METRICS_ENABLESTATS: 'true',
       CLUSTER_METRICS_PROMETHEUSENDPOINT: '/ip4/127.0.0.1/tcp/1',
@@ -509,7 +509,7 @@ describe('environment', () => {
     )
   })
 
-  test('reaches components that run without their section, and leaves the defaults of the others', () => {
+  test('apply to components that run without a section, but not to an absent allocator or an unused connector', () => {
     const bare = ['ipfs_connector', 'pin_tracker', 'monitor', 'allocator'].reduce<JsonObject>(
       (document, name) => Object.fromEntries(Object.entries(document).filter(([key]) => key !== name)),
       fresh()
@@ -532,13 +532,13 @@ describe('environment', () => {
       .toBe('helia')
   })
 
-  test('leaves absent sections absent', () => {
+  test('do not create the sections of disabled components', () => {
     expect(
       with_({ CLUSTER_RESTAPI_HTTPLOGFILE: 'x', CLUSTER_HELIA_NETWORK: 'public' }, set('api', undefined)).api.restapi
     ).toBeUndefined()
   })
 
-  test('names the variable that does not parse, not its value', () => {
+  test('are named in parse errors, without their values', () => {
     expect(() => with_({ CLUSTER_PUBSUB_DFACTOR: 'four' })).toThrow('CLUSTER_PUBSUB_DFACTOR: expected an integer')
     expect(() => with_({ CLUSTER_FOLLOWERMODE: 'maybe' })).toThrow('CLUSTER_FOLLOWERMODE: expected true or false')
     expect(() => with_({ CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'hunter2' })).toThrow(
@@ -546,7 +546,7 @@ describe('environment', () => {
     )
   })
 
-  test('names the variable whose value parses and is refused', () => {
+  test('are named in validation errors', () => {
     const errors = (environment: Record<string, string>): readonly string[] =>
       readConfig(fresh(), environment, { peername: 'host' }).findings.errors.map(findingText)
     expect(errors({ CLUSTER_PUBSUB_DFACTOR: '0' })).toEqual(['CLUSTER_PUBSUB_DFACTOR: must be greater than zero'])

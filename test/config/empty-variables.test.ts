@@ -1,4 +1,4 @@
-/** Each variable, set and empty, does what it does in Go's peer. */
+/** Tests that each environment variable that is set but empty has the same effect as in the Go implementation. */
 import { expect, test } from 'vitest'
 import { readConfig } from '../../src/config/decode.ts'
 import { encodeConfig } from '../../src/config/encode.ts'
@@ -35,7 +35,7 @@ const withValue = (document: Json | undefined, [key, ...rest]: readonly string[]
     ? value
     : { ...document as JsonObject, [key]: withValue((document as JsonObject)[key], rest, value) }
 
-test('of Raft: numbers refuse, the peerset becomes empty, and the rest stays', () => {
+test('empty Raft variables: numbers are rejected, the peerset is cleared, and other values are kept', () => {
   const raft = { init_peerset: [testPeer(1).toString()], data_folder: 'log', heartbeat_timeout: '900ms' }
   const document = { ...unusual, consensus: { raft } }
   const before = read(document, {}).written
@@ -48,7 +48,7 @@ test('of Raft: numbers refuse, the peerset becomes empty, and the rest stays', (
   }
 })
 
-test('there is a rule for every other variable', () => {
+test('every non-Raft variable has an expected behavior for an empty value', () => {
   const all = sections.filter(({ schema }) => schema !== raftSchema).flatMap(({ schema, prefix }) =>
     variablesOf(schema, prefix)
   )
@@ -57,7 +57,7 @@ test('there is a rule for every other variable', () => {
   )
 })
 
-test('texts, durations and listen addresses: what the file says stays', () => {
+test('empty string, duration and listen address variables keep the value from the file', () => {
   for (const variable of [...kept, ...ours.kept]) {
     const before = read(documentFor(variable), {})
     expect([before.errors, read(documentFor(variable), { [variable]: '' }).errors], variable).toEqual([[], []])
@@ -65,7 +65,7 @@ test('texts, durations and listen addresses: what the file says stays', () => {
   }
 })
 
-test('lists and maps become empty, and it is told that the file says otherwise', () => {
+test('empty list and map variables clear the value and warn that it differs from the file', () => {
   const before = read(unusual, {})
   for (const [variable, [key, value]] of Object.entries(emptied)) {
     const { errors, warnings, written } = read(unusual, { [variable]: '' })
@@ -79,7 +79,7 @@ test('lists and maps become empty, and it is told that the file says otherwise',
   }
 })
 
-test('nothing is told where the file says the same in other words', () => {
+test('an empty variable causes no warning if the file has an equivalent value', () => {
   const same: JsonObject = { ...unusual, api: { restapi: { cors_max_age: '0s', http_log_file: '' } } }
   expect(read(same, { CLUSTER_RESTAPI_CORSMAXAGE: '', CLUSTER_RESTAPI_HTTPLOGFILE: '' }).warnings).toEqual(
     read(same, {}).warnings
@@ -89,7 +89,7 @@ test('nothing is told where the file says the same in other words', () => {
   )
 })
 
-test('numbers, true or false, and what has to be there: refused by name', () => {
+test('empty number, boolean and required variables are rejected by name', () => {
   for (const variable of [...refused, ...ours.refused]) {
     expect(read(documentFor(variable), { [variable]: '' }).errors, variable).toEqual([
       expect.stringMatching(new RegExp(`^${variable}: .*set, but empty`))
@@ -97,20 +97,20 @@ test('numbers, true or false, and what has to be there: refused by name', () => 
   }
 })
 
-test('trust that ends is told in words', () => {
+test('an empty CLUSTER_CRDT_TRUSTEDPEERS warns that no other peer is trusted', () => {
   expect(read(unusual, { CLUSTER_CRDT_TRUSTEDPEERS: '' }).warnings).toContain(
     'consensus.crdt.trusted_peers is [], not ["*"], since the variable is set, but empty: this peer trusts nobody but itself (CLUSTER_CRDT_TRUSTEDPEERS)'
   )
 })
 
-test('an empty secret never opens the network: that of the file stays, and it is told', () => {
+test('an empty CLUSTER_SECRET keeps the secret from the file and logs a warning', () => {
   const { errors, warnings, written } = read(unusual, { CLUSTER_SECRET: '' })
   expect(errors).toEqual([])
   expect(written['cluster']).toMatchObject({ secret })
   expect(warnings).toContain('CLUSTER_SECRET is set, but empty: cluster.secret of the configuration counts')
 })
 
-test('no finding shows a secret', () => {
+test('errors and warnings never include a secret', () => {
   const { findings } = readConfig(
     unusual,
     { CLUSTER_RESTAPI_HEADERS: '', CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: '', CLUSTER_PREVIOUSSECRETS: 'hunter2' },

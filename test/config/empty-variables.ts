@@ -1,4 +1,7 @@
-/** What Go's peer does with each variable that is set, but empty: `VAR: ${UNSET}` of a compose file. Read in its source, and compared with the program by test/interop/empty-variables.test.ts. */
+/**
+ * How a Go peer handles each environment variable that is set but empty, as with `VAR: ${UNSET}` in a Compose file.
+ * Derived from its source code, and verified against the program by test/interop/empty-variables.test.ts.
+ */
 import type { Json, JsonObject } from '../../src/config/json.ts'
 
 export const secret = '22'.repeat(32)
@@ -22,7 +25,10 @@ const httpApi = {
   cors_max_age: '10m0s'
 }
 
-/** A configuration for either peer in which no value is the default, so that "as before" and "the default" differ. */
+/**
+ * A configuration for both implementations with non-default values, so that a kept value can be distinguished from a
+ * default.
+ */
 export const unusual: JsonObject = {
   cluster: {
     peername: 'alpha',
@@ -129,7 +135,7 @@ const apis = (names: string): readonly string[] => [
   ...under('CLUSTER_PINSVCAPI', names)
 ]
 
-/** What the file says stays. */
+/** Variables that keep the file's value when empty. */
 export const kept: readonly string[] = [
   ...under(
     'CLUSTER',
@@ -154,7 +160,7 @@ export const kept: readonly string[] = [
   'CLUSTER_LEVELDB_FOLDER'
 ]
 
-/** The value by dotted key that takes the place of the file's. */
+/** Variables that clear the file's value when empty, with the dotted key and the resulting value. */
 export const emptied: Readonly<Record<string, readonly [key: string, value: Json]>> = {
   CLUSTER_ANNOUNCEMULTIADDRESS: ['cluster.announce_multiaddress', []],
   CLUSTER_NOANNOUNCEMULTIADDRESS: ['cluster.no_announce_multiaddress', []],
@@ -177,7 +183,7 @@ export const emptied: Readonly<Record<string, readonly [key: string, value: Json
   CLUSTER_TRACING_SERVICENAME: ['observations.tracing.service_name', '']
 }
 
-/** The start is refused. */
+/** Variables that prevent startup when empty. */
 export const refused: readonly string[] = [
   ...under(
     'CLUSTER',
@@ -199,7 +205,7 @@ export const refused: readonly string[] = [
   ...under('CLUSTER_TRACING', 'ENABLETRACING JAEGERAGENTENDPOINT SAMPLINGPROB')
 ]
 
-/** Variables that only we have, by the same rules. */
+/** Variables that only pinswarm has, classified by the same rules. */
 export const ours = {
   kept: [
     'CLUSTER_SECRET',

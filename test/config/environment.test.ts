@@ -1,4 +1,4 @@
-/** Every key of every section can be set from the environment, and nothing else changes by it. */
+/** Tests that every configuration key can be set by an environment variable, without affecting other keys. */
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { defaultConfig } from '../../src/config/config.ts'
@@ -24,7 +24,7 @@ const keysOf = (section: Schema<Fields>, path: readonly string[], prefix: string
   })
 const keys = sections.flatMap(({ path, schema, prefix }) => keysOf(schema, path, prefix))
 
-/** Text for a variable, and the value that it stands for in the file. */
+/** A variable's value and the equivalent JSON value in the file. */
 type Sample = readonly [text: string, value: Json]
 
 const word = fc.stringMatching(/^[a-zA-Z0-9_.-]{1,12}$/)
@@ -67,7 +67,7 @@ const samples: Readonly<Record<string, fc.Arbitrary<Sample>>> = {
   'an object of lists of strings': map((text) => [text]),
   'a size such as "10GB"': fc.constantFrom<Sample[]>(['75GB', '75GB'], ['512MiB', '512MiB'], ['1000', '1000'])
 }
-/** Choices stand in the words themselves. */
+/** Returns sample values for a field. An enum's choices are parsed from its `expected` description. */
 const sampleOf = ({ kind }: Field<unknown>): fc.Arbitrary<Sample> | undefined =>
   samples[kind.expected]
     ?? (kind.expected.includes(' or ')
@@ -93,12 +93,12 @@ function withValue (document: Json | undefined, [key, ...rest]: readonly string[
     }
 }
 
-test('every key: the variable puts its value in place, and nothing else', () => {
+test('each environment variable sets its own key and no other', () => {
   expect(keys.length).toBeGreaterThan(100)
   expect(new Set(keys.map(({ variable }) => variable)).size).toBe(keys.length)
   for (const { path, variable, field } of keys) {
     const sample = sampleOf(field)
-    // free-form tuning of an engine
+    // Free-form storage engine options cannot be set by a variable.
     if (sample === undefined) {
       expect(() => applyEnvironment(full, { [variable]: 'x' }), variable).toThrow(variable)
       continue
@@ -115,7 +115,7 @@ test('every key: the variable puts its value in place, and nothing else', () => 
   }
 })
 
-test('a variable that does not fit is named', () => {
+test('an environment variable with an invalid value is named in the error', () => {
   for (const { variable, field } of keys) {
     if (['a string', 'a list of strings', 'anything'].includes(field.kind.expected)) continue
     expect(() => applyEnvironment(full, { [variable]: 'no such value' }), variable).toThrow(
@@ -124,7 +124,7 @@ test('a variable that does not fit is named', () => {
   }
 })
 
-test('a key that changes nothing is warned about once when it is set, also to zero', () => {
+test('setting a key that has no effect causes one warning, even for a zero value', () => {
   const warnings = (environment: Record<string, string>): readonly string[] => {
     const told: string[] = []
     decodeConfig(

@@ -14,7 +14,7 @@ const listen = [
   '/ip4/0.0.0.0/tcp/9100/wss'
 ]
 
-test('our LevelDB becomes Pebble, what only we have goes, the rest stays as it is', () => {
+test('replaces LevelDB with Pebble, removes pinswarm-only settings and keeps the rest', () => {
   const kept = {
     consensus: { crdt: { trusted_peers: ['*'] } },
     ipfs_connector: { ipfshttp: { node_multiaddress: '/ip4/127.0.0.1/tcp/5001' } },
@@ -45,7 +45,7 @@ test('our LevelDB becomes Pebble, what only we have goes, the rest stays as it i
   })
 })
 
-test('days and weeks become hours, which Go reads, wherever a duration stands', () => {
+test('converts days and weeks to hours in every duration field', () => {
   const document = (span: string, short: string) => ({
     cluster: { Pin_Recover_Interval: span, peername: '30d', connection_manager: { grace_period: short } },
     ipfs_connector: { ipfshttp: { unpin_timeout: span } },
@@ -55,14 +55,14 @@ test('days and weeks become hours, which Go reads, wherever a duration stands', 
   expect(configForGo(document('2h', '3days'))).toEqual(document('2h', '3days'))
 })
 
-test('a configuration of Go stays as it is', () => {
+test('leaves a Go configuration unchanged', () => {
   for (const engine of ['pebble', 'badger3', 'badger']) {
     const document = { cluster: { listen_multiaddress: listen[0] ?? '' }, datastore: { [engine]: { folder: 'x' } } }
     expect(configForGo(document)).toEqual(document)
   }
 })
 
-test('an embedded IPFS is refused, which Go would not see', () => {
+test('rejects the embedded IPFS connector, which a Go peer would ignore', () => {
   for (const document of [{ ipfs_connector: { helia: {} } }, { IPFS_Connector: { helia: { network: 'private' } } }]) {
     expect(() => configForGo(document)).toThrow(/^ipfs_connector\.helia: .*5001/)
   }
@@ -75,8 +75,8 @@ test('the rewards section and the storage budget are removed', () => {
   ).toEqual({ pin_tracker: { stateless: { concurrent_pins: 3 } } })
 })
 
-test('every key of the schema is either one that Go has or marked as an extension', () => {
-  /** Keys that Go's `init` omits while they have their default. */
+test('every schema key either exists in the Go implementation or is marked as an extension', () => {
+  /** Keys that the Go implementation's `init` omits if they have their default value. */
   const omitted = [
     'data_folder',
     'datastore_namespace',
@@ -108,7 +108,7 @@ test('every key of the schema is either one that Go has or marked as an extensio
         ? [keyOf(property)]
         : []
     )
-  // These two sections are refused or replaced as a whole.
+  // These two sections are rejected or replaced as a whole.
   const exported = sections.filter(({ path }) => !path.includes('helia') && !path.includes('leveldb'))
   expect(exported.flatMap(({ schema }) => wrong(schema))).toEqual([])
 })

@@ -10,7 +10,7 @@ const member = multiaddr(`/ip4/10.0.0.1/tcp/9096/p2p/${testPeer(1).toString()}`)
 const next = { secret: 'cd'.repeat(32), clusterName: 'photos', trustedPeers: [testPeer(1)], addresses: [member] }
 const decoded = (document: JsonObject) => decodeConfig(document, { peername: 'x', warn: () => {} })
 
-test('a joined configuration has the new membership, another folder for the pinset, and all else as it was', () => {
+test('joining sets the new membership and pinset folder, and keeps all other settings', () => {
   const { cluster, consensus, datastore: _, ...others } = { ...goConfig, custom: 1 }
   const before: JsonObject = {
     ...others,
@@ -34,7 +34,7 @@ test('a joined configuration has the new membership, another folder for the pins
   expect(JSON.stringify(after)).not.toContain('ab'.repeat(32))
 })
 
-test('what an invitation does not say stays, and the state where it is', () => {
+test('joining keeps the datastore and the settings that the invitation omits', () => {
   const before: JsonObject = {
     ...goConfig,
     cluster: { ...goConfig.cluster, follower_mode: true, allow_light_peers: true }

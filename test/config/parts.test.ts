@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { sizeKind } from '../../src/config/schema/value-types.ts'
 import { fetchSource, parseDocument, sourceOf } from '../../src/config/source.ts'
 
-test('sizes', () => {
+test('parses and formats sizes with units', () => {
   expect(sizeKind.decode('10GB')).toBe(10e9)
   expect(sizeKind.decode('512 MiB')).toBe(512 * 2 ** 20)
   expect(sizeKind.decode(1234)).toBe(1234)
@@ -18,11 +18,11 @@ describe('remote configuration', () => {
   const answer = (body: string, status = 200): { readonly fetch: typeof fetch } => ({
     fetch: async () => await Promise.resolve(new Response(body, { status }))
   })
-  test('is fetched', async () => {
+  test('is fetched from the source URL', async () => {
     expect(sourceOf({ Source: 'https://x/y' })).toBe('https://x/y')
     expect(await fetchSource('https://x/y', answer('{"cluster": {}}'))).toEqual({ cluster: {} })
   })
-  test('with a login in its address, which no error tells', async () => {
+  test('is fetched with credentials from the URL, which errors never include', async () => {
     const asked: unknown[] = []
     const get = (body: string): { readonly fetch: typeof fetch } => ({
       fetch: async (address, init) => {
@@ -37,7 +37,7 @@ describe('remote configuration', () => {
       fetchSource('https://ana:s3cret@x/y', { fetch: async () => await Promise.reject(new TypeError('refused')) })
     ).rejects.toThrow(/from source: https:\/\/x\/y$/)
   })
-  test('its errors', async () => {
+  test('reports invalid URLs, failed requests and invalid documents', async () => {
     expect(() => sourceOf({ source: 'ipfs://x' })).toThrow('source: must be an http or https URL')
     await expect(fetchSource('http://x/y', answer('gone', 404))).rejects.toThrow('unsuccessful request (404): gone')
     await expect(fetchSource('http://x/y', answer('{"source": "http://z"}'))).rejects.toThrow(

@@ -18,7 +18,7 @@ const withLogins = (config: Config, ana: string | null): Config => {
   }
 }
 
-test('whom a peer trusts and who may log in is taken over, all else waits, by name', () => {
+test('reloading applies trusted peers and credentials, and lists the keys that need a restart', () => {
   const before = withLogins(running, 'old')
   const changed = withLogins({
     ...before,
@@ -35,12 +35,12 @@ test('whom a peer trusts and who may log in is taken over, all else waits, by na
   expect([config.consensus.crdt.trustedPeers, config.api.restapi?.basicAuthCredentials, config.cluster.secret]).toEqual(
     [[testPeer(1)], { ana: 'new' }, before.cluster.secret]
   )
-  // What waits is told again the next time.
+  // Keys that need a restart are reported again by the next reload.
   expect(takeOver(config, changed)).toEqual({ config, taken: [], waiting })
   expect(takeOver(before, before)).toEqual({ config: before, taken: [], waiting: [] })
 })
 
-test('an API is never opened nor closed by it', () => {
+test('reloading never enables or disables authentication, and never removes an API', () => {
   const [open, closed] = [withLogins(running, null), withLogins(running, 'old')]
   for (const [before, after] of [[open, closed], [closed, open]] as const) {
     expect(takeOver(before, after)).toEqual({

@@ -15,7 +15,7 @@ ${choices === '' ? '' : `        case $1 in\n${choices}        esac\n`}        ;
 `
 }
 
-/** A script to be read by bash: `source <(program completion bash)`. */
+/** Generates the bash completion script, loaded with `source <(program completion bash)`. */
 export function bashCompletion (program: CompletionProgram): string {
   const name = functionName(program)
   return `# ${program.name} completion for bash: source <(${program.name} completion bash)

@@ -2,7 +2,7 @@
 import type { CompletionCommand, CompletionFlag, CompletionProgram } from './words.ts'
 import { choicesOf, functionName, wordsBelow } from './words.ts'
 
-/** Inside single quotes of fish. */
+/** Single-quotes a string for fish. */
 const quoted = (text: string): string => `'${text.replaceAll('\\', '\\\\').replaceAll("'", "\\'")}'`
 
 function flagLine (start: string, flag: CompletionFlag): string {
@@ -22,7 +22,10 @@ function lines (program: CompletionProgram, { path, flags }: CompletionCommand):
   ].join('')
 }
 
-/** A script for fish: `program completion fish > ~/.config/fish/completions/program.fish`. */
+/**
+ * Generates the fish completion script, installed with `program completion fish >
+ * ~/.config/fish/completions/program.fish`.
+ */
 export function fishCompletion (program: CompletionProgram): string {
   const name = functionName(program)
   const paths = program.commands.map(({ path }) => path).filter((path) => path !== '')

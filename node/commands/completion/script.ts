@@ -1,4 +1,4 @@
-/** The completion script for a shell. */
+/** Generates shell completion scripts. */
 import { bashCompletion } from './bash.ts'
 import { fishCompletion } from './fish.ts'
 import type { CompletionProgram } from './words.ts'
@@ -10,7 +10,7 @@ const shells: Readonly<Record<string, (program: CompletionProgram) => string>> =
   fish: fishCompletion
 }
 
-/** Throws RangeError for a shell that there is none for. */
+/** Returns the completion script for `shell`. Throws RangeError if the shell is not supported. */
 export function completionScript (shell: string, program: CompletionProgram): string {
   const write = Object.hasOwn(shells, shell) ? shells[shell] : undefined
   if (write === undefined) throw new RangeError(`completion is there for ${Object.keys(shells).join(', ')}`)

@@ -1,15 +1,18 @@
-/** What a shell must know of a program to complete its words. It is made from the tables that parse them. */
+/**
+ * Describes a program's commands and flags for shell completion. The description is derived from the argument parser's
+ * tables.
+ */
 
 export interface CompletionFlag {
-  /** With their dashes, the longest way of writing it first. */
+  /** Flag names including dashes, longest first. */
   readonly names: readonly string[]
-  /** Undefined for switches. */
+  /** Placeholder for the flag's value, or undefined for boolean flags. */
   readonly value: string | undefined
   readonly help: string
 }
 
 export interface CompletionCommand {
-  /** Words from the program's name on: `pin add`; empty for the program itself. */
+  /** The words after the program name, such as `pin add`. Empty for the program itself. */
   readonly path: string
   readonly summary: string
   readonly flags: readonly CompletionFlag[]
@@ -17,15 +20,15 @@ export interface CompletionCommand {
 
 export interface CompletionProgram {
   readonly name: string
-  /** The program itself, groups and commands. */
+  /** The program itself, its command groups and its commands. */
   readonly commands: readonly CompletionCommand[]
 }
 
-/** `text|json`: the values that a flag has. */
+/** Returns the allowed values of a flag whose placeholder lists them, as in `text|json`. */
 export const choicesOf = ({ value = '' }: CompletionFlag): readonly string[] =>
   /^[\w-]+(?:\|[\w-]+)+$/.test(value) ? value.split('|') : []
 
-/** Commands one word below this one. */
+/** Returns the direct subcommands of `path`, with their summaries. */
 export function wordsBelow (
   { commands }: CompletionProgram,
   path: string
@@ -37,8 +40,8 @@ export function wordsBelow (
   })
 }
 
-/** A name that shells take for functions. */
+/** Derives a valid shell function name from the program name. */
 export const functionName = ({ name }: CompletionProgram): string => `_${name.replaceAll(/\W/g, '_')}`
 
-/** Inside single quotes of bash and zsh. */
+/** Single-quotes a string for bash and zsh. */
 export const quoted = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`

@@ -2,7 +2,7 @@
 import type { CompletionCommand, CompletionProgram } from './words.ts'
 import { choicesOf, functionName, quoted, wordsBelow } from './words.ts'
 
-/** `name:what it is` as `_describe` reads it. */
+/** Formats a `name:description` entry for zsh's `_describe`. */
 const described = (name: string, help: string): string => quoted(`${name.replaceAll(':', '\\:')}:${help}`)
 
 function entry (program: CompletionProgram, { path, flags }: CompletionCommand): string {
@@ -20,7 +20,10 @@ ${choices === '' ? '' : `      case $1 in\n${choices}      esac\n`}      ;;
 `
 }
 
-/** A script for zsh: as the file `_program` in a folder of `$fpath`, or `source <(program completion zsh)`. */
+/**
+ * Generates the zsh completion script. Save it as `_program` in a `$fpath` folder, or load it with `source <(program
+ * completion zsh)`.
+ */
 export function zshCompletion (program: CompletionProgram): string {
   const name = functionName(program)
   return `#compdef ${program.name}

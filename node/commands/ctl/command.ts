@@ -1,30 +1,30 @@
 /**
- * What a command of the program is: its words, its flags, and what it does.
+ * Types and helpers for defining the commands and flags of `ipfs-cluster-ctl`.
  *
- * This is not commander, for two reasons. Go's flags have several names each, take one dash or two before a long name,
- * and `=false` after a boolean. And every run of the program loads this, so it must start at once.
+ * commander is not used, for two reasons. First, Go-style flags have several names, take one or two dashes before a
+ * long name, and accept `=false` after a boolean. Second, every invocation loads this module, so it must load quickly.
  */
 import type { JsonClient } from '../../../src/api/client/json-client.ts'
 import { parseBool } from '../../../src/encoding/go/bool.ts'
 import type { Output } from './output.ts'
 
-/** Wrong use of the program: told on stderr, exit 1. */
+/** Invalid use of the program. Printed to stderr, with exit code 1. */
 export class UsageError extends Error {
   override name = 'UsageError'
 }
 
 export interface Flag<T> {
-  /** Long names and a short one besides the flag's own. */
+  /** Long and short aliases of the flag. */
   readonly names: readonly string[]
-  /** What its value is called in help; undefined for switches. */
+  /** Placeholder for the value in help texts, or undefined for boolean flags. */
   readonly value: string | undefined
   readonly help: string
   readonly initial: T
-  /** The value with one more occurrence of the flag. Throws UsageError. */
+  /** Parses one occurrence of the flag, given its previous value. Throws UsageError if the text is invalid. */
   read(text: string, name: string, before: T): T
 }
 
-/** A switch; `--flag=false` turns it off. */
+/** Defines a boolean flag. `--flag=false` turns it off. */
 export const toggle = (help: string, ...names: readonly string[]): Flag<boolean> => ({
   names,
   value: undefined,
@@ -37,7 +37,7 @@ export const toggle = (help: string, ...names: readonly string[]): Flag<boolean>
   }
 })
 
-/** A text; empty when it is not given. */
+/** Defines a string flag that defaults to the empty string. */
 export const text = (value: string, help: string, ...names: readonly string[]): Flag<string> => ({
   names,
   value,
@@ -46,7 +46,7 @@ export const text = (value: string, help: string, ...names: readonly string[]): 
   read: (given) => given
 })
 
-/** An integer; 0 when it is not given. */
+/** Defines an integer flag that defaults to 0. */
 export const integer = (help: string, ...names: readonly string[]): Flag<number> => ({
   names,
   value: 'number',
@@ -60,7 +60,7 @@ export const integer = (help: string, ...names: readonly string[]): Flag<number>
   }
 })
 
-/** May be given several times. */
+/** Defines a string flag that may be given several times. */
 export const repeated = (value: string, help: string, ...names: readonly string[]): Flag<readonly string[]> => ({
   names,
   value,
@@ -77,32 +77,32 @@ export interface CommandContext<F extends Flags> {
   readonly args: readonly string[]
   readonly flags: Values<F>
   readonly out: Output
-  /** Fires on Ctrl-C. */
+  /** Aborted on Ctrl-C. */
   readonly signal: AbortSignal
   /** Writes to stderr. */
   readonly tell: (text: string) => void
-  /** The name of the program, for commands that messages suggest. */
+  /** The program name, for use in suggested commands. */
   readonly program: string
 }
 
 export interface Command<F extends Flags = Flags> {
-  /** Its arguments in help: `<CID|path>`. */
+  /** The arguments as shown in help, such as `<CID|path>`. */
   readonly usage: string
   readonly description: string
-  /** What one types, and what it is for. */
+  /** Example command lines, each with its purpose. */
   readonly examples: ReadonlyArray<readonly [line: string, purpose: string]>
   readonly flags: F
   run(context: CommandContext<F>): Promise<void>
 }
 
-/** How many arguments it takes, as its usage says. */
+/** Returns the maximum number of arguments of a command, derived from its usage string. */
 export const mostArguments = ({ usage }: Pick<Command, 'usage'>): number =>
   usage === '' ? 0 : usage.includes('…') ? Infinity : Math.max(1, usage.match(/[<[]/g)?.length ?? 0)
 
-/** A command whose flags keep their types inside `run`. */
+/** Defines a command, inferring the flag types for `run`. */
 export const command = <const F extends Flags>(parts: Command<F>): Command => parts as Command<Flags>
 
-/** `replicationMin` is written `--replication-min`. */
+/** Converts camelCase to kebab-case: `replicationMin` becomes `replication-min`. */
 export const dashed = (name: string): string => name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
 
 export interface CommandEntry {

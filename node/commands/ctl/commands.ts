@@ -1,7 +1,7 @@
-/** The commands of the program: their names, one line on each, and where they are. Loaded one at a time. */
+/** The command table: names, one-line summaries and lazy loaders. */
 import type { Command, CommandEntry } from './command.ts'
 
-/** Groups of commands, in the order of help. */
+/** Command groups, in the order in which help lists them. */
 export const groups: Readonly<Record<string, string>> = {
   peers: 'The members of the cluster',
   pin: 'What the cluster keeps',
@@ -136,7 +136,7 @@ export const commands: readonly CommandEntry[] = [
   }
 ]
 
-/** Every name, groups before their commands. */
+/** All group and command names. Each group precedes its commands. */
 export const commandNames: readonly string[] = [
   ...new Set(commands.flatMap(({ name }) => [name.split(' ')[0] ?? '', name]))
 ]
@@ -148,7 +148,7 @@ export type Found = { readonly kind: 'group', readonly name: string } | {
   readonly load: () => Promise<Command>
 }
 
-/** The command that these words begin with; undefined when there is none. */
+/** Returns the command or group that `words` start with, or undefined if there is none. */
 export function findCommand (words: readonly string[]): Found | undefined {
   const [first = '', second = '', ...rest] = words
   const direct = commands.find(({ name }) => name === first)

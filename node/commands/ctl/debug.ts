@@ -1,7 +1,10 @@
-/** `--debug`: shows requests and answers on stderr. Headers are not shown, because they hold credentials. */
+/**
+ * Implements `--debug`, which logs requests and responses to stderr. Headers are omitted, because they contain
+ * credentials.
+ */
 import type { Transport } from '../../../src/api/client/transport.ts'
 
-async function* told (body: AsyncIterable<Uint8Array>, tell: (text: string) => void): AsyncGenerator<Uint8Array> {
+async function* logBody (body: AsyncIterable<Uint8Array>, tell: (text: string) => void): AsyncGenerator<Uint8Array> {
   const decoder = new TextDecoder()
   let text = ''
   for await (const chunk of body) {
@@ -14,12 +17,12 @@ async function* told (body: AsyncIterable<Uint8Array>, tell: (text: string) => v
   if (text !== '') tell(`${text}\n`)
 }
 
-/** The transport, with every request and status told, and bodies that are text. */
+/** Wraps a transport to log each request, response status and JSON response body. */
 export const debugged = (transport: Transport, tell: (text: string) => void): Transport => async (request) => {
   tell(`${request.method}: ${request.url}\n`)
   const response = await transport(request)
   tell(`${response.status}\n`)
   return response.header('content-type')?.startsWith('application/json') === true
-    ? { ...response, body: told(response.body, tell) }
+    ? { ...response, body: logBody(response.body, tell) }
     : response
 }

@@ -1,4 +1,4 @@
-/** Writes what a CID leads to below a path on disk. */
+/** Downloads the file or directory tree of a CID to disk. */
 import { randomBytes } from 'node:crypto'
 import { createWriteStream, lstatSync, renameSync } from 'node:fs'
 import { chmod, lstat, lutimes, mkdir, readdir, rm, symlink } from 'node:fs/promises'
@@ -16,12 +16,12 @@ import { onDisk } from './upload-files.ts'
 
 const concurrentFiles = 8
 
-/** Runs tasks, a few at a time; the first failure ends the rest. */
+/** Runs tasks with limited concurrency. The first failure aborts the others. */
 class Tasks {
   readonly #limit: number
   readonly #running = new Set<Promise<void>>()
   readonly #failed = new AbortController()
-  /** For the tasks: fires with the first failure, too. */
+  /** Signal for the tasks. Aborted by the caller's signal or by the first failure. */
   readonly signal = this.#failed.signal
 
   constructor (limit: number, signal: AbortSignal) {
@@ -29,7 +29,7 @@ class Tasks {
     abortWith(this.#failed, signal)
   }
 
-  /** Returns once there was room for it. */
+  /** Waits for a free slot and starts the task, without waiting for it to finish. */
   async run (task: () => Promise<void>): Promise<void> {
     while (this.#running.size >= this.#limit) await Promise.race(this.#running)
     this.signal.throwIfAborted()
@@ -42,7 +42,7 @@ class Tasks {
   }
 
   /**
-   * Waits for `work` and all tasks that it began, also after a failure, so that unfinished files can be removed. Throws
+   * Waits for `work` and all tasks that it started, even after a failure, so that partial files can be removed. Throws
    * the first failure.
    */
   async all (work: () => Promise<void>): Promise<void> {
@@ -60,8 +60,8 @@ export interface Destination {
   /** The CID or path of the content. */
   readonly source: string
   /**
-   * Whether exactly this name existed before the download. Anything else that is found at the path has a name that the
-   * file system does not distinguish from this one, such as another case or Unicode normalization.
+   * Whether this exact name existed before the download. If not, an entry found at the path has a name that the file
+   * system treats as equal, for example in another case or Unicode normalization.
    */
   readonly existed: boolean
 }
@@ -104,7 +104,7 @@ async function makeFolder ({ path, existed }: Destination, { mode }: FileMetadat
   } catch (error) {
     if (codeOf(error) !== 'EEXIST') throw error
     if (!existed) return undefined
-    // A link in its place would lead the files elsewhere.
+    // Reject a symlink, which would redirect the files to another folder.
     if (!(await lstat(onDisk(path))).isDirectory()) throw error
     if (mode !== undefined) await chmod(onDisk(path), writable)
     return new Set((await readdir(onDisk(path), 'buffer')).map(nameOfBytes))
@@ -112,8 +112,8 @@ async function makeFolder ({ path, existed }: Destination, { mode }: FileMetadat
 }
 
 /**
- * Downloads a file or tree to `path`. Links are made last, so that nothing is written through them. Returns the entries
- * that were skipped because their name is taken.
+ * Downloads a file or tree to `path`. Symlinks are created last, so that nothing is written through them. Returns the
+ * entries that were skipped because of a name conflict.
  */
 export async function download (
   client: JsonClient,
@@ -126,7 +126,7 @@ export async function download (
   const links: Array<readonly [Destination, Extract<RemoteNode, { kind: 'symlink' }>]> = []
   const folders: Array<readonly [string, FileMetadata]> = []
   const skipped: Destination[] = []
-  // Once the root is found, its entries may take as long as the peer allows.
+  // The caller's timeout applies to the root only. Its entries may take as long as the peer allows.
   const nodeAt = async (remote: string, timeout: number | undefined): Promise<RemoteNode> =>
     await nodeOf(await client.content(remote, { signal, timeout }))
 
@@ -149,7 +149,7 @@ export async function download (
     const present = await makeFolder(to, node)
     if (present === undefined) {
       skipped.push(to)
-      // Releases the connection.
+      // Abandon the listing to release the connection.
       for await (const _ of node.entries) break
       return
     }
@@ -165,8 +165,8 @@ export async function download (
       }
       names.add(name)
       if (type === 'directory') await write(await nodeAt(cid, 0), child, run)
-      // A peer that could not read a folder in time reports it as a file. The files in it run within this task. As
-      // tasks of their own they could wait for room that only this one can free.
+      // A peer reports a directory as a file if it could not read it in time. In that case, download its files within
+      // this task. As separate tasks, they could deadlock waiting for this task's slot.
       else {
         await run(async () => {
           await write(await nodeAt(cid, 0), child, async (task) => {
@@ -192,7 +192,8 @@ export async function download (
     })
     if (!isPlaced) skipped.push(to)
   }
-  // Last and children first: writing an entry changes the mtime of its directory, and a mode may deny access.
+  // Restore directory metadata last, children first: writing an entry changes its directory's mtime, and a mode may
+  // deny access.
   for (const [folder, metadata] of folders.toSorted(([a], [b]) => b.length - a.length)) {
     await restore(folder, { kind: 'directory', ...metadata })
   }

@@ -1,5 +1,5 @@
 /**
- * Where the API is, from `--host`. Parsed by hand: a multiaddr library would double the start-up time of the program.
+ * Parses `--host` into API endpoints. No multiaddr library is used, because loading one would double the startup time.
  */
 import { isIP } from 'node:net'
 import type { Environment } from '../../../src/config/config.ts'
@@ -9,19 +9,19 @@ import { UsageError } from './command.ts'
 
 /** For hosts that end in /p2p/<peer ID>. */
 export interface Libp2pOptions {
-  /** 64 hex characters, or empty for an API outside of a private network. */
+  /** Cluster secret as 64 hex characters, or empty if the API is not in a private network. */
   readonly secret: string
-  /** Takes what ends the connections. */
+  /** Registers a function that closes the connections. */
   readonly onClose: (close: () => Promise<void>) => void
 }
 
-const refused = (text: string, reason: string): UsageError =>
+const invalid = (text: string, reason: string): UsageError =>
   new UsageError(`error parsing host multiaddress: failed to parse multiaddr ${JSON.stringify(text)}: ${reason}`)
 
-/** The port of the API, where a host is named as people name it. */
-const usualPort = 9094
+/** Default API port for a host given as a plain name or IP address. */
+const defaultPort = 9094
 
-/** An address of the web, or a host with or without its port, as a multiaddr. */
+/** Converts a URL, `host` or `host:port` to a multiaddr. */
 function asMultiaddr (text: string): string {
   if (text.startsWith('/')) return text.replace(/\/+$/, '')
   const hasScheme = /^https?:\/\//i.test(text)
@@ -29,18 +29,18 @@ function asMultiaddr (text: string): string {
   try {
     url = new URL(hasScheme ? text : `http://${text}`)
   } catch {
-    throw refused(text, 'must begin with /, or be a host and a port')
+    throw invalid(text, 'must begin with /, or be a host and a port')
   }
-  // One word is no host that anybody would name without its port.
-  if (!hasScheme && !/^(?:localhost|[^/]*[.:][^/]*)\/?$/.test(text)) throw refused(text, 'must begin with /')
+  // A bare word other than `localhost` is unlikely to be a host name.
+  if (!hasScheme && !/^(?:localhost|[^/]*[.:][^/]*)\/?$/.test(text)) throw invalid(text, 'must begin with /')
   const host = url.hostname.replace(/^\[|\]$/g, '')
-  const port = url.port === '' ? hasScheme ? '' : `/tcp/${usualPort}` : `/tcp/${url.port}`
+  const port = url.port === '' ? hasScheme ? '' : `/tcp/${defaultPort}` : `/tcp/${url.port}`
   return `/${isIP(host) === 0 ? 'dns' : `ip${isIP(host)}`}/${host}${port}${
     hasScheme ? `/${url.protocol.slice(0, -1)}` : ''
   }`
 }
 
-/** Every IP of a name, so that one that is down is passed over. */
+/** Resolves a host name to all its IP addresses, so that unreachable ones can be skipped. */
 async function addressesOf (name: string, family: 0 | 4 | 6): Promise<readonly string[]> {
   const { lookup } = await import('node:dns/promises')
   try {
@@ -50,7 +50,7 @@ async function addressesOf (name: string, family: 0 | 4 | 6): Promise<readonly s
   }
 }
 
-/** A peer whose API is asked over libp2p. That is loaded and started at the first request. */
+/** Creates an endpoint that reaches the API over libp2p. libp2p is loaded and started on the first request. */
 function overLibp2p (text: string, { secret, onClose }: Libp2pOptions): Endpoint {
   let client: Promise<Libp2pHttpClient> | undefined
   const connect = async (): Promise<Libp2pHttpClient> => {
@@ -70,7 +70,7 @@ function overLibp2p (text: string, { secret, onClose }: Libp2pOptions): Endpoint
   }
 }
 
-/** Without a port it is that of the web, as in Go. */
+/** Splits a multiaddr into its parts. The port defaults to 80 or 443, as in the Go implementation. */
 function partsOf (
   text: string,
   https: boolean
@@ -80,7 +80,7 @@ function partsOf (
   return tcp === 'tcp' ? { kind, host, port, rest } : { kind, host, port: https ? '443' : '80', rest: others }
 }
 
-/** TLS is asked for by a flag, or stands in the address. */
+/** Returns true if TLS is requested by the flag or by the address. */
 const isSecure = (text: string, https: boolean): boolean => https || /\/(?:https|tls)(?:\/|$)/.test(text)
 
 async function endpointsAt (
@@ -100,17 +100,17 @@ async function endpointsAt (
     : kind === 'ip6'
     ? isIP(host) === 6
     : ['dns', 'dns4', 'dns6'].includes(kind) && host !== ''
-  if (!isAddress) throw refused(text, 'must begin with an IP address, a DNS name or /unix/')
-  if (!/^\d{1,5}$/.test(port) || Number(port) > 65_535) throw refused(text, 'needs a TCP port')
-  if (rest.some((part) => !['http', 'https', 'tls'].includes(part))) throw refused(text, `unexpected ${rest.join('/')}`)
-  // A certificate is for the name, so the name must stay. Node itself then skips addresses that are down.
+  if (!isAddress) throw invalid(text, 'must begin with an IP address, a DNS name or /unix/')
+  if (!/^\d{1,5}$/.test(port) || Number(port) > 65_535) throw invalid(text, 'needs a TCP port')
+  if (rest.some((part) => !['http', 'https', 'tls'].includes(part))) throw invalid(text, `unexpected ${rest.join('/')}`)
+  // With HTTPS, keep the host name for certificate verification. Node.js then skips unreachable addresses itself.
   const hosts = kind.startsWith('ip') || https
     ? [host]
     : await addressesOf(host, kind === 'dns4' ? 4 : kind === 'dns6' ? 6 : 0)
   return hosts.map((each) => ({ protocol, host: each, port: Number(port) }))
 }
 
-/** The same hosts by the proxy that the environment names for them. */
+/** Returns endpoints that reach the hosts through the proxy set in the environment variables. */
 async function proxied (
   hosts: readonly string[],
   https: boolean,
@@ -127,13 +127,13 @@ async function proxied (
       return proxy === undefined ? [] : [{ protocol, host, port: Number(port), proxy }]
     } catch {
       return []
-    } // A wrong variable is no reason to leave out the direct way.
+    } // An invalid proxy variable must not prevent a direct connection.
   })
 }
 
 /**
- * Endpoints of a comma-separated list of multiaddrs, in order. Those behind a proxy come last. Go's program asks the
- * proxy first, and does not reach members that the proxy does not know.
+ * Parses a comma-separated list of multiaddrs into endpoints, in order, with proxied endpoints last. The Go
+ * implementation tries the proxy first, and so cannot reach peers that the proxy does not know.
  */
 export async function parseHosts (
   list: string,
@@ -142,13 +142,13 @@ export async function parseHosts (
   environment: Environment = {}
 ): Promise<readonly Endpoint[]> {
   const hosts = list.split(',').map((text) => text.trim()).filter((text) => text !== '').map(asMultiaddr)
-  if (hosts.length === 0) throw refused(list, 'must begin with /')
+  if (hosts.length === 0) throw invalid(list, 'must begin with /')
   const direct = (await Promise.all(hosts.map(async (host) => await endpointsAt(host, isSecure(host, https), libp2p))))
     .flat()
   return [...direct, ...await proxied(hosts, https, environment)]
 }
 
-/** Shown in errors; requests go to the endpoints. */
+/** Returns the URL of an endpoint for error messages. Connections use the endpoint itself. */
 export function urlOf (endpoint: Endpoint | undefined): string {
   if (endpoint === undefined) return 'http://127.0.0.1'
   if ('socketPath' in endpoint) return `${endpoint.protocol}://unix`

@@ -1,4 +1,4 @@
-/** Reads the report of a garbage collection as it arrives. It is one JSON value, and may list millions of keys. */
+/** Parses a garbage collection report as a stream. The report is a single JSON value that may list millions of keys. */
 import { JSONParser } from '@streamparser/json'
 import type { GcPart } from '../../../src/api/json/repo-gc.ts'
 import { errorText } from '../../../src/component.ts'
@@ -6,7 +6,7 @@ import type { JsonObject } from '../../../src/encoding/go/json.ts'
 import { asText } from '../../../src/encoding/go/json.ts'
 import { DecodeError } from '../../../src/errors.ts'
 
-/** Parts of one peer follow each other; the first one has no keys, and an error comes last. */
+/** Yields the report in parts, grouped by peer. A peer's first part has no keys, and its error, if any, comes last. */
 export async function* gcPartsOf (body: AsyncIterable<Uint8Array>): AsyncGenerator<GcPart> {
   const parser = new JSONParser({
     paths: ['$.peer_map.*.peername', '$.peer_map.*.keys.*', '$.peer_map.*.error'],

@@ -1,13 +1,13 @@
-/** Options of the program itself; they stand before the command. */
+/** Global options, which precede the command. */
 import { integer, text, toggle } from './command.ts'
 
-const usualHost = '/ip4/127.0.0.1/tcp/9094'
+const defaultHost = '/ip4/127.0.0.1/tcp/9094'
 
 export const globalFlags = {
-  // An empty value, as from an unset variable, is refused. It would otherwise mean this machine's peer.
+  // An empty value, for example from an unset shell variable, is rejected instead of selecting the local peer.
   host: {
-    ...text('multiaddr', `where the API is; a comma list is tried in order (default: ${usualHost})`, 'l'),
-    initial: usualHost
+    ...text('multiaddr', `where the API is; a comma list is tried in order (default: ${defaultHost})`, 'l'),
+    initial: defaultHost
   },
   encoding: text('text|json', 'what to print: text for people, or JSON (default: text)', 'enc'),
   https: toggle('speak HTTPS to the API', 's'),

@@ -1,13 +1,13 @@
-/** Help texts, made from what commands say of themselves. */
+/** Generates help texts from the command definitions. */
 import type { Command, Flags } from './command.ts'
 import { commands, groups } from './commands.ts'
 import { globalFlags } from './globals.ts'
 import { flagNames } from './parse.ts'
 
-/** Characters of a line: wider ones break in many terminals. */
+/** Maximum line length. Many terminals wrap longer lines. */
 const lineWidth = 120
 
-/** Lines of whole words. */
+/** Wraps text at word boundaries. */
 function wrapped (text: string, width: number): readonly string[] {
   const lines: string[] = []
   for (const word of text.split(' ')) {
@@ -18,7 +18,7 @@ function wrapped (text: string, width: number): readonly string[] {
   return lines
 }
 
-/** The left column is never broken. Where it is too long, its explanation begins on the next line. */
+/** Formats two columns. The left one is never wrapped; if it is too long, the right one starts on the next line. */
 function columns (rows: ReadonlyArray<readonly [left: string, right: string]>): string {
   const widest = Math.max(0, ...rows.map(([left]) => left.length))
   const width = Math.min(widest, lineWidth / 2)

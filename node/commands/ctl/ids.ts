@@ -1,10 +1,10 @@
-/** Identifiers in arguments, checked before anything is asked. */
+/** Validates CIDs, paths and peer IDs in arguments before any request is sent. */
 import { errorText } from '../../../src/component.ts'
 import { contentPathOf, decodeCid, readContentName } from '../../../src/encoding/content-name.ts'
 import { readPeerId } from '../../../src/input/peer-id.ts'
 import { UsageError } from './command.ts'
 
-/** The text of a CID. */
+/** Validates a CID and returns it as a string. */
 export function parseCid (text: string, what = 'cid'): string {
   try {
     return decodeCid(text).toString()
@@ -13,7 +13,7 @@ export function parseCid (text: string, what = 'cid'): string {
   }
 }
 
-/** A path of the API for what people write for content. */
+/** Converts a user-supplied CID, path or URL to a content path for the API. */
 export function parseTarget (text: string): string {
   try {
     return contentPathOf(readContentName(text))
@@ -22,11 +22,11 @@ export function parseTarget (text: string): string {
   }
 }
 
-/** The paths of all arguments, of which there must be one. */
+/** Converts all arguments to content paths. At least one argument is required. */
 export const parseTargets = (args: readonly string[]): readonly string[] =>
   args.length === 0 ? [parseTarget('')] : args.map(parseTarget)
 
-/** The text of a peer ID. */
+/** Validates a peer ID and returns it as a string. */
 export function parsePeer (text: string, doing: string): string {
   try {
     return readPeerId(text)
@@ -35,7 +35,7 @@ export function parsePeer (text: string, doing: string): string {
   }
 }
 
-/** Peer IDs of a comma list. */
+/** Parses a comma-separated list of peer IDs. */
 export const parsePeers = (list: string): readonly string[] =>
   list.split(',').map((each) => each.trim()).filter((each) => each !== '').map((each) => {
     try {

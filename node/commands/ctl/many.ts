@@ -1,15 +1,18 @@
-/** The same done for several: what failed is told and counted. */
+/** Runs an operation on several arguments, reporting and counting the failures. */
 import { outcomes } from '../../../src/api/client/many.ts'
 import { errorText } from '../../../src/component.ts'
 import type { Json } from '../../../src/encoding/go/json.ts'
 import type { CommandContext, Flags } from './command.ts'
 
-/** Some of many failed; each was told. */
+/** Thrown if some items of a batch failed. Each failure has already been reported. */
 export class PartlyFailedError extends Error {
   override name = 'PartlyFailedError'
 }
 
-/** Prints what each call answers: one as it always was, several a value each. */
+/**
+ * Calls `call` for each item and prints the results. A single item's error is thrown; with several items, errors are
+ * reported and counted.
+ */
 export async function printEach<T extends Json> (
   { out, tell, signal }: Pick<CommandContext<Flags>, 'out' | 'tell' | 'signal'>,
   items: readonly string[],

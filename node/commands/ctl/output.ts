@@ -1,4 +1,4 @@
-/** What a command prints: text for people, or JSON exactly as the reference prints it. */
+/** Prints command output as human-readable text, or as JSON identical to that of the Go implementation. */
 import type { Json } from '../../../src/encoding/go/json.ts'
 import { encodeJson } from '../../../src/encoding/go/json.ts'
 import { printable, printableLines } from '../../../src/encoding/printable.ts'
@@ -7,7 +7,7 @@ export type Encoding = 'text' | 'json'
 export type Write = (bytes: Uint8Array) => Promise<void>
 
 export const jsonIndent = '    '
-/** One value on lines of its own, indented by four. */
+/** Formats a value as JSON with four-space indentation and a trailing newline. */
 export const prettyJson = (value: Json): string => `${encodeJson(value, jsonIndent)}\n`
 
 /** Escapes every string and key, so that a name can neither add a line to text output nor control the terminal. */
@@ -32,7 +32,7 @@ export class Output {
     this.#write = write
   }
 
-  /** A value: as JSON, or as the text that `format` makes of it. `format` receives the value with its strings escaped. */
+  /** Prints a value as JSON, or as text using `format`, which receives the value with its strings escaped. */
   async value<T extends Json> (value: T, format: (value: T) => string): Promise<void> {
     await this.text(this.encoding === 'json' ? prettyJson(value) : format(printableJson(value)))
   }
@@ -41,7 +41,7 @@ export class Output {
     for await (const value of values) await this.value(value, format)
   }
 
-  /** Prints finished output. Line feeds are kept, so pass any name in it through `printable` first. */
+  /** Prints preformatted text. Line feeds are kept, so escape any names in it with `printable` first. */
   async text (text: string): Promise<void> {
     if (text !== '') await this.#write(this.#encoder.encode(this.encoding === 'json' ? text : printableLines(text)))
   }

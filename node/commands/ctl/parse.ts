@@ -1,4 +1,4 @@
-/** Reads arguments against the flags of a command. */
+/** Parses command-line arguments according to a command's flag definitions. */
 import type { Flag, Flags } from './command.ts'
 import { dashed, UsageError } from './command.ts'
 
@@ -8,7 +8,7 @@ export interface Parsed {
   readonly help: boolean
 }
 
-/** Flags by every name they have. */
+/** Indexes flags by all their names and aliases. */
 function byName (flags: Flags): ReadonlyMap<string, readonly [key: string, flag: Flag<unknown>]> {
   return new Map(
     Object.entries(flags).flatMap(([key, flag]) =>
@@ -17,13 +17,13 @@ function byName (flags: Flags): ReadonlyMap<string, readonly [key: string, flag:
   )
 }
 
-/** Every name of a flag as it is written. */
+/** Returns all names of a flag, with their leading dashes. */
 export const flagNames = (key: string, flag: Flag<unknown>): readonly string[] =>
   [dashed(key), ...flag.names].map((name) => name.length === 1 ? `-${name}` : `--${name}`)
 
 /**
- * Stops at the first argument that is no flag when `leading`. A single `-` is an argument, and everything after `--`
- * is.
+ * Parses flags and positional arguments. With `leading`, stops at the first positional argument. A single `-` and
+ * everything after `--` are positional.
  */
 export function parseFlags (
   given: readonly string[],

@@ -1,4 +1,4 @@
-/** Flags that every way of pinning shares. */
+/** Flags shared by all commands that create pins. */
 import { errorText } from '../../../src/component.ts'
 import { parseDuration } from '../../../src/encoding/go/duration.ts'
 import type { PinRequest } from '../../../src/pin/pin.ts'
@@ -6,7 +6,7 @@ import type { Flag, Values } from './command.ts'
 import { integer, repeated, text, UsageError } from './command.ts'
 import { parsePeers } from './ids.ts'
 
-/** A Go duration, in ms; 0 when it is not given. */
+/** Defines a flag for a Go-style duration, parsed to ms. Defaults to 0. */
 export const duration = (help: string, ...names: readonly string[]): Flag<number> => ({
   names,
   value: 'duration',
@@ -16,7 +16,7 @@ export const duration = (help: string, ...names: readonly string[]): Flag<number
     const refuse = (reason: string, cause?: unknown): UsageError =>
       new UsageError(`invalid value ${JSON.stringify(given)} for flag -${name}: ${reason}`, { cause })
     let ms: number
-    // Bare numbers are seconds, as the help of the reference says of them.
+    // A number without a unit means seconds, as documented in the Go implementation's help.
     try {
       ms = /^\d+$/.test(given) ? Number(given) * 1000 : parseDuration(given)
     } catch (cause) {
@@ -36,7 +36,7 @@ export const pinFlags = {
   metadata: repeated('key=value', 'keep this with the pin; may be given several times')
 } as const
 
-/** Throws UsageError for what is no `key=value`. */
+/** Parses `key=value` pairs. Throws UsageError if one is malformed. */
 export function metadataOf (pairs: readonly string[]): Readonly<Record<string, string>> {
   return Object.fromEntries(pairs.map((pair) => {
     const at = pair.indexOf('=')
@@ -54,11 +54,11 @@ function expiryOf (duration: string, now: number): number | undefined {
   }
 }
 
-/** What `--replication` says of both factors; nothing where it is not given. */
+/** Returns both replication factors from `--replication`, or an empty object if the flag is not set. */
 export const factorsOf = (replication: number): PinRequest =>
   replication === 0 ? {} : { replicationFactorMin: replication, replicationFactorMax: replication }
 
-/** The request that these flags ask for; `now` in unix ms. */
+/** Builds a pin request from the flags. `now` is in Unix ms. */
 export function pinRequest (
   flags: Pick<Values<typeof pinFlags>, 'name' | 'expireIn'> & Partial<Values<typeof pinFlags>>,
   now: number

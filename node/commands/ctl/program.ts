@@ -1,4 +1,4 @@
-/** `ipfs-cluster-ctl`: from arguments to exit code. */
+/** Main module of `ipfs-cluster-ctl`: parses the arguments, runs the command and returns the exit code. */
 import type { JsonClient } from '../../../src/api/client/json-client.ts'
 import type { ApiError } from '../../../src/api/errors.ts'
 import { errorText } from '../../../src/component.ts'
@@ -15,7 +15,7 @@ import type { Encoding } from './output.ts'
 import { Output, prettyJson } from './output.ts'
 import { parseFlags } from './parse.ts'
 
-/** What the program needs of the process it runs in. */
+/** The process facilities that the program uses: environment, output streams and signals. */
 export interface ProgramStreams {
   readonly environment: Readonly<Record<string, string | undefined>>
   readonly out: (text: string) => void
@@ -25,23 +25,23 @@ export interface ProgramStreams {
   readonly exitNow: (code: number) => void
 }
 
-/** The program that offers these commands. */
+/** The program that runs these commands: `ipfs-cluster-ctl` or `pinswarm`. */
 export interface Caller {
-  /** Its name in help and errors. */
+  /** Program name in help and error messages. */
   readonly name: string
-  /** Its own options, which may stand among the global ones. @default none */
+  /** Additional global flags of the program, if any. */
   readonly flags?: Flags | undefined
-  /** Finds the API when `--host` is absent. @default the usual address */
+  /** Finds the API if `--host` is absent. If omitted, the default address is used. */
   readonly findApi?: (() => Promise<LocalApi | undefined>) | undefined
 }
 
-/** Exit codes, as the reference's. */
+/** Exit codes, matching the Go implementation. */
 const exitCodes = { ok: 0, local: 1, api: 2, unknownCommand: 3, damage: 4, waitTimeout: 62, cancelled: 125 } as const
 
 type Globals = Values<typeof globalFlags>
 const named = (error: unknown, name: string): boolean => error instanceof Error && error.name === name
 
-/** Loaded when there is something to ask: help should be there at once. */
+/** Creates the API client. Its modules are imported lazily, so that help is shown quickly. */
 async function clientOf (
   flags: Globals,
   streams: ProgramStreams,
@@ -89,7 +89,7 @@ function encodingOf (flags: Globals): Encoding {
   throw new UsageError('error : unsupported encoding')
 }
 
-/** A line for each peer that is named, and one for those of a reason that are not. */
+/** Formats one line per listed peer, plus one line per reason with the number of unlisted peers. */
 const formatCandidates = (candidates: readonly Candidates[] = []): string =>
   candidates.length === 0 ? '' : `  Peers:\n${
     candidates.map(({ reason, count, peers }) =>
@@ -104,8 +104,8 @@ const formatCandidates = (candidates: readonly Candidates[] = []): string =>
     ).join('')
   }`
 
-/** Tells what went wrong, where the reference tells it, and gives the exit code. */
-async function told (error: unknown, encoding: Encoding, streams: ProgramStreams): Promise<number> {
+/** Prints an error to the same stream as the Go implementation, and returns the exit code. */
+async function reportError (error: unknown, encoding: Encoding, streams: ProgramStreams): Promise<number> {
   if (named(error, 'ApiError')) {
     const { code, message, candidates } = error as ApiError
     const shown = encoding === 'json'
@@ -183,7 +183,7 @@ async function runCommand (
     })
     return exitCodes.ok
   } catch (error) {
-    if (!controller.signal.aborted) return await told(error, encoding, streams)
+    if (!controller.signal.aborted) return await reportError(error, encoding, streams)
     streams.tell('cancelled\n')
     return exitCodes.cancelled
   } finally {
@@ -192,7 +192,7 @@ async function runCommand (
   }
 }
 
-/** Runs the program with these arguments; the exit code. */
+/** Runs the program and returns its exit code. */
 export async function runCtl (
   args: readonly string[],
   streams: ProgramStreams,
@@ -229,6 +229,6 @@ export async function runCtl (
   try {
     return await runCommand(flags, parsed.args, streams, caller)
   } catch (error) {
-    return await told(error, 'text', streams)
+    return await reportError(error, 'text', streams)
   }
 }

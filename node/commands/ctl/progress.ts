@@ -6,19 +6,19 @@ import { formatCount, humanBytes } from './format/humanize.ts'
 const interval = 100
 const width = 24
 const clearLine = '\r\u001b[K'
-/** `[####....]`; `done` from 0 to 1. */
-const drawn = (done: number): string => `[${'#'.repeat(Math.floor(done * width)).padEnd(width, '.')}]`
+/** Draws a bar such as `[####....]` for a fraction from 0 to 1. */
+const drawBar = (done: number): string => `[${'#'.repeat(Math.floor(done * width)).padEnd(width, '.')}]`
 
-/** A person looks on: what is printed goes to a terminal, and so does the bar. */
+/** Returns true if both stdout and stderr are terminals. */
 export const isWatched = (): boolean => process.stdout.isTTY && process.stderr.isTTY
 
 export interface Progress {
   readonly update: (bytes: number) => void
-  /** Takes the bar away while something else is printed. */
+  /** Erases the bar, so that other output can be printed. */
   readonly clear: () => void
 }
 
-/** `total` in bytes, when it is known. */
+/** Creates an upload progress bar. `total` is the size in bytes, if known. */
 export function progressBar (
   total: number | undefined,
   write: (text: string) => void,
@@ -33,11 +33,11 @@ export function progressBar (
       last = now()
       isShown = true
       const rate = `${humanBytes(bytes / Math.max(0.001, (last - begin) / 1000))}/s`
-      // The body has a few bytes more than its files.
+      // Cap at 100 %, because the request body is slightly larger than its files.
       const done = total === undefined || total === 0 ? undefined : Math.min(1, bytes / total)
       write(
         `${clearLine}${humanBytes(bytes)}${total === undefined ? '' : ` / ${humanBytes(total)}`} ${
-          done === undefined ? '' : `${drawn(done)} ${Math.floor(done * 100)}% `
+          done === undefined ? '' : `${drawBar(done)} ${Math.floor(done * 100)}% `
         }${rate}`
       )
     },
@@ -48,7 +48,7 @@ export function progressBar (
   }
 }
 
-/** How many of a list are done, how fast, and how long the rest will take. */
+/** Creates a progress bar that shows the completed items, the rate and the remaining time. */
 export function countBar (
   total: number,
   write: (text: string) => void,
@@ -62,7 +62,7 @@ export function countBar (
       last = now()
       const rate = count / Math.max(0.001, (last - begin) / 1000)
       write(
-        `${clearLine}${drawn(count / total)} ${formatCount(count)} of ${formatCount(total)}, ${
+        `${clearLine}${drawBar(count / total)} ${formatCount(count)} of ${formatCount(total)}, ${
           formatCount(Math.round(rate))
         }/s, ${timeLeft((total - count) / Math.max(rate, 1e-6))} left`
       )
@@ -73,7 +73,7 @@ export function countBar (
   }
 }
 
-/** One line that is written over. */
+/** Creates a status line that each update overwrites. */
 export const lineOf = (
   write: (text: string) => void
 ): { readonly update: (text: string) => void, readonly clear: () => void } => ({
@@ -93,12 +93,15 @@ const timeLeft = (seconds: number): string =>
     : `${Math.round(seconds / 3600)} h`
 
 export interface WaitProgress {
-  /** One more answer about the pin. */
+  /** Redraws the bar from the latest pin status. */
   readonly update: (status: JsonObject) => void
   readonly clear: () => void
 }
 
-/** How many peers have got there, of those that are waited for; `limit` as for the wait. */
+/**
+ * Creates a progress bar that shows how many peers have reached the target status. `limit` is the number of peers to
+ * wait for, or 0 for all.
+ */
 export function waitBar (
   target: 'pinned' | 'unpinned',
   limit: number,
@@ -119,7 +122,7 @@ export function waitBar (
         `${words.filter((each) => each === word).length} ${word}`
       )
       write(
-        `${clearLine}${drawn(wanted === 0 ? 1 : reached / wanted)} ${
+        `${clearLine}${drawBar(wanted === 0 ? 1 : reached / wanted)} ${
           [`${reached} of ${wanted} ${target}`, ...others, `${Math.floor((now() - begin) / 1000)} s`].join(', ')
         }`
       )

@@ -1,4 +1,4 @@
-/** Listings that need not be whole: their flags, and pages. */
+/** Filter and pagination flags for commands that list pins. */
 import type { SelectionRequest } from '../../../src/api/client/query.ts'
 import type { JsonObject } from '../../../src/encoding/go/json.ts'
 import { asText } from '../../../src/encoding/go/json.ts'
@@ -16,7 +16,7 @@ export const selectionFlags = {
   after: text('CID', 'only what comes behind this pin, be it there still or not: the next page')
 } as const
 
-/** For commands that also take CIDs: these say all by themselves. */
+/** Throws UsageError if a filter or pagination flag is set. Used when a command is given explicit CIDs. */
 export function refuseSelection (flags: Values<typeof selectionFlags>): void {
   const given = Object.keys(selectionFlags).find((key) =>
     !['', '0'].includes(String(flags[key as keyof typeof selectionFlags]))
@@ -36,7 +36,7 @@ function requestOf ({ after, limit, metadata, ...names }: Values<typeof selectio
   }
 }
 
-/** Prints what is selected. Where a page is full, more may come. */
+/** Prints the selected pins. If the page is full, prints the cursor for the next page to stderr. */
 export async function printSelected (
   { out, tell }: Pick<CommandContext<{}>, 'out' | 'tell'>,
   flags: Values<typeof selectionFlags>,

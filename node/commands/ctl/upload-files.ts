@@ -1,6 +1,6 @@
 /**
- * Files and directories of the disk as entries of an upload. They are read when the upload takes them. Small files are
- * read whole, which makes thousands of them cheap.
+ * Turns files and directories on disk into upload entries, reading them on demand. Small files are read in a single
+ * call, which makes uploading thousands of them cheap.
  */
 import type { Stats } from 'node:fs'
 import {
@@ -21,21 +21,21 @@ import { UsageError } from './command.ts'
 
 export interface WalkOptions {
   readonly recursive: boolean
-  /** Also names that begin with a dot, inside directories. */
+  /** Include dotfiles inside directories. */
   readonly hidden: boolean
 }
 
-/** Hears which files were not the same all the time. */
+/** Called for a file that was removed or modified during the upload. */
 export type OnUnsteady = (path: string, what: 'removed' | 'changed') => void
 
-/** Bytes of files that are read whole. */
+/** Files up to this size in bytes are read in a single call. */
 const smallFile = 256 * 1024
 const reasons: Readonly<Record<string, string>> = { ENOENT: 'no such file or directory', EACCES: 'permission denied' }
 
-/** Names that are no text are bytes to the system. */
+/** Converts a path for file system calls. A name that is not valid UTF-8 is passed as raw bytes. */
 export const onDisk = (path: string): string | Buffer => path.isWellFormed() ? path : Buffer.from(bytesOfName(path))
 
-/** What the system says, with the name of the file. */
+/** Converts a file system error to a UsageError that names the file. */
 function failed (call: string, path: string, cause: unknown): UsageError {
   const code = codeOf(cause) ?? String(cause)
   return new UsageError(`error : ${call} ${path.toWellFormed()}: ${reasons[code] ?? code}`, { cause })
@@ -58,7 +58,7 @@ interface Found {
 const kindOf = (entry: Pick<Stats, 'isFile' | 'isDirectory' | 'isSymbolicLink'>): Found['kind'] =>
   entry.isFile() ? 'file' : entry.isDirectory() ? 'directory' : entry.isSymbolicLink() ? 'symlink' : 'other'
 
-/** What is in a directory, last first: the next one is taken from the end. */
+/** Lists a directory in reverse name order, because the caller pops entries from the end. */
 async function childrenOf ({ path, name }: Found, { hidden }: WalkOptions): Promise<Found[]> {
   const entries = await readdir(onDisk(path), { encoding: 'buffer', withFileTypes: true }).catch((cause: unknown) => {
     throw failed('open', path, cause)
@@ -72,7 +72,7 @@ async function childrenOf ({ path, name }: Found, { hidden }: WalkOptions): Prom
     }))
 }
 
-/** Everything at a path and below it, directories before what is in them. */
+/** Walks the tree at `path`, yielding each directory before its contents. */
 async function* foundAt (path: string, name: string, options: WalkOptions): AsyncGenerator<Found> {
   const left: Found[] = [{ path, name, kind: kindOf(statOf(path)) }]
   for (let found = left.pop(); found !== undefined; found = left.pop()) {
@@ -87,11 +87,11 @@ async function* streamed (
   path: string,
   file: number,
   before: Stats,
-  onUnsteady: OnUnsteady
+  onModified: OnUnsteady
 ): AsyncGenerator<Uint8Array> {
   try {
     yield* createReadStream('', { fd: file, autoClose: false, highWaterMark: smallFile }) as AsyncIterable<Uint8Array>
-    if (!isSame(before, fstatSync(file))) onUnsteady(path, 'changed')
+    if (!isSame(before, fstatSync(file))) onModified(path, 'changed')
   } catch (cause) {
     throw failed('read', path, cause)
   } finally {
@@ -99,30 +99,33 @@ async function* streamed (
   }
 }
 
-/** Undefined where a file in a directory is gone; what was asked for by its name must be there. */
+/**
+ * Returns a file's content, or undefined if it was removed after its directory was listed. Throws if a file named on
+ * the command line is missing.
+ */
 function contentOf (
   path: string,
   isNamed: boolean,
-  onUnsteady: OnUnsteady
+  onModified: OnUnsteady
 ): Uint8Array | AsyncIterable<Uint8Array> | undefined {
   let file: number
   try {
     file = openSync(onDisk(path), 'r')
   } catch (cause) {
     if (isNamed || codeOf(cause) !== 'ENOENT') throw failed('open', path, cause)
-    onUnsteady(path, 'removed')
+    onModified(path, 'removed')
     return undefined
   }
   const before = fstatSync(file)
-  if (before.size > smallFile) return streamed(path, file, before, onUnsteady)
+  if (before.size > smallFile) return streamed(path, file, before, onModified)
   try {
-    // One byte more than there should be tells that there is more.
+    // Read one extra byte to detect that the file has grown.
     const content = Buffer.allocUnsafe(before.size + 1)
     const length = readSync(file, content)
     if (length === before.size) return content.subarray(0, length)
     const rest = readFileSync(file)
-    // The system's own files say that they are empty.
-    if (before.size > 0) onUnsteady(path, 'changed')
+    // Virtual files, such as those in /proc, report a size of 0 and have not changed.
+    if (before.size > 0) onModified(path, 'changed')
     return Buffer.concat([content.subarray(0, length), rest])
   } catch (cause) {
     throw failed('read', path, cause)
@@ -131,12 +134,12 @@ function contentOf (
   }
 }
 
-/** The entries of a path, under this name. */
+/** Yields the upload entries for the tree at `path`, with `name` as its root. */
 export async function* entriesAt (
   path: string,
   name: string,
   options: WalkOptions,
-  onUnsteady: OnUnsteady
+  onModified: OnUnsteady
 ): AsyncGenerator<UploadEntry> {
   for await (const found of foundAt(path, name, options)) {
     if (found.kind === 'directory') yield { kind: 'directory', path: found.name }
@@ -145,13 +148,13 @@ export async function* entriesAt (
     } else if (found.kind === 'other') {
       throw new UsageError(`error : ${found.path.toWellFormed()} is neither a file nor a directory`)
     } else {
-      const content = contentOf(found.path, found.path === path, onUnsteady)
+      const content = contentOf(found.path, found.path === path, onModified)
       if (content !== undefined) yield { kind: 'file', path: found.name, content }
     }
   }
 }
 
-/** Bytes of all files at a path and below it. */
+/** Returns the total size in bytes of all files at or below `path`. */
 export async function bytesAt (path: string, options: WalkOptions): Promise<number> {
   let bytes = 0
   for await (const found of foundAt(path, '', options)) {

@@ -1,4 +1,4 @@
-/** What is named on the command line as entries of an upload: paths, URLs and stdin. */
+/** Turns command-line arguments (paths, URLs and stdin) into upload entries. */
 import { createHash } from 'node:crypto'
 import { createReadStream, existsSync, readdirSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
@@ -17,13 +17,13 @@ async function* bytesOf (stream: ReadableStream<Uint8Array> | null): AsyncGenera
   if (stream !== null) yield* stream
 }
 
-/** The last name of the path, as people write it; escapes that are none stay. */
+/** Returns the percent-decoded last segment of a URL's path, or else its host name. */
 function nameOfUrl (url: string): string {
   const { pathname, hostname } = new URL(url)
   let path = pathname
   try {
     path = decodeURIComponent(pathname)
-  } catch { /* as it is */ }
+  } catch { /* invalid escapes: keep the path undecoded */ }
   return basename(path) || hostname
 }
 
@@ -35,12 +35,12 @@ async function fromUrl (url: string, name: string, signal: AbortSignal): Promise
 }
 
 /**
- * Node replaces bytes of an argument that are not UTF-8 by `\ufffd`. So if exactly one file looks like this, it is
- * taken.
+ * Recovers a path that is not valid UTF-8. Node.js replaces invalid bytes in arguments with `\ufffd`, so this looks for
+ * the one file whose name decodes to the same string.
  */
-function meant (path: string): string {
+function recoverPath (path: string): string {
   if (!path.includes('\ufffd') || existsSync(path)) return path
-  const folder = meant(dirname(path))
+  const folder = recoverPath(dirname(path))
   const alike = readdirSync(onDisk(folder), 'buffer').filter((name) => name.toString() === basename(path)).map(
     nameOfBytes
   )
@@ -54,15 +54,15 @@ function meant (path: string): string {
   return alike[0] === undefined ? path : join(folder, alike[0])
 }
 
-/** One thing to add, and its name in what is added. */
+/** A file, directory or URL to add, and its name in the upload. */
 export interface Source {
   readonly path: string
   readonly name: string
-  /** The same for the same file, however it is named. */
+  /** Identifies the file regardless of the path used to reach it. */
   readonly identity: string
 }
 
-/** For errors: without a login. */
+/** Formats a source for error messages, without URL credentials. */
 const shown = ({ path }: Source): string => isUrl(path) ? withoutLogin(path).address : path.toWellFormed()
 
 async function digestOf (path: string): Promise<string> {
@@ -81,7 +81,7 @@ async function isSame (one: Source, other: Source): Promise<boolean> {
 function sourceOf (given: string, stdinName: string, { recursive }: WalkOptions): Source {
   if (given === '-') return { path: given, name: stdinName, identity: given }
   if (isUrl(given)) return { path: given, name: nameOfUrl(given), identity: given }
-  const path = meant(given)
+  const path = recoverPath(given)
   const stats = statOf(path)
   if (stats.isDirectory() && !recursive) {
     throw new UsageError(`error : ${given} is a directory, but Recursive option is not set`)
@@ -90,8 +90,8 @@ function sourceOf (given: string, stdinName: string, { recursive }: WalkOptions)
 }
 
 /**
- * What is to be added, each once. Refuses what cannot be added before anything is sent. That includes two different
- * files of one name, since one would be lost in their directory. `-` is stdin, under the given name.
+ * Validates and deduplicates the paths before anything is sent. Rejects different files with the same name, since one
+ * would be lost in the wrapping directory. `-` means stdin, which is named `stdinName`.
  */
 export async function sourcesOf (
   paths: readonly string[],
@@ -114,21 +114,21 @@ export async function sourcesOf (
   return [...sources.values()]
 }
 
-/** The entries of all. */
+/** Yields the upload entries of all sources. */
 export async function* entriesOf (
   sources: readonly Source[],
   options: WalkOptions,
   signal: AbortSignal,
-  onUnsteady: OnUnsteady
+  onModified: OnUnsteady
 ): AsyncGenerator<UploadEntry> {
   for (const { path, name } of sources) {
     if (path === '-') yield { kind: 'file', path: name, content: process.stdin as AsyncIterable<Uint8Array> }
     else if (isUrl(path)) yield await fromUrl(path, name, signal)
-    else yield* entriesAt(path, name, options, onUnsteady)
+    else yield* entriesAt(path, name, options, onModified)
   }
 }
 
-/** Bytes of all files; undefined when some are not on disk. */
+/** Returns the total size in bytes, or undefined if a source is stdin or a URL. */
 export async function sizeOf (sources: readonly Source[], options: WalkOptions): Promise<number | undefined> {
   if (sources.some(({ path }) => path === '-' || isUrl(path))) return undefined
   let size = 0

@@ -1,4 +1,4 @@
-/** What pinning and unpinning print: the pin, its status, or its status once it is reached. */
+/** Prints the result of pinning or unpinning: the pin or its status, optionally after waiting for completion. */
 import { waitForStatus } from '../../../src/api/client/wait.ts'
 import { backoffTime } from '../../../src/async/backoff.ts'
 import { anySignal } from '../../../src/async/signals.ts'
@@ -22,7 +22,7 @@ export const waitFlags = {
   waitTimeout: duration('how long to --wait: 30s, 5m (default: as long as it takes)', 'wt')
 } as const
 
-/** The time for --wait is over. */
+/** Thrown when `--wait-timeout` expires. */
 export class WaitTimeoutError extends Error {
   override name = 'WaitTimeoutError'
 }
@@ -35,15 +35,15 @@ const isSettled = (status: JsonObject, target: 'pinned' | 'unpinned'): boolean =
     return !settling.has(word) && (target === 'unpinned' || word !== 'unpinned')
   })
 
-/** The status after a moment: what is quick to do is shown as done. */
+/** Polls the status for up to a second, so that fast operations are shown as completed. */
 async function settledStatus (
   ask: () => Promise<JsonObject>,
   target: 'pinned' | 'unpinned',
   signal: AbortSignal
 ): Promise<JsonObject> {
   const end = systemClock.now() + settleTime
-  for (let looks = 1;; looks++) {
-    const pause = backoffTime(looks, 25, 250)
+  for (let attempt = 1;; attempt++) {
+    const pause = backoffTime(attempt, 25, 250)
     const status = await ask()
     if (isSettled(status, target) || systemClock.now() + pause > end) return status
     await systemClock.sleep(pause, { signal })
@@ -51,8 +51,8 @@ async function settledStatus (
 }
 
 /**
- * Waits as the flags say, and shows how far it is unless others are waited for at the same time. Throws
- * WaitTimeoutError.
+ * Waits until the pin reaches the target status. Shows a progress bar unless several pins are awaited concurrently.
+ * Throws WaitTimeoutError on timeout.
  */
 export async function waitUntil (
   { client, signal, tell }: Pick<CommandContext<Flags>, 'client' | 'signal' | 'tell'>,
@@ -88,7 +88,7 @@ export async function waitUntil (
   }
 }
 
-/** How many peers must get there. */
+/** Returns the number of peers that must reach the target status, or 0 for all. */
 const limitOf = (pin: JsonObject, target: 'pinned' | 'unpinned', { waitLimit }: Values<typeof waitFlags>): number =>
   waitLimit !== 0
     ? waitLimit
@@ -98,11 +98,11 @@ const limitOf = (pin: JsonObject, target: 'pinned' | 'unpinned', { waitLimit }: 
 
 export interface Outcome {
   readonly target: 'pinned' | 'unpinned'
-  /** What the API answered: a pin. */
+  /** The pin that the API returned. */
   readonly pin: JsonObject
 }
 
-/** Prints what became of a pin. */
+/** Prints the pin or its status, depending on the flags. */
 export async function printOutcome (
   { pin, target }: Outcome,
   context: Pick<CommandContext<Flags>, 'client' | 'signal' | 'out' | 'tell'>,
@@ -121,8 +121,8 @@ export async function printOutcome (
 }
 
 /**
- * Changes each of the pins, and prints the result. For one pin it is the status. For several it is one line each, with
- * the status if `--wait` is set.
+ * Pins or unpins each target and prints the result. Prints the status for a single target. For several targets, prints
+ * one line each, or their statuses if `--wait` is set.
  */
 export async function printChanges (
   targets: readonly string[],

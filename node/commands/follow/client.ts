@@ -1,11 +1,11 @@
-/** The API of a running follower. */
+/** API client for a running follower. */
 import { JsonClient } from '../../../src/api/client/json-client.ts'
 import { nodeTransport } from '../../http/client-transport.ts'
 import { parseHosts, urlOf } from '../ctl/endpoints.ts'
 import type { FollowContext } from './context.ts'
 import { socketAddress } from './context.ts'
 
-/** On its socket, or where the environment makes it listen. */
+/** Creates a client for the follower's Unix socket, or for the listen address set in the environment. */
 export async function followerClient ({ folder, environment }: FollowContext): Promise<JsonClient> {
   const given = environment['CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS']
   const endpoints = await parseHosts(given === undefined || given === '' ? socketAddress(folder) : given, false)

@@ -1,4 +1,4 @@
-/** `ipfs-cluster-follow` without arguments: which clusters are followed from here. */
+/** `ipfs-cluster-follow` without arguments: lists the configured clusters. */
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { errorText } from '../../../src/component.ts'
@@ -28,7 +28,7 @@ async function foldersIn (base: string): Promise<readonly string[]> {
   }
 }
 
-/** Text for stdout. */
+/** Returns the listing to print to stdout. */
 export async function listClusters (base: string): Promise<string> {
   const names: string[] = []
   for (const name of await foldersIn(base)) if (await exists(join(base, name, 'service.json'))) names.push(name)

@@ -1,4 +1,4 @@
-/** What the follow program says of itself beyond commander's list of options. */
+/** Help texts of `ipfs-cluster-follow` that supplement commander's option list. */
 import { programName } from './context.ts'
 
 export const description =

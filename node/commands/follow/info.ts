@@ -10,10 +10,10 @@ import { FollowError, notInitialized } from './context.ts'
 import { kuboAnswers } from './kubo-online.ts'
 import { loadFollower, usesHelia, usualKubo } from './load.ts'
 
-/** For the peer, and for its IPFS, to answer, in ms. */
-const patience = 10_000
+/** Timeout for requests to the peer and its IPFS node, in ms. */
+const timeout = 10_000
 
-/** The configuration, as far as it can be had now. */
+/** Loads the configuration. Returns undefined if its remote source is unreachable. */
 async function loadIfThere (context: FollowContext): Promise<Awaited<ReturnType<typeof loadFollower>> | undefined> {
   try {
     return await loadFollower(context, {}, silentLogger.forComponent('config'))
@@ -23,7 +23,7 @@ async function loadIfThere (context: FollowContext): Promise<Awaited<ReturnType<
   }
 }
 
-/** Its exit code. */
+/** Prints information about the follower and returns the exit code. */
 export async function info (context: FollowContext): Promise<number> {
   const { folder, name, out, environment } = context
   if (!await exists(folder.config)) return notInitialized(context)
@@ -36,7 +36,7 @@ export async function info (context: FollowContext): Promise<number> {
       loaded === undefined ? `failed retrieving configuration source (${source})` : `Available (${source})`
     }\n`
   )
-  const online = await (await followerClient(context)).version({ signal: AbortSignal.timeout(patience) }).then(
+  const online = await (await followerClient(context)).version({ signal: AbortSignal.timeout(timeout) }).then(
     () => true,
     () => false
   )
@@ -48,7 +48,7 @@ export async function info (context: FollowContext): Promise<number> {
     out(
       `IPFS peer online: ${await kuboAnswers(
         ipfs?.ipfshttp ?? usualKubo(environment),
-        AbortSignal.timeout(patience)
+        AbortSignal.timeout(timeout)
       )}\n`
     )
   }

@@ -1,4 +1,4 @@
-/** `ipfs-cluster-follow <name> init <URL>`: where the configuration is, and an identity. */
+/** `ipfs-cluster-follow <name> init <URL>`: stores the configuration URL and creates an identity. */
 import { errorText } from '../../../src/component.ts'
 import { exists, setUpFromSource } from '../../folder/setup.ts'
 import type { FollowContext } from './context.ts'
@@ -12,14 +12,14 @@ export interface InitFlags extends SettingFlags {
 
 const defaultGateway = '127.0.0.1:8080'
 
-/** URL of a gateway: http where no scheme is given. */
+/** Normalizes a gateway URL. The scheme defaults to http. */
 const gatewayUrl = (gateway: string): string =>
   (/^https?:\/\//.test(gateway) ? gateway : `http://${gateway}`).replace(/\/+$/, '')
 
-/** Where the configuration is fetched; IPFS paths and names go through the gateway. */
+/** Returns the URL to fetch the configuration from. IPFS paths and DNSLink names are resolved through the gateway. */
 function sourceUrl (given: string, gateway: string): { readonly url: string, readonly notice: string } {
   if (/^https?:\/\//.test(given)) return { url: given, notice: '' }
-  const shown = gateway.replace(/^(https?:\/\/)?[^/]*@/, '$1') // without a login
+  const shown = gateway.replace(/^(https?:\/\/)?[^/]*@/, '$1') // strip credentials
   const path = given.replace(/^(ip[fn]s):\/\//, '/$1/')
   const isPath = /^\/ip[fn]s\/./.test(path)
   if (!isPath && /^\/|^[a-z][a-z0-9+.-]*:\/\//i.test(given)) {
@@ -37,7 +37,7 @@ function sourceUrl (given: string, gateway: string): { readonly url: string, rea
   return { url: `${gatewayUrl(gateway)}${isPath ? path : `/ipns/${given}`}`, notice }
 }
 
-/** Its exit code. `again`: a cluster that is there already is no error. */
+/** Initializes a follower and returns the exit code. With `again`, an existing configuration is not an error. */
 export async function init (
   context: FollowContext,
   given: string | undefined,

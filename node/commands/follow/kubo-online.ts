@@ -1,4 +1,4 @@
-/** Whether a kubo answers. */
+/** Checks whether kubo is reachable. */
 import { silentLogger } from '../../../src/component.ts'
 import type { IpfsHttpConfig } from '../../../src/config/sections/ipfs-http.ts'
 import { KuboConnector } from '../../../src/ipfs/kubo/kubo.ts'
@@ -7,7 +7,7 @@ import { nodeKuboPost } from '../../ipfs/kubo-post.ts'
 
 type KuboAt = Pick<IpfsHttpConfig, 'nodeMultiaddress' | 'nodeAuthorization'>
 
-/** Asks once; never rejects. */
+/** Sends one request and returns true if kubo responds. Never rejects. */
 export async function kuboAnswers (
   { nodeMultiaddress, nodeAuthorization }: KuboAt,
   signal: AbortSignal
@@ -27,7 +27,7 @@ export async function kuboAnswers (
   }
 }
 
-/** Asks once a second until it answers; false when `limit` ms are over. */
+/** Polls kubo once per second until it responds. Returns false after `limit` ms. */
 export async function waitForKubo (config: KuboAt, limit: number): Promise<boolean> {
   const end = AbortSignal.timeout(limit)
   while (!await kuboAnswers(config, end)) {

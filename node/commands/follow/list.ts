@@ -1,4 +1,6 @@
-/** `ipfs-cluster-follow <name> list`: from the running peer, or from its store. */
+/**
+ * `ipfs-cluster-follow <name> list`: lists the pins of the running peer, or reads them from its store if it is stopped.
+ */
 import { readdir } from 'node:fs/promises'
 import { ApiError } from '../../../src/api/errors.ts'
 import { errorText, silentLogger } from '../../../src/component.ts'
@@ -33,7 +35,7 @@ function onlineLine (value: Json): string {
   )
 }
 
-/** False where no peer answers. */
+/** Lists the pins through the API. Returns false if the peer is not reachable. */
 async function online (context: FollowContext): Promise<boolean> {
   const client = await followerClient(context)
   let begun = false
@@ -56,14 +58,14 @@ async function online (context: FollowContext): Promise<boolean> {
 }
 
 /**
- * Our LevelDB below the folder; undefined where there is none yet. It is found without the configuration, whose source
- * may be offline.
+ * Finds pinswarm's LevelDB in the folder, or returns undefined if there is none yet. Does not use the configuration,
+ * whose source may be offline.
  */
 async function storeOf ({ path, at }: FollowContext['folder']): Promise<string | undefined> {
   const folders = (await readdir(path, { withFileTypes: true })).filter((each) =>
     each.isDirectory() && !foreignEngines.includes(each.name)
   ).map(({ name }) => name)
-  // its usual name first
+  // Try the default name first.
   for (const name of ['leveldb', ...folders]) if (await hasStore(at(name))) return at(name)
   return undefined
 }
@@ -91,7 +93,7 @@ async function offline (context: FollowContext): Promise<void> {
   }
 }
 
-/** Its exit code. */
+/** Lists the pins and returns the exit code. */
 export async function list (context: FollowContext): Promise<number> {
   if (!await exists(context.folder.config)) return notInitialized(context)
   if (await online(context)) return 0

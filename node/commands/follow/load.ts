@@ -1,4 +1,7 @@
-/** The configuration of a follower: its source, its own settings, and what holds for every follower. */
+/**
+ * Builds a follower's configuration from its remote source, its local settings and the settings enforced for all
+ * followers.
+ */
 import type { AbortOptions, Logger } from '../../../src/component.ts'
 import type { Config, Environment } from '../../../src/config/config.ts'
 import type { Json, JsonObject } from '../../../src/config/json.ts'
@@ -23,8 +26,8 @@ const inner = (value: Json | undefined, key: string): JsonObject => {
 }
 
 /**
- * The document of the source with the follower's own settings. It has only one API, on the socket, whose address the
- * environment may change.
+ * Applies the follower's local settings to the source document. The only API is REST on the Unix socket, whose address
+ * an environment variable can override.
  */
 function ofFollower (given: JsonObject, { ipfs, maxStorage }: FollowSettings, socket: string): JsonObject {
   const document = lowerFields(given)
@@ -47,8 +50,8 @@ function ofFollower (given: JsonObject, { ipfs, maxStorage }: FollowSettings, so
 }
 
 /**
- * Settings that no source can change: a follower sends no metrics or traces to others, and never writes. Its budget is
- * also that of its embedded store.
+ * Enforces settings that the source cannot override: a follower exports no metrics or traces and never changes the
+ * pinset. Its storage budget also limits its embedded store.
  */
 function forced (config: Config, maxStorage: number): Config {
   const { ipfsConnector: ipfs, pinTracker: { stateless }, observations } = config
@@ -67,7 +70,7 @@ function forced (config: Config, maxStorage: number): Config {
   }
 }
 
-/** Flags override the environment. That overrides what the follower stored, and that overrides its source. */
+/** Loads a follower's configuration. Precedence, highest first: flags, environment, stored settings, remote source. */
 export async function loadFollower (
   { folder, environment }: FollowContext,
   flags: SettingFlags,
@@ -89,13 +92,16 @@ export async function loadFollower (
   return { ...loaded, config: forced(loaded.config, given.maxStorage) }
 }
 
-/** True where the follower has said that it uses the embedded store. */
+/** Returns true if the flags or stored settings select the embedded store. */
 export async function usesHelia ({ folder }: FollowContext, flags: SettingFlags): Promise<boolean> {
   const { ipfs } = settingsOf(flags)
   return (ipfs === 'config' ? storedSettings(await readDocument(folder)).ipfs : ipfs) === 'helia'
 }
 
-/** How to reach a kubo before there is a configuration: defaults and environment. */
+/**
+ * Returns kubo's connection settings from defaults and environment variables, for use before the configuration is
+ * available.
+ */
 export function usualKubo (environment: Environment): IpfsHttpConfig {
   const findings = new Findings()
   const at = 'ipfs_connector.ipfshttp'

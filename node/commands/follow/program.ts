@@ -1,4 +1,6 @@
-/** `ipfs-cluster-follow`: what its commands and flags are. One file per command beside this one. */
+/**
+ * Defines the commands and flags of `ipfs-cluster-follow`. Each command is implemented in its own file in this folder.
+ */
 import { Command, CommanderError, Option } from 'commander'
 import { errorText } from '../../../src/component.ts'
 import { version } from '../../../src/version.ts'
@@ -21,7 +23,7 @@ const withSettings = (command: Command): Command =>
     .option('--max-storage <size>', 'keep no more than this of the cluster, as "75GB" or "500MiB" (default: all of it)')
     .addOption(new Option('--gateway <url>', 'gateway for names and IPFS paths [$IPFS_GATEWAY]').hideHelp())
 
-/** The commands for one cluster; each gives the exit code to `done`. */
+/** Defines the subcommands for one cluster. Each passes its exit code to `done`. */
 export function clusterProgram (context: FollowContext, done: (code: number) => void): Command {
   const { name } = context
   const program = new Command(`${programName} ${name}`).description(`Follower peer management for "${name}"`)
@@ -46,7 +48,7 @@ export function clusterProgram (context: FollowContext, done: (code: number) => 
     .option('--init <URL>', 'initialize cluster peer with the given URL before running')
     .option('--resync', "where Go's program has its state: begin without it, and get the pinset from the cluster")
     .addHelpText('after', runHelp + settingsHelp)
-    // the peer and its libraries take a while to load: only when it runs
+    // Import lazily, because the peer and its libraries are slow to load.
     .action(async (flags: RunFlags) => {
       done(await (await import('./run.ts')).run(context, flags))
     })
@@ -75,7 +77,7 @@ function rootProgram (
   })
 }
 
-/** Runs the program; its exit code. */
+/** Runs the program and returns its exit code. */
 export async function runFollow (args: readonly string[], streams: ProcessContext): Promise<number> {
   let code = 0
   const program = rootProgram(async (name, rest, config) => {

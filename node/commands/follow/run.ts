@@ -23,11 +23,11 @@ export interface RunFlags extends InitFlags {
   readonly resync?: boolean
 }
 
-/** Attempts, and ms between them, to get a folder that another program uses. */
+/** Number of attempts to lock a folder that another program is using, and the delay between them in ms. */
 const attempts = 10
 const pause = 500
 
-/** A `list` has the folder for a moment where no peer runs. */
+/** Retries `run` while the folder is locked. `list` locks it briefly when no peer is running. */
 async function withFolder (run: () => Promise<void>, onWait: () => void): Promise<void> {
   for (let attempt = 1;; attempt++) {
     try {
@@ -41,20 +41,20 @@ async function withFolder (run: () => Promise<void>, onWait: () => void): Promis
   }
 }
 
-/** As long as Go's waits. */
-const kuboPatience = 120_000
+/** How long to wait for kubo, in ms. Matches the Go implementation. */
+const kuboTimeout = 120_000
 
-/** Requests are not shown: every `list` would be. */
+/** Creates the logger. Request logging is off by default, because every `list` command would be logged. */
 const followLogger = (environment: Environment): NodeLogger =>
   loggerFromEnvironment({
     loglevel: valueOf(environment, 'IPFS_CLUSTER_LOG_LEVEL')
       ?? (valueOf(environment, 'GOLOG_LOG_LEVEL') === undefined ? 'info,restapilog:error' : undefined)
   }, environment)
 
-/** Its exit code. */
+/** Runs the follower and returns the exit code. */
 export async function run (context: FollowContext, flags: RunFlags): Promise<number> {
   const { folder, name, out, environment } = context
-  // Also what it says before the peer runs goes into the log.
+  // Treat output before the peer starts as log output too, so that write errors are not fatal.
   context.serving?.()
   if (flags.init === undefined || flags.init === '') await askForUnit(context, flags)
   else await init(context, flags.init, flags, true)
@@ -68,14 +68,14 @@ export async function run (context: FollowContext, flags: RunFlags): Promise<num
   const load = async (abort?: AbortOptions): Promise<Loaded> =>
     await loadFollower(context, flags, logger.forComponent('config'), abort)
   try {
-    // What is behind the gateway of a kubo can only be had once that runs.
+    // A configuration served by kubo's gateway cannot be loaded until kubo is running.
     loaded = await load().catch(() => undefined)
     const ipfs = loaded?.config.ipfsConnector
     if (ipfs?.kind === 'helia' || await usesHelia(context, flags)) {
       out('Using the embedded store: no IPFS daemon is needed.\n')
     } else {
       out('Checking if IPFS is online (will wait for 2 minutes)...\n')
-      if (!await waitForKubo(ipfs?.ipfshttp ?? usualKubo(environment), kuboPatience)) {
+      if (!await waitForKubo(ipfs?.ipfshttp ?? usualKubo(environment), kuboTimeout)) {
         throw new FollowError('timed out waiting for IPFS to be available')
       }
     }

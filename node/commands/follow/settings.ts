@@ -1,7 +1,7 @@
 /**
- * What a follower sets for itself, beside `source` in its service.json:
+ * A follower's local settings, stored next to `source` in its service.json:
  * `{"source": "https://…", "follow": {"ipfs": "helia", "max_storage": "75GB"}}`.
- * Go's program reads only `source`, and ignores the rest.
+ * The Go implementation reads only `source` and ignores the rest.
  */
 import type { JsonObject } from '../../../src/config/json.ts'
 import { field } from '../../../src/config/schema/fields.ts'
@@ -18,9 +18,9 @@ import type { FollowContext } from './context.ts'
 import { FollowError } from './context.ts'
 
 const followSchema = schema({
-  /** `config`: the IPFS that the configuration names; `helia`: the embedded store, no kubo needed. */
+  /** `config` uses the IPFS connector from the configuration. `helia` uses the embedded store and needs no kubo. */
   ipfs: field(oneOf('config', 'kubo', 'helia'), 'config', { hide: 'at default' }),
-  /** Bytes that this cluster may take here; 0: as the configuration says. */
+  /** Storage budget for this cluster, in bytes. 0 uses the value from the configuration. */
   maxStorage: field(sizeKind, 0, {
     hide: 'when zero',
     check: (value) => value >= 0 ? undefined : 'must not be negative'
@@ -34,7 +34,10 @@ export interface SettingFlags {
   readonly maxStorage?: string
 }
 
-/** A number without a unit means bytes, which is hardly intended. So a user at a terminal is asked. */
+/**
+ * Asks for confirmation on a terminal if `--max-storage` has no unit. Such a value means bytes, which is rarely
+ * intended.
+ */
 export async function askForUnit (context: FollowContext, { maxStorage }: SettingFlags): Promise<void> {
   const { stdin } = context
   if (
@@ -47,7 +50,7 @@ export async function askForUnit (context: FollowContext, { maxStorage }: Settin
   ) throw new FollowError('nothing was changed')
 }
 
-/** Throws InvalidConfigError naming the flag. */
+/** Parses the settings from flags. Throws InvalidConfigError naming the invalid flag. */
 export function settingsOf (flags: SettingFlags): FollowSettings {
   const given: Record<string, string> = {}
   if (flags.ipfs !== undefined) given['ipfs'] = flags.ipfs
@@ -63,11 +66,11 @@ export function settingsOf (flags: SettingFlags): FollowSettings {
   }
 }
 
-/** Of a service.json; defaults where there are none. */
+/** Reads the settings from a service.json document, using defaults for missing ones. */
 export const storedSettings = (document: JsonObject): FollowSettings =>
   decodeSection(followSchema, lowerFields(document)['follow'] ?? {}, 'follow', () => {})
 
-/** What to keep beside `source`. */
+/** Encodes the settings to store next to `source`. */
 export function besideSource (settings: FollowSettings): JsonObject {
   const follow = encodeSection(followSchema, settings)
   return Object.keys(follow).length === 0 ? {} : { follow }

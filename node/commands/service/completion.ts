@@ -5,7 +5,7 @@ import type { CompletionCommand } from '../completion/words.ts'
 import type { ServiceContext } from './context.ts'
 import { doing } from './context.ts'
 
-/** The command and all below it. */
+/** Describes a command and all its subcommands for completion. */
 function commandsFrom (command: Command, path: string): readonly CompletionCommand[] {
   const flags = command.options.map(({ long, short, flags: text, description }) => ({
     names: [short, long].flatMap((name) => name ?? []).toSorted((a, b) => b.length - a.length),

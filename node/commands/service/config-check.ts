@@ -1,4 +1,4 @@
-/** `ipfs-cluster-service config check`: all that a start would refuse or warn about, without a start. */
+/** `ipfs-cluster-service config check`: reports all startup errors and warnings without starting the peer. */
 import type { Finding } from '../../../src/config/schema/diagnostics.ts'
 import { Findings } from '../../../src/config/schema/diagnostics.ts'
 import { sourceOf } from '../../../src/config/source.ts'
@@ -13,7 +13,7 @@ export interface ConfigCheckFlags {
   readonly resync?: boolean
 }
 
-/** Key, what there is to say, and where the value is that can be changed: in `file`, unless a variable says it. */
+/** Formats a finding: the key, the problem, and the origin of the value (an environment variable or `file`). */
 export function findingLine ({ level, key, text, value, variable }: Finding, file: string): string {
   const from = variable ?? (/^(?:service|identity)\.json/.test(key) || !/^[a-z_]+(?:\.|$)/.test(key) ? undefined : file)
   const details = [

@@ -1,4 +1,4 @@
-/** `ipfs-cluster-service config export`: the configuration as another program takes it. */
+/** `ipfs-cluster-service config export`: converts the configuration for the Go implementation. */
 import { readConfig } from '../../../src/config/decode.ts'
 import { configText } from '../../../src/config/encode.ts'
 import { configForGo } from '../../../src/config/for-go.ts'
@@ -16,11 +16,8 @@ export interface ConfigExportFlags {
   readonly file?: string
 }
 
-/**
- * Shows what this program would report about the configuration at a start, because users may expect an export to be
- * checked.
- */
-function tellFindings ({ tell }: ServiceContext, document: JsonObject): void {
+/** Prints the errors and warnings that startup would report, because users may expect an export to be validated. */
+function reportFindings ({ tell }: ServiceContext, document: JsonObject): void {
   if (sourceOf(document) !== undefined) return
   const { findings } = readConfig(withoutLegacyIdentity(document).rest, {}, { peername: defaultPeerName() })
   for (const finding of [...findings.errors, ...findings.all.filter(({ level }) => level === 'warning')]) {
@@ -38,17 +35,17 @@ export async function configExport (context: ServiceContext, { for: program, fil
     await doing('exporting the configuration', async () => {
       const source = sourceOf(document)
       if (source === undefined) return configForGo(document)
-      // As long as a Go peer takes it as it is, it goes on following the source.
+      // Keep the reference to the remote source if a Go peer accepts its content unchanged.
       const fetched = await fetchSource(source, { fetch: proxiedFetch })
       const changed = configForGo(fetched)
       return configText(changed) === configText(fetched) ? document : changed
     })
   )
-  tellFindings(context, document)
+  reportFindings(context, document)
   if (file === undefined || file === '') context.out(text)
   else {
     await doing('writing the configuration', async () => {
-      // It holds the secret, and may be in anybody's folder.
+      // The file contains the secret, and its folder may be shared with other users.
       await writeWhole(file, text, 0o600, file)
     })
   }

@@ -1,4 +1,4 @@
-/** What a command of the service program gets from the process it runs in. */
+/** Context shared by the commands of `ipfs-cluster-service`. */
 import { errorText } from '../../../src/component.ts'
 import type { Environment } from '../../../src/config/config.ts'
 import type { Folder } from '../../folder/folder.ts'
@@ -9,17 +9,20 @@ export interface ServiceContext extends Streams {
   readonly environment: Environment
   readonly folder: Folder
   readonly logger: NodeLogger
-  /** Registers what SIGINT, SIGTERM and SIGHUP do; returns the way back. */
+  /** Registers a listener for SIGINT, SIGTERM and SIGHUP. Returns a function that removes it. */
   readonly onSignal: (listener: (signal: string) => void) => () => void
-  /** From this call on, output that cannot be written does not end the process. @default it does */
+  /** Makes output errors non-fatal from this call on. If omitted, they end the process. */
   readonly serving?: (() => void) | undefined
-  /** SIGHUP means that the terminal is gone, and not that the configuration is to be read again. @default false */
+  /**
+   * If true, SIGHUP means that the terminal was closed, rather than a request to reload the configuration.
+   * @default false
+   */
   readonly hasTerminal?: boolean | undefined
-  /** What `out` prints goes to a terminal, not to a pipe or file. @default false */
+  /** True if `out` writes to a terminal rather than a pipe or file. @default false */
   readonly outIsTerminal?: boolean | undefined
-  /** Only the user at this terminal sees what `out` prints; no journal and no container log keeps it. @default false */
+  /** True if only the user at the terminal sees `out`, and no journal or container log records it. @default false */
   readonly outIsPrivate?: boolean | undefined
-  /** Ends the process at once. */
+  /** Exits the process immediately. */
   readonly exitNow: (code: number) => void
 }
 
@@ -33,7 +36,7 @@ export class CommandError extends Error {
   }
 }
 
-/** Runs a step; its failure becomes a CommandError. */
+/** Runs a step and wraps any failure in a CommandError. */
 export async function doing<T> (what: string, step: () => T | Promise<T>): Promise<T> {
   try {
     return await step()

@@ -1,6 +1,6 @@
 /**
- * Replaces ports that another program uses by free ones, which are then kept. This is for `--randomports`, and for a
- * second peer on one machine.
+ * Replaces ports that are in use with free ones, and saves them. Used for `--randomports` and for a second peer on the
+ * same machine.
  */
 import { errorText } from '../../../src/component.ts'
 import type { Config } from '../../../src/config/config.ts'
@@ -12,9 +12,9 @@ import { takenAddresses, withoutTakenPorts } from '../../folder/ports.ts'
 import type { ServiceContext } from './context.ts'
 import { CommandError, doing } from './context.ts'
 
-/** Changes `service.json` where it names ports that another program has now. */
+/** Rewrites `service.json` if it lists ports that another program is using. */
 export async function takeFreePorts ({ folder, tell }: Pick<ServiceContext, 'folder' | 'tell'>): Promise<void> {
-  // A running peer of this folder uses its own ports, so they must not be replaced.
+  // Take the lock first: if this folder's peer is running, its own ports must not be replaced.
   const lock = await doing('obtaining execution lock', async () => await lockFolder(folder.path))
   try {
     await doing('looking for free ports', async () => {

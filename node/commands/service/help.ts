@@ -1,4 +1,4 @@
-/** What `--help` of commands teaches below the flags. Apart from the commands, which take a while to load. */
+/** Additional `--help` texts. Separate from the commands, which are slow to load. */
 
 export const joinHelp = `
 The secret, the name and the trusted peers of the cluster are written into service.json, with the members to find it

@@ -1,4 +1,4 @@
-/** `ipfs-cluster-service identity new`: a copied folder becomes a peer of its own. */
+/** `ipfs-cluster-service identity new`: gives a copied peer folder its own identity. */
 import { rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Folder } from '../../folder/folder.ts'
@@ -11,8 +11,8 @@ import { CommandError, doing } from './context.ts'
 
 const making = 'making a new identity'
 
-/** Puts a file aside under a name that nothing has yet. */
-async function putAside (folder: Folder, path: string): Promise<string> {
+/** Renames a file to an unused backup name, and returns the new path. */
+async function backUp (folder: Folder, path: string): Promise<string> {
   for (let number = 1;; number++) {
     const aside = folder.at(path.replace(/\.json$/, `-former-${number}.json`))
     if (await exists(aside)) continue
@@ -38,11 +38,11 @@ export async function newIdentity (context: ServiceContext): Promise<void> {
     )
     const next = await createIdentity()
     const { ipfsConnector: ipfs } = config
-    // The next start makes another one for the embedded store.
+    // The embedded store generates a new identity at the next start.
     const ofStore = ipfs.kind === 'helia' ? join(ipfs.helia.folder, 'identity.json') : undefined
     await doing(making, async () => {
-      if (ofStore !== undefined && await exists(folder.at(ofStore))) await putAside(folder, ofStore)
-      const aside = await putAside(folder, 'identity.json')
+      if (ofStore !== undefined && await exists(folder.at(ofStore))) await backUp(folder, ofStore)
+      const aside = await backUp(folder, 'identity.json')
       await saveIdentity(folder.identity, next)
       tell(`The former identity, ${former.peerId.toString()}, is kept as ${aside}.\n`)
     })

@@ -1,4 +1,4 @@
-/** `ipfs-cluster-service init [source URL]`: a new configuration, identity and peerstore. */
+/** `ipfs-cluster-service init [source URL]`: creates a configuration, an identity and a peerstore. */
 import { createFolder } from '../../folder/folder.ts'
 import { lockFolder } from '../../folder/lock.ts'
 import type { SetupOptions } from '../../folder/setup.ts'
@@ -79,7 +79,7 @@ export async function init (context: ServiceContext, source: string | undefined,
   }
 }
 
-/** 64 hexadecimal characters that whoever runs the program types, or pipes in. */
+/** Reads the cluster secret (64 hexadecimal characters) from stdin. */
 export async function askSecret (context: ServiceContext): Promise<string> {
   context.out('Enter cluster secret (32-byte hex string): ')
   const secret = (await nextLine(context) ?? '').trim()

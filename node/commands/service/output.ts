@@ -1,4 +1,4 @@
-/** Results in bulk: to stdout, or to a file. */
+/** Writes bulk output to stdout or a file. */
 import { once } from 'node:events'
 import { createWriteStream } from 'node:fs'
 import type { ServiceContext } from './context.ts'
@@ -16,7 +16,7 @@ async function writeFile (path: string, chunks: AsyncIterable<Uint8Array>): Prom
   await Promise.race([once(file, 'close'), failed])
 }
 
-/** Writes at the pace of whoever takes it; `what` names it in errors. */
+/** Writes the chunks to `path` or stdout, respecting backpressure. `what` names the output in error messages. */
 export async function writeOut (
   context: ServiceContext,
   path: string | undefined,

@@ -1,4 +1,4 @@
-/** `ipfs-cluster-service`: what its commands and flags are. One file per command beside this one. */
+/** Defines the commands and flags of `ipfs-cluster-service`. Each command is implemented in its own file. */
 import { Command, CommanderError } from 'commander'
 import { errorText } from '../../../src/component.ts'
 import { version } from '../../../src/version.ts'
@@ -53,8 +53,8 @@ interface GlobalFlags {
 }
 
 /**
- * The program. Commands and their libraries are slow to load, so each is loaded when it runs. `context` is also made
- * then, because it depends on the global flags.
+ * Builds the command tree. Commands are imported on demand, because they and their libraries are slow to load.
+ * `context` is created lazily too, because it depends on the global flags.
  */
 export function serviceProgram (streams: ProcessContext): Command {
   const program = new Command('ipfs-cluster-service')
@@ -79,7 +79,7 @@ export function serviceProgram (streams: ProcessContext): Command {
     .option('-l, --loglevel <levels>', 'level, or facility:level, separated by commas [$IPFS_CLUSTER_LOG_LEVEL]')
     .version(`ipfs-cluster-service version ${version}`, '-v, --version', 'print the version')
     .enablePositionalOptions()
-    // no command, or one that does not exist
+    // Show the help if the command is missing or unknown.
     .allowExcessArguments()
     .action(() => {
       throw new CommanderError(1, 'commander.help', program.helpInformation())
@@ -259,7 +259,7 @@ export function serviceProgram (streams: ProcessContext): Command {
   return program
 }
 
-/** Runs the program; its exit code. */
+/** Runs the program and returns its exit code. */
 export async function runService (args: readonly string[], streams: ProcessContext): Promise<number> {
   const program = serviceProgram(streams)
   quiet(program, streams)

@@ -1,4 +1,4 @@
-/** Applies changes of the configuration to a running peer, on request and when `service.json` has changed. */
+/** Reloads the configuration of a running peer, on request or when `service.json` changes. */
 import type { PeerId } from '@libp2p/interface'
 import type { AbortOptions, Logger, Startable } from '../../../src/component.ts'
 import { every, systemClock } from '../../../src/component.ts'
@@ -9,7 +9,7 @@ import { fileVersion } from '../../system/files.ts'
 
 export interface ReloaderComponents {
   readonly peer: Pick<NodePeer, 'config' | 'reconfigure'>
-  /** The file whose changes are noticed. */
+  /** The file to watch. */
   readonly path: string
   readonly load: (options: AbortOptions) => Promise<Pick<Loaded, 'config'>>
   readonly environment: Environment
@@ -17,9 +17,10 @@ export interface ReloaderComponents {
 }
 
 /**
- * Ms between two looks at the file. It is read once two looks find it unchanged, since the writer has then finished.
+ * Polling interval, in ms. A changed file is read once two consecutive polls see the same version, to avoid reading a
+ * partial write.
  */
-const lookInterval = 2000
+const pollInterval = 2000
 const variable = 'CLUSTER_CRDT_TRUSTEDPEERS'
 
 type TrustedPeers = Config['consensus']['crdt']['trustedPeers']
@@ -29,12 +30,12 @@ function without (peers: readonly PeerId[], others: readonly PeerId[]): readonly
   return peers.map(String).filter((peer) => !names.has(peer))
 }
 
-/** Peers that a line of the log names. */
+/** Maximum number of peers listed in one log line. */
 const maxNamed = 10
 const namesOf = (peers: readonly string[]): string =>
   `${peers.slice(0, maxNamed).join(', ')}${peers.length > maxNamed ? ` and ${peers.length - maxNamed} others` : ''}`
 
-/** Who is trusted now that was not before, and the other way round. */
+/** Describes which peers were added to and removed from the trusted set. */
 function trustText (before: TrustedPeers, now: TrustedPeers): string {
   if (now === '*') return 'everybody is trusted now'
   if (before === '*') return `trusted now: only ${now.length === 0 ? 'this peer' : namesOf(now.map(String))}`
@@ -48,13 +49,13 @@ function trustText (before: TrustedPeers, now: TrustedPeers): string {
 export class Reloader implements Startable {
   readonly #components: ReloaderComponents
   readonly #abort = new AbortController()
-  /** Of the file that was read last, and of the one that was seen last. */
+  /** File versions at the last reload and at the last poll. */
   #read: string
   #seen: string
-  #looking = Promise.resolve()
-  #turn = Promise.resolve()
+  #polling = Promise.resolve()
+  #queue = Promise.resolve()
 
-  /** `version`: that of the file (`fileVersion`) when the configuration was read that the peer runs with. */
+  /** `version` is the `fileVersion` of the file from which the running configuration was read. */
   constructor (components: ReloaderComponents, version: string) {
     this.#components = components
     this.#read = version
@@ -65,26 +66,26 @@ export class Reloader implements Startable {
     const onError = (error: unknown): void => {
       this.#components.log.warn(`${this.#components.path}:`, error)
     }
-    this.#looking = every(systemClock, lookInterval, async () => {
-      await this.#look()
+    this.#polling = every(systemClock, pollInterval, async () => {
+      await this.#poll()
     }, { signal: this.#abort.signal, onError })
   }
 
   async stop (): Promise<void> {
     this.#abort.abort()
-    await this.#looking
-    await this.#turn
+    await this.#polling
+    await this.#queue
   }
 
-  /** Reads the configuration again. One that is wrong changes nothing. Never rejects. */
+  /** Reloads the configuration. An invalid configuration is logged and ignored. Never rejects. */
   async reload (): Promise<void> {
-    this.#turn = this.#turn.then(async () => {
+    this.#queue = this.#queue.then(async () => {
       if (!this.#abort.signal.aborted) await this.#reload()
     })
-    await this.#turn
+    await this.#queue
   }
 
-  async #look (): Promise<void> {
+  async #poll (): Promise<void> {
     const before = this.#seen
     this.#seen = await fileVersion(this.#components.path)
     if (this.#seen === before && this.#seen !== this.#read) await this.reload()

@@ -1,4 +1,4 @@
-/** `ipfs-cluster-service rewards init`: this peer becomes the payer of its cluster, and its first auditor. */
+/** `ipfs-cluster-service rewards init`: makes this peer the cluster's payer and first auditor. */
 import { configText } from '../../../src/config/encode.ts'
 import { applyEnvironment } from '../../../src/config/environment.ts'
 import { withPayer, withTrusted } from '../../../src/config/joined.ts'
@@ -53,7 +53,7 @@ export async function rewardsInit (
       poolMicro: readAmount(flags.pool),
       start: Math.floor(Date.now() / day) * day
     }
-    // Left out, `closes` follows the number of auditors.
+    // Omit `closes`, so that it is derived from the number of auditors.
     const terms = { ...readTerms(given, payer), closes: undefined }
     const changed = withPayer(flags.onlyThisPeerPins === true ? withTrusted(document, [payer]) : document, payer)
     decoded(applyEnvironment(changed, environment))

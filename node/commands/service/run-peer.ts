@@ -1,4 +1,4 @@
-/** Runs a peer until a signal ends it: what `daemon` and `npm start` share. */
+/** Runs a peer until it receives a signal. Shared by `daemon` and `npm start`. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { onAbort } from '../../../src/async/signals.ts'
 import type { AbortOptions } from '../../../src/component.ts'
@@ -19,32 +19,32 @@ import { startErrors } from './free-ports.ts'
 import { Reloader } from './reloader.ts'
 
 export interface RunOptions {
-  /** What starts it again, and takes `--randomports`. @default nothing does */
+  /** The command to suggest with `--randomports` if a port is in use. If omitted, none is suggested. */
   readonly command?: string | undefined
-  /** Members to join through. */
+  /** Addresses of the peers to join through. */
   readonly bootstrap: readonly Multiaddr[]
-  /** Trust them, too. */
+  /** Whether to trust the bootstrap peers. */
   readonly trust: boolean
-  /** Leave a Raft cluster at the end. @default as configured */
+  /** Leave the Raft cluster on shutdown. Defaults to the configured value. */
   readonly leave?: boolean | undefined
-  /** Serve figures to Prometheus, whatever the configuration says. @default as configured */
+  /** Enable Prometheus metrics, even if the configuration disables them. */
   readonly stats?: boolean | undefined
-  /** Send traces to a collector, whatever the configuration says. @default as configured */
+  /** Enable tracing, even if the configuration disables it. */
   readonly tracing?: boolean | undefined
-  /** Begin empty where a Go peer's state lies. @default false */
+  /** Start with an empty pinset if the folder contains a Go peer's state. @default false */
   readonly resync?: boolean | undefined
-  /** @default the folder's own, loaded with the environment */
+  /** The configuration and identity. By default, they are loaded from the folder and the environment. */
   readonly loaded?: Loaded | undefined
-  /** How the configuration is read again while the peer runs. @default as at the start, from the folder */
+  /** Reloads the configuration while the peer runs. By default, it is read from the folder, as at startup. */
   readonly reload?: ((options?: AbortOptions) => Promise<Loaded>) | undefined
-  /** Called once the peer takes part in the cluster. */
+  /** Called once the peer is ready and part of the cluster. */
   readonly onReady?: (peer: NodePeer) => void | Promise<void>
 }
 
-/** The same signal again within this time, in ms, is a repetition of the first and not a second request. */
+/** The same signal repeated within this many ms is treated as a duplicate, not as a request to exit immediately. */
 const echoTime = 250
 
-/** Resolves when the peer has stopped in order. */
+/** Runs the peer, and resolves after it has shut down gracefully. */
 export async function runPeer (context: ServiceContext, options: RunOptions): Promise<void> {
   const stopWatchdog = startWatchdog(context.environment, context.logger.forComponent('service'))
   try {
@@ -75,7 +75,7 @@ async function runUntilStopped (context: ServiceContext, options: RunOptions): P
       void reloader?.reload()
       return
     }
-    // npm passes on the Ctrl-C that the terminal already sent to everybody
+    // npm forwards the SIGINT that the terminal has already sent to the whole process group.
     if (first?.signal === signal && performance.now() - first.at < echoTime) return
     if (first !== undefined) {
       context.tell('\nStopping now, without waiting for running work. What was acknowledged is on disk.\n')
@@ -110,8 +110,8 @@ async function runUntilStopped (context: ServiceContext, options: RunOptions): P
   }
 }
 
-/** The configuration with what the flags switch on. */
-const flagged = (config: Config, { stats, tracing, leave }: RunOptions): Config => ({
+/** Applies the command-line flags to the configuration. */
+const withFlags = (config: Config, { stats, tracing, leave }: RunOptions): Config => ({
   ...config,
   cluster: { ...config.cluster, leaveOnShutdown: leave === true || config.cluster.leaveOnShutdown },
   observations: {
@@ -123,7 +123,7 @@ const flagged = (config: Config, { stats, tracing, leave }: RunOptions): Config 
   }
 })
 
-/** The running peer; undefined when a signal came first. */
+/** Starts the peer. Returns undefined if a signal interrupts the startup. */
 async function startPeer (
   context: ServiceContext,
   config: Loaded['config'],
@@ -139,7 +139,7 @@ async function startPeer (
       config,
       identity,
       logger,
-      configure: (loaded) => flagged(loaded, options),
+      configure: (loaded) => withFlags(loaded, options),
       bootstrap: options.bootstrap,
       trustBootstrap: options.trust,
       resync: options.resync

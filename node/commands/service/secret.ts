@@ -1,4 +1,4 @@
-/** `ipfs-cluster-service secret rotate | finish`: another cluster secret, without members being cut off meanwhile. */
+/** `ipfs-cluster-service secret rotate | finish`: changes the cluster secret without disconnecting peers. */
 import { randomBytes } from 'node:crypto'
 import { configText } from '../../../src/config/encode.ts'
 import type { JsonObject } from '../../../src/config/json.ts'
@@ -16,7 +16,7 @@ export interface RotateFlags {
 
 const changing = 'changing the cluster secret'
 
-/** The file, where it is what says the secret. */
+/** Reads service.json. Throws if the secret comes from a remote source or an environment variable instead. */
 async function ownDocument ({ folder, environment }: ServiceContext): Promise<JsonObject> {
   const document = await doing('loading configurations', async () => await readDocument(folder))
   if (await doing('loading configurations', () => sourceOf(document)) !== undefined) {

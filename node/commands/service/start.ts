@@ -39,14 +39,17 @@ const dashboardRow = (rest: readonly string[], isTls: boolean, token: string | u
     ? dashboardUrl(rest, isTls, token) ?? 'off: the REST API listens on no port'
     : 'not built: npm run build:webui'
 
-/** The token that the dashboard's address may show: to who sits at the terminal, and where no login does the same. */
+/**
+ * Returns the token to include in the printed dashboard URL. It is only shown on a private terminal, and only if the
+ * API has no credentials.
+ */
 export const shownToken = async (
   { outIsPrivate, folder }: Pick<ServiceContext, 'outIsPrivate' | 'folder'>,
   { api: { restapi } }: Pick<Config, 'api'>
 ): Promise<string | undefined> =>
   outIsPrivate === true && restapi?.basicAuthCredentials === null ? await inviteToken(folder) : undefined
 
-/** What the peer is and how to go on; the one block that a start prints. */
+/** Formats the summary printed at startup: the peer's details and suggested next commands. */
 function readyBlock (peer: NodePeer, folder: string, isDefaultFolder: boolean, token: string | undefined): string {
   const { ipfsConnector: ipfs, consensus, api: { restapi } } = peer.config
   const isTls = restapi !== undefined && restapi.sslCertFile !== ''
@@ -105,7 +108,7 @@ async function start (context: ServiceContext, flags: StartFlags, onReady?: (pee
     )
     context.tell(`configuration written to ${folder.config}.\n`)
   }
-  // A new peer beside another one listens elsewhere by itself.
+  // A new peer automatically picks free ports if another peer uses the defaults.
   if (isNew || flags.randomports === true) await takeFreePorts(context)
   // The printed commands must work in this shell, and in one without IPFS_CLUSTER_PATH.
   const isDefaultFolder = [environment, { HOME: environment['HOME'] }].every((each) =>
@@ -155,7 +158,7 @@ async function joinAndStart (
       peer = ready
     })
   } catch (error) {
-    // A Raft peer that no member admits stops by itself.
+    // A Raft peer stops if the cluster does not admit it.
     if (errorText(error).includes('could not join')) context.tell(unreachedText(options))
     throw error
   } finally {
@@ -167,7 +170,10 @@ async function joinAndStart (
 /** The commands of `ipfs-cluster-ctl` that the help lists. */
 const daily = ['add', 'cat', 'get', 'pin', 'status', 'peers', 'id']
 
-/** Lists the commands of ../client.ts in the help. They get here only after an option that is not theirs. */
+/**
+ * Lists the commands of ../client.ts in the help. Their actions only run if they follow an option that does not apply
+ * to them.
+ */
 function listClientCommands (program: Command): void {
   for (const name of daily) {
     const inner = commands.flatMap((each) => each.name.startsWith(`${name} `) ? each.name.slice(name.length + 1) : [])
@@ -191,7 +197,7 @@ Examples:
   pinswarm add --help       explain a command
 `
 
-/** Runs it; its exit code. */
+/** Runs the program and returns its exit code. */
 export async function runStart (args: readonly string[], streams: ProcessContext): Promise<number> {
   const program = new Command('pinswarm')
   const context = async (): Promise<ServiceContext> => {

@@ -1,4 +1,7 @@
-/** `ipfs-cluster-service token create | ls | revoke`: scoped API tokens. A running peer takes them up by itself. */
+/**
+ * `ipfs-cluster-service token create | ls | revoke`: manages scoped API tokens. A running peer picks up changes
+ * automatically.
+ */
 import { isScope, scopes } from '../../../src/api/auth/scopes.ts'
 import type { TokenRecord } from '../../../src/api/auth/tokens.ts'
 import { isOwner, newToken } from '../../../src/api/auth/tokens.ts'
@@ -26,7 +29,7 @@ function expiryOf (text: string, now: number): number {
   let at = Number.NaN
   try {
     at = now + parseDuration(text)
-  } catch { /* told below */ }
+  } catch { /* reported below */ }
   return at > now && Number.isSafeInteger(at) ? at : fail(`--expires ${text}: must be a time to come, such as 720h`)
 }
 

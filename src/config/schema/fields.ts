@@ -1,4 +1,4 @@
-/** Short words for the fields of a section: a kind, its default, and what is special about the key. */
+/** Helpers that define a section's fields from a type, a default value and options. */
 import type { Field, FieldOptions, Kind } from './schema.ts'
 import { durationKind, flagKind, integerKind, textKind } from './value-types.ts'
 
@@ -15,14 +15,14 @@ const notNegative = (value: number): string | undefined => value >= 0 ? undefine
 
 export const integer = (value: number, options?: FieldOptions<number>): Field<number> =>
   field(integerKind, value, options)
-/** Greater than zero. */
+/** Defines a positive integer field. */
 export const count = (value: number, options?: FieldOptions<number>): Field<number> =>
   integer(value, { check: positive, ...options })
-/** Zero or more. */
+/** Defines a non-negative integer field. */
 export const amount = (value: number, options?: FieldOptions<number>): Field<number> =>
   integer(value, { check: notNegative, ...options })
 
-/** An empty string always keeps the default. */
+/** A duration type that decodes an empty string as the default value. */
 const orDefault = (value: number): Kind<number> => ({
   ...durationKind,
   decode: (json) => {
@@ -30,10 +30,10 @@ const orDefault = (value: number): Kind<number> => ({
     return Number.isNaN(given) ? value : given
   }
 })
-/** In ms, greater than zero. */
+/** Defines a positive duration field, in ms. */
 export const duration = (value: number, options?: FieldOptions<number>): Field<number> =>
   field(orDefault(value), value, { check: positive, ...options })
-/** In ms; zero switches it off. */
+/** Defines a duration field in ms, where zero means disabled. */
 export const optionalDuration = (value: number, options?: FieldOptions<number>): Field<number> =>
   field(orDefault(value), value, { check: notNegative, ...options })
 

@@ -1,4 +1,4 @@
-/** From the JSON of a section to its values. */
+/** Decodes the JSON of a configuration section. */
 import { errorText } from '../../component.ts'
 import { isObject } from '../../encoding/object-fields.ts'
 import type { Json } from '../json.ts'
@@ -6,12 +6,12 @@ import { Findings } from './diagnostics.ts'
 import type { Field, Fields, Schema, Values } from './schema.ts'
 import { defaultsOf, isSchema, keyOf, match, typeName } from './schema.ts'
 
-/** Whether the value asks for something else than the default does. */
+/** Returns true if the value differs from the default. */
 const isSet = ({ kind, default: usual }: Field<unknown>, value: unknown): boolean =>
   !(kind.isZero(value) && kind.isZero(usual))
   && JSON.stringify(kind.encode(value)) !== JSON.stringify(kind.encode(usual))
 
-/** Of a refused value the default, so that reading can go on. */
+/** Decodes a field. If the value is invalid, records an error and returns the default, so that reading can continue. */
 function decodeField (field: Field<unknown>, value: Json | undefined, at: string, findings: Findings): unknown {
   const given = field.secret === true ? undefined : value
   const refuse = (reason: string): unknown => {
@@ -37,7 +37,7 @@ function decodeField (field: Field<unknown>, value: Json | undefined, at: string
   return decoded
 }
 
-/** Values of a section; where one is refused, its default stands in for it. Unknown and unused keys are warned about. */
+/** Decodes a section, replacing invalid values with defaults. Records warnings for unknown and unused keys. */
 export function readSection<F extends Fields> (
   section: Schema<F>,
   value: Json,
@@ -49,7 +49,7 @@ export function readSection<F extends Fields> (
     return defaultsOf(section)
   }
   const { found, unknown } = match(section.fields, value)
-  // whose value may be a secret under a name that is misspelt
+  // Omit the value, which may be a secret under a misspelled key.
   for (const key of unknown) findings.warn(`${at}.${key}`, ' is not a known key: ignored, and kept in the file')
   const before = findings.errors.length
   const values = Object.fromEntries(
@@ -64,7 +64,7 @@ export function readSection<F extends Fields> (
       ]
     })
   ) as Values<F>
-  // a rule over several keys says nothing true about defaults that stand in
+  // Skip cross-field checks after an error, since they would see substituted defaults.
   const refused = findings.errors.length > before ? undefined : section.check?.(values)
   if (refused !== undefined) {
     findings.refuse(`${at}.${refused.key}`, refused.reason, shownValue(section.fields, found, refused.key))
@@ -79,7 +79,7 @@ function shownValue (fields: Fields, found: ReadonlyMap<string, Json>, key: stri
     : found.get(property)
 }
 
-/** Values of a section. Throws InvalidConfigError naming the dotted key; unknown and unused keys go to `warn`. */
+/** Decodes a section. Throws InvalidConfigError naming the dotted key. Reports unknown and unused keys to `warn`. */
 export function decodeSection<F extends Fields> (
   section: Schema<F>,
   value: Json,

@@ -1,52 +1,55 @@
-/** The description of a section: what its keys are, what they mean when absent or zero, and how they are written back. */
+/** Schema types for configuration sections: their keys, the meaning of absent and zero values, and serialization. */
 import type { Json, JsonObject } from '../json.ts'
 
-/** The type of a key's value: how it is read from JSON and from the environment, and written. */
+/** A value type: how it is read from JSON and environment variables, and written back. */
 export interface Kind<T> {
-  /** For messages: `expected <this>`. */
+  /** Description of the type for error messages: `expected <description>`. */
   readonly expected: string
-  /** Throws an Error with the reason. */
+  /** Decodes a JSON value. Throws an Error with the reason if it is invalid. */
   decode(value: Json): T
   encode(value: T): Json
-  /** JSON that `decode` takes. */
+  /** Converts an environment variable's value to JSON for `decode`. */
   fromEnvironment(text: string): Json
-  /** What Go calls the zero value. */
+  /** Returns true for the type's zero value, as defined in Go. */
   isZero(value: T): boolean
-  /** What a variable does that is set, but empty. @default 'refused' */
+  /** Effect of an environment variable that is set but empty. @default 'refused' */
   readonly emptyVariable?: EmptyVariable
 }
 
-/** `refused`: it stops the start. `kept`: what the file says stays. `taken`: it is the value. */
+/** `refused` prevents startup, `kept` keeps the value from the file, and `taken` uses the empty value. */
 export type EmptyVariable = 'refused' | 'kept' | 'taken'
 
 export interface FieldOptions<T> {
   /**
-   * A zero value counts as absent. In the file it gives the default. An empty variable gives the value of the file.
+   * Treat a zero value as absent: in the file it selects the default, and an empty environment variable keeps the
+   * file's value.
    * @default false
    */
   readonly zeroIsDefault?: boolean
   /**
-   * Where Go treats an empty variable in another way than others of its type.
-   * @default by `required`, `zeroIsDefault` and the kind
+   * Overrides the effect of an empty environment variable, for keys that the Go implementation treats differently from
+   * others of their type. By default, it is derived from `required`, `zeroIsDefault` and the type.
    */
   readonly emptyVariable?: EmptyVariable
-  /** What it comes to when an empty variable takes away what the file says. */
+  /** The consequence to mention in the warning when an empty environment variable clears the file's value. */
   readonly whenEmptied?: string
-  /** The value is never shown. @default false */
+  /** Never display the value in messages. @default false */
   readonly secret?: boolean
-  /** When the key is left out of the written file. @default never */
+  /** When to omit the key from the written file. By default, it is always written. */
   readonly hide?: 'at default' | 'when zero'
-  /** The value of a section that lacks the key, where that is not the default. */
+  /** The value to use if the section lacks the key, when that differs from the default. */
   readonly whenMissing?: T
-  /** A section without the key is refused. @default false */
+  /** Reject a section that lacks the key. @default false */
   readonly required?: boolean
-  /** The key is read and kept but changes nothing here: why, in a few words. Warned about when it is set. */
+  /**
+   * Marks a key that is parsed and preserved but has no effect, with a short reason. Setting the key causes a warning.
+   */
   readonly unused?: string
   /** The Go implementation does not have this key, so `config export --for go` removes it. @default false */
   readonly extension?: boolean
-  /** The reason why a value is refused; undefined when it is fine. */
+  /** Returns the reason why a value is invalid, or undefined if it is valid. */
   check?(value: T): string | undefined
-  /** What to say about a value that is taken all the same; it follows the key. */
+  /** Returns a warning about a value that is accepted anyway, worded to follow the key. */
   doubt?(value: T): string | undefined
 }
 
@@ -55,12 +58,15 @@ export interface Field<T> extends FieldOptions<T> {
   readonly default: T
 }
 
-/** Keys in the order they are written; a nested object is a schema again. Property names are the camel case of the keys. */
+/**
+ * A section's fields in written order, with a nested schema for each nested object. Property names are the keys in
+ * camelCase.
+ */
 export type Fields = { readonly [property: string]: Field<unknown> | Schema<Fields> }
 
 export interface Schema<F extends Fields> {
   readonly fields: F
-  /** Rules over several keys; `key` is below the section. */
+  /** Cross-field validation. The returned `key` is relative to the section. */
   check?(values: Values<F>): { readonly key: string, readonly reason: string } | undefined
 }
 
@@ -77,12 +83,14 @@ export const schema = <const F extends Fields>(
 
 export const isSchema = (field: Field<unknown> | Schema<Fields>): field is Schema<Fields> => 'fields' in field
 
-/** `httpListenMultiaddress` → `http_listen_multiaddress` */
+/** Converts a property name to its key: `httpListenMultiaddress` → `http_listen_multiaddress`. */
 export const keyOf = (property: string): string => property.replaceAll(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)
-/** What the variable of a key ends with, and that of a component: `httpListenMultiaddress` → `_HTTPLISTENMULTIADDRESS` */
+/**
+ * Appends a key or component to an environment variable name: `httpListenMultiaddress` adds `_HTTPLISTENMULTIADDRESS`.
+ */
 export const variableOf = (prefix: string, name: string): string => `${prefix}_${name.toUpperCase()}`
 
-/** In words, for messages: never the value itself, which may be a secret. */
+/** Describes a value's type for error messages, without revealing the value, which may be a secret. */
 export const typeName = (value: Json): string =>
   value === null
     ? 'null'
@@ -103,7 +111,7 @@ export const defaultsOf = <F extends Fields>(section: Schema<F>): Values<F> =>
     ) => [property, isSchema(field) ? defaultsOf(field) : field.default])
   ) as Values<F>
 
-/** The properties of the schema that the object sets; keys match without regard to case, the last one wins. */
+/** Matches an object's keys to the schema's properties. Matching is case-insensitive, and the last duplicate wins. */
 export function match (
   fields: Fields,
   object: JsonObject

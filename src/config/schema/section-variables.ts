@@ -1,4 +1,4 @@
-/** Environment variables in place of the keys of a section. */
+/** Overrides the keys of a section with environment variables. */
 import { errorText } from '../../component.ts'
 import { isObject, spellingOf } from '../../encoding/object-fields.ts'
 import type { Json } from '../json.ts'
@@ -6,7 +6,7 @@ import type { Findings } from './diagnostics.ts'
 import type { Field, Fields, Schema } from './schema.ts'
 import { isSchema, keyOf, variableOf } from './schema.ts'
 
-/** The section with the variables that begin with `prefix` put in place of its keys. `at`: where it stands. */
+/** Applies the environment variables that start with `prefix` to a section. `at` is the section's dotted path. */
 export function withEnvironment (
   section: Schema<Fields>,
   value: Json,
@@ -31,13 +31,13 @@ export function withEnvironment (
     const given = fromVariable(field, text, { name, key }, findings)
     if (given === undefined) continue
     findings.fromVariable(key, name, text === '')
-    if (text === '') tellEmptied(field, value[existing], given, key, findings)
+    if (text === '') warnEmptied(field, value[existing], given, key, findings)
     replaced[existing] = given
   }
   return replaced
 }
 
-/** JSON of what a variable says; undefined where what the file says stays. */
+/** Converts an environment variable's value to JSON. Returns undefined if the file's value should be kept. */
 function fromVariable (
   field: Field<unknown>,
   text: string,
@@ -64,25 +64,25 @@ function fromVariable (
   }
 }
 
-/** A value as this peer writes it: `""` and `"0s"` are one duration. */
+/** Normalizes a value for comparison. For example, `""` and `"0s"` can be the same duration. */
 function writtenAs ({ kind }: Field<unknown>, value: Json): string {
   let written = value
-  // What the file says may be wrong, which the variable mends.
+  // The file's value may be invalid, which is harmless because the variable overrides it.
   try {
     written = kind.encode(kind.decode(value))
   } catch {}
   return JSON.stringify(written)
 }
 
-/** Versions up to 0.1 took an empty variable for none: who has one from then learns here what it does. */
-function tellEmptied (
+/** Warns that an empty environment variable changed a value. Versions up to 0.1 ignored empty variables. */
+function warnEmptied (
   field: Field<unknown>,
   before: Json | undefined,
   now: Json,
   key: string,
   findings: Findings
 ): void {
-  // told when it is read
+  // An invalid value is reported later, when the section is decoded.
   if (field.check?.(field.kind.decode(now)) !== undefined) return
   const former = before ?? field.kind.encode('whenMissing' in field ? field.whenMissing : field.default)
   const [formerText, text] = [writtenAs(field, former), writtenAs(field, now)]

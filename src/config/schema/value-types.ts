@@ -40,7 +40,7 @@ export const flagKind: Kind<boolean> = {
     return value
   },
   encode: (value) => value,
-  // Go's ParseBool
+  // Accepts the same values as Go's strconv.ParseBool.
   fromEnvironment: (text) => {
     if (/^(1|t|T|TRUE|true|True)$/.test(text)) return true
     if (/^(0|f|F|FALSE|false|False)$/.test(text)) return false
@@ -79,7 +79,7 @@ export const numberKind: Kind<number> = {
   isZero: (value) => value === 0
 }
 
-/** In ms; written in Go's syntax. An empty string is the zero value. */
+/** A duration in ms, written in Go's syntax. An empty string is the zero value. */
 export const durationKind: Kind<number> = {
   expected: 'a duration such as "1m30s"',
   decode: (value) => {
@@ -97,18 +97,18 @@ export const durationKind: Kind<number> = {
   emptyVariable: 'kept'
 }
 
-/** The path of a Unix socket stands in the file as it is; the library wants it escaped. */
+/** Escapes a Unix socket path. The file stores it unescaped, but the multiaddr library requires escaping. */
 const escapedUnix = (text: string): string =>
   text.startsWith('/unix/') && !/^\/unix\/%2f/i.test(text)
     ? `/unix/${encodeURIComponent(text.slice('/unix'.length).replace(/^\/+/, '/'))}`
     : text
-/** An address as the file has it. */
+/** Formats a multiaddr for the configuration file, with Unix socket paths unescaped. */
 export const multiaddrText = (address: Multiaddr): string => {
   const text = address.toString()
   return text.startsWith('/unix/') ? `/unix${decodeURIComponent(text.slice('/unix/'.length))}` : text
 }
 const multiaddrOf = (text: string): Multiaddr => {
-  // the library takes it for the address of nothing
+  // The multiaddr library would accept an empty string as an empty address.
   if (text === '') throw new Error('expected a multiaddress, found an empty string')
   try {
     const address = multiaddr(escapedUnix(text))
@@ -130,7 +130,7 @@ export const multiaddrKind: Kind<Multiaddr> = {
   emptyVariable: 'kept'
 }
 
-/** One string or a list of them; a single element is written as a plain string. */
+/** A multiaddr or a list of multiaddrs. A single element is written as a plain string. */
 export const stringsOfMultiaddrs: Kind<readonly Multiaddr[]> = {
   expected: 'a multiaddress or a list of them',
   decode: (value) =>
@@ -172,7 +172,7 @@ export const peerList: Kind<readonly PeerId[]> = {
 }
 
 export type TrustedPeers = '*' | readonly PeerId[]
-/** Peer IDs; `*` anywhere means everybody. */
+/** A list of peer IDs. A `*` anywhere in the list trusts every peer. */
 export const trustedPeersKind: Kind<TrustedPeers> = {
   ...peerList,
   expected: 'a list of peer IDs, or ["*"]',
@@ -189,7 +189,7 @@ const pairs = (text: string): ReadonlyArray<readonly [string, string]> =>
 const sorted = <T>(entries: ReadonlyArray<readonly [string, T]>): Record<string, T> =>
   Object.fromEntries(entries.toSorted(([a], [b]) => a < b ? -1 : 1))
 
-/** Keys are written sorted, as Go writes a map. */
+/** A string map. Keys are written in sorted order, as Go does. */
 export const textMap: Kind<Readonly<Record<string, string>>> = {
   expected: 'an object of strings',
   decode: (value) => {
@@ -214,7 +214,7 @@ export const headersMap: Kind<Readonly<Record<string, readonly string[]>>> = {
   emptyVariable: 'taken'
 }
 
-/** User to password; null when nobody needs one. */
+/** Maps user names to passwords. null disables authentication. */
 export const credentialsKind: Kind<Readonly<Record<string, string>> | null> = {
   expected: 'an object of user to password, or null',
   decode: (value) => value === null ? null : textMap.decode(value),
@@ -234,7 +234,7 @@ const sizeText = (bytes: number): string => {
   for (const [unit, size] of units) if (bytes >= size && bytes % size === 0) return `${bytes / size}${unit}`
   return `${bytes}B`
 }
-/** Bytes; a string with a unit, as kubo writes StorageMax. */
+/** A size in bytes, written as a string with a unit, like kubo's StorageMax. */
 export const sizeKind: Kind<number> = {
   expected: 'a size such as "10GB"',
   decode: (value) => typeof value === 'number' ? integerKind.decode(value) : bytesOf(asText(value)),
@@ -255,7 +255,7 @@ export const oneOf = <const T extends string>(...choices: readonly T[]): Kind<T>
   isZero: () => false
 })
 
-/** Anything: kept as it is, used for nothing. */
+/** Any JSON value, preserved without being interpreted. */
 export const anyKind: Kind<Json> = {
   expected: 'anything',
   decode: (value) => value,

@@ -1,10 +1,10 @@
-/** From the values of a section to its JSON. */
+/** Encodes a configuration section as JSON. */
 import { isObject } from '../../encoding/object-fields.ts'
 import type { Json, JsonObject } from '../json.ts'
 import type { Fields, Schema, Values } from './schema.ts'
 import { isSchema, keyOf, match } from './schema.ts'
 
-/** JSON of a section, keys in the order of the schema; keys of `original` that the schema does not know follow. */
+/** Encodes a section with its keys in schema order, followed by the unknown keys from `original`. */
 export function encodeSection<F extends Fields> (section: Schema<F>, values: Values<F>, original?: Json): JsonObject {
   const known = isObject(original) ? original : {}
   const { found, unknown } = match(section.fields, known)

@@ -1,4 +1,4 @@
-/** `cluster`: the peer itself. */
+/** The `cluster` section: general settings of the peer. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
 import {
@@ -17,9 +17,9 @@ import type { SchemaValues } from '../schema/schema.ts'
 import { schema } from '../schema/schema.ts'
 import { multiaddrList, stringsOfMultiaddrs, textList } from '../schema/value-types.ts'
 
-/** How many secrets a peer may be leaving at a time: each costs a little with every connection. */
+/** Maximum number of previous secrets during a rotation. Each adds a small cost to every connection. */
 export const maxPreviousSecrets = 4
-// the value never appears in the message
+// The message must not include the secret.
 const secretCheck = (value: string): string | undefined =>
   /^[0-9a-f]{64}$/i.test(value) ? undefined : 'each must be exactly 64 hexadecimal characters (32 bytes)'
 
@@ -30,8 +30,8 @@ const factor = {
 const goOnly = 'js-libp2p limits itself'
 
 /**
- * Where a peer of ours listens for browsers: WebSocket for pages on this machine or behind TLS, webrtc-direct for pages
- * on https anywhere.
+ * Default listen addresses for browsers: WebSocket for pages on localhost or behind TLS, and webrtc-direct for HTTPS
+ * pages anywhere.
  */
 export const browserListen = ['/ip4/0.0.0.0/tcp/9098/ws', '/ip4/0.0.0.0/udp/9098/webrtc-direct'].map((address) =>
   multiaddr(address)
@@ -40,7 +40,10 @@ export const browserListen = ['/ip4/0.0.0.0/tcp/9098/ws', '/ip4/0.0.0.0/udp/9098
 const isTls = (address: Multiaddr): boolean =>
   address.getComponents().some(({ name }) => name === 'tls' || name === 'wss')
 
-/** Nobody can be dialled by such an address: it is passed over, as by Go. */
+/**
+ * Returns a warning for addresses without a peer ID. They cannot be dialed and are skipped, as in the Go
+ * implementation.
+ */
 function withoutPeer (addresses: readonly Multiaddr[]): string | undefined {
   const passed = addresses.filter((address) => !address.getComponents().some((part) => part.name === 'p2p'))
   return passed.length === 0
@@ -55,7 +58,7 @@ export const clusterSchema = schema({
   secret: text('', {
     zeroIsDefault: true,
     secret: true,
-    // the value never appears in the message
+    // The message must not include the secret.
     check: (value) =>
       value === '' || /^[0-9a-f]{64}$/i.test(value)
         ? undefined
@@ -65,7 +68,7 @@ export const clusterSchema = schema({
   }),
   previousSecrets: field(textList, [], {
     extension: true,
-    // like CLUSTER_SECRET: members that have the old one would be cut off
+    // Ignore an empty variable, as for CLUSTER_SECRET. Otherwise peers with the old secret would be disconnected.
     zeroIsDefault: true,
     secret: true,
     hide: 'when zero',

@@ -10,8 +10,8 @@ export const statelessSchema = schema({
   priorityPinMaxAge: duration(24 * hour),
   priorityPinMaxRetries: count(5, { zeroIsDefault: true }),
   /**
-   * The storage budget for pinned content, in bytes; 0 means no limit. Pins that do not fit are left to others
-   * (`remote`). A Go peer ignores this key.
+   * The storage budget for pinned content, in bytes; 0 means no limit. Pins that do not fit are left to other peers and
+   * get the status `remote`. A Go peer ignores this key.
    */
   maxStorage: field(sizeKind, 0, {
     extension: true,

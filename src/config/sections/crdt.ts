@@ -1,4 +1,4 @@
-/** `consensus.crdt`. */
+/** The `consensus.crdt` section. */
 import { amount, count, duration, field, hour, minute, optionalDuration, text } from '../schema/fields.ts'
 import type { SchemaValues } from '../schema/schema.ts'
 import { schema } from '../schema/schema.ts'

@@ -1,4 +1,7 @@
-/** `datastore`: we keep our state in LevelDB; the engines of Go are accepted and their tuning is kept. */
+/**
+ * The `datastore` section. pinswarm always uses LevelDB, but accepts and preserves the sections of the Go
+ * implementation's engines.
+ */
 import { isObject } from '../../encoding/object-fields.ts'
 import type { Json } from '../json.ts'
 import { field, flag, text } from '../schema/fields.ts'
@@ -6,16 +9,16 @@ import type { SchemaValues } from '../schema/schema.ts'
 import { schema } from '../schema/schema.ts'
 import { anyKind } from '../schema/value-types.ts'
 
-/** Engines of Go whose section may stand in the file in place of `leveldb`. */
+/** Storage engines of the Go implementation whose section may appear instead of `leveldb`. */
 export const foreignEngines: readonly string[] = ['pebble', 'badger3', 'badger']
 
-/** What is read of their sections; the rest is kept. */
+/** The keys that are read from a Go engine's section. Other keys are preserved. */
 export const foreignSchema = schema({ folder: text('', { zeroIsDefault: true }) })
 
-/** An engine that the file names, and in whose place LevelDB is used. */
+/** A Go storage engine that the file names, and that LevelDB replaces. */
 export interface ReplacedEngine {
   readonly engine: string
-  /** Where a Go peer has its data, relative to the configuration folder. */
+  /** The Go peer's data folder, relative to the configuration folder. */
   readonly folder: string
 }
 
@@ -31,7 +34,7 @@ const isForeignFolder = (path: string): boolean =>
 
 const noSyncKey = 'no_sync'
 
-/** Go matches keys without regard to case, and reads what is not there as false. */
+/** Reads `no_sync` as the Go implementation does: case-insensitively, and false if absent. */
 const noSyncIn = (options: Json): Json =>
   isObject(options) ? Object.entries(options).findLast(([key]) => key.toLowerCase() === noSyncKey)?.[1] ?? false : false
 
@@ -64,7 +67,7 @@ export const leveldbSchema = schema({
   )
 })
 
-/** Whether commits are fsynced: `no_sync` of Go's options counts, too. */
+/** Returns true if commits are fsynced, considering both `sync` and the Go option `no_sync`. */
 export const isSynced = ({ sync, leveldbOptions }: LeveldbConfig): boolean => sync && noSyncIn(leveldbOptions) !== true
 
 export type LeveldbConfig = SchemaValues<typeof leveldbSchema>

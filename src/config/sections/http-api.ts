@@ -5,7 +5,7 @@ import type { SchemaValues } from '../schema/schema.ts'
 import { schema } from '../schema/schema.ts'
 import { credentialsKind, headersMap, stringsOfMultiaddrs, textList } from '../schema/value-types.ts'
 
-/** With one that cannot be sent, no answer could be. */
+/** Rejects invalid header names, which would make every response fail. */
 function notAHeader (headers: Readonly<Record<string, readonly string[]>>): string | undefined {
   const wrong = Object.keys(headers).find((name) => !/^[\w!#$%&'*+.^`|~-]+$/.test(name))
   return wrong === undefined ? undefined : `${JSON.stringify(wrong)} cannot be the name of a header`

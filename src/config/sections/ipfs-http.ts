@@ -1,4 +1,4 @@
-/** `ipfs_connector.ipfshttp`: a kubo over its HTTP API. */
+/** The `ipfs_connector.ipfshttp` section: the connection to kubo's HTTP API. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { refusedLogin } from '../../ipfs/kubo/auth.ts'
 import { amount, duration, field, flag, hour, minute, optionalDuration, second, text } from '../schema/fields.ts'

@@ -1,4 +1,4 @@
-/** `api.ipfsproxy`. */
+/** The `api.ipfsproxy` section. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { refusedLogin } from '../../ipfs/kubo/auth.ts'
 import { field, flag, integer, minute, optionalDuration, second, text } from '../schema/fields.ts'
@@ -6,14 +6,14 @@ import type { SchemaValues } from '../schema/schema.ts'
 import { schema } from '../schema/schema.ts'
 import { multiaddrKind, stringsOfMultiaddrs, textList } from '../schema/value-types.ts'
 
-const usualNode = multiaddr('/ip4/127.0.0.1/tcp/5001')
+const defaultNode = multiaddr('/ip4/127.0.0.1/tcp/5001')
 
 export const ipfsProxySchema = schema({
   listenMultiaddress: field(stringsOfMultiaddrs, [multiaddr('/ip4/127.0.0.1/tcp/9095')], { zeroIsDefault: true }),
   nodeMultiaddress: field({
     ...multiaddrKind,
-    decode: (value) => value === '' ? usualNode : multiaddrKind.decode(value)
-  }, usualNode),
+    decode: (value) => value === '' ? defaultNode : multiaddrKind.decode(value)
+  }, defaultNode),
   nodeHttps: flag(false, { hide: 'when zero' }),
   nodeAuthorization: text('', {
     extension: true,

@@ -1,4 +1,4 @@
-/** `observations`: figures for Prometheus, and tracing. */
+/** The `observations` section: Prometheus metrics and tracing. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { field, flag, optionalDuration, second, text } from '../schema/fields.ts'
 import type { SchemaValues } from '../schema/schema.ts'

@@ -1,4 +1,4 @@
-/** `consensus.raft`. */
+/** The `consensus.raft` section. */
 import type { PeerId } from '@libp2p/interface'
 import { defaultRaftSettings as usual } from '../../consensus/raft/core/settings.ts'
 import { amount, count, duration, field, minute, second, text } from '../schema/fields.ts'
@@ -6,7 +6,7 @@ import type { Field, SchemaValues } from '../schema/schema.ts'
 import { schema } from '../schema/schema.ts'
 import { peerList } from '../schema/value-types.ts'
 
-/** Go takes zero for a key that is not there. */
+/** The Go implementation treats a zero value as an absent key. */
 const given = { zeroIsDefault: true }
 const atLeast = (least: number, value: number): Field<number> =>
   duration(value, { ...given, check: (ms) => ms >= least ? undefined : `must be at least ${least}ms` })

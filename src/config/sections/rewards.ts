@@ -1,4 +1,7 @@
-/** `rewards`: whose ledger this peer follows, and where its owner is paid. Without the section there are no rewards. */
+/**
+ * The `rewards` section: the payer whose ledger this peer follows, and the owner's payout address. Rewards are disabled
+ * if it is absent.
+ */
 import { readPeerId } from '../../input/peer-id.ts'
 import { readAddress } from '../../rewards/address.ts'
 import { field } from '../schema/fields.ts'

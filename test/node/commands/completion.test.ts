@@ -1,4 +1,4 @@
-/** Completion as the shells do it; what is not installed here is left out by name. */
+/** Tests the completion scripts in real shells. Tests for shells that are not installed are skipped. */
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
@@ -27,7 +27,7 @@ afterAll(async () => {
   await rm(folder, { recursive: true, force: true })
 })
 
-/** What is offered for the last word. */
+/** Command lines and the expected completions of their last word. */
 const cases: ReadonlyArray<readonly [words: readonly string[], offered: readonly string[]]> = [
   [['ipfs-cluster-ctl', 'pi'], ['pin']],
   [['ipfs-cluster-ctl', 'pin', ''], ['add', 'import', 'ls', 'rm', 'update']],
@@ -65,11 +65,11 @@ test.skipIf(!isThere('fish'))('fish completes commands, options and values', () 
   }
 })
 
-test.skipIf(!isThere('zsh'))('zsh takes the scripts', () => {
+test.skipIf(!isThere('zsh'))('zsh accepts the syntax of the scripts', () => {
   for (const program of programs) expect(output('zsh', ['-f', '-n', `${program}.zsh`])).toEqual([])
 })
 
-test('every command is offered, and a shell that is unknown is refused', async () => {
+test('completion covers every command and rejects an unknown shell', async () => {
   const listed = (await run('ipfs-cluster-ctl', ['commands'])).stdout.toString().trim().split('\n').map((line) =>
     line.slice('ipfs-cluster-ctl '.length)
   ).filter((name) => name !== 'commands' && name !== 'help')

@@ -1,4 +1,7 @@
-/** Every flag of the three programs: what is wrong is named on stderr, ends with exit code 1, and asks and changes nothing. */
+/**
+ * Tests every flag of the three programs: an invalid value is named on stderr and causes exit code 1, without any
+ * request or change.
+ */
 import type { Command } from 'commander'
 import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -34,7 +37,7 @@ async function refused (
 }
 
 describe('ipfs-cluster-ctl', () => {
-  // Nobody listens there: a request would be told on stdout.
+  // Nothing listens on this port, so a request would print an error to stdout.
   const ctl = async (args: readonly string[], text: string): Promise<void> => {
     await refused(runCtl, ['--host', '/ip4/127.0.0.1/tcp/1', ...args], text)
   }
@@ -49,10 +52,10 @@ describe('ipfs-cluster-ctl', () => {
     await ctl([...words, '--nope', ...rest], 'flag provided but not defined: -nope')
   }
 
-  test('its own', async () => {
+  test('rejects invalid global flags', async () => {
     await check([], globalFlags, ['id'])
   })
-  test.each(commandNames.map((name) => [name]))('%s', async (name) => {
+  test.each(commandNames.map((name) => [name]))('rejects invalid flags of %s', async (name) => {
     const found = findCommand(name.split(' '))
     if (found?.kind === 'command') await check(name.split(' '), (await found.load()).flags, [cid])
   })
@@ -86,12 +89,12 @@ describe('ipfs-cluster-ctl', () => {
     ['peers rm x', 'peer ID'],
     ['status x', 'cid'],
     ['completion x', 'bash, zsh, fish']
-  ])('%s', async (line = '', text = '') => {
+  ])('rejects %s', async (line = '', text = '') => {
     await ctl(line.split(' '), text)
   })
 })
 
-/** Each command below one of commander's. */
+/** Lists a commander command and all its subcommands. */
 const commandsOf = (
   command: Command,
   words: readonly string[] = []
@@ -99,7 +102,7 @@ const commandsOf = (
   [words, command],
   ...command.commands.flatMap((inner) => commandsOf(inner, [...words, inner.name()]))
 ]
-// Only looked at.
+// Placeholder: the commands are only inspected, never run.
 const streams = {} as ProcessContext & FollowContext
 
 async function checkAll (
@@ -116,7 +119,7 @@ async function checkAll (
 
 describe('ipfs-cluster-service', () => {
   test.each(commandsOf(serviceProgram(streams)).map(([words, command]) => [words.join(' '), command] as const))(
-    '%s',
+    'rejects invalid flags of "%s"',
     async (line, command) => {
       await checkAll(runService, command, line === '' ? [] : line.split(' '))
     }
@@ -132,12 +135,12 @@ describe('ipfs-cluster-service', () => {
     ['state import -f --rmax 2147483648', '--rmax'],
     ['state import -f --allocs x', '--allocs'],
     ['config export --for rust', '--for']
-  ])('%s', async (line, text) => {
+  ])('rejects %s', async (line, text) => {
     await refused(runService, line.split(' '), text)
     expect(await readdir(folder)).toEqual([])
   })
 
-  test('switches take a value, as in Go', async () => {
+  test('boolean flags accept a value, as in the Go implementation', async () => {
     const env = { IPFS_CLUSTER_PATH: join(folder, 'switches') }
     const init = async (...flags: readonly string[]) => await runInside(runService, ['init', ...flags], { env })
     expect((await init('--randomports=true')).code).toBe(0)
@@ -159,7 +162,7 @@ describe('ipfs-cluster-service', () => {
   })
 })
 
-test('short flags take their value behind a = too, as in Go', async () => {
+test('short flags accept a value after =, as in the Go implementation', async () => {
   const [peer, file] = [join(folder, 'short'), join(folder, 'short.json')]
   expect(await runInside(runService, [`-c=${peer}`, '-d=false', 'init'])).toMatchObject({
     code: 0,
@@ -173,7 +176,7 @@ test('short flags take their value behind a = too, as in Go', async () => {
 describe('ipfs-cluster-follow', () => {
   test.each(
     commandsOf(clusterProgram(streams, () => {})).map(([words, command]) => [words.join(' '), command] as const)
-  )('%s', async (line, command) => {
+  )('rejects invalid flags of "%s"', async (line, command) => {
     await checkAll(runFollow, command, ['cats', ...line === '' ? [] : line.split(' ')])
   })
 })

@@ -1,4 +1,7 @@
-/** `ipfs-cluster-follow` as a process: what it prints, how it ends, and a follower of a real peer with a storage budget. */
+/**
+ * Tests `ipfs-cluster-follow` as a process: its output, its exit codes, and following a real peer with a storage
+ * budget.
+ */
 import type { ChildProcess } from 'node:child_process'
 import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
@@ -18,7 +21,7 @@ const patience = { timeout: 60_000, interval: 300 }
 let home = ''
 let server: Server
 let url = ''
-/** What the server answers with; undefined: 404. */
+/** The body that the configuration server responds with, or undefined for 404. */
 let served: string | undefined
 const children: ChildProcess[] = []
 
@@ -54,8 +57,8 @@ const follow = async (args: readonly string[], env: NodeJS.ProcessEnv = {}): Pro
   await run('ipfs-cluster-follow', ['-c', folder(), ...args], { env: { ...settings, ...env } })
 const printed = async (...args: readonly string[]): Promise<string> => (await follow(args)).stdout.toString()
 
-describe('the program', () => {
-  test('says what is followed, initializes once, and keeps only the source', async () => {
+describe('ipfs-cluster-follow', () => {
+  test('lists followed clusters, refuses to initialize twice, and stores only the source URL', async () => {
     expect(await printed()).toContain('\nNo clusters configured yet!\n \nIf this is the first time')
     const unknown = await follow(['cats', 'list'])
     expect([unknown.code, unknown.stdout.toString()]).toEqual([
@@ -88,7 +91,7 @@ describe('the program', () => {
     expect((await readdir(at)).sort()).toEqual(['identity.json', 'peerstore', 'service.json'])
   })
 
-  test('no password of an address is shown', async () => {
+  test('never prints a password from a URL', async () => {
     const address = url.replace('//', '//ana:s3cret@')
     expect(await printed('cows', 'init', `${address}/service.json`)).not.toContain('s3cret')
     expect(await printed('cows', 'info')).toContain(` (${url}/service.json)\n`)
@@ -98,7 +101,7 @@ describe('the program', () => {
     expect(stdout.toString()).toContain(' (gateway.example).\n')
   })
 
-  test('info does not wait for a peer that stands still', async () => {
+  test('info times out if the peer does not respond', async () => {
     await printed('owls', 'init', url)
     const silent = createServer(() => {}).listen(join(folder(), 'owls/api-socket'))
     expect(await printed('owls', 'info')).toContain('Cluster Peer online: false\n')
@@ -115,7 +118,7 @@ describe('the program', () => {
       'http://gateway.example:81/ipfs/QmWGmT189MNZR1imRuTgDsxvPZKJRJxRncgtWhM34c1Wje'
     ],
     ['name', ['ipns://k51.example', '--gateway', 'https://gw.example/'], {}, 'https://gw.example/ipns/k51.example']
-  ])('takes a name or an IPFS path through a gateway: %s', async (name, args, env, source) => {
+  ])('resolves a DNSLink name or IPFS path through a gateway: %s', async (name, args, env, source) => {
     const { code, stdout } = await follow([name, 'init', ...args], env)
     expect([code, stdout.toString()]).toEqual([
       0,
@@ -130,7 +133,7 @@ describe('the program', () => {
     [['odd', 'init', 'x.example', '--max-storage', 'plenty'], /--max-storage.*size such as "10GB"/],
     [['odd', 'init', 'x.example', '--ipfs', 'floppy'], /--ipfs/],
     [['odd', 'run', '--nope'], /unknown option '--nope'/]
-  ])('refuses %j, and leaves nothing behind', async (args, text) => {
+  ])('rejects %j without creating any files', async (args, text) => {
     const { code, stderr } = await follow(args)
     expect([code, stderr]).toEqual([1, expect.stringMatching(text)])
     expect(await readdir(folder())).not.toContain('odd')
@@ -157,7 +160,7 @@ describe('a follower', () => {
         peer_addresses: [`${listen[0]}/p2p/${id}`]
       },
       consensus: { crdt: { ...(document['consensus'] as { crdt: object }).crdt, trusted_peers: [id] } },
-      // as for a Go follower
+      // The connector that a Go follower would use.
       ipfs_connector: { ipfshttp: { node_multiaddress: '/ip4/127.0.0.1/tcp/5001' } }
     })
     await Promise.all(Array.from({ length: 8 }, async (_, number) => {
@@ -198,7 +201,7 @@ describe('a follower', () => {
     }
   }
   const launch = (...args: readonly string[]): ReturnType<typeof launchAs> => launchAs('birds', ...args)
-  /** CIDs by status, once there are eight of which so many are pinned. */
+  /** Waits until eight CIDs are listed, `pinned` of them pinned and the rest remote. Returns the pinned CIDs. */
   const lists = async (pinned: number, log: () => string): Promise<readonly string[]> =>
     await vi.waitFor(async () => {
       const lines = (await printed('birds', 'list')).trim().split('\n').map((line) => line.split(/\s+/))
@@ -212,7 +215,7 @@ describe('a follower', () => {
     }, patience)
   const socket = (): string => `/unix/${join(folder(), 'birds', 'api-socket')}`
 
-  test('keeps its share within a hard budget, over restarts and changes of it, and writes nothing', async () => {
+  test('stays within its storage budget across restarts and budget changes, and rejects writes', async () => {
     const first = launch('--init', `${url}/service.json`, '--ipfs', 'helia', '--max-storage', '700KB')
     const share = await lists(3, first.log)
     expect(await printed('birds', 'info')).toMatch(
@@ -247,7 +250,7 @@ describe('a follower', () => {
   }, 240_000)
 
   test(
-    'waits for no kubo where the configuration names the embedded store, and gets that anew when it is told to',
+    'does not wait for kubo if configured with the embedded store, and reloads the source on SIGHUP',
     async () => {
       const document = JSON.parse(served ?? '') as Readonly<Record<string, object>>
       served = JSON.stringify({ ...document, ipfs_connector: { helia: {} } })

@@ -1,6 +1,7 @@
 /**
- * What the programs print, as a person sees it: each command is run as a process, and `golden/*.txt` shows it with all of its output and its exit
- * code. After a wanted change `npx vitest run --project node test/node/commands/golden.test.ts -u` writes the files anew: read the difference.
+ * Snapshot tests of the programs' output. Each command runs as a process, and `golden/*.txt` records its output and
+ * exit code. After an intended change, update the files with `npx vitest run --project node
+ * test/node/commands/golden.test.ts -u` and review the diff.
  */
 import { CID } from 'multiformats/cid'
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
@@ -21,7 +22,7 @@ interface Step {
   readonly stdin?: string
 }
 
-/** Words of a line; quotes hold words together. */
+/** Splits a command line into words, respecting double quotes. */
 const wordsOf = (line: string): readonly string[] =>
   [...line.matchAll(/"([^"]*)"|(\S+)/g)].map(([, quoted, word]) => quoted ?? word ?? '')
 
@@ -33,7 +34,7 @@ async function temporary (): Promise<string> {
   return folder
 }
 
-/** The steps, one after another, as a terminal shows them. */
+/** Runs the steps in order and returns a terminal-style transcript. */
 async function session (
   program: 'ipfs-cluster-ctl' | 'ipfs-cluster-service',
   steps: ReadonlyArray<Step | string>,
@@ -66,7 +67,7 @@ const times = (text: string): string =>
     'N seconds $1'
   )
 
-test('ipfs-cluster-ctl', async () => {
+test('ipfs-cluster-ctl output matches the golden file', async () => {
   const cwd = await temporary()
   await mkdir(join(cwd, 'd/sub'), { recursive: true })
   await writeFile(join(cwd, 'hello.txt'), 'hello world\n')
@@ -149,7 +150,7 @@ test('ipfs-cluster-ctl', async () => {
   await expect(shown).toMatchFileSnapshot('golden/ctl.txt')
 }, 300_000)
 
-test('ipfs-cluster-service', async () => {
+test('ipfs-cluster-service output matches the golden file', async () => {
   const cwd = await temporary()
   const pin = JSON.stringify({
     cid,

@@ -1,4 +1,4 @@
-/** What `--help` prints fits into 120 columns, as the texts of Go's programs do. */
+/** Tests that `--help` output fits in 120 columns, like that of the Go programs. */
 import type { Command } from 'commander'
 import { expect, test } from 'vitest'
 import { runFollow } from '../../../node/commands/follow/program.ts'
@@ -7,11 +7,11 @@ import { runInside } from './run-inside.ts'
 
 const wide = (text: string): readonly string[] => text.split('\n').filter((line) => line.length > 120)
 
-/** The words of each command. */
+/** Lists every subcommand as a sequence of words. */
 const commandsOf = (command: Command, before: readonly string[] = []): ReadonlyArray<readonly string[]> =>
   command.commands.flatMap((inner) => [[...before, inner.name()], ...commandsOf(inner, [...before, inner.name()])])
 
-test('ipfs-cluster-service', async () => {
+test('ipfs-cluster-service help fits in 120 columns', async () => {
   const unused = (): never => {
     throw new Error('nothing runs')
   }
@@ -33,7 +33,7 @@ test('ipfs-cluster-service', async () => {
   }
 })
 
-test('ipfs-cluster-follow', async () => {
+test('ipfs-cluster-follow help fits in 120 columns', async () => {
   for (const words of [[], ['cats'], ...['info', 'init', 'run', 'list'].map((command) => ['cats', command])]) {
     const { code, stdout } = await runInside(runFollow, [...words, '--help'])
     expect([code, wide(stdout)], words.join(' ')).toEqual([0, []])

@@ -19,13 +19,13 @@ const begin = (env: NodeJS.ProcessEnv): unknown => {
 }
 
 describe.skipIf(process.execve === undefined || process.platform === 'win32')(
-  'a program that keeps its heap small',
+  'leanHeap',
   () => {
-    it('begins again as the same process, with limits for V8 and malloc', () => {
+    it('re-executes with the same process ID and with V8 and malloc limits', () => {
       expect(begin({})).toEqual([true, ['--max-semi-space-size=16', '--heap-growing-percent=30', ...buffers], '2'])
     })
 
-    it('leaves what the user has chosen', () => {
+    it('keeps limits that the user has set', () => {
       expect(begin({ MALLOC_ARENA_MAX: '8' })).toEqual([true, [
         '--max-semi-space-size=16',
         '--heap-growing-percent=30',

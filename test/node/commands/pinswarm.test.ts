@@ -1,4 +1,7 @@
-/** The `pinswarm` program: daily commands, the startup banner, `invite` on a terminal and the report of `join`. */
+/**
+ * Tests the `pinswarm` program: everyday commands, the startup banner, `invite` on a terminal, and the connection
+ * report of `join`.
+ */
 import { multiaddr } from '@multiformats/multiaddr'
 import { spawn, spawnSync } from 'node:child_process'
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
@@ -86,7 +89,7 @@ describe('commands', () => {
     }
   })
 
-  test('the value of an option is not taken for a command', () => {
+  test('the value of an option is not mistaken for a command', () => {
     expect(isClientCommand(['-c', 'status'])).toBe(false)
     expect(isClientCommand(['-c', 'join', '--enc', 'json', 'status'])).toBe(true)
   })
@@ -102,9 +105,9 @@ describe('commands', () => {
   })
 })
 
-test('both programs warn of an open API at their default log level', async () => {
+test('both programs warn about an unauthenticated, exposed API at their default log level', async () => {
   await init(quiet)
-  // The lock ends the start before anything listens.
+  // Holding the lock aborts the startup before anything listens.
   onTestFinished((await lockFolder(folder)).release)
   const env = { IPFS_CLUSTER_PATH: folder, CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: '/ip4/0.0.0.0/tcp/9094' }
   for (const command of [[programPath('pinswarm')], [programPath('ipfs-cluster-service'), 'daemon']]) {
@@ -135,7 +138,7 @@ test('commands find a peer with a certificate, credentials and any port, and joi
     CLUSTER_RESTAPI_SSLKEYFILE: join(home, 'key.pem'),
     CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'ana:password'
   })
-  // The arguments of the printed command, in a shell that knows nothing of the peer.
+  // Run the printed command in a shell without the peer's environment variables.
   const printed = /Add a file .*?( -c .*) FILE/.exec(await first.shows('A second peer'))?.[1]
   const added = spawnSync(`"${process.execPath}" "${programPath('pinswarm')}"${printed} -Q cert.pem`, {
     shell: true,
@@ -173,7 +176,7 @@ describe('invite', () => {
     CLUSTER_LISTENMULTIADDRESS: `/ip4/${ip}/tcp/9096,/ip4/${ip}/tcp/9098/ws`
   })
 
-  test('prints one command and one link on a terminal, and everything into a pipe', async () => {
+  test('prints one command and one link on a terminal, and the full instructions to a pipe', async () => {
     await init(listen('203.0.113.1'))
     const { stdout } = await pinswarm(['invite'], true)
     expect(stdout.match(/^ {2}\S+/gm)).toEqual(['  pinswarm', expect.stringContaining('/webui/#join=')])
@@ -183,7 +186,7 @@ describe('invite', () => {
     expect((await pinswarm(['invite'])).stdout).toMatch(/ipfs-cluster-service join [^]*--bootstrap[^]*█/)
   })
 
-  test('says on a terminal that private addresses are of no use elsewhere, and prints no link for Raft', async () => {
+  test('warns on a terminal if all addresses are private, and prints no link for Raft', async () => {
     await init(listen('10.1.2.3'), '--consensus', 'raft')
     const { stdout } = await pinswarm(['invite'], true)
     expect(stdout).toContain('cluster.announce_multiaddress')
@@ -210,7 +213,7 @@ describe('invite', () => {
   })
 })
 
-describe('the report of join', () => {
+describe('the connection report of join', () => {
   const member = (number: number, error = ''): PeerInfo => ({ id: testPeer(number), error }) as PeerInfo
   function report (ip: string, members: readonly PeerInfo[] | undefined) {
     const told: string[] = []
@@ -230,7 +233,7 @@ describe('the report of join', () => {
     return { told, clock, done }
   }
 
-  test('names the addresses, the errors and what to check, once, and a later connection', async () => {
+  test('lists the addresses, errors and hints once, and reports a later connection', async () => {
     const members = [member(1), member(2, 'it has another cluster secret')]
     const { told, clock, done } = report('203.0.113.1', members)
     await clock.advance(19_000)
@@ -251,7 +254,7 @@ describe('the report of join', () => {
     expect(told.slice(1)).toEqual(['Connected to 2 peers.\n'])
   })
 
-  test('comes from a Raft peer that reaches no member and gives up', async () => {
+  test('is printed by a Raft peer that gives up after reaching no member', async () => {
     const address = `/ip4/127.0.0.1/tcp/${await freePort()}`
     await init({ CLUSTER_LISTENMULTIADDRESS: address }, '--consensus', 'raft')
     const second = join(home, 'second')
@@ -263,7 +266,7 @@ describe('the report of join', () => {
     expect([code, stderr]).toEqual([1, expect.stringContaining(`Addresses tried:\n  ${address}\nCheck that:`)])
   })
 
-  test('also comes from a peer that never gets ready, and points out private addresses', async () => {
+  test('is printed if the peer never becomes ready, and mentions private addresses', async () => {
     const { told, clock } = report('10.1.2.3', undefined)
     await clock.advance(20_000)
     expect(told).toEqual([expect.stringMatching(/not ready[^]*10\.1\.2\.3[^]*announce_multiaddress/)])

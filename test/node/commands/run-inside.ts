@@ -1,4 +1,4 @@
-/** A program inside this process: many runs in the time of one. */
+/** Runs a command-line program in this process, which is much faster than spawning it. */
 import { Readable } from 'node:stream'
 import type { ProcessContext } from '../../../node/commands/service/program.ts'
 

@@ -1,4 +1,7 @@
-/** Each file that the programs read, saved again as people and Windows save files: the same result, or a message that names the cause. */
+/**
+ * Tests each input file in the encodings that editors and Windows produce. It must either parse identically or cause an
+ * error that names the problem.
+ */
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -25,7 +28,7 @@ const folder = folderAt(await mkdtemp(join(tmpdir(), 'pinswarm-saved-')))
 const log = silentLogger.forComponent('config')
 const env = { IPFS_CLUSTER_PATH: folder.path }
 
-/** What the text is, and what is read of it. */
+/** A file's text and the function that parses it. */
 interface Format {
   readonly name: string
   readonly text: string
@@ -39,14 +42,14 @@ const identity = await createIdentity()
 const { record } = await newToken({ owner: 'jörg', scopes: ['read'] }, 0)
 const { cert, key } = certificate()
 
-/** Writes the file, then reads. */
+/** Returns a function that writes bytes to the file and then calls `read` on it. */
 const inFile =
   (name: string, read: (path: string) => Promise<unknown>) => async (bytes: Uint8Array): Promise<unknown> => {
     await writeFile(folder.at(name), bytes)
     return await read(folder.at(name))
   }
 
-/** The pins of this peer once the file was imported. */
+/** Imports the file and returns the peer's exported pins. */
 async function imported (path: string): Promise<unknown> {
   const { code, stderr } = await runInside(runService, ['state', 'import', '-f', path], { env })
   if (code !== 0) throw new Error(stderr)
@@ -89,16 +92,16 @@ const formats: readonly Format[] = [
   }
 ]
 
-/** `same`: the same is read. */
+/** Ways to save a file, each with the expected error, or `same` if it must parse identically. */
 const variants: ReadonlyArray<readonly [string, (text: string) => Uint8Array, 'same' | RegExp]> = [
   ['with a byte-order mark', (text) => Buffer.from(`\uFEFF${text}`), 'same'],
-  ['in UTF-16, as by Windows PowerShell', (text) => utf16(text.replaceAll('\n', '\r\n'), 'little'), 'same'],
-  ['in UTF-16, the other order', (text) => utf16(text, 'big'), 'same'],
-  ['with Windows line ends', (text) => Buffer.from(text.replaceAll('\n', '\r\n')), 'same'],
+  ['in UTF-16LE, as saved by Windows PowerShell', (text) => utf16(text.replaceAll('\n', '\r\n'), 'little'), 'same'],
+  ['in UTF-16BE', (text) => utf16(text, 'big'), 'same'],
+  ['with Windows line endings', (text) => Buffer.from(text.replaceAll('\n', '\r\n')), 'same'],
   ['with blank lines around it', (text) => Buffer.from(`\n\n${text}\n \n`), 'same'],
   ['in Windows-1252', latin1, /: line \d+ is not UTF-8: save it as UTF-8/],
   [
-    'in UTF-16 without a mark',
+    'in UTF-16 without a byte-order mark',
     (text) => utf16(text, 'little').subarray(2),
     /UTF-16 without a byte-order mark does: save it as UTF-8|is not UTF-8: save it as UTF-8/
   ]
@@ -113,12 +116,12 @@ afterAll(async () => {
 })
 
 describe.each(formats)('$name', ({ text, read }) => {
-  test.each(variants)('%s', async (_, save, expected) => {
+  test.each(variants)('parses the same or fails clearly when saved %s', async (_, save, expected) => {
     const clean = await read(Buffer.from(text))
     expect(clean).toBeTruthy()
     if (expected === 'same') expect(await read(save(text))).toEqual(clean)
     else await expect(read(save(text))).rejects.toThrow(expected)
-    // the others need it
+    // Restore the configuration, which the other tests need.
     await writeFile(folder.config, configText(config))
   })
 })
@@ -128,13 +131,13 @@ test.each<[string, string, string]>([
   ['a comment', '{\n  // mine\n  "cluster": {} }', 'service.json: not valid JSON at line 2 column 3'],
   ['typographic quotes', '{\n  “cluster”: {} }', 'service.json: not valid JSON at line 2 column 3'],
   ['a word without quotes', '{"cluster": {\n    "peername": vm }}', 'service.json: not valid JSON at line 2 column 17']
-])('service.json with %s is refused with its place', async (_, text, message) => {
+])('service.json with %s is rejected with the error position', async (_, text, message) => {
   await expect(inFile('service.json', async () => await loadFolder(folder, {}, log))(Buffer.from(text))).rejects
     .toThrow(message)
   await writeFile(folder.config, configText(config))
 })
 
-test('names of keys in any case, where they are not the user’s', async () => {
+test('keys are case-insensitive, except component names and user-defined keys', async () => {
   const upper = configText(config).replaceAll(
     /"([a-z_]+)":/g,
     (whole, name: string) =>
@@ -160,7 +163,7 @@ test('names of keys in any case, where they are not the user’s', async () => {
   )
   expect(upper).toContain('"CLUSTER": {')
   const read = inFile('service.json', async () => (await loadFolder(folder, {}, log)).config)
-  // `tags` is both: the component, and its key
+  // `tags` is both a component name and one of its keys.
   expect(await read(Buffer.from(upper))).toEqual(await read(Buffer.from(configText(config))))
   expect(
     await inFile('identity-of.json', async (path) => (await loadIdentity(path, {}))?.peerId.toString())(
@@ -174,7 +177,7 @@ test('names of keys in any case, where they are not the user’s', async () => {
   ).toContain('"name":"Zürich"')
 })
 
-test('a peerstore keeps its addresses, and says what it cannot read', async () => {
+test('reading a peerstore returns its addresses and logs what is unreadable', async () => {
   const errors: string[] = []
   const read = async (bytes: Uint8Array): Promise<readonly string[]> => {
     await writeFile(folder.at('peerstore'), bytes)
@@ -199,7 +202,7 @@ test('a peerstore keeps its addresses, and says what it cannot read', async () =
   expect(errors).toEqual([expect.stringContaining('peerstore: line 1 is not UTF-8: save it as UTF-8')])
 })
 
-test('a certificate that is not text is refused as what it is', async () => {
+test('rejects a DER certificate with an error that names the format', async () => {
   const der = Buffer.from(cert.replaceAll(/-----[^-]+-----|\s/g, ''), 'base64')
   await writeFile(folder.at('cert.der'), der)
   await expect(readCertificate(folder, 'api.restapi.ssl', 'cert.der', 'key.pem')).rejects.toThrow(
@@ -207,7 +210,7 @@ test('a certificate that is not text is refused as what it is', async () => {
   )
 })
 
-test('a list of CIDs is no export of pins, and belongs elsewhere', async () => {
+test('state import rejects a list of CIDs and suggests pin add --from', async () => {
   await expect(inFile('pins.json', imported)(Buffer.from(`${cid}\n`))).rejects.toThrow(
     'expected a JSON object, found "b" at line 1 column 1. A list of CIDs is for the running peer: ipfs-cluster-ctl pin add --from FILE'
   )

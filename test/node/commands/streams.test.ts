@@ -11,7 +11,7 @@ import { createPeerProcess, end, programPath } from '../../processes.ts'
 
 const full = '/dev/full'
 
-test.runIf(existsSync(full))('a program whose output has no room says so, and fails', async () => {
+test.runIf(existsSync(full))('a command reports the error and fails if stdout is on a full disk', async () => {
   const stdout = openSync(full, 'w')
   const child = spawn(process.execPath, [programPath('ipfs-cluster-ctl'), '--version'], {
     stdio: ['ignore', stdout, 'pipe']
@@ -21,13 +21,13 @@ test.runIf(existsSync(full))('a program whose output has no room says so, and fa
   expect([said, code]).toEqual(['what is printed cannot be written: ENOSPC: no space left on device, write\n', 1])
 })
 
-test.runIf(existsSync(full))('a follower begins all the same', async () => {
+test.runIf(existsSync(full))('a follower continues starting if stdout is on a full disk', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-streams-'))
   onTestFinished(async () => {
     await rm(folder, { recursive: true, force: true })
   })
   await mkdir(join(folder, 'cows'))
-  // Nobody listens there: it ends as soon as it has begun.
+  // Nothing listens on this port, so the follower exits right after starting.
   await writeFile(join(folder, 'cows/service.json'), '{"source":"http://127.0.0.1:1/"}')
   const log = openSync(full, 'w')
   const child = spawn(process.execPath, [programPath('ipfs-cluster-follow'), 'cows', 'run', '--ipfs', 'helia'], {
@@ -38,7 +38,7 @@ test.runIf(existsSync(full))('a follower begins all the same', async () => {
   expect(await text(child.stderr ?? Readable.from([]))).toContain('reading the configurations')
 })
 
-test.runIf(existsSync(full))('a peer whose log has no room goes on, and stops in order', async () => {
+test.runIf(existsSync(full))('a peer whose log is on a full disk keeps running and shuts down gracefully', async () => {
   const peer = await createPeerProcess({ name: 'full', secret: '11'.repeat(32), ipfs: 'helia' })
   const log = openSync(full, 'w')
   const child = spawn(process.execPath, [programPath('ipfs-cluster-service'), 'daemon'], {

@@ -21,7 +21,7 @@ afterEach(async () => {
   await rm(join(folder.path, '..'), { recursive: true, force: true })
 })
 
-test('is private, and what was saved is loaded with the environment over it', async () => {
+test('the folder is private, and its saved configuration loads with environment overrides', async () => {
   expect((await stat(folder.path)).mode & 0o777).toBe(0o700)
   await saveConfig(folder, config)
   await writeFile(folder.identity, identityText(await createIdentity()))
@@ -33,13 +33,13 @@ test('is private, and what was saved is loaded with the environment over it', as
   expect(defaultFolder({ HOME: '/home/u' })).toBe('/home/u/.ipfs-cluster')
 })
 
-test('absent files are named', async () => {
+test('loading a folder names the missing file', async () => {
   await expect(loadFolder(folder, {}, log)).rejects.toThrow(`open ${folder.config}: no such file or directory`)
   await saveConfig(folder, config)
   await expect(loadFolder(folder, {}, log)).rejects.toThrow(`open ${folder.identity}: no such file or directory`)
 })
 
-test('a configuration is there only once everything else is', async () => {
+test('a failed setup writes no configuration', async () => {
   await expect(setUpFolder(folder, { ipfs: 'helia', environment: { CLUSTER_ID: 'x', CLUSTER_PRIVATEKEY: 'bad' } }))
     .rejects.toThrow('CLUSTER_PRIVATEKEY: ')
   expect(await readdir(folder.path)).toEqual([])
@@ -47,7 +47,7 @@ test('a configuration is there only once everything else is', async () => {
   await loadFolder(folder, {}, log)
 })
 
-test('an empty variable is refused for an identity, as by Go, and a new configuration needs a secret or none', async () => {
+test('setup rejects empty identity variables, and an empty CLUSTER_SECRET unless a secret is given', async () => {
   for (const variable of ['CLUSTER_ID', 'CLUSTER_PRIVATEKEY', 'CLUSTER_SECRET']) {
     await expect(setUpFolder(folder, { ipfs: 'helia', environment: { [variable]: '' } })).rejects.toThrow(
       `${variable}: is set, but empty`
@@ -63,7 +63,7 @@ test('an empty variable is refused for an identity, as by Go, and a new configur
   expect(warnings).toEqual(['CLUSTER_SECRET is set, but empty: cluster.secret of the configuration counts'])
 })
 
-test('an identity inside an old configuration is moved to its own file', async () => {
+test('an identity in a legacy configuration is moved to its own file', async () => {
   const identity = await createIdentity()
   const document = encodeConfig(config)
   const legacy = {
@@ -81,7 +81,7 @@ test('an identity inside an old configuration is moved to its own file', async (
   expect(warnings).toEqual([`NOTICE: identity information extracted from service.json and saved as ${folder.identity}`])
 })
 
-test('a configuration that lives at a URL', async () => {
+test('loads a configuration from a source URL', async () => {
   await writeFile(folder.identity, identityText(await createIdentity()))
   await writeFile(folder.config, '{"source": "http://example.test/service.json"}')
   const fetch = async (): Promise<Response> => await Promise.resolve(new Response(configText(encodeConfig(config))))

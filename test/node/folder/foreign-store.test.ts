@@ -1,4 +1,7 @@
-/** Folders in which a Go peer has its state: nothing of it is touched, and nobody begins with an empty pinset beside it by mistake. */
+/**
+ * Tests folders that contain a Go peer's state: it is never modified, and a peer never accidentally starts with an
+ * empty pinset next to it.
+ */
 import { spawn } from 'node:child_process'
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -27,7 +30,7 @@ const names = async (): Promise<readonly string[]> => (await readdir(folder)).to
 const peer = async (resync: boolean): Promise<NodePeer> =>
   await createNodePeer({ folder, restApi: false, environment: quiet, resync })
 
-/** Files as each engine has them from its first start on. */
+/** A file that each storage engine creates on first use. */
 const engines: ReadonlyArray<readonly [engine: string, path: string, file: string]> = [
   ['pebble', 'pebble', 'MANIFEST-000001'],
   ['badger3', 'badger3', '000001.vlog'],
@@ -35,7 +38,7 @@ const engines: ReadonlyArray<readonly [engine: string, path: string, file: strin
   ['raft', 'raft', 'raft.db']
 ]
 
-test('a store of each engine of Go is refused with the way over, and stays as it is', async () => {
+test('rejects the store of each Go engine with migration instructions, and leaves it unchanged', async () => {
   expect((await service(['init', '--ipfs', 'helia'])).code).toBe(0)
   for (const [engine, path, file] of engines) {
     await mkdir(join(folder, path))
@@ -59,7 +62,7 @@ test('a store of each engine of Go is refused with the way over, and stays as it
   }
 })
 
-test('an import goes beside it, and counts from then on', async () => {
+test('an import creates a new store next to the Go store, which is used from then on', async () => {
   expect((await service(['init', '--datastore', 'pebble'])).code).toBe(0)
   await mkdir(join(folder, 'pebble'))
   await writeFile(join(folder, 'pebble/MANIFEST-000001'), '')
@@ -68,7 +71,7 @@ test('an import goes beside it, and counts from then on', async () => {
   expect(await readdir(join(folder, 'pebble'))).toEqual(['MANIFEST-000001'])
 })
 
-test('a folder that the section names elsewhere is looked at, too', async () => {
+test('detects a Go store in a custom folder set in the configuration', async () => {
   expect((await service(['init', '--datastore', 'badger3'])).code).toBe(0)
   const config = JSON.parse(await readFile(join(folder, 'service.json'), 'utf8')) as Record<string, unknown>
   await writeFile(
@@ -82,7 +85,7 @@ test('a folder that the section names elsewhere is looked at, too', async () => 
   )
 })
 
-test('resync begins empty, once', async () => {
+test('resync starts next to a Go store, and is needed only once', async () => {
   expect((await service(['init', '--ipfs', 'helia'])).code).toBe(0)
   await mkdir(join(folder, 'pebble'))
   await writeFile(join(folder, 'pebble/MANIFEST-000001'), '')
@@ -94,7 +97,7 @@ test('resync begins empty, once', async () => {
   expect(await readdir(join(folder, 'pebble'))).toEqual(['MANIFEST-000001'])
 })
 
-/** What Go's LevelDB has in it that ours has not. */
+/** Writes keys that only a Go peer's LevelDB contains. */
 async function writeGoLevel (): Promise<void> {
   const store = await openLevelStore(join(folder, 'leveldb'))
   await store.batch([
@@ -104,7 +107,7 @@ async function writeGoLevel (): Promise<void> {
   await store.close()
 }
 
-test('the LevelDB of a Go peer is not ours: it is refused, moved aside for an import or a resync, and back when the import fails', async () => {
+test("a Go peer's LevelDB is rejected, moved aside by an import or resync, and kept if the import fails", async () => {
   expect((await service(['init', '--ipfs', 'helia'])).code).toBe(0)
   await writeGoLevel()
   await expect((await peer(false)).start()).rejects.toThrow('another IPFS Cluster program')
@@ -126,7 +129,7 @@ test('the LevelDB of a Go peer is not ours: it is refused, moved aside for an im
   await kept.close()
 })
 
-test("an import that is cut off leaves no empty pinset in the place of a Go peer's", async () => {
+test("an interrupted import does not replace a Go peer's state with an empty pinset", async () => {
   expect((await service(['init', '--ipfs', 'helia'])).code).toBe(0)
   const cutOff = async (place: string): Promise<void> => {
     const program = spawn(process.execPath, [
@@ -159,7 +162,7 @@ test("an import that is cut off leaves no empty pinset in the place of a Go peer
   expect((await names()).filter((name) => name.startsWith('leveldb'))).toEqual(['leveldb', 'leveldb.go.0'])
 })
 
-test('resync leaves a pinset of this program as it is', async () => {
+test('resync leaves an existing pinswarm pinset unchanged', async () => {
   expect((await service(['init', '--ipfs', 'helia'])).code).toBe(0)
   expect((await service(['state', 'import', '-f'], pin)).code).toBe(0)
   const started = await peer(true)
@@ -168,7 +171,7 @@ test('resync leaves a pinset of this program as it is', async () => {
   expect((await service(['state', 'export'])).stdout.toString()).toContain('"name":"x"')
 })
 
-test('the folder of another engine is refused by name, and a store of a newer version too', async () => {
+test('rejects a LevelDB folder named after another engine, and a store with a newer format', async () => {
   expect((await service(['init', '--ipfs', 'helia'])).code).toBe(0)
   for (const name of ['pebble', './badger3/', 'data/badger', 'raft']) {
     const { code, stderr } = await run('ipfs-cluster-service', ['-c', folder, 'state', 'export'], {

@@ -28,7 +28,7 @@ const known = {
   key: Buffer.from(keys.identity.private_key_protobuf_hex, 'hex').toString('base64')
 }
 
-test('the identity of Go is read, and written as Go writes it', async () => {
+test('reads and writes an identity in the format of the Go implementation', async () => {
   const identity = decodeIdentity(known.id, known.key, 'identity.json')
   expect(Buffer.from(identity.peerId.toMultihash().bytes).toString('hex')).toBe(keys.identity.peer_id_bytes_hex)
   await saveIdentity(path, identity)
@@ -37,14 +37,14 @@ test('the identity of Go is read, and written as Go writes it', async () => {
   expect((await loadIdentity(path, {}))?.peerId.toString()).toBe(known.id)
 })
 
-test('a new one is Ed25519 and loads again', async () => {
+test('a new identity uses Ed25519 and can be loaded again', async () => {
   const identity = await createIdentity()
   expect(identity.privateKey.type).toBe('Ed25519')
   await writeFile(path, identityText(identity))
   expect((await loadIdentity(path, {}))?.peerId.equals(identity.peerId)).toBe(true)
 })
 
-test('keys of old clusters load', async () => {
+test('loads the RSA and secp256k1 keys of older clusters', async () => {
   for (const type of ['RSA', 'secp256k1'] as const) {
     const key = type === 'RSA' ? await generateKeyPair('RSA', 2048) : await generateKeyPair('secp256k1')
     const id = peerIdFromPrivateKey(key).toString()
@@ -53,7 +53,7 @@ test('keys of old clusters load', async () => {
   }
 })
 
-test('the environment overrides the file', async () => {
+test('environment variables override the identity file', async () => {
   await saveIdentity(path, await createIdentity())
   expect((await loadIdentity(path, { CLUSTER_ID: known.id, CLUSTER_PRIVATEKEY: known.key }))?.peerId.toString()).toBe(
     known.id
@@ -68,7 +68,7 @@ test('the environment overrides the file', async () => {
   expect(await loadIdentity(join(folder, 'none'), {})).toBeUndefined()
 })
 
-test('bad files name the key, and never show it', async () => {
+test('errors for invalid identity files name the field and never include the private key', async () => {
   const other = identityText(await createIdentity())
   const cases: ReadonlyArray<readonly [string, string]> = [
     ['{', 'identity.json: not valid JSON'],

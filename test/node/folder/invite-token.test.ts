@@ -1,4 +1,4 @@
-/** The token in a peer's folder, by which the running peer tells the cluster secret. */
+/** Tests the invite token in a peer's folder, which authorizes requests for the cluster secret. */
 import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -16,7 +16,7 @@ afterEach(async () => {
   await rm(path, { recursive: true })
 })
 
-test('is made once, readable for the owner only, and anew where it is cut', async () => {
+test('the invite token is created once, is readable only by its owner, and is regenerated if truncated', async () => {
   const folder = folderAt(path)
   const token = await inviteToken(folder)
   expect(token).toMatch(/^pwt_[0-9a-f]{16}_[\w-]{43}$/)
@@ -27,7 +27,7 @@ test('is made once, readable for the owner only, and anew where it is cut', asyn
   expect(await inviteToken(folder)).not.toBe(token.slice(0, 20))
 })
 
-test('allows invitations and nothing else, and leaves other tokens as they are', async () => {
+test('the invite token grants only the invite scope and does not affect other tokens', async () => {
   const other = { owner: 'ana', scopes: ['read'] } as const
   const gate = withInviteToken({
     check: async (text) => text === 'ana' ? other : undefined,
@@ -38,7 +38,7 @@ test('allows invitations and nothing else, and leaves other tokens as they are',
   expect(await gate.check('', 0)).toBeUndefined()
 })
 
-test('is shown on a terminal only, never to a journal or a log of a container, and not where there is a login', async () => {
+test('the invite token is shown only on a private terminal, and only if the API has no credentials', async () => {
   const folder = folderAt(path)
   const config = defaultConfig({ peername: 'alpha', secret: 'ab'.repeat(32), ipfs: 'helia' })
   const token = await inviteToken(folder)

@@ -19,7 +19,7 @@ afterEach(async () => {
 
 const busy = (): string =>
   `lock ${folder}/cluster.lock: someone else has the lock. If no other ipfs-cluster-service process is running, remove ${folder}/cluster.lock, or make sure that the config folder is writable for the user running ipfs-cluster-service.`
-/** Another process that takes the lock, says so, and keeps it. */
+/** Spawns a process that takes the lock, prints "locked" and keeps running. */
 const holder = () =>
   spawn(process.execPath, [
     '--input-type=module',
@@ -29,7 +29,7 @@ const holder = () =>
     }); await lockFolder(${JSON.stringify(folder)}); console.log('locked'); setInterval(() => {}, 1000)`
   ], { stdio: ['ignore', 'pipe', 'inherit'] })
 
-test('one at a time, and the file goes with the lock', async () => {
+test('the lock is exclusive, and releasing it removes the file', async () => {
   const lock = await lockFolder(folder)
   await expect(lockFolder(folder)).rejects.toThrow(busy())
   await lock.release()
@@ -38,7 +38,7 @@ test('one at a time, and the file goes with the lock', async () => {
   await (await lockFolder(folder)).release()
 })
 
-test('another process is refused while it runs, and its lock is stale once it was killed', async () => {
+test('a lock held by another process is respected until that process is killed', async () => {
   const child = holder()
   await once(child.stdout, 'data')
   await expect(lockFolder(folder)).rejects.toThrow(busy())
@@ -51,7 +51,7 @@ test('another process is refused while it runs, and its lock is stale once it wa
   await lock.release()
 })
 
-test('a process ID used again, an empty file and garbage do not count as held', async () => {
+test('a lock file that is empty, invalid or names a reused process ID counts as stale', async () => {
   for (const text of [
     JSON.stringify({ pid: process.ppid, started: '1@another boot' }),
     JSON.stringify({ pid: 2 ** 22 + 1, started: '' }),
@@ -65,7 +65,7 @@ test('a process ID used again, an empty file and garbage do not count as held', 
   expect(await readdir(folder)).toEqual([])
 })
 
-test('where the system does not tell when the owner began, a younger process with its ID is another program', async () => {
+test('without a recorded start time, a process younger than the lock file is not considered its owner', async () => {
   const path = join(folder, 'cluster.lock')
   const other = spawn(process.execPath, ['-e', 'setInterval(() => {}, 1000)'])
   onTestFinished(() => {
@@ -79,7 +79,7 @@ test('where the system does not tell when the owner began, a younger process wit
 })
 
 test.runIf(canBeAlone)(
-  'a lock of an earlier boot is stale, also where the system hides who has its process ID now',
+  'a lock from an earlier boot is stale, even if /proc hides the process that now has its ID',
   () => {
     const path = join(folder, 'cluster.lock')
     const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()
@@ -103,13 +103,13 @@ test.runIf(canBeAlone)(
   }
 )
 
-test('of many at once exactly one gets it', async () => {
+test('exactly one of many concurrent attempts gets the lock', async () => {
   const results = await Promise.allSettled(Array.from({ length: 20 }, async () => await lockFolder(folder)))
   const won = results.filter((result) => result.status === 'fulfilled')
   expect(won).toHaveLength(1)
   await won[0]?.value.release()
 })
 
-test('a folder that cannot be written says so', async () => {
+test('locking fails with the system error if the folder is not writable', async () => {
   await expect(lockFolder(join(folder, 'none'))).rejects.toThrow(/cluster\.lock: ENOENT\. If no other/)
 })

@@ -1,4 +1,4 @@
-/** A peer on exFAT and the like, which have no hard links. */
+/** Tests a peer on file systems without hard links, such as exFAT. */
 import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -19,7 +19,7 @@ afterAll(async () => {
   await rm(folder, { recursive: true, force: true })
 })
 
-test('of many at once exactly one gets the lock', async (context) => {
+test('exactly one of many concurrent attempts gets the lock without hard links', async (context) => {
   if (unmount === undefined) context.skip('this machine cannot mount a file system without hard links')
   const path = join(folder, 'disk')
   const results = await Promise.allSettled(Array.from({ length: 20 }, async () => await lockFolder(path)))
@@ -30,7 +30,7 @@ test('of many at once exactly one gets the lock', async (context) => {
   expect(await readdir(path)).toEqual([])
 })
 
-test('`init` makes a configuration, and a second one its lock', async (context) => {
+test('`init` and `state export` work without hard links', async (context) => {
   if (unmount === undefined) context.skip('this machine cannot mount a file system without hard links')
   const env = { IPFS_CLUSTER_PATH: join(folder, 'disk/peer') }
   for (const args of [['init', '--ipfs', 'helia'], ['init', '--force'], ['state', 'export']]) {

@@ -1,4 +1,4 @@
-/** What root makes in the folder of a service: the service must be able to use it. */
+/** Tests that a service can use the files that root creates in its folder. */
 import { chown, mkdtemp, readdir, rm, stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -9,7 +9,7 @@ import { runInside } from '../commands/run-inside.ts'
 
 const pin = JSON.stringify({ cid: 'QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn', allocations: [] })
 
-test.skipIf(process.getuid?.() !== 0)('all of it belongs to the owner of the folder [as root only]', async () => {
+test.skipIf(process.getuid?.() !== 0)('new files get the owner of the folder [as root only]', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-owner-'))
   onTestFinished(async () => {
     await rm(folder, { recursive: true, force: true })

@@ -1,4 +1,4 @@
-/** A second peer on one machine: free ports, and a name of its own. */
+/** Tests that a second peer on the same machine gets free ports and a distinct name. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
@@ -43,7 +43,7 @@ async function takeUdp (): Promise<number> {
   return socket.address().port
 }
 
-test('ports that another program has are found, by TCP and by UDP, and replaced alone', async () => {
+test('detects TCP and UDP ports that are in use and replaces only those', async () => {
   const [tcp, udp, free] = [await takeTcp(), await takeUdp(), await freePort()]
   const config = listening(
     `/ip4/127.0.0.1/tcp/${tcp}/ws`,
@@ -66,7 +66,7 @@ test('ports that another program has are found, by TCP and by UDP, and replaced 
   expect((await withoutTakenPorts(changed)).cluster).toEqual(changed.cluster)
 })
 
-test('a name that somebody has chosen stays', async () => {
+test('random ports keep a custom peer name and make the default name unique', async () => {
   const config = listening('/ip4/127.0.0.1/tcp/9096')
   expect((await withRandomPorts({ ...config, cluster: { ...config.cluster, peername: 'ana' } })).cluster.peername).toBe(
     'ana'
@@ -75,7 +75,7 @@ test('a name that somebody has chosen stays', async () => {
   expect(new Set([hostname(), ...names]).size).toBe(3)
 })
 
-test('a peer that a program makes beside another one gets free ports, too', async () => {
+test('createNodePeer picks free ports for a new peer if the configured ones are in use', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-ports-'))
   onTestFinished(async () => {
     await rm(folder, { recursive: true, force: true })
@@ -95,7 +95,7 @@ test('a peer that a program makes beside another one gets free ports, too', asyn
   expect(cluster.listen_multiaddress[0]).not.toBe(`/ip4/127.0.0.1/tcp/${taken}`)
 })
 
-test('a start that finds its port taken names it and the way out, which works', async () => {
+test('daemon names a port that is in use and suggests --randomports, which replaces it', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-ports-'))
   onTestFinished(async () => {
     await rm(folder, { recursive: true })
@@ -117,7 +117,7 @@ test('a start that finds its port taken names it and the way out, which works', 
     `Another program has the port of /ip4/127.0.0.1/udp/${port}/webrtc-direct (cluster.listen_multiaddress)`
   )
   expect(refused.stderr).toContain('daemon --randomports')
-  // What the environment says cannot be changed here: the start ends as before, with the file mended.
+  // A port set by an environment variable cannot be replaced, so startup fails again, but the file is updated.
   const again = await runInside(runService, ['daemon', '--randomports'], {
     env: { ...own, CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: `/ip4/127.0.0.1/tcp/${await takeTcp()}` }
   })
@@ -129,7 +129,7 @@ test('a start that finds its port taken names it and the way out, which works', 
   expect(cluster.listen_multiaddress.join()).not.toContain(`/udp/${port}/`)
 })
 
-test('looking at a port that is taken leaves nothing open, which would keep the process alive', async () => {
+test('probing a port in use leaves no open socket that would keep the process alive', async () => {
   const config = listening(`/ip4/127.0.0.1/udp/${await takeUdp()}/webrtc-direct`)
   const open = (): readonly string[] => process.getActiveResourcesInfo().filter((kind) => kind === 'UDPWrap')
   const before = open()

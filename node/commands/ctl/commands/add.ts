@@ -56,7 +56,7 @@ function requestOf (given: AddFlags, paths: readonly string[]): AddRequest {
   }
   return {
     ...pinRequest(given, Date.now()),
-    // The server names a format or layout that it does not know.
+    // The server reports an unknown format or layout.
     format: given.format as AddRequest['format'],
     layout: given.layout as AddRequest['layout'],
     chunker: given.chunker,
@@ -71,9 +71,9 @@ function requestOf (given: AddFlags, paths: readonly string[]): AddRequest {
   }
 }
 
-/** As many as people read. */
-const mostNamed = 20
-const listed = (texts: readonly string[]): string => listText(texts.slice(0, mostNamed), texts.length)
+/** Maximum number of paths listed in an error message. */
+const maxListed = 20
+const listed = (texts: readonly string[]): string => listText(texts.slice(0, maxListed), texts.length)
 
 async function printOne (added: JsonObject, given: AddFlags, out: CommandContext<typeof flags>['out']): Promise<void> {
   const cid = asText(added['cid'], 'cid')
@@ -104,11 +104,11 @@ A path may be a file, a directory (with -r), an http(s) URL, or - for stdin.`,
     const bar = isWatched() && !given.quiet && !given.quieter
       ? progressBar(await sizeOf(sources, given), tell)
       : undefined
-    const unsteady: string[] = []
+    const modified: string[] = []
     const added: JsonObject[] = []
     let last: JsonObject | undefined
     const entries = entriesOf(sources, given, signal, (path, what) => {
-      unsteady.push(`${path.toWellFormed()} was ${what}`)
+      modified.push(`${path.toWellFormed()} was ${what}`)
     })
     for await (const one of client.add(entries, { ...request, signal, onUpload: bar?.update })) {
       last = one
@@ -121,7 +121,7 @@ A path may be a file, a directory (with -r), an http(s) URL, or - for stdin.`,
     if (given.quieter) await printOne(last, given, out)
     else if (given.noStream && out.encoding === 'json') await out.text(prettyJson(added))
     else for (const one of added) await printOne(one, given, out)
-    // After printing: the content is added even if the wait times out.
+    // Wait only after printing, because the content is added even if the wait times out.
     if (given.wait && !given.noPin) {
       await waitUntil(
         context,
@@ -131,6 +131,6 @@ A path may be a file, a directory (with -r), an http(s) URL, or - for stdin.`,
         given.waitTimeout
       )
     }
-    if (unsteady.length > 0) throw new Error(`added, but not as it was: ${listed(unsteady)} while it was read`)
+    if (modified.length > 0) throw new Error(`added, but not as it was: ${listed(modified)} while it was read`)
   }
 })

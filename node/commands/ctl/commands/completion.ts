@@ -15,7 +15,7 @@ const flagsOf = (flags: Flags): readonly CompletionFlag[] => [
 
 type Groups = Readonly<Record<string, string>>
 
-/** The program, its groups and its commands. */
+/** Describes the program, its groups and its commands for completion. */
 async function allCommands (commands: readonly CommandEntry[], groups: Groups): Promise<readonly CompletionCommand[]> {
   const loaded = await Promise.all(
     commands.map(async ({ name, summary, load }) => ({ path: name, summary, flags: flagsOf((await load()).flags) }))

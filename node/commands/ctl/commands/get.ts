@@ -7,7 +7,7 @@ import { download } from '../download.ts'
 import { parseTarget } from '../ids.ts'
 import { searchTimeout, timeoutOf } from './cat.ts'
 
-/** The last name of a path; never a way out of the folder. */
+/** Returns the last segment of a path. Replaces `.` and `..`, so that the name cannot escape the output folder. */
 function nameOf (target: string): string {
   const name = target.split('/').findLast((segment) => segment !== '') ?? ''
   return name === '.' || name === '..' ? '_' : name

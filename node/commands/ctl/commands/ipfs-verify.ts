@@ -5,12 +5,12 @@ import { command, toggle } from '../command.ts'
 import { humanBytes } from '../format/humanize.ts'
 import { isWatched } from '../progress.ts'
 
-/** Pins are left that are not as they should be. */
+/** Thrown if damaged pins remain after verification. */
 class DamageError extends Error {
   override name = 'DamageError'
 }
 
-/** Between two lines of progress where nobody looks on, in ms. */
+/** Interval between progress lines if the output is not a terminal, in ms. */
 const interval = 60_000
 const clearLine = '\r\u001b[K'
 const count = (step: JsonObject, name: string): number => asInteger(step[name], name)
@@ -20,7 +20,7 @@ export function formatCheck (pin: JsonObject): string {
   const [name, error] = [asText(pin['name'], 'name'), asText(pin['error'], 'error')]
   const missing = pin['missing'] === undefined ? undefined : count(pin, 'missing')
   const corrupt = pin['corrupt'] === undefined ? 0 : count(pin, 'corrupt')
-  // For a CID that is not pinned, the status is the whole reason. Otherwise the disk may be failing.
+  // If the CID is not pinned, the status explains the problem. Otherwise show the error, as the disk may be failing.
   const hasReason = ['pinned', 'pin_error'].includes(asText(pin['status'], 'status')) && corrupt === 0
   const reason = hasReason && pin['mended'] === undefined && error !== '' ? [error] : []
   return [
@@ -59,7 +59,7 @@ Exit code 4: damage remains.`,
   run: async ({ client, flags, out, signal, tell }) => {
     const isLive = isWatched()
     let last: JsonObject = {}
-    let toldAt = Date.now()
+    let loggedAt = Date.now()
     for await (const step of client.verify({ ...flags, signal })) {
       if (step['progress'] === undefined) {
         if (isLive) tell(clearLine)
@@ -68,9 +68,9 @@ Exit code 4: damage remains.`,
       }
       last = asObject(step['progress'], 'progress')
       if (isLive) tell(clearLine + progressText(last))
-      else if (Date.now() - toldAt > interval) {
+      else if (Date.now() - loggedAt > interval) {
         tell(`${progressText(last)}\n`)
-        toldAt = Date.now()
+        loggedAt = Date.now()
       }
     }
     if (isLive) tell(clearLine)

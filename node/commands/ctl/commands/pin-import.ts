@@ -47,7 +47,7 @@ be fetched. Existing pins are not changed, so you can interrupt the command and 
         `error : --token is missing: the access token that the service gave you, here or in $${tokenVariable}`
       )
     }
-    const { pins, invalid, warnings, received, count } = await listed(flags.service, token, context)
+    const { pins, invalid, warnings, received, count } = await listRemotePins(flags.service, token, context)
     for (const line of [...warnings, ...invalid]) tell(`${printable(line)}\n`)
     tell(`${flags.service}: ${plural(pins.length, 'CID')}\n`)
     const problems = invalid.length === 0 ? [] : [`${formatCount(invalid.length)} invalid`]
@@ -71,7 +71,7 @@ be fetched. Existing pins are not changed, so you can interrupt the command and 
       if (!(error instanceof PartlyFailedError)) throw error
       failure = error
     }
-    // The content of the other pins is still needed before the old account is closed.
+    // Even if some pins failed, fetch the others: the user needs their content before closing the old account.
     if (flags.noWait) {
       tell(`the peers fetch the content now: \`${context.program} status --filter error\` lists what nobody has\n`)
     } else {
@@ -85,7 +85,7 @@ be fetched. Existing pins are not changed, so you can interrupt the command and 
 })
 
 /** Lists the pins of the service, and shows the progress on a terminal. */
-async function listed (
+async function listRemotePins (
   service: string,
   token: string,
   { tell, signal }: Pick<CommandContext<Flags>, 'tell' | 'signal'>
@@ -107,7 +107,9 @@ async function listed (
 
 const interval = 3000
 
-/** Waits until no peer fetches any of them any more; throws PartlyFailedError where nobody had one. */
+/**
+ * Waits until no peer is fetching any of the CIDs. Throws PartlyFailedError if a CID could not be fetched by any peer.
+ */
 async function untilFetched (
   names: ReadonlyMap<string, string>,
   { client, out, tell, signal, program }: Omit<CommandContext<Flags>, 'args' | 'flags'>
@@ -123,7 +125,7 @@ async function untilFetched (
         asObject(info, 'peer_map')
       )
       if (infos.some((info) => info['status'] === 'pinning' || info['status'] === 'pin_queued')) busy++
-      // One copy is enough for the others to fetch it from.
+      // One pinned copy is enough, because the other peers can fetch from it.
       else if (!infos.some((info) => info['status'] === 'pinned')) {
         missing.set(cid, infos.map((info) => asText(info['error'], 'error')).find((error) => error !== '') ?? '')
       }

@@ -1,8 +1,8 @@
-/** The connectivity graph in Graphviz's language. */
+/** Formats the connectivity graph in Graphviz's DOT language. */
 import type { JsonObject } from '../../../../src/encoding/go/json.ts'
 import { asList, asObject, asText } from '../../../../src/encoding/go/json.ts'
 
-/** `12*kQrX4H` */
+/** Abbreviates a peer ID, for example to `12*kQrX4H`. */
 const shortId = (id: string): string => id.length < 6 ? id : `${id.slice(0, 2)}*${id.slice(-6)}`
 const linksOf = (graph: JsonObject, name: string): ReadonlyMap<string, readonly string[]> =>
   new Map(
@@ -10,24 +10,24 @@ const linksOf = (graph: JsonObject, name: string): ReadonlyMap<string, readonly 
       [id, links]
     ) => [id, asList(links, name).map((each) => asText(each, name))])
   )
-/** Inside an HTML-like label of Graphviz. */
+/** Escapes text for a Graphviz HTML-like label. */
 const escaped = (text: string): string => text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;')
 
-interface Look {
+interface NodeStyle {
   readonly id: string
   readonly title: string
   readonly color: string
   readonly shape: string
   readonly peripheries?: boolean
 }
-const node = (name: string, { id, title, color, shape, peripheries = false }: Look): string =>
+const node = (name: string, { id, title, color, shape, peripheries = false }: NodeStyle): string =>
   `${name} [label=< <B> ${escaped(title)} </B> <BR/> <B> ${
     shortId(id)
   } </B> > group="${id}" color="${color}" style="filled" colorscheme="x11" fontcolor="black" fontname="Arial" shape="${shape}" ${
     peripheries ? 'peripheries="2" ' : ''
   }]\n`
 
-/** `allIpfsPeers`: also IPFS peers that no member of the cluster drives. No line end after the last brace. */
+/** Formats the graph, without a trailing newline. `allIpfsPeers` includes IPFS peers that belong to no cluster peer. */
 export function formatGraph (graph: JsonObject, allIpfsPeers: boolean): string {
   const self = asText(graph['cluster_id'], 'cluster_id')
   const names = asObject(graph['id_to_peername'] ?? {}, 'id_to_peername')

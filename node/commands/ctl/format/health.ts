@@ -1,4 +1,4 @@
-/** Text of metrics, alerts, bandwidth, progress and garbage collection. */
+/** Formats metrics, alerts, bandwidth, sync progress and garbage collection reports as text. */
 import type { GcPart } from '../../../../src/api/json/repo-gc.ts'
 import type { Json, JsonObject } from '../../../../src/encoding/go/json.ts'
 import { asBigInt, asBoolean, asInteger, asNumber, asObject, asText } from '../../../../src/encoding/go/json.ts'
@@ -42,7 +42,7 @@ export function formatBandwidth (bandwidth: JsonObject): string {
 export function formatSync (sync: JsonObject): string {
   const count = (name: string): number => asInteger(sync[name], name)
   const [synced, known] = [count('synced'), count('known')]
-  // Never 100 % while anything is missing.
+  // Round down, so that 100 % is only shown when nothing is missing.
   const percent = known === 0 ? 100 : Math.floor(synced / known * 1000) / 10
   return `synced ${synced} of ${known} (${percent.toFixed(1)} %) | pins: ${count('pins')}\n`
     + `heads: ${count('heads')} | height: ${count('height')} | queue: ${count('queue')} | wanted: ${
@@ -56,7 +56,10 @@ const gcLine = (key: JsonObject): string => {
   return `    - ${failed === '' ? asText(key['key'], 'key') : `ERROR: ${printable(failed)}`}\n`
 }
 
-/** Of each peer its name and what went. An error stands beside the name; one that comes behind keys, below them. */
+/**
+ * Formats each peer's name and removed CIDs. An error is printed next to the name, or below the CIDs if it arrived
+ * after them.
+ */
 export async function* formatRepoGc (parts: AsyncIterable<GcPart>): AsyncGenerator<string> {
   const heading = ({ peer, peername }: GcPart, error = ''): string =>
     `${printable(peername === '' ? peer : peername).padEnd(15)}${

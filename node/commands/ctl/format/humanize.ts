@@ -1,8 +1,8 @@
-/** Sizes and times as people say them. */
+/** Formats sizes and times in human-readable form. */
 
 const units = ['B', 'kB', 'MB', 'GB', 'TB', 'PB', 'EB'] as const
 
-/** Bytes in SI units: `238 B`, `4.2 kB`, `10 GB`. */
+/** Formats a byte count in SI units: `238 B`, `4.2 kB`, `10 GB`. */
 export function humanBytes (bytes: bigint | number): string {
   const value = Number(bytes)
   if (value < 10) return `${value} B`
@@ -11,7 +11,7 @@ export function humanBytes (bytes: bigint | number): string {
   return `${scaled < 10 ? scaled.toFixed(1) : scaled.toFixed(0)} ${units[power]}`
 }
 
-/** `12,345`, as English writes it wherever the program runs. */
+/** Formats a number with English separators (`12,345`), regardless of the locale. */
 export const formatCount = (count: number): string => count.toLocaleString('en')
 
 const second = 1000
@@ -22,7 +22,10 @@ const week = 7 * day
 const month = 30 * day
 const year = 12 * month
 
-/** Below this, so many of that; without a divisor the text stands alone. */
+/**
+ * Time units by upper bound. A duration below the bound is divided by the divisor; without a divisor, the text is used
+ * alone.
+ */
 const magnitudes: ReadonlyArray<readonly [below: number, text: string, divisor?: number]> = [
   [2 * second, '1 second'],
   [minute, 'seconds', second],
@@ -41,7 +44,7 @@ const magnitudes: ReadonlyArray<readonly [below: number, text: string, divisor?:
   [37 * year, 'years', year]
 ]
 
-/** `5 seconds ago`, `16 seconds from now`; both in unix ms. */
+/** Formats `time` relative to `now` (both in Unix ms): `5 seconds ago`, `16 seconds from now`. */
 export function humanTime (time: number, now: number): string {
   const distance = Math.abs(now - time)
   if (distance < second) return 'now'

@@ -1,4 +1,4 @@
-/** Text of `id` and `peers ls`. */
+/** Formats the text output of `id` and `peers ls`. */
 import type { Json, JsonObject } from '../../../../src/encoding/go/json.ts'
 import { asList, asObject, asText } from '../../../../src/encoding/go/json.ts'
 

@@ -1,10 +1,10 @@
-/** Text of pins and of their status. */
+/** Formats pins and pin statuses as text. */
 import type { Json, JsonObject } from '../../../../src/encoding/go/json.ts'
 import { asInteger, asList, asObject, asText } from '../../../../src/encoding/go/json.ts'
 
 const zero = '0001-01-01T00:00:00Z'
 const isUnset = (time: string): boolean => time === '' || time === zero || time.startsWith('1970-01-01T00:00:00Z')
-/** Date and time of RFC 3339, in the zone it is in. */
+/** Returns the date and time of an RFC 3339 timestamp, without converting its time zone. */
 const dateTime = (time: string): string => time.slice(0, 19).replace('T', ' ')
 
 export function formatPin (pin: JsonObject): string {

@@ -1,6 +1,6 @@
 /**
- * Lists of pins for `pin add`, `pin rm` and `pin import`. They are read from a file, shown, and worked through. The
- * same command run again continues where the last one stopped.
+ * Reads, reports and processes pin lists for `pin add`, `pin rm` and `pin import`. Rerunning an interrupted command
+ * resumes it.
  */
 import { createReadStream } from 'node:fs'
 import { addAbortSignal } from 'node:stream'
@@ -24,11 +24,11 @@ export const listFlags = {
   dryRun: toggle('with --from: show what was found and change nothing; the exit code is that of the real run')
 } as const
 
-/** About two million CIDs. */
+/** Maximum size of a list, enough for about two million CIDs. */
 const maxBytes = 128 * 2 ** 20
 const sampleRows = 5
 
-type Talk = Pick<CommandContext<Flags>, 'tell' | 'signal'>
+type Terminal = Pick<CommandContext<Flags>, 'tell' | 'signal'>
 
 /** Reads a file or standard input, and stops as soon as it exceeds `maxBytes`. */
 async function readBytes (file: string, name: string, signal: AbortSignal): Promise<Uint8Array> {
@@ -50,18 +50,18 @@ async function readBytes (file: string, name: string, signal: AbortSignal): Prom
 
 export const plural = (count: number, what: string): string => `${formatCount(count)} ${what}${count === 1 ? '' : 's'}`
 
-/** Returns the counted phrases whose count is not zero. */
+/** Returns the phrases whose count is not zero. */
 const counted = (...parts: ReadonlyArray<readonly [count: number, phrase: string]>): string[] =>
   parts.filter(([count]) => count > 0).map(([, phrase]) => phrase)
 
-/** Describes what the list leaves undone, for the final error. Empty if the whole list was understood. */
+/** Summarizes the rejected lines and unrecognized CIDs for the final error. Empty if the whole list was parsed. */
 export const problemsOf = ({ refusedCount, unexplained }: PinList): readonly string[] =>
   counted(
     [refusedCount, `${formatCount(refusedCount)} refused`],
     [unexplained.length, `${plural(unexplained.length, 'CID')} not understood`]
   )
 
-function report (list: PinList, name: string, isRemoval: boolean, tell: Talk['tell']): void {
+function report (list: PinList, name: string, isRemoval: boolean, tell: Terminal['tell']): void {
   const { columns, pins, refused, refusedCount, unexplained, ignored, repeated, paths, leading } = list
   for (const { number, text: row, reason } of refused) {
     tell(`line ${number}: ${printable(`${reason}${row === '' ? '' : `: ${row}`}`)}\n`)
@@ -90,7 +90,7 @@ function report (list: PinList, name: string, isRemoval: boolean, tell: Talk['te
   tell(`choose ${isRemoval ? 'one field' : 'one or more fields'}: ${printable(choices.join(' '))}\n`)
 }
 
-/** Reads the list of `--from`, and reports what became of its CIDs. Throws UsageError if it has none to use. */
+/** Reads the `--from` list and prints a summary of its CIDs. Throws UsageError if it has no usable CID. */
 export async function readList (
   purpose: 'add' | 'remove',
   { flags: { from, field: fields, dryRun }, tell, signal }: CommandContext<typeof listFlags>
@@ -127,8 +127,8 @@ export function failOn (problems: readonly string[], done: string): void {
 }
 
 /**
- * Throws UsageError for arguments and flags that have no meaning for a list, and for flags of lists where there is
- * none. `--dry-run` would otherwise change pins.
+ * Throws UsageError if `--from` is combined with incompatible arguments or flags, or if a list flag is given without
+ * `--from`. An ignored `--dry-run` would change pins.
  */
 export function checkListFlags ({ args, flags }: Pick<CommandContext<Flags>, 'args' | 'flags'>): void {
   if (flags['from'] === '') {
@@ -141,8 +141,8 @@ export function checkListFlags ({ args, flags }: Pick<CommandContext<Flags>, 'ar
   if (args.length > 0) throw new UsageError('error : --from and CIDs do not go together: put them into the list')
 }
 
-/** Asks on the terminal. Where there is none, nobody can answer. */
-export async function isWanted (question: string, { tell, signal }: Talk): Promise<boolean> {
+/** Prompts for confirmation. Throws UsageError if there is no terminal. */
+export async function isWanted (question: string, { tell, signal }: Terminal): Promise<boolean> {
   if (!process.stdin.isTTY || !process.stderr.isTTY) {
     throw new UsageError('error : there is no terminal to ask on: give --yes')
   }
@@ -155,7 +155,7 @@ export interface WantedPin {
   readonly request: PinRequest
 }
 
-/** Pins what is not pinned, and leaves the rest as it is. */
+/** Pins the CIDs that are not in the pinset yet. Existing pins are not changed. */
 export async function pinMissing (
   pins: readonly WantedPin[],
   problems: readonly string[],
@@ -174,21 +174,21 @@ export async function pinMissing (
   }, context)
 }
 
-/** What became of one of them: printed as JSON where that is wanted. `undefined`: nothing was to be done. */
+/** Processes one item. Returns the result to print in JSON mode, or undefined if there was nothing to do. */
 export type Change<I> = (item: I) => Promise<Json | undefined>
 
 export interface Work<I> {
   readonly items: readonly I[]
   readonly change: Change<I>
-  /** Of an item, for errors. */
+  /** Returns the label of an item for error messages. */
   readonly titleOf: (item: I) => string
-  /** `pinned`, and what is said of those that were so before. */
+  /** Summary labels for changed and unchanged items, such as `pinned` and `already pinned`. */
   readonly words: readonly [done: string, before: string]
-  /** What was already left undone when the items were read. */
+  /** Problems found while the items were read. */
   readonly problems: readonly string[]
 }
 
-/** Works through all of them. The last line counts; throws PartlyFailedError where something failed or was refused. */
+/** Processes all items and prints the totals. Throws PartlyFailedError if an item failed or was rejected. */
 export async function workThrough<I> (
   { items, change, titleOf, words: [done, before], problems }: Work<I>,
   { out, tell, signal }: Pick<CommandContext<Flags>, 'out' | 'tell' | 'signal'>

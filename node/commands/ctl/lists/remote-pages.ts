@@ -2,8 +2,8 @@
  * Pages through `GET /pins` of a Pinning Service without assuming an order.
  *
  * The API has no cursor, and services differ: results may be unsorted, timestamps may have whole seconds, `before` and
- * `after` may be inclusive, and `limit` may be capped. So a query is complete only if it returns as many results as it
- * counts. Otherwise it is repeated with a higher limit, then split by time, and finally split by status.
+ * `after` may be inclusive, and `limit` may be capped. A query is therefore complete only if it returns `count`
+ * results. Otherwise it is repeated with a higher limit, then split by time, and finally split by status.
  */
 import type { Json } from '../../../../src/encoding/go/json.ts'
 import { isObject } from '../../../../src/encoding/object-fields.ts'
@@ -19,7 +19,7 @@ export interface PageQuery {
   /** Unix ms, or infinite for no bound. */
   readonly after: number
   readonly before: number
-  /** The query may exceed the specification, so a rejection is not an error. */
+  /** True if the query may go beyond the specification, so that a rejection is not an error. */
   readonly isOptional?: boolean
 }
 
@@ -53,10 +53,10 @@ function split (query: PageQuery, { results }: Page, step: number): readonly [Pa
   const { after, before } = query
   const times = results.flatMap((entry) => createdOf(entry) ?? [])
   if (times.length === 0 || before - after < 3 * step) return undefined
-  // If the page is sorted, the newer half is this page again.
+  // If the page is sorted newest first, pivot on its last entry, so that the newer half repeats this page.
   const isNewestFirst = times.every((time, index) => time <= (times[index - 1] ?? Infinity))
   const chosen = (isNewestFirst ? times.at(-1) : times.toSorted((a, b) => a - b)[times.length >> 1]) ?? 0
-  // Within two seconds, the reported times may be coarser than those by which the service filters.
+  // In ranges of up to two seconds, use the midpoint: the reported times may be coarser than those used for filtering.
   const wanted = before - after <= 2000 ? Math.floor((after + before) / 2) : chosen
   const pivot = Math.min(Math.max(wanted, after + step), before - 2 * step)
   return [{ ...query, before: pivot + step }, { ...query, after: pivot }]
@@ -88,11 +88,11 @@ class Listing {
   #isComplete ({ limit }: PageQuery, { count, results: { length } }: Page): boolean {
     // A full page is not trusted, because `count` may be missing or may count only this page.
     if (length === 0 || (length >= count && length < limit)) return true
-    // A short page was not cut off. Some services count one too many, or count all pins regardless of the filter.
+    // A short page was not truncated. Some services overcount by one, or count all pins regardless of the filter.
     return length < this.#longestPage && (count === length + 1 || count === this.count)
   }
 
-  /** Fetches the entries of `query` that `page`, its first response, left out. */
+  /** Fetches the entries of `query` that are missing from `page`, its first response. */
   async complete (query: PageQuery, page: Page, finestStep = 1000): Promise<void> {
     if (this.#isComplete(query, page)) return
     if (this.#canRaiseLimit && page.count >= pageSize && page.count < maxLimit) {
@@ -122,7 +122,7 @@ class Listing {
   }
 }
 
-/** Returns every entry that the service reveals, and the number of entries that it claims to have. */
+/** Returns all entries that the service lists, and the total count that it reports. */
 export async function listAll (
   fetch: FetchPage,
   onPage?: (received: number, count: number) => void
@@ -131,7 +131,7 @@ export async function listAll (
   await listing.complete(everything, await listing.request(everything))
   const entries = [...listing.entries.values()]
   if (entries.length > 0 && listing.count === entries.length + 1) {
-    // If the service also counts one pin in a range that must be empty, the surplus is not a pin.
+    // If the service also reports a count of 1 for a range that must be empty, it overcounts and no pin is missing.
     const empty = await fetch({ ...everything, after: farFuture, isOptional: true })
     if (empty?.count === 1 && empty.results.length === 0) return { entries, count: entries.length }
   }

@@ -1,7 +1,7 @@
 /**
- * Reads the pins of a remote Pinning Service, and follows its rate limits.
+ * Lists the pins of a remote Pinning Service, respecting its rate limits.
  *
- * It uses no generated client. Those do not handle pages and rate limits, which are most of the work.
+ * No generated client is used, because those handle neither pagination nor rate limits, which are most of the work.
  */
 import { backoffTime } from '../../../../src/async/backoff.ts'
 import type { Clock } from '../../../../src/component.ts'
@@ -18,46 +18,46 @@ export interface RemotePin {
   readonly cid: string
   readonly name: string
   readonly metadata: Readonly<Record<string, string>>
-  /** Addresses of peers that should have it. */
+  /** Addresses of peers that should have the content. */
   readonly origins: readonly string[]
 }
 
 export interface RemotePins {
-  /** Each CID once, newest first. Of several pins of one CID, the newest counts. */
+  /** The pins, newest first. If a CID is pinned several times, only its newest pin is included. */
   readonly pins: readonly RemotePin[]
   /** Describes each entry that cannot be imported. */
   readonly invalid: readonly string[]
-  /** Describes each address that was left out of a pin. */
+  /** One message for each origin address that was skipped. */
   readonly warnings: readonly string[]
-  /** The number of entries that arrived, and the number that the service claims to have. */
+  /** The number of entries received, and the total that the service reports. */
   readonly received: number
   readonly count: number
 }
 
 export interface RemoteOptions {
-  /** Its address, with or without `/pins`. */
+  /** URL of the service, with or without `/pins`. */
   readonly service: string
   readonly token: string
   readonly signal: AbortSignal
-  /** It asks for patience, or fails for now: why, and for how many ms. */
+  /** Called before a retry after a rate limit or a temporary failure, with the reason and the delay in ms. */
   readonly onPause: (reason: string, ms: number) => void
-  /** How many there are, as it says, and how many came. */
+  /** Called after each page, with the number of entries received and the total that the service reports. */
   readonly onPage?: ((received: number, all: number) => void) | undefined
   readonly fetch: typeof globalThis.fetch
   readonly clock?: Clock | undefined
 }
 
-/** A failure that goes on so often is one. */
-const mostTries = 8
-const longestPause = 120_000
-/** Kubo asks so many at most. */
-const mostOrigins = 10
+/** Number of attempts before a request fails. */
+const maxAttempts = 8
+const maxDelay = 120_000
+/** Maximum number of origins per pin, the same limit as kubo's. */
+const maxOrigins = 10
 
 /**
- * `X-RateLimit-Reset` is either a time in unix seconds or a number of seconds to wait. No limit lasts for years, so its
- * size tells which.
+ * Returns the retry delay in ms. `X-RateLimit-Reset` is either a Unix time in seconds or a number of seconds to wait.
+ * They are distinguished by magnitude, since no rate limit lasts for years.
  */
-function pauseOf (headers: Headers, usual: number, now: number): number {
+function retryDelay (headers: Headers, usual: number, now: number): number {
   const after = headers.get('retry-after') ?? headers.get('x-ratelimit-reset') ?? ''
   const seconds = Number(after)
   const ms = after === ''
@@ -67,13 +67,13 @@ function pauseOf (headers: Headers, usual: number, now: number): number {
     : seconds > 1e8
     ? seconds * 1000 - now
     : seconds * 1000
-  return Math.min(longestPause, Number.isNaN(ms) ? usual : Math.max(ms, 1000))
+  return Math.min(maxDelay, Number.isNaN(ms) ? usual : Math.max(ms, 1000))
 }
 
 const textsOf = (value: Json | undefined): readonly string[] =>
   Array.isArray(value) ? value.filter((item) => typeof item === 'string') : []
 
-/** Returns the reason why the address cannot be an origin of a pin, if there is one. */
+/** Returns the reason why an address is not a valid pin origin, or undefined if it is valid. */
 function addressFault (text: string): string | undefined {
   try {
     // The REST API separates origins by commas.
@@ -84,21 +84,21 @@ function addressFault (text: string): string | undefined {
   }
 }
 
-/** Throws if the entry has no valid CID. */
+/** Converts a service entry to a pin. Throws if the entry has no valid CID. */
 function pinOf ({ pin, delegates }: JsonObject, isUsable: (address: string) => boolean): RemotePin {
   const { cid, name, meta, origins: given }: JsonObject = isObject(pin) ? pin : {}
   if (typeof cid !== 'string') throw new Error('there is no CID')
   const metadata = Object.entries(isObject(meta) ? meta : {}).map(([key, value]) =>
     [key, typeof value === 'string' ? value : JSON.stringify(value)] as const
   )
-  // The embedded store cannot dial UDP addresses, so those are dropped first.
+  // Sort UDP addresses last, so that they are dropped first: the embedded store cannot dial them.
   const origins = [...new Set([...textsOf(delegates), ...textsOf(given)])].filter(isUsable)
     .sort((a, b) => Number(a.includes('/udp/')) - Number(b.includes('/udp/')))
   return {
     cid: decodeCid(cid).toString(),
     name: typeof name === 'string' ? name : '',
     metadata: Object.fromEntries(metadata),
-    origins: origins.slice(0, mostOrigins)
+    origins: origins.slice(0, maxOrigins)
   }
 }
 
@@ -119,7 +119,7 @@ function explanationIn (body: string, token: string): string {
   )
   const text = (parts.length > 0 ? parts.join(': ') : body.slice(0, 4096).replaceAll(/<[^<>]*>/g, ' '))
     .replaceAll(/[\s\p{C}]+/gu, ' ').trim()
-  // Some services repeat the token. A short one could not be told from ordinary words.
+  // Redact the token, which some services echo. Skip short tokens, which could match ordinary words.
   return text === '' ? '' : `: ${(token.length < 8 ? text : text.replaceAll(token, '<token>')).slice(0, 300)}`
 }
 
@@ -131,7 +131,7 @@ async function fetchPage (
 ): Promise<Page | undefined> {
   for (let tries = 0;; tries++) {
     let reason: string
-    let pause = backoffTime(tries + 1, 1000, longestPause)
+    let pause = backoffTime(tries + 1, 1000, maxDelay)
     try {
       const response = await fetch(url, {
         signal,
@@ -156,13 +156,13 @@ async function fetchPage (
       }
       if (status !== 429 && status < 500) throw new UsageError(`error : ${url.host} answered ${status}${explanation}`)
       reason = `${status === 429 ? 'asks to wait' : `answered ${status}`}${explanation}`
-      pause = pauseOf(response.headers, pause, clock.now())
+      pause = retryDelay(response.headers, pause, clock.now())
     } catch (error) {
       if (signal.aborted || error instanceof UsageError) throw error
       if (isOptional) return undefined
       reason = errorText(error instanceof Error && error.cause !== undefined ? error.cause : error)
     }
-    if (tries + 1 >= mostTries) throw new UsageError(`error : ${url.host}: ${reason}`)
+    if (tries + 1 >= maxAttempts) throw new UsageError(`error : ${url.host}: ${reason}`)
     onPause(`${url.host}: ${reason}`, pause)
     await clock.sleep(pause, { signal })
   }
@@ -179,7 +179,7 @@ function endpointOf (service: string): URL {
   return url
 }
 
-/** Lists the pins in every status, because those that the service never fetched are wanted too. */
+/** Lists the pins of every status, including those that the service never managed to fetch. */
 export async function remotePins (options: RemoteOptions): Promise<RemotePins> {
   const url = endpointOf(options.service)
   const { entries, count } = await listAll(async ({ limit, status, after, before, isOptional = false }: PageQuery) => {

@@ -1,4 +1,4 @@
-/** Rewards as text. */
+/** Formats rewards data as text. */
 import type { EpochJson, LineJson, OverviewJson, PeerRewardsJson } from '../../../../src/rewards/views.ts'
 import { auditText, money, termsText } from '../../../../src/rewards/views.ts'
 import { humanBytes } from '../format/humanize.ts'
@@ -8,7 +8,7 @@ const shownAudits = 10
 
 const timeText = (time: number): string => `${new Date(time).toISOString().slice(0, 19).replace('T', ' ')} UTC`
 
-/** Nothing where it has no rows. */
+/** Formats a table with a title. Returns an empty string if there are no rows. */
 function table (title: string, rows: ReadonlyArray<readonly string[]>): string {
   const widths = rows[0]?.map((_, place) => rows.reduce((most, row) => Math.max(most, row[place]?.length ?? 0), 0))
   const lines = rows.map((row) =>

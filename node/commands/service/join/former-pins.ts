@@ -1,6 +1,6 @@
 /**
- * The pinset that a peer leaves behind when it joins another cluster. It is written to a file, and its pins are kept
- * until the user decides about them.
+ * Preserves a peer's old pinset when it joins another cluster. The pinset is exported to a file, and its content stays
+ * pinned until the user chooses to keep or drop it.
  */
 import { join } from 'node:path'
 import type { FormerChoice } from '../../../../src/cluster/former-pins.ts'
@@ -15,7 +15,7 @@ import { doing } from '../context.ts'
 import { writeOut } from '../output.ts'
 import { pinsetText } from '../state/export.ts'
 
-/** Runs `use` on a store of the folder, whose lock is held. */
+/** Opens a store in the folder and runs `use` on it. The caller must hold the folder's lock. */
 export async function withStore<T> (
   { folder }: ServiceContext,
   path: string,
@@ -47,8 +47,8 @@ export const countPins = async (context: ServiceContext, config: Config): Promis
   )
 
 /**
- * Writes the pinset to `pins.json` in `aside`, and its pins into the new store at `place`. Adds the pins of earlier
- * clusters that nobody has decided about. Resolves with their number.
+ * Exports the pinset to `pins.json` in `aside`, and records its pins as former pins in the new store at `place`, along
+ * with undecided pins from earlier clusters. Returns the total number.
  */
 export async function leaveBehind (
   context: ServiceContext,

@@ -1,19 +1,19 @@
-/** What `invite` prints for `join`, and whatever else says how to get into a cluster. */
+/** Encodes and parses the invitation that `invite` prints and `join` accepts. */
 import type { JoinLink } from '../../../../src/join/join-link.ts'
 import { decodeJoinLink, encodeJoinFragment, InvalidJoinLinkError } from '../../../../src/join/join-link.ts'
 import { parsePeers } from '../../../folder/setup.ts'
 
-/** Addresses that were typed by hand say nothing else. */
+/** A parsed invitation. If the user typed plain addresses, only `addresses` is set. */
 export type Invited = Pick<JoinLink, 'addresses'> & Partial<JoinLink>
 
 const prefix = 'join='
 
-/** The text after `join`, without characters that a shell reads. */
+/** Encodes the argument for `join`. The result contains no shell metacharacters. */
 export const invitationText = (link: JoinLink): string => encodeJoinFragment(link).slice(prefix.length)
 
 /**
- * Reads an invitation, a join link for browsers, or addresses of members separated by commas, also in quotes and the
- * like. Throws where it is none of these. The error does not repeat the text, which may hold the secret.
+ * Parses an invitation, a browser join link or a comma-separated list of peer addresses, ignoring surrounding quotes
+ * and punctuation. Throws on any other input. The error does not include the input, which may contain the secret.
  */
 export function readInvitation (text: string): Invited {
   const trimmed = text.replaceAll(/^[\s"'`<([]+|(?<![\s"'`>)\].,;])[\s"'`>)\].,;]+$/g, '')

@@ -1,6 +1,6 @@
 /**
- * `invite`: tells how another peer or a browser joins this cluster. It is the only command that
- * prints the secret.
+ * `invite`: prints instructions for joining this cluster from another peer or a browser. It is the only command that
+ * prints the current secret.
  */
 import type { PeerId } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
@@ -42,27 +42,27 @@ function joinAddresses (config: Config, peerId: string, interfaces: Interfaces):
   )
 }
 
-/** Addresses in one invitation: it stays short enough to be copied. */
+/** Maximum number of addresses in an invitation, to keep it short enough to copy. */
 const maxInvited = 4
 /**
- * Longest invitation, in characters, that is printed to be copied. Longer ones go into a file: shells take 128 KiB at
- * most, and terminals cut pasted text much earlier.
+ * Maximum length of an invitation that is printed for copying, in characters. Longer ones must be passed in a file:
+ * shell arguments are limited to 128 KiB, and terminals truncate pasted text much earlier.
  */
 const maxCopied = 16_384
 const file = 'invitation.txt'
 const toBePaid = 'To be paid for storage, add: --max-storage 500GB --pay-to <scheme:address>'
 
-/** Bytes that the largest QR code holds. */
+/** Capacity of the largest QR code, in bytes. */
 const maxCode = 2953
 
 interface PeerInvitation {
-  /** Best first. */
+  /** The peer's addresses, in order of preference. */
   readonly addresses: readonly [string, ...string[]]
   /** The argument of `join`. */
   readonly whole: string
 }
 
-/** Throws CommandError if the peer has no address to put into it. */
+/** Builds the invitation for another peer. Throws CommandError if this peer has no usable address. */
 export function peerInvitation (
   config: Config,
   self: PeerId,
@@ -86,7 +86,7 @@ export function peerInvitation (
   return { addresses: [address, ...others], whole }
 }
 
-/** How another peer joins; `SECRET` stands where the secret is not to be printed. */
+/** Returns the instructions for joining as a peer. If the secret is withheld, `SECRET` is printed as a placeholder. */
 function forPeers (
   config: Config,
   { addresses: [address, ...others], whole }: PeerInvitation,
@@ -152,7 +152,9 @@ function forPeers (
   ]
 }
 
-/** How a browser joins. `qrCode`: undefined for a text that none can hold. */
+/**
+ * Returns the instructions for joining from a browser. `qrCode` returns undefined if the text is too long to encode.
+ */
 function forBrowsers (
   { urls, short, isLocal }: JoinLinks,
   { role }: LinkOptions,
@@ -193,7 +195,7 @@ function forBrowsers (
   ]
 }
 
-/** The terminal's version of `forPeers`: one command. */
+/** Short version of `forPeers` for terminals, with a single command. */
 function commandSummary (
   config: Config,
   { addresses, whole }: PeerInvitation,
@@ -227,7 +229,10 @@ function commandSummary (
   ]
 }
 
-/** The terminal's version of `forBrowsers`: one link, with a QR code only if a phone can open it. */
+/**
+ * Short version of `forBrowsers` for terminals, with a single link. Includes a QR code only if a phone can open the
+ * link.
+ */
 function linkSummary (
   { short, isLocal }: JoinLinks,
   isRunning: boolean,

@@ -1,4 +1,4 @@
-/** Join links for browsers, as `invite` prints them. */
+/** Builds the browser join links that `invite` prints. */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
@@ -18,11 +18,11 @@ export type Interfaces = ReturnType<typeof networkInterfaces>
 export interface LinkOptions {
   readonly role: JoinRole
   readonly withSecret: boolean
-  /** Where a dashboard is deployed. @default where this peer serves it */
+  /** URL of a separately hosted dashboard. Defaults to the dashboard that this peer serves. */
   readonly url?: string | undefined
 }
 
-/** Addresses of this machine in place of `0.0.0.0` and `::`; loopback last. */
+/** Expands `0.0.0.0` or `::` to this machine's addresses, with loopback last. */
 export function expand (address: Multiaddr, interfaces: Interfaces): readonly Multiaddr[] {
   const text = address.toString()
   const unspecified = /^\/(ip4\/0\.0\.0\.0|ip6\/::)\//.exec(text)
@@ -36,12 +36,12 @@ export function expand (address: Multiaddr, interfaces: Interfaces): readonly Mu
   )
 }
 
-/** How long a running peer may take to say where it listens, in ms. */
-const askTimeout = 2000
+/** Timeout for querying the running peer's addresses, in ms. */
+const queryTimeout = 2000
 
 /**
- * Addresses at which browsers reach the running peer, as it reports them; undefined where no peer of this folder runs.
- * Only a running peer knows its webrtc-direct certificate.
+ * Queries the running peer for the addresses that browsers can dial. Returns undefined if this folder's peer is not
+ * running. Only a running peer knows its webrtc-direct certificate.
  */
 export async function runningAddresses (
   folder: Folder,
@@ -59,7 +59,7 @@ export async function runningAddresses (
     const endpoints = await parseHosts(api.host, api.https)
     const client = new ClusterClient({
       credentials: api.credentials,
-      transport: nodeTransport({ endpoints, timeout: askTimeout, checkCertificate: false })
+      transport: nodeTransport({ endpoints, timeout: queryTimeout, checkCertificate: false })
     })
     const { addresses } = await client.invite({ secret: false })
     return addresses.length > 0 && addresses.every((address) => address.toString().endsWith(`/p2p/${self.toString()}`))
@@ -70,7 +70,10 @@ export async function runningAddresses (
   }
 }
 
-/** Where browsers reach this peer by its configuration alone. `resolve`: as for `invitationByNames`. */
+/**
+ * Derives the addresses that browsers can dial from the configuration alone. `resolve` is passed to
+ * `resolvedInvitation`.
+ */
 export async function configuredAddresses (
   config: Config,
   self: PeerId,
@@ -89,7 +92,7 @@ export async function configuredAddresses (
   )).addresses
 }
 
-/** Dashboards that a browser lets be a member: on https, or on this machine. */
+/** Returns the dashboard URLs from which a browser can run a peer: those on HTTPS or localhost. */
 function dashboards (config: Config, interfaces: Interfaces): readonly string[] {
   const { restapi } = config.api
   if (restapi === undefined) return []
@@ -101,15 +104,15 @@ function dashboards (config: Config, interfaces: Interfaces): readonly string[] 
 }
 
 export interface JoinLinks {
-  /** Best first. */
+  /** The links, in order of preference. */
   readonly urls: readonly string[]
-  /** The first of them with fewer addresses, for a QR code that fits a terminal. */
+  /** The first link with fewer addresses, so that its QR code fits in a terminal. */
   readonly short?: string | undefined
-  /** They open on this machine only. */
+  /** True if the links only work on this machine. */
   readonly isLocal: boolean
 }
 
-/** A link needs a way to the peer and a dashboard to open; none where one is missing. */
+/** Builds the join links. Returns none if there is no browser-dialable address or no dashboard. */
 export function joinLinks (
   config: Config,
   self: PeerId,

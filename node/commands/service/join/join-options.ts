@@ -1,4 +1,4 @@
-/** What `join` takes, the same with both programs. Apart from the command, which takes a while to load. */
+/** The arguments and options of `join`, shared by both programs. Separate from the command, which is slow to load. */
 import type { Command } from 'commander'
 import { joinHelp } from '../help.ts'
 

@@ -5,14 +5,16 @@ import type { AbortOptions, Clock } from '../../../../src/component.ts'
 import { isLocal, withoutPeer } from '../../../../src/transport/addresses.ts'
 
 /** Time in ms to wait for a connection before reporting that no peer was reached. */
-const patience = 20_000
-/** Time in ms between two counts of the members. */
+const warnAfter = 20_000
+/** Interval between peer counts, in ms. */
 const interval = 1000
 
 export interface JoinReportOptions {
   /** The addresses of the invitation. */
   readonly addresses: readonly Multiaddr[]
-  /** Returns the running peer, or undefined until it is ready. A Raft peer is ready once a member has admitted it. */
+  /**
+   * Returns the running peer, or undefined until it is ready. A Raft peer is ready once the cluster has admitted it.
+   */
   readonly cluster: () => Pick<Cluster, 'peerId' | 'peers'> | undefined
   readonly clock: Clock
   readonly tell: (text: string) => void
@@ -20,7 +22,7 @@ export interface JoinReportOptions {
 
 interface Responses {
   readonly count: number
-  /** Why other members did not respond, for example because they have another secret. */
+  /** Why other peers did not respond, for example because they use a different secret. */
   readonly errors: readonly string[]
 }
 
@@ -34,7 +36,7 @@ async function responses (cluster: ReturnType<JoinReportOptions['cluster']>, abo
   return { count, errors }
 }
 
-/** Lists the addresses that were tried, and what to check. */
+/** Formats the failure message: the addresses that were tried, and troubleshooting hints. */
 export const unreachedText = ({ addresses, cluster }: JoinReportOptions, errors: readonly string[] = []): string =>
   [
     cluster() === undefined
@@ -54,11 +56,11 @@ export const unreachedText = ({ addresses, cluster }: JoinReportOptions, errors:
     ''
   ].join('\n')
 
-/** Resolves when it has reported a connection. Rejects when the signal aborts. */
+/** Waits until the peer is connected, and prints the peer count. Rejects if the signal aborts. */
 export async function reportJoin (options: JoinReportOptions, abort: AbortOptions = {}): Promise<void> {
   const { cluster, clock, tell } = options
-  let warnAt = clock.now() + patience
-  // The other members become known shortly after the first one, so a count is reported once it has stopped growing.
+  let warnAt = clock.now() + warnAfter
+  // More peers are discovered shortly after the first, so report the count once it stops growing.
   for (let previous = 0;;) {
     await clock.sleep(interval, abort)
     const { count, errors } = await responses(cluster(), abort)

@@ -1,4 +1,4 @@
-/** `ipfs-cluster-service join`: the peer of a folder becomes a member of another cluster, and stays one. */
+/** `ipfs-cluster-service join`: permanently configures a peer to join another cluster. */
 import { copyFile, mkdir } from 'node:fs/promises'
 import { join as joinPath } from 'node:path'
 import type { FormerChoice } from '../../../../src/cluster/former-pins.ts'
@@ -52,7 +52,7 @@ function choiceOf ({ keepPins, dropPins }: JoinFlags): FormerChoice | undefined 
   return keepPins === true ? 'keep' : dropPins === true ? 'drop' : undefined
 }
 
-/** Runs `use` under the lock of a peer that does not run. */
+/** Runs `use` while holding the folder's lock. Fails if the peer is running. */
 async function whileStopped<T> ({ folder }: ServiceContext, use: () => Promise<T>): Promise<T> {
   const lock = await lockFolder(folder.path).catch((error: unknown) => {
     if (error instanceof FolderLockedError && error.cause === undefined) {
@@ -75,7 +75,7 @@ async function ownDocument ({ folder }: ServiceContext): Promise<JsonObject> {
   return document
 }
 
-/** A name beside this one that nothing has yet: `leveldb-2`. */
+/** Returns an unused numbered name in the folder, such as `leveldb-2`. */
 async function freeName (folder: Folder, name: string, first: number): Promise<string> {
   for (let number = first;; number++) if (!await exists(folder.at(`${name}-${number}`))) return `${name}-${number}`
 }
@@ -83,14 +83,14 @@ async function freeName (folder: Folder, name: string, first: number): Promise<s
 const peerstoreOf = (folder: Folder, { cluster: { peerstoreFile } }: Config): string =>
   folder.at(peerstoreFile === '' ? 'peerstore' : peerstoreFile)
 
-/** Ms after which no further line comes of what was pasted. */
+/** Pasted input is considered complete after this many ms without a new line. */
 const pasteGap = 300
-/** Characters of a line after which terminals of Linux take no more. */
+/** Maximum line length that Linux terminals accept. */
 const maxTyped = 4095
-/** Characters up to which each further line is looked at with those before it. */
+/** Input beyond this length is no longer re-parsed after each line. */
 const maxBroken = 65_536
 
-/** An invitation may be broken into lines, or have others around it: they are taken until they hold one. */
+/** Reads lines until they contain an invitation, which may span several lines or be surrounded by other text. */
 async function invitationIn (stdin: ServiceContext['stdin']): Promise<string> {
   const within = 'isTTY' in stdin && stdin.isTTY === true ? pasteGap : undefined
   let text = ''
@@ -105,7 +105,7 @@ async function invitationIn (stdin: ServiceContext['stdin']): Promise<string> {
     try {
       readInvitation(text)
       break
-    } catch { /* the next line may say more */ }
+    } catch { /* the invitation may continue on the next line */ }
   }
   return text
 }
@@ -117,7 +117,7 @@ async function askInvitation (context: ServiceContext, text: string | undefined)
   return await doing(joining, () => readInvitation(given))
 }
 
-/** Only decides what becomes of the pins of the cluster before. */
+/** Records whether to keep or drop the previous cluster's pins, without joining a cluster. */
 async function decide (context: ServiceContext, choice: FormerChoice): Promise<void> {
   const { folder, environment } = context
   await whileStopped(context, async () => {
@@ -136,8 +136,8 @@ async function decide (context: ServiceContext, choice: FormerChoice): Promise<v
   context.tell(`${nextStart[choice]}, once it has heard another member.\n`)
 }
 
-/** Keeps what a peer had: copies, and the pinset where `place` is for another one. */
-async function setAside (
+/** Backs up the configuration and peerstore. If `place` names a new store, also preserves the old pinset. */
+async function backUp (
   context: ServiceContext,
   config: Config,
   place: string | undefined,
@@ -164,8 +164,8 @@ async function setAside (
 }
 
 /**
- * Replaces the membership of a peer that does not run. The configuration is written last, and changes secret and pinset
- * at once.
+ * Moves a stopped peer to another cluster. The configuration is written last, so that the secret and the pinset switch
+ * atomically.
  */
 async function replace (
   context: ServiceContext,
@@ -204,7 +204,7 @@ async function replace (
   if (flags.yes !== true && await confirm(context, 'A copy is kept.') !== true) {
     fail('nothing was changed: answer y, or use --yes')
   }
-  await setAside(context, config, place, choice)
+  await backUp(context, config, place, choice)
   await save(context, changed, config)
 }
 
@@ -224,7 +224,7 @@ async function save ({ folder, tell, logger }: ServiceContext, document: JsonObj
   else if (rewards !== undefined) tell('Once the peer runs, `ipfs-cluster-ctl rewards` shows what it earns.\n')
 }
 
-/** A folder without a configuration: nothing is replaced, and nobody asked. */
+/** Joins from a folder that has no configuration yet. Nothing is replaced, so no confirmation is needed. */
 async function begin (
   context: ServiceContext,
   invited: Invited & Offer,
@@ -251,7 +251,10 @@ async function begin (
   })
 }
 
-/** Resolves with the variables, if any, that keep the next start out of the cluster. */
+/**
+ * Joins the cluster. Returns the environment variables, if any, that would override the new membership at the next
+ * start.
+ */
 export async function join (
   context: ServiceContext,
   text: string | undefined,
@@ -265,7 +268,7 @@ export async function join (
     return []
   }
   const isNew = !await exists(folder.config)
-  // Before anything is asked.
+  // Check for a running peer or a remote configuration before prompting the user.
   if (!isNew) await whileStopped(context, async () => await ownDocument(context))
   const link = await askInvitation(context, text)
   const invited = { ...link, ...await doing(joining, () => readOffer(flags, link.payer)) }

@@ -1,4 +1,4 @@
-/** What `join` changes in the configuration of a peer, and what it says of it. Writes nothing. */
+/** Computes and describes the configuration changes that `join` makes. Writes nothing. */
 import type { FormerChoice } from '../../../../src/cluster/former-pins.ts'
 import type { Config, Environment } from '../../../../src/config/config.ts'
 import { decodeConfig } from '../../../../src/config/decode.ts'
@@ -9,13 +9,13 @@ import { defaultPeerName } from '../../../folder/folder.ts'
 import { peerIdOf } from '../../../folder/setup.ts'
 import type { Invited } from './invitation-text.ts'
 
-/** The configuration that a document makes; what it warns of is told at the start. */
+/** Decodes a configuration document, ignoring warnings. They are logged when the peer starts. */
 export const decoded = (document: JsonObject): Config =>
   decodeConfig(document, { peername: defaultPeerName(), warn: () => {} })
 
 /**
- * The membership that an invitation gives to the peer with this configuration. Addresses typed by hand say neither the
- * cluster's name nor whom to trust.
+ * Combines an invitation with the current configuration into a membership. Plain addresses specify neither the cluster
+ * name nor the trusted peers.
  */
 export function membershipOf (
   invited: Invited & Offer,
@@ -27,7 +27,7 @@ export function membershipOf (
     secret,
     addresses: invited.addresses,
     clusterName: clusterName ?? invited.clusterName ?? 'ipfs-cluster',
-    // Whom the former cluster trusted is nobody here.
+    // The previous cluster's trusted peers are not carried over.
     trustedPeers: invited.trustedPeers
       ?? (crdt.trustedPeers === '*' ? '*' : invited.addresses.flatMap((address) => peerIdOf(address) ?? [])),
     isReader: invited.role === undefined ? undefined : invited.role === 'reader',
@@ -53,7 +53,7 @@ const fates = {
   drop: 'their content is given up here'
 } as const satisfies Record<FormerChoice, string>
 
-/** What the user is asked about. `pins`: those of a pinset that does not go along. */
+/** Describes the changes for the confirmation prompt. `pins` is the size of the old pinset, if it is being replaced. */
 export function changesText (
   { cluster, rewards, pinTracker, consensus: { crdt, raft } }: Config,
   next: Membership,
@@ -78,8 +78,8 @@ export function changesText (
   ].join('\n')
 }
 
-/** Where members of one cluster must agree. */
-const agreed: ReadonlyArray<readonly [variable: string, value: (config: Config) => string]> = [
+/** Environment variables that override the membership settings, each with an accessor for its setting. */
+const membershipVariables: ReadonlyArray<readonly [variable: string, value: (config: Config) => string]> = [
   ['CLUSTER_SECRET', ({ cluster }) => cluster.secret.toLowerCase()],
   ['CLUSTER_PREVIOUSSECRETS', ({ cluster }) => cluster.previousSecrets.join()],
   ['CLUSTER_CRDT_CLUSTERNAME', ({ consensus }) => consensus.crdt.clusterName],
@@ -87,8 +87,8 @@ const agreed: ReadonlyArray<readonly [variable: string, value: (config: Config) 
   ['CLUSTER_FOLLOWERMODE', ({ cluster }) => String(cluster.followerMode)]
 ]
 
-/** Variables that say otherwise than the document, and win at the next start. */
+/** Returns the environment variables that conflict with the document and would override it at the next start. */
 export function winners (document: JsonObject, environment: Environment): readonly string[] {
   const [own, applied] = [decoded(document), decoded(applyEnvironment(document, environment))]
-  return agreed.filter(([, value]) => value(own) !== value(applied)).map(([variable]) => variable)
+  return membershipVariables.filter(([, value]) => value(own) !== value(applied)).map(([variable]) => variable)
 }

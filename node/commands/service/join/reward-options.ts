@@ -1,4 +1,4 @@
-/** What an owner says when he joins: how much disk he gives, and where he is paid. */
+/** Parses a node owner's reward options for `join`: the storage offered and the payout address. */
 import type { Offer } from '../../../../src/config/joined.ts'
 import { readSize } from '../../../../src/input/size.ts'
 import { readAddress } from '../../../../src/rewards/address.ts'
@@ -8,10 +8,10 @@ export interface OfferFlags {
   readonly maxStorage?: string
 }
 
-/** Less is a number whose unit was forgotten. */
-const leastStorage = 1e6
+/** Minimum storage in bytes. A smaller value suggests a forgotten unit. */
+const minStorage = 1e6
 
-/** Throws where a flag cannot be read. */
+/** Parses the reward flags. Throws if one is invalid. */
 export function readOffer ({ payTo, maxStorage }: OfferFlags, payer: string | undefined): Offer {
   if (payTo !== undefined && payer === undefined) {
     throw new Error(
@@ -19,7 +19,7 @@ export function readOffer ({ payTo, maxStorage }: OfferFlags, payer: string | un
     )
   }
   const bytes = maxStorage === undefined ? undefined : readSize(maxStorage) ?? 0
-  if (bytes !== undefined && bytes < leastStorage) {
+  if (bytes !== undefined && bytes < minStorage) {
     throw new Error(`--max-storage: write ${JSON.stringify(maxStorage)} as 500GB or 2TB, and 1MB at least`)
   }
   return { payTo: payTo === undefined ? undefined : readAddress(payTo), maxStorage: bytes }

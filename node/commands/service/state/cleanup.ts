@@ -1,11 +1,11 @@
-/** `ipfs-cluster-service state cleanup`: the peer forgets the pinset. */
+/** `ipfs-cluster-service state cleanup`: removes the peer's pinset. */
 import { pinsText } from '../../../../src/consensus/raft/errors.ts'
 import { confirm } from '../../prompt.ts'
 import type { ServiceContext } from '../context.ts'
 import { CommandError, doing } from '../context.ts'
 import { withState } from './open-state.ts'
 
-/** Never rejects: a state that cannot be read can still be removed. */
+/** Suggests an export if the peer has pins. Never rejects, because an unreadable state can still be removed. */
 async function recommendExport (context: ServiceContext): Promise<void> {
   await withState(context, async (state) => {
     const count = await state.count?.() ?? 0

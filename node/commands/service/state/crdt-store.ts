@@ -1,4 +1,4 @@
-/** The `state` commands on a peer with CRDT consensus. The folder's lock is held. */
+/** Implements the `state` commands for CRDT consensus. The caller must hold the folder's lock. */
 import { rename, rm } from 'node:fs/promises'
 import type { Config } from '../../../../src/config/config.ts'
 import type { OfflineCrdtState } from '../../../../src/consensus/crdt/offline.ts'
@@ -41,7 +41,10 @@ export async function useCrdtState<T> (
   }
 }
 
-/** A failure leaves no empty store behind, which would be taken for the state of this peer. */
+/**
+ * Replaces the store. On failure, removes a newly created store, which would otherwise be mistaken for the peer's
+ * state.
+ */
 async function replaceFolder (context: ServiceContext, { datastore, consensus }: Config, fill: Fill): Promise<void> {
   const path = context.folder.at(datastore.leveldb.folder)
   const namespace = consensus.crdt.datastoreNamespace
@@ -68,7 +71,7 @@ async function replaceState (
 ): Promise<void> {
   const old = await doing('opening the datastore', async () => {
     if (await hasStore(path)) return await openLevelStore(path)
-    // What is left of a damaged one is not for an import to remove.
+    // An import must not delete the remains of a damaged store.
     await checkFolder(path)
     return undefined
   })
@@ -89,7 +92,7 @@ async function replaceState (
   }
 }
 
-/** What the store holds of other namespaces. */
+/** Copies all entries outside `namespace` to the new store. */
 async function copyOthers (from: Store, to: Store, namespace: string): Promise<void> {
   const { gte, lt } = prefixRange(`${namespace}/`)
   for (const range of [{ lt: gte }, { gte: lt }]) {

@@ -1,4 +1,4 @@
-/** `ipfs-cluster-service state crdt …`: the CRDT state behind the pinset, and mending it. */
+/** `ipfs-cluster-service state crdt …`: inspects and repairs the CRDT state behind the pinset. */
 import type { CrdtInfo, OfflineCrdtState } from '../../../../src/consensus/crdt/offline.ts'
 import type { DeltaBlock } from '../../../../src/crdt/block.ts'
 import type { StoreError } from '../../../../src/store/errors.ts'
@@ -10,7 +10,7 @@ import { doing } from '../context.ts'
 import { writeOut } from '../output.ts'
 import { withCrdtState, withFolder } from './open-state.ts'
 
-/** As Go prints it: no end of line. */
+/** Prints the heads and height without a trailing newline, as the Go implementation does. */
 export async function crdtInfo (context: ServiceContext): Promise<void> {
   const { heads, dirty, ...counts } = await withCrdtState(context, async (state) => state.info())
   const height = heads.reduce((most, head) => Math.max(most, head.height), 0)
@@ -84,7 +84,7 @@ export async function crdtRepair (context: ServiceContext): Promise<void> {
     }
     return await doing('repairing the datastore', async () => {
       if (raft === undefined) return countsText(await repairState(path, { namespace, logger, onDamage }))
-      // A peer with Raft has these stores, too, and their errors name this command.
+      // A Raft peer also has these stores, and their error messages suggest this command.
       await repairStore(path, { onDamage })
       return 'The Raft data is checked at each start, and mended by joining anew.'
     })

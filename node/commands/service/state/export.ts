@@ -1,4 +1,4 @@
-/** `ipfs-cluster-service state export`: the pinset, one JSON object a line. */
+/** `ipfs-cluster-service state export`: writes the pinset as one JSON object per line. */
 import type { PinsetReader } from '../../../../src/pinset/pinset.ts'
 import type { ServiceContext } from '../context.ts'
 import { writeOut } from '../output.ts'
@@ -7,7 +7,7 @@ import { withState } from './open-state.ts'
 const encoder = new TextEncoder()
 const lineEnd = encoder.encode('\n')
 
-/** The pinset in chunks of whole lines. */
+/** Yields the pinset in chunks of whole lines. */
 export async function* pinsetText (pinset: PinsetReader): AsyncGenerator<Uint8Array> {
   for await (const lines of pinset.lines()) yield Buffer.concat(lines.flatMap((line) => [line, lineEnd]))
 }

@@ -1,15 +1,20 @@
-/** The pinset of a peer that does not run, whichever log keeps it: what export, import and cleanup work on. */
+/** Consensus-independent access to the pinset of a stopped peer, used by export, import and cleanup. */
 import type { Pin } from '../../../../src/pin/pin.ts'
 import type { PinsetReader } from '../../../../src/pinset/pinset.ts'
 
-/** `importPins` is called once, and resolves with the number of pins. `former`: how many the old pinset has. */
+/**
+ * Fills a new pinset by calling `importPins` once, which resolves with the number of imported pins. `former` is the
+ * size of the old pinset.
+ */
 export type Fill = (importPins: (pins: AsyncIterable<Pin>) => Promise<number>, former: number) => Promise<void>
 
 export interface FolderState {
   readonly read: (use: (pinset: PinsetReader) => Promise<void>) => Promise<void>
-  /** Counts the pins that `clear` would remove, without creating a store. @default they are not counted */
+  /** Counts the pins that `clear` would remove, without creating a store. Implementations may omit it. */
   readonly count?: () => Promise<number>
   readonly clear: () => Promise<void>
-  /** If `fill` fails or is cut off, the old pinset, or that of a Go peer, stays as it was. */
+  /**
+   * Replaces the pinset. If `fill` fails or is interrupted, the old pinset, including a Go peer's, is left unchanged.
+   */
   readonly replace: (fill: Fill) => Promise<void>
 }

@@ -1,5 +1,6 @@
 /**
- * `ipfs-cluster-service state import`: replaces the pinset by an export, once all of it is written beside the old one.
+ * `ipfs-cluster-service state import`: replaces the pinset with an export. The old pinset is kept until the new one is
+ * fully written.
  */
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
@@ -31,7 +32,7 @@ export interface ImportFlags {
   readonly allocations?: string
 }
 
-/** What one change of the pinset can hold. */
+/** Maximum size of a pin, which must fit in one CRDT delta. */
 const maxPinBytes = maxDeltaBytes - 4096
 
 type Overrides = Partial<Pick<Pin, 'replicationFactorMin' | 'replicationFactorMax' | 'allocations'>>
@@ -68,12 +69,15 @@ async function* fileText (path: string): AsyncGenerator<string> {
   yield pieces.end()
 }
 
-/** Who imports, and what its cluster asks for where a pin does not. */
+/** The importing peer's identity, and its configuration, which provides the default replication factors. */
 type Importer = Pick<Loaded, 'config' | 'identity'>
 
-const isFit = (min: number, max: number): boolean => (min < 0) === (max < 0) && min <= max
+const isValidRange = (min: number, max: number): boolean => (min < 0) === (max < 0) && min <= max
 
-/** Missing factors are the cluster's; where one is there that these do not fit to, it counts for both. */
+/**
+ * Fills in missing replication factors from the cluster defaults. If a default conflicts with the pin's other factor,
+ * that factor is used for both.
+ */
 function withFactors (pin: Pin, { config: { cluster }, identity }: Importer): Pin {
   const { replicationFactorMin: min, replicationFactorMax: max } = pin
   if (pin.type !== 'pin' || (min !== 0 && max !== 0)) return pin
@@ -81,9 +85,9 @@ function withFactors (pin: Pin, { config: { cluster }, identity }: Importer): Pi
     min === 0 ? cluster.replicationFactorMin : min,
     max === 0 ? cluster.replicationFactorMax : max
   ] as const
-  const [fewest, most] = isFit(...factors) ? factors : [min === 0 ? max : min, max === 0 ? min : max]
+  const [fewest, most] = isValidRange(...factors) ? factors : [min === 0 ? max : min, max === 0 ? min : max]
   const factored = { ...pin, replicationFactorMin: fewest, replicationFactorMax: most }
-  // Nobody else is known here, and nobody would keep it.
+  // Allocate the pin to this peer, the only one known offline. Otherwise no peer would store it.
   return isEverywhere(factored) || pin.allocations.length > 0
     ? factored
     : { ...factored, allocations: [identity.peerId] }
@@ -95,7 +99,7 @@ function pinOf (value: unknown, importer: Importer, overrides: Overrides): Pin {
     { ...pinFromJson(lowerFields(value as Readonly<Record<string, unknown>>)), ...overrides },
     importer
   )
-  // Here the error can say which pin it was.
+  // Check the size here, where the error can name the pin.
   if (encodePin(pin).length > maxPinBytes) {
     throw new RangeError(
       `the options of ${pin.cid.toString()} are too long to be stored: the limit is ${maxPinBytes} bytes`
@@ -104,7 +108,7 @@ function pinOf (value: unknown, importer: Importer, overrides: Overrides): Pin {
   return pin
 }
 
-/** Every pin of the text; an error says which one it is, and where that begins. */
+/** Parses the pins in the text. Errors include the pin's number and line. */
 async function* pinsIn (text: AsyncIterable<string>, read: (value: unknown) => Pin): AsyncGenerator<Pin> {
   let number = 0
   for await (const { text: object, place } of jsonObjects(text)) {
@@ -130,8 +134,8 @@ async function readable (path: string): Promise<void> {
   }
 }
 
-/** False where the user does not want it. */
-async function isWanted (context: ServiceContext): Promise<boolean> {
+/** Asks the user to confirm the import. */
+async function confirmImport (context: ServiceContext): Promise<boolean> {
   const answer = await confirm(context, 'The pinset (state) of this peer will be replaced.')
   if (answer === undefined) {
     throw new CommandError(
@@ -148,7 +152,7 @@ export async function stateImport (
   flags: ImportFlags
 ): Promise<void> {
   const overrides = await doing('parsing flags', () => overridesOf(flags))
-  if (flags.force !== true && !await isWanted(context)) return
+  if (flags.force !== true && !await confirmImport(context)) return
   if (path !== undefined) await readable(path)
   else context.tell('reading from stdin, Ctrl-D to finish\n')
   const log = context.logger.forComponent('service')
@@ -161,7 +165,7 @@ export async function stateImport (
         if (pin.type === 'pin' && pin.allocations.length < pin.replicationFactorMin) short++
         return pin
       }))
-      // what a program before the pipe leaves when it fails
+      // Empty input usually means that the previous command in the pipeline failed.
       if (count === 0 && former > 0) {
         throw new Error(
           `there is no pin in it, and the ${former} of this peer stay: to remove them, run \`state export\` first and then \`state cleanup\``

@@ -1,23 +1,24 @@
-/** Reads any number of objects from JSON text: one after the other, as `state export` writes them, or in lists. */
+/** Streams objects from JSON text, either concatenated (as `state export` writes them) or in arrays. */
 import { DecodeError } from '../../../../src/errors.ts'
 import type { Place } from '../../../../src/input/json-place.ts'
 import { faultIn } from '../../../../src/input/json-place.ts'
 
 const maxLength = 1 << 20
 
-/** CIDs begin so. */
-const otherwise = '. A list of CIDs is for the running peer: ipfs-cluster-ctl pin add --from FILE'
+/** Hint added to the error if a line starts like a CID. */
+const cidListHint = '. A list of CIDs is for the running peer: ipfs-cluster-ctl pin add --from FILE'
 
-/** The text of an object, and where it begins. */
+/** The text of an object and its start position. */
 export interface JsonPiece {
   readonly text: string
   readonly place: Place
 }
 
 /**
- * Explains why an object has no end. Most often a quote is missing, and the text shows that better than its end does.
+ * Creates the error for an unterminated object. The usual cause is a missing quote, so an earlier syntax error is
+ * reported if there is one.
  */
-function withoutEnd (text: string, place: Place, reason: string): DecodeError {
+function unterminated (text: string, place: Place, reason: string): DecodeError {
   const fault = faultIn(text, place)
   return new DecodeError(
     fault.isEnd
@@ -27,8 +28,8 @@ function withoutEnd (text: string, place: Place, reason: string): DecodeError {
 }
 
 /**
- * Yields each top-level object. Between two of them there may only be white space, or the commas and brackets of a
- * list. Throws DecodeError.
+ * Yields each top-level object. Only whitespace and array brackets and commas may appear between objects. Throws
+ * DecodeError otherwise.
  */
 export async function* jsonObjects (chunks: AsyncIterable<string>): AsyncGenerator<JsonPiece> {
   let [line, column] = [1, 0]
@@ -56,7 +57,7 @@ export async function* jsonObjects (chunks: AsyncIterable<string>): AsyncGenerat
         else if (!(lists > 0 && character === ',') && !/[\s\uFEFF]/.test(character)) {
           throw new DecodeError(
             `expected a JSON object, found ${JSON.stringify(character)} at line ${line} column ${column}${
-              /[bQkz]/.test(character) && column === 1 ? otherwise : ''
+              /[bQkz]/.test(character) && column === 1 ? cidListHint : ''
             }`
           )
         }
@@ -73,9 +74,9 @@ export async function* jsonObjects (chunks: AsyncIterable<string>): AsyncGenerat
     }
     if (depth > 0) pending += chunk.slice(from)
     if (pending.length > maxLength) {
-      throw withoutEnd(pending, place, `there is an object of more than ${maxLength} characters`)
+      throw unterminated(pending, place, `there is an object of more than ${maxLength} characters`)
     }
   }
-  if (depth > 0) throw withoutEnd(pending, place, 'the text ends inside an object')
+  if (depth > 0) throw unterminated(pending, place, 'the text ends inside an object')
   if (lists > 0) throw new DecodeError('the text ends inside a list: some of it is missing')
 }

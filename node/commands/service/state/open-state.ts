@@ -1,4 +1,4 @@
-/** The folder of a peer while the daemon is stopped: what the `state` commands work on. */
+/** Opens the folder of a stopped peer for the `state` commands. */
 import type { OfflineCrdtState } from '../../../../src/consensus/crdt/offline.ts'
 import type { Loaded } from '../../../folder/folder.ts'
 import { loadFolder } from '../../../folder/folder.ts'
@@ -9,7 +9,7 @@ import { crdtState, useCrdtState } from './crdt-store.ts'
 import type { FolderState } from './folder-state.ts'
 import { raftState } from './raft-store.ts'
 
-/** Runs `use` under the lock of this folder: no daemon and no other command can be at its store. */
+/** Runs `use` while holding the folder's lock, so that no daemon or other command can access the store. */
 export async function withFolder<T> (context: ServiceContext, use: (loaded: Loaded) => Promise<T>): Promise<T> {
   const { folder, logger } = context
   const loaded = await doing(
@@ -24,7 +24,7 @@ export async function withFolder<T> (context: ServiceContext, use: (loaded: Load
   }
 }
 
-/** The state of the consensus that this folder is configured for. */
+/** Runs `use` on the state of the configured consensus. */
 export async function withState (
   context: ServiceContext,
   use: (state: FolderState, loaded: Loaded) => Promise<void>
@@ -37,7 +37,7 @@ export async function withState (
   })
 }
 
-/** The same for what only a CRDT has. */
+/** Runs `use` on the CRDT state. Throws CommandError if the peer uses Raft. */
 export const withCrdtState = async <T>(
   context: ServiceContext,
   use: (state: OfflineCrdtState) => Promise<T>

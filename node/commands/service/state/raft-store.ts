@@ -1,4 +1,4 @@
-/** The `state` commands on a peer with Raft. The folder's lock is held. */
+/** Implements the `state` commands for Raft consensus. The caller must hold the folder's lock. */
 import type { RaftConfig } from '../../../../src/config/sections/raft.ts'
 import { importRaftState, withRaftPinset } from '../../../../src/consensus/raft/offline.ts'
 import type { Loaded } from '../../../folder/folder.ts'

@@ -1,4 +1,4 @@
-/** `ipfs-cluster-service state raft info`: the end of the Raft log of a stopped peer. */
+/** `ipfs-cluster-service state raft info`: prints the last Raft log entry, pin count and voters of a stopped peer. */
 import { readRaftInfo } from '../../../../src/consensus/raft/offline.ts'
 import { RaftFolder } from '../../../raft/raft-folder.ts'
 import type { ServiceContext } from '../context.ts'

@@ -1,4 +1,4 @@
-/** `ipfs-cluster-ctl add`: what is given is added whole, or refused by its name before anything is sent. */
+/** Tests that `ipfs-cluster-ctl add` either adds its input completely or rejects it by name before uploading. */
 import { execFileSync } from 'node:child_process'
 import { appendFileSync, rmSync } from 'node:fs'
 import { link, mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
@@ -17,7 +17,7 @@ import { collect } from '../../../contract/values.ts'
 let folder = ''
 let host = ''
 let peer: Peer
-/** Called when an upload begins to arrive. */
+/** Called when the server starts receiving an upload. */
 let onUpload = (): void => {}
 
 beforeEach(async () => {
@@ -73,7 +73,7 @@ async function add (...args: readonly string[]): Promise<Ended> {
   return { code, out, error }
 }
 
-/** Writes files, and gives their paths. */
+/** Writes files and returns their paths. */
 async function files (contents: Readonly<Record<string, string>>): Promise<readonly string[]> {
   return await Promise.all(
     Object.entries(contents).map(async ([name, content]) => {
@@ -85,8 +85,8 @@ async function files (contents: Readonly<Record<string, string>>): Promise<reado
   )
 }
 
-describe('things of one name', () => {
-  test('are refused before anything is sent, both named', async () => {
+describe('inputs with the same name', () => {
+  test('are rejected before uploading, with both paths in the error', async () => {
     const paths = await files({ 'a/x.txt': 'one', 'b/x.txt': 'two', 'a/d/1': '1', 'b/d/2': '2' })
     onUpload = () => {
       throw new Error('it was sent')
@@ -99,7 +99,7 @@ describe('things of one name', () => {
     }
   })
 
-  test('that are the same are added once', async () => {
+  test('are added once if they are identical', async () => {
     const [one = '', copy = '', linked = ''] = await files({ 'a/x.txt': 'same', 'b/x.txt': 'same' })
     expect(linked).toBe('')
     await mkdir(join(folder, 'c'))
@@ -111,7 +111,7 @@ describe('things of one name', () => {
 })
 
 test.runIf(process.platform === 'linux')(
-  'names that are no UTF-8 are added with their bytes, below a folder and by themselves',
+  'preserves the bytes of non-UTF-8 names, both inside a folder and as arguments',
   async () => {
     execFileSync('sh', [
       '-c',
@@ -119,12 +119,12 @@ test.runIf(process.platform === 'linux')(
       'sh',
       folder
     ])
-    // As `ipfs add` has it.
+    // Matches the output of `ipfs add`.
     expect(await add('-r', folder)).toMatchObject({
       code: 0,
       out: expect.stringMatching(/added \w+ .*\/Z\ufffdrich\.txt\n/) as string
     })
-    // What a shell makes of `*.txt`.
+    // This is the argument that the program sees when a shell expands `*.txt`.
     expect(await add(join(folder, 'Z\ufffdrich.txt'))).toMatchObject({
       code: 0,
       out: expect.stringMatching(/^added \w+ Z\ufffdrich\.txt\n$/) as string
@@ -137,8 +137,8 @@ test.runIf(process.platform === 'linux')(
   }
 )
 
-describe('files that are not the same all the time', () => {
-  test('are named: what was removed, and what was changed', async () => {
+describe('files that change during an upload', () => {
+  test('are reported as removed or changed', async () => {
     await files({ 'd/1': 'one', 'd/2': 'two', 'd/large': 'x'.repeat(2_000_000), 'd/z': 'z' })
     const told: string[] = []
     const names: string[] = []
@@ -155,9 +155,9 @@ describe('files that are not the same all the time', () => {
     expect(told).toEqual(['d/2 removed', 'd/large changed'])
   })
 
-  test('are named at the end, when the rest is added', async () => {
+  test('are reported after the other files have been added', async () => {
     await files({ 'd/b': 'two', 'd/c': 'three' })
-    // More than sockets hold: the others are read after the upload began.
+    // Larger than the socket buffers, so the other files are read after the upload has started.
     await writeFile(join(folder, 'd/a'), new Uint8Array(30_000_000))
     await symlink('nowhere', join(folder, 'd/dangling'))
     onUpload = () => {
@@ -173,7 +173,7 @@ describe('files that are not the same all the time', () => {
     expect(await collect(peer.pins())).toHaveLength(1)
   })
 
-  test('who asks for a file by its name is told that it is gone', async () => {
+  test('cause an error if they were named explicitly and are missing', async () => {
     expect(await add(join(folder, 'none'))).toMatchObject({
       code: 1,
       error: expect.stringContaining('none: no such file or directory') as string
@@ -181,7 +181,7 @@ describe('files that are not the same all the time', () => {
   })
 })
 
-test('a folder of 20,000 files', { timeout: 120_000 }, async () => {
+test('adds a folder of 20,000 files', { timeout: 120_000 }, async () => {
   await mkdir(join(folder, 'many'))
   for (let number = 0; number < 20_000; number += 500) {
     await Promise.all(Array.from({ length: 500 }, async (_, index) => {

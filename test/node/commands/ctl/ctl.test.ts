@@ -1,4 +1,7 @@
-/** `ipfs-cluster-ctl` as a process, against the API over a cluster in memory: the recorded runs of the reference, then what is ours. */
+/**
+ * Tests `ipfs-cluster-ctl` against the API of an in-memory cluster: first recorded runs of the Go implementation, then
+ * pinswarm's extensions.
+ */
 import { CID } from 'multiformats/cid'
 import * as Digest from 'multiformats/hashes/digest'
 import { spawn } from 'node:child_process'
@@ -52,14 +55,14 @@ beforeEach(async () => {
   }
 })
 
-/** The program as a process. */
+/** Runs the program as a child process. */
 const ctl = async (
   args: readonly string[],
   options: { readonly stdin?: Buffer, readonly env?: NodeJS.ProcessEnv } = {}
 ): Promise<Output> => await run('ipfs-cluster-ctl', ['--host', host, ...args], { cwd: folder, ...options })
 
-/** The same program inside this process: many runs in the time of one. */
-async function inside (args: readonly string[], environment: NodeJS.ProcessEnv = {}): Promise<Output> {
+/** Runs the program in this process, which is much faster. */
+async function inProcess (args: readonly string[], environment: NodeJS.ProcessEnv = {}): Promise<Output> {
   const stdout: Buffer[] = []
   let stderr = ''
   const before = process.cwd()
@@ -87,7 +90,7 @@ async function inside (args: readonly string[], environment: NodeJS.ProcessEnv =
   }
 }
 
-/** What varies between runs. */
+/** Masks the parts of the output that vary between runs. */
 const masked = (text: string): string =>
   text
     .replaceAll(/\b(?:Qm[1-9A-HJ-NP-Za-km-z]{44}|baf[a-z2-7]{56,})\b/g, 'CID')
@@ -97,7 +100,10 @@ const masked = (text: string): string =>
       ''
     )
 
-/** Recorded runs whose output is another cluster's, or prose that is ours: only the exit code is compared. */
+/**
+ * Recorded runs for which only the exit code is compared, because the output depends on the cluster or is worded
+ * differently.
+ */
 const codeOnly = new Set([
   'add --replication 1 hello.txt',
   'add --nopin hello.txt',
@@ -122,29 +128,29 @@ const codeOnly = new Set([
   '--basic-auth a:b id',
   'pin add --mode direct bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyku'
 ])
-/** A filter that names nothing lists everything there; here it is an error. */
+/** With an unknown filter, the Go implementation lists everything, whereas pinswarm reports an error. */
 const stricter = new Set(['pin ls --filter bogus'])
-/** Without the log lines of the reference. */
-const talk = (stderr: string): string =>
+/** Removes the Go implementation's log lines from stderr. */
+const withoutLogs = (stderr: string): string =>
   stderr.split('\n').filter((line) => line !== '' && !/^\d{4}-\d\d-\d\dT/.test(line)).join('\n')
 
 const recorded = transcripts.filter(({ program, args }) =>
   program === 'ipfs-cluster-ctl' && !stricter.has(args.join(' '))
 )
 
-test('the recorded runs of the reference end as recorded, and print the same', async () => {
+test('matches the exit codes and output of recorded runs of the Go implementation', async () => {
   await cluster.pin(CID.parse(kept))
   for (const { args, stdout, stderr, exit } of recorded) {
     const line = args.join(' ')
-    const output = await inside(args)
+    const output = await inProcess(args)
     expect(output.code, `${line}: ${output.stdout.toString()}${output.stderr}`).toBe(exit)
     if (codeOnly.has(line) || args.includes('--help')) continue
     expect(masked(output.stdout.toString()), line).toBe(masked(stdout))
-    expect(talk(output.stderr), line).toBe(talk(stderr))
+    expect(withoutLogs(output.stderr), line).toBe(withoutLogs(stderr))
   }
 })
 
-test('the process prints what the program prints, and ends with its code', async () => {
+test('prints the expected output and exit codes when run as a process', async () => {
   const cases: ReadonlyArray<readonly [args: readonly string[], code: number, stdout: string, stderr: string]> = [
     [['version'], 0, '1.1.6\n', ''],
     [['pin', 'rm', kept], 2, 'An error occurred:\n  Code: 404\n  Message: pin is not part of the pinset\n', ''],
@@ -157,7 +163,7 @@ test('the process prints what the program prints, and ends with its code', async
   }
 })
 
-test('Ctrl-C ends what runs with 125, and a reader that leaves is no failure', async () => {
+test('exits with 125 on Ctrl-C, and with 0 if stdout is closed early', async () => {
   cluster.statusOfPins = 'pinning'
   const program = programPath('ipfs-cluster-ctl')
   const waiting = spawn(process.execPath, [program, '--host', host, 'pin', 'add', '--wait', kept])
@@ -180,7 +186,7 @@ test('Ctrl-C ends what runs with 125, and a reader that leaves is no failure', a
   expect([await once(listing, 'close'), stderr]).toEqual([[0, null], ''])
 })
 
-test('sizes, times and kinds of pins as the reference writes them', async () => {
+test('formats sizes, times and pin types as the Go implementation does', async () => {
   await cluster.pin(CID.parse(kept), {
     mode: 'direct',
     name: 'n',
@@ -189,7 +195,7 @@ test('sizes, times and kinds of pins as the reference writes them', async () => 
     metadata: { k: 'v' },
     expireAt: Date.parse('2099-01-01T00:00:00Z')
   })
-  const text = async (...args: string[]): Promise<string> => (await inside(args)).stdout.toString()
+  const text = async (...args: string[]): Promise<string> => (await inProcess(args)).stdout.toString()
   expect(masked(await text('pin', 'ls', kept))).toBe(
     'CID | n | PIN-DIRECT | Repl. Factor: 1--2 | Allocations: [12D3KooWFykm5gndKjXgNgAF2shsNfKvoDhEunPQF2XeWSkQrX4H 12D3KooWRWTQEAfTUiRJnXDJ3gH6NP7jqgwFYSzrVmwKLMzV4Cay] | Direct | Metadata: yes | Exp: TIME | Added: TIME\n'
   )
@@ -213,7 +219,7 @@ test('sizes, times and kinds of pins as the reference writes them', async () => 
   )
 })
 
-test('listings of some pins, and pages', async () => {
+test('filters and paginates pin ls and status', async () => {
   for (let i = 0; i < 7; i++) {
     await cluster.pin(CID.createV1(0x55, Digest.create(0x12, createHash('sha256').update(String(i)).digest())), {
       name: `${i < 5 ? 'photos' : 'else'}/${i}`,
@@ -224,14 +230,14 @@ test('listings of some pins, and pages', async () => {
     const namesOf = ({ stdout }: Output): readonly string[] =>
       Array.from(stdout.toString().matchAll(line), ([, name = '']) => name)
     const list = async (flags: string): Promise<readonly string[]> =>
-      namesOf(await inside([...command.split(' '), ...flags.split(' ')])).toSorted()
+      namesOf(await inProcess([...command.split(' '), ...flags.split(' ')])).toSorted()
     expect(await list('--name photos/3')).toEqual(['photos/3'])
     expect(await list('--name-prefix photos/ --owner bob')).toEqual(['photos/1', 'photos/3'])
     expect(await list('--metadata owner=ana --name-prefix=else/')).toEqual(['else/6'])
     const seen: string[] = []
     let next: readonly string[] = []
     for (const expected of [3, 3, 1]) {
-      const page = await inside([...command.split(' '), '--limit', '3', ...next])
+      const page = await inProcess([...command.split(' '), '--limit', '3', ...next])
       expect([page.code, namesOf(page).length]).toEqual([0, expected])
       seen.push(...namesOf(page))
       const [, after] = /^more: --after (\w+)\n$/.exec(page.stderr) ?? []
@@ -247,15 +253,15 @@ test('listings of some pins, and pages', async () => {
         [`--owner ana ${kept}`, '--owner does not go with a CID']
       ] as const
     ) {
-      const { code, stderr } = await inside([...command.split(' '), ...flags.split(' ')])
+      const { code, stderr } = await inProcess([...command.split(' '), ...flags.split(' ')])
       expect([code, stderr]).toEqual([1, expect.stringContaining(told)])
     }
   }
 })
 
-test('waiting ends when enough peers are there, when one fails, when time is over', async () => {
+test('--wait returns when enough peers have pinned, a peer fails, or the timeout expires', async () => {
   cluster.statusOfPins = 'pinning'
-  const late = await inside(['pin', 'add', '--wait', '--wait-timeout', '100ms', kept])
+  const late = await inProcess(['pin', 'add', '--wait', '--wait-timeout', '100ms', kept])
   expect([late.code, late.stderr]).toEqual([
     62,
     'error waiting for pin status: context deadline exceeded: not pinned after 0.1 seconds\n'
@@ -263,20 +269,20 @@ test('waiting ends when enough peers are there, when one fails, when time is ove
   cluster.onStatus = () => {
     cluster.statusOfPins = 'pinned'
   }
-  expect((await inside(['pin', 'add', '-w', '-wl', '1', kept])).code).toBe(0)
+  expect((await inProcess(['pin', 'add', '-w', '-wl', '1', kept])).code).toBe(0)
   cluster.onStatus = () => {}
   cluster.statusOfPins = 'pin_error'
-  const failed = await inside(['pin', 'add', '--wait', kept])
+  const failed = await inProcess(['pin', 'add', '--wait', kept])
   expect([failed.code, failed.stderr]).toEqual([
     1,
     'error waiting for pin status: error has occurred while attempting to reach status: pinned\n'
   ])
   cluster.statusOfPins = 'pinned'
-  expect((await inside(['add', '--wait', '-Q', 'hello.txt'])).code).toBe(0)
-  expect((await inside(['pin', 'rm', '--wait', kept])).code).toBe(0)
+  expect((await inProcess(['add', '--wait', '-Q', 'hello.txt'])).code).toBe(0)
+  expect((await inProcess(['pin', 'rm', '--wait', kept])).code).toBe(0)
 })
 
-test('directories come back as they were: links, empty files, dots, odd names', async () => {
+test('add and get round-trip symlinks, empty files, dotfiles and unusual names', async () => {
   const tree = join(folder, 'tree')
   await mkdir(join(tree, 'inner dir', 'deep'), { recursive: true })
   const big = randomBytes(700_000)
@@ -293,45 +299,45 @@ test('directories come back as they were: links, empty files, dots, odd names', 
   expect((await readFile(join(folder, 'back/big.bin'))).equals(big)).toBe(true)
   expect(await readFile(join(folder, 'back/inner dir/deep/.hidden'), 'utf8')).toBe('hidden')
   expect(await readlink(join(folder, 'back/inner dir/link'))).toBe('../big.bin')
-  expect((await inside(['cat', `${root}/inner dir/100% & ünïcode?#.txt`])).stdout.toString()).toBe('odd')
+  expect((await inProcess(['cat', `${root}/inner dir/100% & ünïcode?#.txt`])).stdout.toString()).toBe('odd')
   expect((await ctl(['cat', `/ipfs/${root}/big.bin`])).stdout.equals(big)).toBe(true)
-  expect((await inside(['get', `${root}/empty`])).code).toBe(0)
+  expect((await inProcess(['get', `${root}/empty`])).code).toBe(0)
   expect(await readFile(join(folder, 'empty'), 'utf8')).toBe('')
-  const directory = await inside(['cat', root])
+  const directory = await inProcess(['cat', root])
   expect([directory.code, directory.stderr]).toEqual([1, `error : /ipfs/${root} is a directory; use get\n`])
-  expect((await inside(['add', '-r', 'tree'])).stdout.toString()).not.toContain('.hidden')
-  const none = await inside(['get', `${root}/nope`, '-o', 'nothing'])
+  expect((await inProcess(['add', '-r', 'tree'])).stdout.toString()).not.toContain('.hidden')
+  const none = await inProcess(['get', `${root}/nope`, '-o', 'nothing'])
   expect([none.code, none.stdout.toString().split('\n')[1]]).toEqual([2, '  Code: 404'])
 })
 
-test('a directory can be fetched again, with names as long as a disk takes', async () => {
+test('get can download a directory twice, with names of the maximum length', async () => {
   const long = join(folder, 'long')
   await mkdir(long)
   const names = ['a', 'b'].map((last) => `${'長'.repeat(84)}${last}`)
   for (const name of names) await writeFile(join(long, name), randomBytes(300_000))
   await symlink(names[0] ?? '', join(long, 'link'))
-  const root = (await inside(['add', '-r', '-Q', 'long'])).stdout.toString().trim()
+  const root = (await inProcess(['add', '-r', '-Q', 'long'])).stdout.toString().trim()
   for (let time = 0; time < 2; time++) {
-    expect(await inside(['get', root, '-o', 'long-back'])).toMatchObject({ code: 0, stderr: '' })
+    expect(await inProcess(['get', root, '-o', 'long-back'])).toMatchObject({ code: 0, stderr: '' })
   }
   for (const name of names) {
     expect((await readFile(join(folder, 'long-back', name))).equals(await readFile(join(long, name))), name).toBe(true)
   }
 })
 
-test('folders that a peer takes for files are fetched, too, however many', async () => {
-  const root = (await inside(['add', '-r', '-Q', 'd'])).stdout.toString().trim()
+test('get downloads many directories that the peer reports as files', async () => {
+  const root = (await inProcess(['add', '-r', '-Q', 'd'])).stdout.toString().trim()
   const stored = cluster.contents.get(root)
   const sub = stored?.kind === 'directory' ? stored.entries.find(({ kind }) => kind === 'directory') : undefined
   if (sub === undefined) throw new Error('no folder inside')
   const names = Array.from({ length: 20 }, (_, number) => `sub-${number}`)
   cluster.contents.set(root, { kind: 'directory', entries: names.map((name) => ({ ...sub, name, kind: 'file' })) })
-  expect((await inside(['get', root, '-o', 'many'])).code).toBe(0)
+  expect((await inProcess(['get', root, '-o', 'many'])).code).toBe(0)
   for (const name of names) expect(await readFile(join(folder, 'many', name, 'b.txt'), 'utf8')).toBe('bbb')
 })
 
-test('a download that fails leaves no parts behind', async () => {
-  const root = (await inside(['add', '-r', '-Q', 'd'])).stdout.toString().trim()
+test('a failed download leaves no partial files', async () => {
+  const root = (await inProcess(['add', '-r', '-Q', 'd'])).stdout.toString().trim()
   const stored = cluster.contents.get(root)
   const file = stored?.kind === 'directory' ? stored.entries.find(({ kind }) => kind === 'file') : undefined
   if (file === undefined) throw new Error('no file inside')
@@ -363,35 +369,35 @@ test('a download that fails leaves no parts behind', async () => {
           })
         }
       }
-  expect(await inside(['get', root, '-o', 'parts'])).toMatchObject({ code: 1, stderr: '' })
+  expect(await inProcess(['get', root, '-o', 'parts'])).toMatchObject({ code: 1, stderr: '' })
   expect(await parts()).toEqual([])
 })
 
-test('a hostile directory writes nothing outside of its folder', async () => {
-  const root = (await inside(['add', '-r', '-Q', 'd'])).stdout.toString().trim()
+test('get never writes outside the output folder for a malicious directory', async () => {
+  const root = (await inProcess(['add', '-r', '-Q', 'd'])).stdout.toString().trim()
   const stored = cluster.contents.get(root)
   if (stored?.kind !== 'directory') throw new Error('not a directory')
   const sub = stored.entries.find(({ kind }) => kind === 'directory')
   if (sub === undefined) throw new Error('no folder inside')
   cluster.contents.set(root, { kind: 'directory', entries: [{ ...sub, name: '../escaped' }] })
-  const outside = await inside(['get', root, '-o', 'trap'])
+  const outside = await inProcess(['get', root, '-o', 'trap'])
   expect([outside.code, outside.stdout.toString()]).toEqual([
     1,
     expect.stringContaining('has an entry named "../escaped"') as string
   ])
   expect(await readdir(folder)).not.toContain('escaped')
-  // A link first, then a folder of the same name: what is below must not go where the link leads.
+  // A symlink followed by a folder of the same name: the folder's files must not be written through the link.
   const link = CID.createV1(0x70, Digest.create(0x12, new Uint8Array(32)))
   cluster.contents.set(link.toString(), { kind: 'symlink', target: folder })
   cluster.contents.set(root, {
     kind: 'directory',
     entries: [{ name: 'same', cid: link, size: 0n, kind: 'symlink' }, { ...sub, name: 'same' }]
   })
-  expect((await inside(['get', root, '-o', 'trap'])).code).toBe(1)
+  expect((await inProcess(['get', root, '-o', 'trap'])).code).toBe(1)
   expect(await readdir(folder)).not.toContain('b.txt')
 })
 
-test('a URL with a login in it, and a name with escapes', async () => {
+test('add supports a URL with credentials and a percent-encoded name', async () => {
   const site = createServer((request, response) => {
     response.writeHead(request.headers.authorization === `Basic ${btoa('ana:s3cret')}` ? 200 : 401).end('content')
   }).listen(0, '127.0.0.1')
@@ -401,8 +407,8 @@ test('a URL with a login in it, and a name with escapes', async () => {
   await once(site, 'listening')
   const url = (password: string): string =>
     `http://ana:${password}@127.0.0.1:${(site.address() as AddressInfo).port}/a%20file.txt`
-  expect((await inside(['add', url('s3cret')])).stdout.toString()).toMatch(/^added \w+ a file\.txt\n$/)
-  const refused = await inside(['add', url('wr0ng')])
+  expect((await inProcess(['add', url('s3cret')])).stdout.toString()).toMatch(/^added \w+ a file\.txt\n$/)
+  const refused = await inProcess(['add', url('wr0ng')])
   expect([refused.code, refused.stdout.toString()]).toEqual([
     1,
     expect.stringMatching(/\/a%20file\.txt answered 401\n$/) as string
@@ -410,21 +416,21 @@ test('a URL with a login in it, and a name with escapes', async () => {
   expect(refused.stdout.toString()).not.toContain('wr0ng')
 })
 
-test('stdin, several paths, flags in the ways of Go', async () => {
+test('supports stdin, multiple paths and Go-style flags', async () => {
   const piped = await ctl(['add', '-', '--name', 'from stdin'], { stdin: Buffer.from('piped') })
   expect(piped.stdout.toString()).toMatch(/^added baf\w+ from stdin\n$/)
-  expect((await inside(['cat', piped.stdout.toString().split(' ')[1] ?? ''])).stdout.toString()).toBe('piped')
-  expect((await inside(['add', 'hello.txt', 'd/a.txt'])).stdout.toString().trim().split('\n')).toHaveLength(3)
+  expect((await inProcess(['cat', piped.stdout.toString().split(' ')[1] ?? ''])).stdout.toString()).toBe('piped')
+  expect((await inProcess(['add', 'hello.txt', 'd/a.txt'])).stdout.toString().trim().split('\n')).toHaveLength(3)
   for (const args of [
     ['pin', 'add', '-replication=1', '-name', 'one dash', '--ns', kept],
     ['pin', 'add', '--rmin', '1', '--rmax=1', '-no-status=true', '--n=one dash', kept]
   ]) {
-    expect(masked((await inside(args)).stdout.toString())).toBe(
+    expect(masked((await inProcess(args)).stdout.toString())).toBe(
       'CID | one dash | PIN | Repl. Factor: 1--1 | Allocations: [12D3KooWFykm5gndKjXgNgAF2shsNfKvoDhEunPQF2XeWSkQrX4H] | Recursive | Metadata: no | Exp: ∞ | Added: TIME\n'
     )
   }
-  expect((await inside(['pin', 'add', '-r', '-1', kept])).code).toBe(0)
-  expect((await inside(['add', '--no-pin', '-Q', 'd/a.txt'])).code).toBe(0)
+  expect((await inProcess(['pin', 'add', '-r', '-1', kept])).code).toBe(0)
+  expect((await inProcess(['add', '--no-pin', '-Q', 'd/a.txt'])).code).toBe(0)
   for (const args of [
     ['pin', 'add', '--metadata', 'novalue', kept],
     ['pin', 'add', '-r', 'x', kept],
@@ -435,34 +441,34 @@ test('stdin, several paths, flags in the ways of Go', async () => {
     ['pin', 'ls', '--filter'],
     ['status', 'x']
   ]) {
-    const wrong = await inside(args)
+    const wrong = await inProcess(args)
     expect([wrong.code, wrong.stdout.toString(), wrong.stderr !== ''], args.join(' ')).toEqual([1, '', true])
   }
 })
 
-test('hosts: the next one when there is no connection, over libp2p too; what names no address is refused', async () => {
-  expect((await inside(['--host', `/ip4/127.0.0.1/tcp/1,${host}`, 'version'])).stdout.toString()).toBe('1.1.6\n')
-  expect((await inside(['--host', host.replace('/ip4/127.0.0.1', '/dns4/localhost'), 'version'])).stdout.toString())
+test('--host falls back to the next host, also from libp2p, and rejects invalid addresses', async () => {
+  expect((await inProcess(['--host', `/ip4/127.0.0.1/tcp/1,${host}`, 'version'])).stdout.toString()).toBe('1.1.6\n')
+  expect((await inProcess(['--host', host.replace('/ip4/127.0.0.1', '/dns4/localhost'), 'version'])).stdout.toString())
     .toBe('1.1.6\n')
   expect(
-    (await inside([
+    (await inProcess([
       '--host',
       `/ip4/127.0.0.1/tcp/1/p2p/12D3KooWRWTQEAfTUiRJnXDJ3gH6NP7jqgwFYSzrVmwKLMzV4Cay,${host}`,
       'version'
     ])).stdout.toString()
   ).toBe('1.1.6\n')
-  expect((await inside(['--host', '/p2p/12D3KooWRWTQEAfTUiRJnXDJ3gH6NP7jqgwFYSzrVmwKLMzV4Cay', 'id'])).stderr).toBe(
+  expect((await inProcess(['--host', '/p2p/12D3KooWRWTQEAfTUiRJnXDJ3gH6NP7jqgwFYSzrVmwKLMzV4Cay', 'id'])).stderr).toBe(
     'error : APIAddr only includes a Peer ID\n'
   )
-  expect((await inside(['--secret', 'ab', 'id'])).code).toBe(1)
+  expect((await inProcess(['--secret', 'ab', 'id'])).code).toBe(1)
   for (const wrong of ['/ip4/999.0.0.1/tcp/1', '/ip4/127.0.0.1/udp/1', '/ip4/127.0.0.1/tcp/99999', '/foo/bar']) {
-    expect((await inside(['--host', wrong, 'id'])).stderr, wrong).toMatch(
+    expect((await inProcess(['--host', wrong, 'id'])).stderr, wrong).toMatch(
       /^error parsing host multiaddress: failed to parse multiaddr /
     )
   }
 })
 
-test('credentials from the flag and from the environment', async () => {
+test('reads credentials from --basic-auth and from the environment', async () => {
   await server.stop()
   server = createHttpServer(
     { api: createApi(cluster, { login: loginWith({ ana: 'secret' }) }), logger: silentLogger },
@@ -470,40 +476,40 @@ test('credentials from the flag and from the environment', async () => {
   )
   await server.start()
   host = server.addresses()[0] ?? ''
-  expect((await inside(['--force-http', '--basic-auth', 'ana:secret', 'version'])).code).toBe(0)
-  expect((await inside(['-f', 'version'], { CLUSTER_CREDENTIALS: 'ana:secret' })).code).toBe(0)
-  const wrong = await inside(['-f', '--basic-auth', 'ana:wrong', 'version'])
+  expect((await inProcess(['--force-http', '--basic-auth', 'ana:secret', 'version'])).code).toBe(0)
+  expect((await inProcess(['-f', 'version'], { CLUSTER_CREDENTIALS: 'ana:secret' })).code).toBe(0)
+  const wrong = await inProcess(['-f', '--basic-auth', 'ana:wrong', 'version'])
   expect([wrong.code, wrong.stdout.toString()]).toEqual([
     2,
     'An error occurred:\n  Code: 401\n  Message: unauthorized: access denied\n'
   ])
-  const json = await inside(['--enc', 'json', 'version'])
+  const json = await inProcess(['--enc', 'json', 'version'])
   expect([json.code, JSON.parse(json.stdout.toString())]).toEqual([2, {
     code: 401,
     message: 'unauthorized: no auth provided'
   }])
 })
 
-test('every command explains itself, with an example', async () => {
-  const names = (await inside(['commands'])).stdout.toString().trim().split('\n').map((line) =>
+test('prints help with an example for every command', async () => {
+  const names = (await inProcess(['commands'])).stdout.toString().trim().split('\n').map((line) =>
     line.split(' ').slice(1)
   )
   expect(names.length).toBeGreaterThan(20)
   for (const name of names.filter(([first]) => first !== 'commands' && first !== 'help')) {
-    const help = await inside([...name, '--help'])
+    const help = await inProcess([...name, '--help'])
     expect([help.code, help.stderr], name.join(' ')).toEqual([0, ''])
     expect(help.stdout.toString(), name.join(' ')).toContain(`ipfs-cluster-ctl ${name.join(' ')}`)
-    expect((await inside(['help', ...name])).stdout.equals(help.stdout)).toBe(true)
+    expect((await inProcess(['help', ...name])).stdout.equals(help.stdout)).toBe(true)
   }
-  const unknown = await inside(['pin', 'nope'])
+  const unknown = await inProcess(['pin', 'nope'])
   expect([unknown.code, unknown.stderr]).toEqual([3, "No help topic for 'nope'\n"])
 })
 
-test('a listing that breaks is an error after what came', async () => {
+test('prints the received items and then an error if a listing fails midway', async () => {
   await cluster.pin(CID.parse(kept))
   await cluster.pin(CID.parse('QmX9skq5gAxy9CNxAtR66rw4paPNtTjkb5EmjkSqYPSZke'))
   cluster.breakAfter = 1
-  const broken = await inside(['pin', 'ls'])
+  const broken = await inProcess(['pin', 'ls'])
   expect([broken.code, masked(broken.stdout.toString()).replace(/^CID.*\n/, 'LINE\n')]).toEqual([
     2,
     'LINE\nAn error occurred:\n  Code: 500\n  Message: the listing broke\n'

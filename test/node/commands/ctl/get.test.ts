@@ -1,4 +1,4 @@
-/** `ipfs-cluster-ctl get` writes every entry as it is stored, or reports it. */
+/** Tests that `ipfs-cluster-ctl get` writes every entry as stored, or reports it as skipped. */
 import * as dagPb from '@ipld/dag-pb'
 import { UnixFS } from 'ipfs-unixfs'
 import { CID } from 'multiformats/cid'
@@ -66,7 +66,7 @@ test.runIf(process.platform === 'linux')('names and link targets keep their byte
   }
 })
 
-/** Identity CIDs contain their block, so these need no add. */
+/** Creates an identity CID, which contains its block and so does not need to be added. */
 const inline = (code: number, bytes: Uint8Array): CID => CID.createV1(code, identity.digest(bytes))
 const file = (text: string): CID => inline(0x55, bytesOfName(text))
 const link = (target: string): CID =>

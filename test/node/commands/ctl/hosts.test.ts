@@ -1,4 +1,7 @@
-/** How `ipfs-cluster-ctl` reaches an API: sockets, names, TLS, credentials, time limits. Each run is a process. */
+/**
+ * Tests how `ipfs-cluster-ctl` connects to the API: sockets, DNS names, TLS, credentials and timeouts. Each run is a
+ * child process.
+ */
 import { once } from 'node:events'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import type { AddressInfo } from 'node:net'
@@ -41,7 +44,7 @@ const ctl = async (args: readonly string[], env: NodeJS.ProcessEnv = {}): Promis
   await run('ipfs-cluster-ctl', args, { env })
 const version = '1.1.6\n'
 
-test('a Unix socket', async () => {
+test('connects over a Unix socket', async () => {
   const host = await serve(`/unix/${join(folder, 'api')}`)
   for (const address of [host, host.replace('/unix/', '/unix//')]) {
     const { code, stdout, stderr } = await ctl(['--host', address, '-f', '--basic-auth', given, 'version'])
@@ -49,7 +52,7 @@ test('a Unix socket', async () => {
   }
 })
 
-test('hosts that are down are passed over, in order; one that answers is the last', async () => {
+test('tries hosts in order and stops at the first that responds', async () => {
   const host = await serve('/ip4/127.0.0.1/tcp/0')
   const nobody = `/ip4/127.0.0.1/tcp/${await freePort()}`
   const missing = `/unix/${join(folder, 'nothing')}`
@@ -68,7 +71,7 @@ test('hosts that are down are passed over, in order; one that answers is the las
   ])
 })
 
-test('TLS: the certificate is checked unless told not to; credentials turn it on', async () => {
+test('verifies the TLS certificate unless disabled, and enables TLS if credentials are given', async () => {
   const host = await serve('/ip4/127.0.0.1/tcp/0', certificate())
   const strict = await ctl(['--host', host, '--https', 'version'])
   expect([strict.code, strict.stdout.toString()]).toEqual([1, expect.stringContaining('certificate') as string])
@@ -79,11 +82,11 @@ test('TLS: the certificate is checked unless told not to; credentials turn it on
   expect((await ctl(['--host', host, '--no-check-certificate', 'version'], { CLUSTER_CREDENTIALS: given })).code).toBe(
     0
   )
-  // in the clear nobody answers
+  // Plain HTTP to a TLS port gets no response.
   expect((await ctl(['--host', host, '-f', '--basic-auth', given, 'version'])).code).toBe(1)
 })
 
-test('TLS: a certificate for the name of the host, by somebody whom the system trusts', async () => {
+test('accepts a TLS certificate for the host name from a trusted issuer', async () => {
   const tls = certificate()
   const trusted = join(folder, 'trusted.pem')
   await writeFile(trusted, tls.cert)
@@ -94,7 +97,7 @@ test('TLS: a certificate for the name of the host, by somebody whom the system t
   expect((await ctl(args)).stdout.toString()).toContain('self-signed certificate')
 })
 
-test('--debug tells what is asked and answered, and no credentials', async () => {
+test('--debug logs requests and responses without credentials', async () => {
   const host = await serve('/ip4/127.0.0.1/tcp/0')
   for (const credentials of [given, 'ana:wrong']) {
     const { stdout, stderr } = await ctl(['--debug', '--host', host, '-f', '--basic-auth', credentials, 'version'])
@@ -107,7 +110,7 @@ test('--debug tells what is asked and answered, and no credentials', async () =>
   }
 })
 
-test('--timeout ends a request that nobody answers', async () => {
+test('--timeout aborts a request that gets no response', async () => {
   const silent = createServer(() => {}).listen(0, '127.0.0.1')
   await once(silent, 'listening')
   onTestFinished(() => {
@@ -126,7 +129,7 @@ test('--timeout ends a request that nobody answers', async () => {
   ])
 })
 
-test('asking loads neither fetch nor TLS, which would take longer than the rest', async () => {
+test('a plain HTTP request loads neither fetch nor TLS, which would dominate the run time', async () => {
   const host = await serve('/ip4/127.0.0.1/tcp/0')
   const listing = `data:text/javascript,${
     encodeURIComponent(

@@ -38,7 +38,7 @@ async function ctl (
   return { code, stdout, stderr }
 }
 
-it('lists damage, says how to mend it, and exits with 4', async () => {
+it('lists damaged pins, suggests --repair and exits with 4', async () => {
   expect(await ctl(['ipfs', 'verify'])).toEqual({
     code: 4,
     stdout:
@@ -52,7 +52,7 @@ it('lists damage, says how to mend it, and exits with 4', async () => {
   })
 })
 
-it('tells programs the same', async () => {
+it('prints the verification report as JSON with --enc json', async () => {
   const { code, stdout } = await ctl(['--enc', 'json', 'ipfs', 'verify'])
   expect([code, JSON.parse(`[${stdout.replaceAll('}\n{', '},{')}]`)]).toEqual([4, [
     { cid, name: 'lost', status: 'unexpectedly_unpinned', missing: 3, error: 'not found' },
@@ -60,7 +60,7 @@ it('tells programs the same', async () => {
   ]])
 })
 
-it('exits with 0 where nothing is left to mend, and with 2 where it cannot look', async () => {
+it('exits with 0 if no damage remains, and with 2 if verification fails', async () => {
   const whole = async function* (): AsyncGenerator<VerifyStep> {
     yield { progress: { pins: 3, checked: 3, damaged: 1, mended: 1, bytes: 0 } }
   }

@@ -1,4 +1,4 @@
-/** `ipfs-cluster-ctl` with several CIDs, with lists, and with the pins of another service. */
+/** Tests `ipfs-cluster-ctl` with multiple CIDs, pin lists and imports from a remote pinning service. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
@@ -101,8 +101,8 @@ it('help fits into 120 columns', async () => {
   }
 })
 
-describe('several CIDs', () => {
-  it('are all taken, a line each', async () => {
+describe('multiple CID arguments', () => {
+  it('are all processed, with one output line each', async () => {
     const added = await ctl('pin', 'add', one, two, `https://ipfs.io/ipfs/${three}`)
     expect([added.code, added.stdout.split('\n').map((line) => line.split(' ')[0])]).toEqual([0, [one, two, three, '']])
     expect((await ctl('pin', 'ls', one, three)).stdout.match(/PIN/g)).toHaveLength(2)
@@ -114,7 +114,7 @@ describe('several CIDs', () => {
     expect([removed.code, cluster.pinset.size]).toEqual([0, 0])
   })
 
-  it('are taken however many they are', async () => {
+  it('are processed even if there are 1,500 of them', async () => {
     const many = texts.slice(0, 1500)
     expect((await ctl('pin', 'add', ...many)).stdout.match(/PIN/g)).toHaveLength(1500)
     for (const command of ['status', 'recover', 'pin ls', 'pin rm']) {
@@ -123,7 +123,7 @@ describe('several CIDs', () => {
     }
   })
 
-  it('are taken although one fails, which is told', async () => {
+  it('are still processed if one fails, and the failure is reported', async () => {
     await ctl('pin', 'add', one)
     const removed = await ctl('pin', 'rm', two, one)
     expect(removed).toEqual({
@@ -134,7 +134,7 @@ describe('several CIDs', () => {
     expect(cluster.pinset.size).toBe(0)
   })
 
-  it('are all refused where one is none', async () => {
+  it('are all rejected if one is not a valid CID', async () => {
     expect(await ctl('pin', 'add', one, 'nonsense!')).toMatchObject({
       code: 1,
       stderr: expect.stringContaining('invalid cid') as string
@@ -142,7 +142,7 @@ describe('several CIDs', () => {
     expect(cluster.pinset.size).toBe(0)
   })
 
-  it('are refused by name where a command takes one', async () => {
+  it('are rejected by commands that take only one, naming the extra argument', async () => {
     expect(await ctl('get', one, two)).toMatchObject({
       code: 1,
       stderr: expect.stringContaining(`unexpected argument "${two}"`) as string
@@ -154,8 +154,8 @@ describe('several CIDs', () => {
   })
 })
 
-describe('a list', () => {
-  it('is shown, pinned with its names, and gone on with', async () => {
+describe('a pin list given with --from', () => {
+  it('is previewed by --dry-run and pinned with its names, skipping existing pins', async () => {
     const file = await list(
       'pins.csv',
       `\uFEFFname;cid\r\n${texts.slice(0, 300).map((cid, number) => `photo ${number};${cid}`).join('\r\n')}\r\nbad;${
@@ -184,12 +184,12 @@ describe('a list', () => {
     ])
   })
 
-  it.skipIf(spawnSync('script', ['--version']).status !== 0)('is left alone on Ctrl-C at the question', async () => {
+  it.skipIf(spawnSync('script', ['--version']).status !== 0)('stays pinned on Ctrl-C at the prompt', async () => {
     const file = await list('old.txt', one)
     await ctl('pin', 'add', one)
     const child = spawn('script', [
       '-qec',
-      // Without `exec`, dash stays between them, and its own end by the signal is reported.
+      // Without `exec`, dash remains as an intermediate process, and its death by the signal is reported instead.
       `exec '${process.execPath}' '${programPath('ipfs-cluster-ctl')}' --host ${host} pin rm --from '${file}'`,
       '/dev/null'
     ], { stdio: ['pipe', 'pipe', 'inherit'] })
@@ -200,7 +200,7 @@ describe('a list', () => {
     expect([await once(child, 'exit'), cluster.pinset.size]).toEqual([[125, null], 1])
   })
 
-  it('of standard input is taken and given back as JSON', async () => {
+  it('can be read from stdin, with the results printed as JSON', async () => {
     const { code, stdout, stderr } = await run('ipfs-cluster-ctl', [
       '--host',
       host,
@@ -218,7 +218,7 @@ describe('a list', () => {
     ])
   })
 
-  it('is unpinned where that was confirmed', async () => {
+  it('is unpinned only after confirmation', async () => {
     const file = await list('old.txt', `${one}\n${two}\n${three}\n`)
     await ctl('pin', 'add', one, two)
     expect(await ctl('pin', 'rm', '--from', file)).toMatchObject({
@@ -232,7 +232,7 @@ describe('a list', () => {
     expect(cluster.pinset.size).toBe(0)
   })
 
-  it('is what --dry-run is about: without one nothing is changed', async () => {
+  it('is required by --dry-run, which otherwise fails without changing pins', async () => {
     await ctl('pin', 'add', one)
     for (const command of ['add', 'rm']) {
       expect(await ctl('pin', command, '--dry-run', one), command).toMatchObject({
@@ -249,7 +249,7 @@ describe('a list', () => {
     { readonly cids: readonly string[], readonly names?: Record<string, readonly string[]>, readonly may_refuse?: true }
   >
   it.each(Object.entries(expected))(
-    'like %s loses no CID and pins no other',
+    'pins or reports every CID of the sample %s, and pins no others',
     async (file, { cids, names, may_refuse }) => {
       const dry = await ctl('pin', 'add', '--from', join(samples, file), '--dry-run')
       const { code, stderr } = await ctl('pin', 'add', '--from', join(samples, file))
@@ -260,7 +260,7 @@ describe('a list', () => {
     }
   )
 
-  it('with two CID columns is unpinned only by a chosen field', async () => {
+  it('requires --field for unpinning if it has two CID columns', async () => {
     const file = await list('two.csv', `image,thumb\n${one},${two}\n`)
     expect((await ctl('pin', 'add', '--from', file, '--field', 'image', '--field', '2')).stdout).toBe('2 pinned\n')
     for (const flags of [['--yes'], ['--dry-run'], ['-y', '--field', '1', '--field', '2'], ['-y', '--field', 'x']]) {
@@ -271,7 +271,7 @@ describe('a list', () => {
     expect([...cluster.pinset.keys()]).toEqual([one])
   })
 
-  it('from pin ls unpins only the listed pin, whatever its name', async () => {
+  it('unpins only the pin listed by pin ls, even if its name contains another CID', async () => {
     await ctl('pin', 'add', two)
     for (const name of [two, `old\n${two}`, `a | ${two}`, `a\r${two} recursive`]) {
       await ctl('pin', 'add', '--name', name, one)
@@ -280,7 +280,7 @@ describe('a list', () => {
     }
   })
 
-  it('from pin ls as JSON restores all options, unless flags override them', async () => {
+  it('restores all pin options from pin ls JSON, unless flags override them', async () => {
     await cluster.pin(testCid(0), {
       name: ` "${two}"\n`,
       mode: 'direct',
@@ -307,20 +307,20 @@ describe('a list', () => {
     })
   })
 
-  it('of broken JSON is reported as such', async () => {
+  it('is reported with the position of the syntax error if it is invalid JSON', async () => {
     const { code, stderr } = await ctl('pin', 'add', '--from', await list('cut.json', `[\n"${one}"\n"${two}"]`))
     expect([code, cluster.pinset.size]).toEqual([1, 0])
     expect(stderr).toContain('cut.json is not valid JSON: syntax error at line 3 column 1')
   })
 
-  it('is refused as soon as it exceeds the size limit', async () => {
+  it('is rejected as soon as it exceeds the size limit', async () => {
     // A sparse file that is too large to be read whole.
     const file = await list('large.txt', '')
     await truncate(file, 2 ** 33)
     expect((await ctl('pin', 'add', '--from', file)).stderr).toContain('is larger than 128 MiB')
   })
 
-  it('is refused by its cause', async () => {
+  it('is rejected with a specific error if it is missing, has no CIDs or is combined with arguments', async () => {
     expect((await ctl('pin', 'add', '--from', join(folder, 'none'))).stderr).toContain('no such file')
     expect((await ctl('pin', 'add', '--from', await list('empty.txt', 'nothing here\n'))).stderr).toContain(
       'there is no CID in'
@@ -328,7 +328,7 @@ describe('a list', () => {
     expect((await ctl('pin', 'add', '--from', await list('a.txt', one), two)).stderr).toContain('do not go together')
   })
 
-  it('ends at once where nobody answers', async () => {
+  it('stops being processed immediately if the API is unreachable', async () => {
     host = '/ip4/127.0.0.1/tcp/1'
     const { code, stderr } = await ctl('pin', 'add', '--from', await list('all.txt', texts.join('\n')))
     expect([code, stderr]).toEqual([
@@ -338,11 +338,11 @@ describe('a list', () => {
   })
 })
 
-describe('the pins of a service', () => {
-  it('come over with names and metadata, in pages', async () => {
+describe('pin import', () => {
+  it('imports all pages of pins with their names and metadata', async () => {
     const remote = new MemoryCluster()
     let created = Date.parse('2026-01-01T00:00:00Z')
-    // Several in each second: the service tells no smaller times.
+    // Create several pins per second, because the service reports only whole seconds.
     remote.now = () => created += 100
     for (const [number, cid] of texts.entries()) {
       await remote.pin(testCid(number), { name: `pin ${number}`, metadata: { cid } })
@@ -360,7 +360,7 @@ describe('the pins of a service', () => {
     expect(cluster.pinset.get(two)).toMatchObject({ name: 'pin 1', metadata: { cid: two } })
   })
 
-  it('are imported as far as possible, with exit code 1, if some are invalid or missing', async () => {
+  it('imports the valid pins and exits with 1 if some are invalid or missing', async () => {
     const results = [one, 'nonsense'].map((cid) => ({ requestid: cid, pin: { cid }, delegates: ['/ip4/x/p2p/y'] }))
     const server = createServer((_, response) => response.end(JSON.stringify({ count: 5, results })))
     await once(server.listen(0, '127.0.0.1'), 'listening')
@@ -377,7 +377,7 @@ describe('the pins of a service', () => {
     expect([...cluster.pinset.keys()]).toEqual([one])
   })
 
-  it('that nobody has are listed', async () => {
+  it('lists the CIDs that no peer could fetch', async () => {
     const remote = new MemoryCluster()
     await remote.pin(testCid(0), { name: 'gone' })
     const service = urlOf(await served(createPinsvcApi(remote)))
@@ -389,7 +389,7 @@ describe('the pins of a service', () => {
     })
   })
 
-  it('are asked for again when it wants a pause, and not where it refuses', async () => {
+  it('retries after rate limits and server errors, but not after a rejected token', async () => {
     const answers: ReadonlyArray<readonly [status: number, headers: Readonly<Record<string, string>>, body: string]> = [
       [429, { 'Retry-After': '3' }, ''],
       [503, {}, 'busy'],

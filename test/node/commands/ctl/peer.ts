@@ -1,4 +1,4 @@
-/** `ipfs-cluster-ctl`, run in this process against a peer in memory. */
+/** Runs `ipfs-cluster-ctl` in this process against an in-memory peer. */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -1,4 +1,4 @@
-/** Progress where a person waits: on a terminal (made by `script`, where it is there), and nowhere else. */
+/** Tests that progress bars are shown on a terminal (simulated with `script`, if installed) and nowhere else. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
@@ -18,7 +18,7 @@ const cid = 'QmT78zSuBmuS4z925WZfrqQ1qHaJ56DQaTfyMUF7F8ff5o'
 const isThere = (name: string): boolean =>
   (process.env['PATH'] ?? '').split(delimiter).some((path) => existsSync(join(path, name)))
 
-test('bars say how far it is', () => {
+test('progress bars show the current progress', () => {
   let time = 0
   let shown = ''
   const write = (part: string): void => {
@@ -73,7 +73,7 @@ async function prepare (): Promise<{ readonly cluster: MemoryCluster, readonly h
   return { cluster, host: server.addresses()[0] ?? '', file: join(folder, 'big') }
 }
 
-test.skipIf(!isThere('script'))('a terminal shows them and clears them', async () => {
+test.skipIf(!isThere('script'))('progress bars are shown and cleared on a terminal', async () => {
   const { host } = await prepare()
   const program = programPath('ipfs-cluster-ctl')
   const child = spawn('script', [
@@ -88,7 +88,7 @@ test.skipIf(!isThere('script'))('a terminal shows them and clears them', async (
   ])
 })
 
-test('a pipe shows none', async () => {
+test('no progress bar is written to a pipe', async () => {
   const { host, file } = await prepare()
   const added = await run('ipfs-cluster-ctl', ['--host', host, 'add', '--wait', '-q', file])
   expect([added.code, added.stderr]).toEqual([0, ''])

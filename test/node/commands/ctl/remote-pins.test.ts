@@ -1,4 +1,4 @@
-/** Listing the pins of services that order, filter and count in different ways. */
+/** Tests listing pins from services that sort, filter and count in different ways. */
 import { describe, expect, it } from 'vitest'
 import type { RemotePins } from '../../../../node/commands/ctl/lists/remote-pins.ts'
 import { remotePins } from '../../../../node/commands/ctl/lists/remote-pins.ts'
@@ -13,7 +13,7 @@ interface Service {
   readonly timeOf: (number: number) => number
   readonly order?: 'newest' | 'oldest' | 'none'
   readonly isInclusive?: boolean
-  /** Times in responses, or also those in queries, lose their fraction. */
+  /** Whether timestamps are truncated to seconds in responses only, or in queries too. */
   readonly truncates?: 'results' | 'all'
   readonly overLimit?: 'accept' | 'reject' | 'cap'
   readonly cap?: number
@@ -77,7 +77,7 @@ describe.each(['newest', 'oldest', 'none'] as const)('with the order %s', (order
     ['a count that is always one too high', { timeOf: spread, countOf: (matching) => matching + 1 }],
     ['a count that ignores the filter', { timeOf: spread, countOf: () => cids.length }],
     ['a count of the page only', { timeOf: spread, countOf: (_, returned) => returned }]
-  ])('lists all of %s', async (_, service) => {
+  ])('lists every pin from a service with %s', async (_, service) => {
     const { pins, received, count, requests } = await list({ ...service, order })
     expect([pins.length, received >= count]).toEqual([cids.length, true])
     expect(requests).toBeLessThan(120)
@@ -86,16 +86,16 @@ describe.each(['newest', 'oldest', 'none'] as const)('with the order %s', (order
 
 it.each<[string, Service, number]>([
   ['more pins in one instant than fit a page', { timeOf: () => 0 }, 1000],
-  ['the same with inclusive whole seconds', { timeOf: () => 0, isInclusive: true, truncates: 'all' }, 1000],
+  ['an overfull second and inclusive bounds', { timeOf: () => 0, isInclusive: true, truncates: 'all' }, 1000],
   ['ignored bounds', { timeOf: spread, ignoresBounds: true }, 1000],
   ['one pin that is counted but never listed', { timeOf: spread, countOf: (all) => all === 2500 ? 2501 : all }, 2500]
-])('reports the shortfall for %s', async (_, service, expected) => {
+])('reports missing pins for a service with %s', async (_, service, expected) => {
   const { received, count, requests } = await list(service)
   expect([received, count > received]).toEqual([expected, true])
   expect(requests).toBeLessThan(60)
 })
 
-it('confines a bad CID or address to its entry', async () => {
+it('skips an invalid CID or address without affecting other entries', async () => {
   const good = `/dnsaddr/pins.example/p2p/${testPeer(1).toString()}`
   const results = [
     { requestid: 'a', pin: { cid: 'nonsense' } },

@@ -18,7 +18,7 @@ const inPieces = async function* (size: number, end = bytes.length): AsyncGenera
   for (let at = 0; at < end; at += size) yield bytes.slice(at, Math.min(end, at + size))
 }
 
-it.each([1, 7, 10_000])('a report that comes in pieces of %d bytes is printed as a whole one is', async (size) => {
+it.each([1, 7, 10_000])('prints the same GC report when it arrives in chunks of %d bytes', async (size) => {
   const text = await collect(formatRepoGc(gcPartsOf(inPieces(size))))
   expect(text.join('')).toBe(
     'alpha          \n  > CIDs:\n    - one\n    - ERROR: busy "<now>"\n    - ü\nb               | ERROR: gone\n  > CIDs:\nc              \n  > CIDs:\nd              \n  > CIDs:\n    - two\n    - ERROR: the disk failed\n'
@@ -29,7 +29,7 @@ it.each([1, 7, 10_000])('a report that comes in pieces of %d bytes is printed as
   )
 })
 
-it('a report that is cut, or no JSON, is an error', async () => {
+it('rejects a GC report that is truncated or not JSON', async () => {
   await expect(collect(gcPartsOf(inPieces(50, bytes.length - 3)))).rejects.toThrow('cut before its end')
   await expect(collect(gcPartsOf((async function* () {
     yield new TextEncoder().encode('<html>')

@@ -1,4 +1,4 @@
-/** Names in the text output of `ipfs-cluster-ctl`, and what it prints before a wait times out. */
+/** Tests the escaping of names in the text output of `ipfs-cluster-ctl`, and its output before a wait times out. */
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'

@@ -44,13 +44,13 @@ async function edit (change: (section: Record<string, Record<string, unknown>>) 
   await writeFile(join(folder, 'service.json'), JSON.stringify(document))
 }
 
-test('says nothing of a configuration that is fine, and changes nothing', async () => {
+test('reports no findings for a valid configuration and does not modify it', async () => {
   const before = await readFile(join(folder, 'service.json'), 'utf8')
   expect(await check()).toEqual({ code: 0, stdout: '', stderr: `No errors in ${folder}, 0 warnings.\n` })
   expect(await readFile(join(folder, 'service.json'), 'utf8')).toBe(before)
 })
 
-test('tells everything at once, errors first, with value and place, and daemon refuses the same', async () => {
+test('reports all findings with value and origin, errors first, and daemon fails with the same errors', async () => {
   await edit(({ cluster }) => {
     Object.assign(cluster ?? {}, {
       dial_peer_timeout: 'soon',
@@ -94,7 +94,7 @@ test('tells everything at once, errors first, with value and place, and daemon r
   ]) expect(stderr).toContain(part)
 })
 
-test('files that the configuration names, and texts that cannot be read', async () => {
+test('reports invalid certificates, missing files and an unparsable service.json', async () => {
   const [one, other] = [certificate(), certificate()]
   await writeFile(join(folder, 'cert.pem'), one.cert)
   await writeFile(join(folder, 'key.pem'), other.key)
@@ -120,7 +120,7 @@ test('files that the configuration names, and texts that cannot be read', async 
   expect(linesOf(await check())).toEqual(['error: service.json: line 1 is not UTF-8: save it as UTF-8'])
 })
 
-test('an export for Go tells the same, beside the configuration', async () => {
+test('config export prints the same findings to stderr', async () => {
   await edit((document) => {
     Object.assign(document, {
       shard_size: 1,
@@ -142,7 +142,7 @@ test('an export for Go tells the same, beside the configuration', async () => {
   ])
 })
 
-test('a secret that only the environment has, and that a start without it forgets', async () => {
+test('warns if CLUSTER_SECRET differs from the secret in the file', async () => {
   const other = 'ab'.repeat(32)
   const found = await check({ CLUSTER_SECRET: other })
   expect(found).toMatchObject({ code: 0, stderr: `No errors in ${folder}, 1 warning.\n` })
@@ -157,7 +157,7 @@ test('a secret that only the environment has, and that a start without it forget
   expect(await check({ CLUSTER_SECRET: other })).toMatchObject({ code: 0, stdout: '' })
 })
 
-test('the state of a Go peer, for which daemon needs --resync', async () => {
+test('reports the state of a Go peer as an error unless --resync is given', async () => {
   await mkdir(join(folder, 'pebble'))
   await writeFile(join(folder, 'pebble/CURRENT'), '')
   const found = await check()
@@ -165,7 +165,7 @@ test('the state of a Go peer, for which daemon needs --resync', async () => {
   expect(await check({}, '--resync')).toMatchObject({ code: 0, stdout: '' })
 })
 
-test('an address that is in use, unless it may be the peer itself that uses it', async () => {
+test('reports an address in use, unless a peer is running in the folder', async () => {
   const taken = createServer().listen(0, '127.0.0.1')
   await once(taken, 'listening')
   onTestFinished(() => {
@@ -192,7 +192,7 @@ test('an address that is in use, unless it may be the peer itself that uses it',
   })
 })
 
-test('warns of each API that listens beyond loopback without credentials', async () => {
+test('warns about each API that listens beyond loopback without credentials', async () => {
   // While the folder is locked, the check does not open the listeners.
   const lock = await lockFolder(folder)
   onTestFinished(lock.release)

@@ -1,4 +1,4 @@
-/** The daemon as a process: what it prints, how it ends, and what it does when something is wrong. */
+/** Tests the daemon as a process: its output, its exit codes and its error handling. */
 import type { ChildProcess } from 'node:child_process'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -103,7 +103,7 @@ const shows = async (daemon: Daemon, text: string | RegExp): Promise<void> => {
 const ready = '** IPFS Cluster is READY **'
 
 describe('a daemon', () => {
-  test('says what scripts look for, stops on a signal, and starts again after a kill', async () => {
+  test('logs the lines that scripts rely on, restarts after a kill and stops on a signal', async () => {
     const peer = await makePeer('alpha')
     const daemon = launch(peer)
     await shows(daemon, ready)
@@ -135,7 +135,7 @@ describe('a daemon', () => {
     for (const { log } of [daemon, second, again]) expect(log()).not.toContain(secret)
   })
 
-  test('joins, writes the peerstore when it stops, and finds the others by it', async () => {
+  test('writes the peerstore on shutdown and uses it to reconnect after a restart', async () => {
     const [alpha, beta] = [await makePeer('alpha'), await makePeer('beta')]
     const first = launch(alpha)
     await shows(first, ready)
@@ -155,18 +155,18 @@ describe('a daemon', () => {
     }, patience)
   })
 
-  test('a second signal ends it at once', async () => {
+  test('exits immediately on a second signal', async () => {
     const peer = await makePeer('alpha')
     const daemon = launch(peer)
     await shows(daemon, ready)
-    // two of a kind would count as one while the first is not yet taken
+    // Send two different signals, because identical pending signals are merged.
     daemon.child.kill('SIGINT')
     daemon.child.kill('SIGTERM')
     expect(await daemon.exited).toBe(1)
     expect(daemon.log()).toContain('Stopping now, without waiting')
   })
 
-  test('refuses another secret with one line in each log', async () => {
+  test('rejects a peer with a different secret, logging one line on each side', async () => {
     const [alpha, beta] = [await makePeer('alpha'), await makePeer('beta', { CLUSTER_SECRET: '11'.repeat(32) })]
     const first = launch(alpha)
     await shows(first, ready)
@@ -180,7 +180,7 @@ describe('a daemon', () => {
       (await (await fetch(`${url}/peers`)).text()).trim().split('\n').map((line) =>
         JSON.parse(line) as { id: string, error: string }
       )
-    // Who meant to be a member is told why it is none; the other one has nothing to do with it.
+    // The joining peer lists the other one with the reason for the failure. The other peer does not list it.
     expect(await peersAt(beta)).toEqual([
       expect.objectContaining({ id: beta.id, error: '' }),
       expect.objectContaining({ id: alpha.id, error: expect.stringContaining('ipfs-cluster-service join') as string })
@@ -188,7 +188,7 @@ describe('a daemon', () => {
     expect(await peersAt(alpha)).toHaveLength(1)
   })
 
-  test('waits for a kubo that is not there, says so, and serves the API meanwhile', async () => {
+  test('logs that it is waiting for kubo, and serves the API in the meantime', async () => {
     const port = await freePort()
     const peer = await makePeer('alpha', { CLUSTER_IPFSHTTP_NODEMULTIADDRESS: `/ip4/127.0.0.1/tcp/${port}` }, [])
     const daemon = launch(peer)
@@ -216,7 +216,7 @@ describe('a daemon', () => {
     expect(await daemon.exited).toBe(0)
   })
 
-  test('names the key of a port in use', async () => {
+  test('names the configuration key of a port that is in use', async () => {
     const peer = await makePeer('alpha')
     const blocker = createServer().listen(0, '127.0.0.1')
     await once(blocker, 'listening')
@@ -245,7 +245,7 @@ describe('a daemon', () => {
     blocker.close()
   })
 
-  test('warns once of what it does not know, and keeps it', async () => {
+  test('warns once about unknown and unused settings, and leaves the file unchanged', async () => {
     const peer = await makePeer('alpha')
     const path = join(peer.folder, 'service.json')
     const text = (await readFile(path, 'utf8')).replace('"cluster": {', '"cluster": {\n    "colour": "red",').replace(
@@ -263,7 +263,7 @@ describe('a daemon', () => {
     expect(await readFile(path, 'utf8')).toBe(text)
   })
 
-  test('runs a configuration from a URL, and says why it cannot', async () => {
+  test('runs with a configuration from a URL, and reports a failure to fetch it', async () => {
     const peer = await makePeer('alpha')
     const document = await readFile(join(peer.folder, 'service.json'), 'utf8')
     const server = createServer((request, response) => {
@@ -286,7 +286,7 @@ describe('a daemon', () => {
 })
 
 describe('npm start', () => {
-  test('makes a peer with an embedded store and prints one block, without the secret', async () => {
+  test('creates a peer with the embedded store and prints one summary, without the secret', async () => {
     const folder = join(home, 'fresh')
     const env = {
       IPFS_CLUSTER_PATH: folder,

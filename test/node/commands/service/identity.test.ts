@@ -29,7 +29,7 @@ async function runOnce (): Promise<void> {
   await peer.stop()
 }
 
-test('makes a copied folder a peer of its own, with its configuration and content, and keeps what it was', async () => {
+test('identity new gives a copied folder a new identity and backs up the old one', async () => {
   expect((await service(['init', '--ipfs', 'helia'])).code).toBe(0)
   await runOnce()
   const before = [await idIn('identity.json'), await idIn('helia', 'identity.json')]
@@ -53,7 +53,7 @@ test('makes a copied folder a peer of its own, with its configuration and conten
   ])
 })
 
-test('changes nothing while the peer runs, or where the environment says who it is', async () => {
+test('identity new changes nothing while the peer runs or if the environment sets the identity', async () => {
   expect((await service(['init'])).code).toBe(0)
   const before = await readFile(join(folder, 'identity.json'), 'utf8')
   const lock = await lockFolder(folder)

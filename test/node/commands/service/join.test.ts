@@ -1,4 +1,4 @@
-/** `join`: a peer changes to another cluster and stays there. */
+/** Tests that `join` permanently moves a peer to another cluster. */
 import type { ChildProcess } from 'node:child_process'
 import { spawn } from 'node:child_process'
 import { mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
@@ -12,7 +12,7 @@ import { end, freePort, programPath } from '../../../processes.ts'
 import type { RunInside } from '../run-inside.ts'
 import { runInside } from '../run-inside.ts'
 
-/** Of the first pin that Go exported. */
+/** The CID of the first pin in the Go implementation's state export. */
 const cid = 'bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq'
 const member = '/ip4/127.0.0.1/tcp/9096/p2p/12D3KooWRWTQEAfTUiRJnXDJ3gH6NP7jqgwFYSzrVmwKLMzV4Cay'
 const secret = 'cd'.repeat(32)
@@ -37,14 +37,14 @@ const configOf = async (name: string) =>
     consensus: { crdt: { cluster_name: string, trusted_peers: readonly string[] } },
     datastore: { leveldb?: { folder?: string } }
   }
-/** The text after `join` that `invite` prints. */
+/** Returns the invitation that `invite` prints as the argument of `join`. */
 const invitation = async (name: string, ...args: string[]): Promise<string> =>
   /ipfs-cluster-service join (\S+)/.exec((await service(name, ['invite', ...args])).stdout)?.[1] ?? ''
 const listen = (port: number): Readonly<Record<string, string>> => ({
   CLUSTER_LISTENMULTIADDRESS: `/ip4/127.0.0.1/tcp/${port}`
 })
 
-/** A peer that has one pin. */
+/** Initializes a peer with one pin. */
 async function withPin (name: string): Promise<void> {
   await service(name, ['init', '--ipfs', 'helia'])
   const [line = ''] = (await readFile(join(import.meta.dirname, '../../../vectors/wire/state-export.jsonl'), 'utf8'))
@@ -55,7 +55,7 @@ async function withPin (name: string): Promise<void> {
 }
 
 describe('join', () => {
-  test('makes a new peer, by what invite printed', async () => {
+  test('creates a new peer from an invitation', async () => {
     await service('a', ['init'], { env: { ...listen(9196), CLUSTER_CRDT_CLUSTERNAME: 'photos' } })
     const { code, stderr } = await service('b', ['join', await invitation('a')])
     expect([code, stderr]).toEqual([0, expect.stringContaining('Joined photos') as string])
@@ -80,7 +80,7 @@ describe('join', () => {
     expect((await configOf('c')).cluster).toMatchObject({ secret, follower_mode: true })
   })
 
-  test('changes an existing peer once it may, says what, and keeps a copy', async () => {
+  test('lists the changes to an existing peer, applies them after confirmation and keeps a backup', async () => {
     await withPin('b')
     const before = await readFile(join(home, 'b/service.json'), 'utf8')
     const asked = await service('b', ['join', member], { stdin: `${secret}\nn\n` })
@@ -100,17 +100,17 @@ describe('join', () => {
     expect(await readFile(join(aside, 'service.json'), 'utf8')).toBe(before)
     if (process.platform !== 'win32') expect((await stat(join(aside, 'service.json'))).mode & 0o077).toBe(0)
     expect(await readFile(join(aside, 'pins.json'), 'utf8')).toContain(cid)
-    // The old pins do not go along, and the old state is whole.
+    // The new pinset is empty, and the old store is intact.
     expect((await service('b', ['state', 'export'])).stdout).toBe('')
     expect((await service('b', ['state', 'export'], { env: { CLUSTER_LEVELDB_FOLDER: 'leveldb' } })).stdout).toContain(
       cid
     )
-    // Pins of clusters before the last one are kept, too.
+    // Former pins also survive a second join.
     expect((await service('b', ['join', '--yes', '--cluster-name', 'third', member], { stdin: secret })).code).toBe(0)
     expect((await service('b', ['join', '--drop-pins'])).stderr).toContain('gives up the content of the former pins')
   })
 
-  test('refuses while the peer runs, and what would bring the old pins along', async () => {
+  test('refuses to run while the peer is running, or if the old pinset would leak into the new cluster', async () => {
     await withPin('b')
     const lock = await lockFolder(join(home, 'b'))
     expect(await service('b', ['join'], { stdin: `${member}\n${secret}\ny\n` })).toMatchObject({
@@ -129,7 +129,7 @@ describe('join', () => {
     expect((await service('b', ['join', member])).stderr).toContain('change it there')
   })
 
-  test('says of a text that is no invitation what is wrong, and does not repeat it', async () => {
+  test('rejects an invalid invitation without echoing it', async () => {
     for (const text of [secret, 'join=eyJ', '/ip4/127.0.0.1/tcp/9096', 'https://dash.example/']) {
       const { code, stderr } = await service('b', ['join', text])
       expect([code, stderr]).toEqual([1, expect.stringMatching(/^error joining: /) as string])
@@ -139,7 +139,7 @@ describe('join', () => {
     expect(await readdir(home)).toEqual([])
   })
 
-  test('names variables that would win at the next start, and does not start with them', async () => {
+  test('names environment variables that would override the membership, and refuses to start with them', async () => {
     const env = { CLUSTER_SECRET: 'ab'.repeat(32) }
     expect((await service('b', ['join', member], { stdin: secret, env })).stderr).toMatch(
       /stronger than service\.json at the next start: CLUSTER_SECRET\./
@@ -154,7 +154,7 @@ describe('join', () => {
   })
 })
 
-describe('two machines that ran before', () => {
+describe('two previously separate peers', () => {
   const running: ChildProcess[] = []
   afterEach(async () => {
     await Promise.all(
@@ -164,7 +164,7 @@ describe('two machines that ran before', () => {
     )
   })
 
-  test('are one cluster after a join, at every plain start', async () => {
+  test('form one cluster after a join, at every start and without flags', async () => {
     const peers = new Map<string, { readonly env: Record<string, string>, readonly url: string }>()
     for (const name of ['a', 'b']) {
       const rest = await freePort()
@@ -182,7 +182,7 @@ describe('two machines that ran before', () => {
     }
     const start = async (name: string): Promise<ChildProcess> => {
       const { env, url } = peers.get(name) ?? { env: {}, url: '' }
-      // Nothing of the cluster comes from the environment.
+      // No cluster settings are passed in the environment.
       const child = spawn(process.execPath, [programPath('ipfs-cluster-service'), 'daemon'], {
         env: { PATH: process.env['PATH'], HOME: home, IPFS_CLUSTER_PATH: env['IPFS_CLUSTER_PATH'] },
         stdio: 'ignore'

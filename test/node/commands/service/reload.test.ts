@@ -1,4 +1,4 @@
-/** A running daemon takes changes of its configuration: whom it trusts and who may log in, told by SIGHUP or by itself. */
+/** Tests that a running daemon reloads its trusted peers and API credentials, on SIGHUP or when the file changes. */
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { chmod, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
@@ -41,7 +41,7 @@ const logs = async (peer: PeerProcess, text: string | RegExp): Promise<void> => 
   }, patience)
 }
 
-test('whom it trusts: what others pinned before arrives, what they pin afterwards does not, and nothing restarts', async () => {
+test('reloads trusted peers: syncs a newly trusted peer, and ignores its pins once untrusted', async () => {
   const secret = randomBytes(32).toString('hex')
   const alpha = await create({ name: 'alpha', secret })
   const beta = await create({ name: 'beta', secret })
@@ -55,7 +55,7 @@ test('whom it trusts: what others pinned before arrives, what they pin afterward
   }
   const has = async (cid: string): Promise<boolean> =>
     (await call(alpha.base, 'GET', `/allocations/${cid}`)).status === 200
-  /** Whatever beta has sent until now has come to alpha: a ping that it sent afterwards is there. */
+  /** Waits until alpha receives a new ping from beta, which implies that beta's earlier messages have arrived. */
   const heard = async (): Promise<void> => {
     const since = Date.now()
     await vi.waitFor(async () => {
@@ -87,7 +87,7 @@ test('whom it trusts: what others pinned before arrives, what they pin afterward
     expect(await has(second)).toBe(true)
   }, patience)
 
-  // Nobody tells it: it notices.
+  // Send no SIGHUP: the peer detects the file change itself.
   await editConfig(alpha, 'cluster', { replication_factor_min: 1, replication_factor_max: 2 })
   await trustOnly(alpha)
   await logs(alpha, `consensus.crdt.trusted_peers: not trusted any more: ${beta.id}`)
@@ -102,7 +102,7 @@ test('whom it trusts: what others pinned before arrives, what they pin afterward
   expect(alpha.log()).not.toContain(secret)
 })
 
-test('who may log in; and a variable that wins is named', async () => {
+test('reloads API credentials, and logs an environment variable that overrides the file', async () => {
   const trusted = '12D3KooWRWTQEAfTUiRJnXDJ3gH6NP7jqgwFYSzrVmwKLMzV4Cay'
   const peer = await create({
     name: 'alpha',
@@ -131,7 +131,7 @@ test('who may log in; and a variable that wins is named', async () => {
   expect(peer.log()).not.toContain('-word')
 })
 
-test('a file that may be read now has changed', async () => {
+test('the file version changes when the permissions change', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-reload-'))
   onTestFinished(async () => {
     await rm(folder, { recursive: true, force: true })
@@ -142,7 +142,7 @@ test('a file that may be read now has changed', async () => {
   expect(await fileVersion(join(folder, 'service.json'))).not.toBe(version)
 })
 
-test('a stop does not wait for a source that never answers', async () => {
+test('stopping the reloader does not wait for an unresponsive configuration source', async () => {
   const folder = folderAt(await mkdtemp(join(tmpdir(), 'pinswarm-reload-')))
   onTestFinished(async () => {
     await rm(folder.path, { recursive: true, force: true })
@@ -178,7 +178,7 @@ test('a stop does not wait for a source that never answers', async () => {
   await reloading
 }, 10_000)
 
-test('a peer that is trusted among thousands is named alone, and of many the first ten', async () => {
+test('logs only the changed trusted peers, at most ten by name', async () => {
   const lines: string[] = []
   const log = {
     ...silentLogger.forComponent('config'),

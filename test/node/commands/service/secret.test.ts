@@ -30,7 +30,7 @@ async function init (): Promise<void> {
   expect((await service(['init'], { env: { CLUSTER_SECRET: old } })).code).toBe(0)
 }
 
-test('rotate makes and prints a secret, keeps the old one, and leaves the rest of the file as it was; finish forgets it', async () => {
+test('rotate prints a new secret and keeps the old one until finish, preserving other keys', async () => {
   await init()
   const before = JSON.parse(await readFile(path(), 'utf8')) as { cluster: object }
   await writeFile(path(), JSON.stringify({ ...before, mine: { kept: true } }))
@@ -57,7 +57,7 @@ test('rotate makes and prints a secret, keeps the old one, and leaves the rest o
   expect([again.code, again.stderr]).toEqual([0, 'There is no old secret to forget. Nothing was changed.\n'])
 })
 
-test('rotate -s takes the secret that another member has made; the same again changes nothing', async () => {
+test('rotate -s reads the new secret from stdin, and changes nothing if it is already set', async () => {
   await init()
   expect((await service(['secret', 'rotate', '-s'], { stdin: `${next}\n` })).code).toBe(0)
   expect(await cluster()).toMatchObject({ secret: next, previousSecrets: [old] })
@@ -66,12 +66,12 @@ test('rotate -s takes the secret that another member has made; the same again ch
     'has that secret already'
   )
   expect(await readFile(path(), 'utf8')).toBe(text)
-  // The way back, before it is finished: both stay known.
+  // Rotating back before `finish` keeps both secrets.
   expect((await service(['secret', 'rotate', '-s'], { stdin: `${old}\n` })).code).toBe(0)
   expect(await cluster()).toMatchObject({ secret: old, previousSecrets: [next] })
 })
 
-test('what cannot be done changes nothing and tells no secret', async () => {
+test('a failed rotate or finish changes nothing and prints no secret', async () => {
   expect((await service(['secret', 'rotate'])).stderr).toMatch(
     /^error loading configurations: open .*no such file or directory/
   )
@@ -100,7 +100,7 @@ test('what cannot be done changes nothing and tells no secret', async () => {
   expect(await readFile(path(), 'utf8')).toBe(text.replace(old, ''))
 })
 
-test('a configuration with wrong previous secrets is refused, without their text', async () => {
+test('rejects invalid previous secrets without printing them', async () => {
   await init()
   const text = await readFile(path(), 'utf8')
   const withPrevious = (value: unknown): string =>

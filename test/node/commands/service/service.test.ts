@@ -1,4 +1,6 @@
-/** The commands of ipfs-cluster-service that need no running peer, against the recorded runs of Go's. */
+/**
+ * Tests the `ipfs-cluster-service` commands that need no running peer against recorded runs of the Go implementation.
+ */
 import { mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -29,7 +31,7 @@ const service = async (
   { env, stdin }: { readonly env?: Record<string, string>, readonly stdin?: string } = {}
 ): Promise<RunInside> => await runInside(runService, args, { env: { IPFS_CLUSTER_PATH: folder, ...env }, stdin })
 
-/** What Go's program did with these arguments; `~` stands for the home of the recording. */
+/** Returns the Go implementation's recorded result for these arguments, with `~` replaced by the test's home folder. */
 const recorded = (...args: string[]) => {
   const found = transcripts.find((run) =>
     run.program === 'ipfs-cluster-service' && run.args.join(' ') === args.join(' ')
@@ -45,7 +47,7 @@ const config = async (): Promise<typeof goConfig> =>
   JSON.parse(await readFile(join(folder, 'service.json'), 'utf8')) as typeof goConfig
 const lines = (text: string): readonly string[] => text.trim().split('\n').toSorted()
 
-test('the version is that of the package', async () => {
+test('prints the package version', async () => {
   expect(version).toBe(`1.1.6+pinswarm.${manifest.version}`)
   expect(await service(['version'])).toEqual({ code: 0, stdout: `${version}\n`, stderr: '' })
   expect(await service(['--version'])).toEqual({
@@ -55,7 +57,7 @@ test('the version is that of the package', async () => {
   })
 })
 
-test('no command, and one that does not exist, print the help and end with 1', async () => {
+test('prints the help and exits with 1 for a missing or unknown command', async () => {
   for (const args of [[], ['nope']]) {
     const { code, stdout } = await service(args)
     expect(code).toBe(1)
@@ -66,7 +68,7 @@ test('no command, and one that does not exist, print the help and end with 1', a
 })
 
 describe('init', () => {
-  test('says and writes what Go does', async () => {
+  test('prints the same output and writes the same files as the Go implementation', async () => {
     const secret = '22'.repeat(32)
     expect(await service(['init', '--consensus', 'crdt'], { env: { CLUSTER_SECRET: secret } })).toEqual(
       recorded('init', '--consensus', 'crdt')
@@ -80,7 +82,7 @@ describe('init', () => {
     expect(written.consensus).toEqual(goConfig.consensus)
   })
 
-  test('asks before it overwrites, and keeps the identity', async () => {
+  test('asks before overwriting the configuration, and keeps the identity', async () => {
     await service(['init'])
     const before = await config()
     const identity = await readFile(join(folder, 'identity.json'), 'utf8')
@@ -97,7 +99,7 @@ describe('init', () => {
       '/ip4/10.0.0.1/tcp/9096/p2p/12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5\n'
     )
     expect((await service(['init'], { stdin: 'y\n' })).stderr).not.toContain('identity')
-    // Members of the cluster before are none of the new one.
+    // The previous cluster's peers are not carried over.
     expect(await readFile(join(folder, 'peerstore'), 'utf8')).toBe('')
     const after = await config()
     expect(after.cluster.secret).not.toBe(before.cluster.secret)
@@ -106,7 +108,7 @@ describe('init', () => {
     expect(await readFile(join(folder, 'identity.json'), 'utf8')).toBe(identity)
   })
 
-  test('refuses choices that do not exist', async () => {
+  test('rejects invalid flag values', async () => {
     expect(await service(['init', '--consensus', 'paxos'])).toEqual(recorded('init', '--consensus', 'paxos'))
     expect((await service(['init', '--datastore', 'mongo'])).stderr).toMatch(
       /^error choosing datastore: flag value must be set to/
@@ -118,7 +120,7 @@ describe('init', () => {
     await expect(readdir(folder)).rejects.toThrow('ENOENT')
   })
 
-  test('takes peers, a secret, another engine and free ports', async () => {
+  test('accepts initial peers, a custom secret, another datastore and random ports', async () => {
     const peer = '/ip4/10.0.0.1/tcp/9096/p2p/12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5'
     const result = await service(['init', '--peers', peer, '-s', '--randomports', '--datastore', 'pebble'], {
       stdin: `${'ab'.repeat(32)}\n`
@@ -142,7 +144,7 @@ describe('init', () => {
     })
   })
 
-  test('writes the environment into the file, and only the source for a URL', async () => {
+  test('saves environment variables in the file, and writes only the source if given a URL', async () => {
     await service(['init'], { env: { CLUSTER_PEERNAME: 'env', CLUSTER_CRDT_CLUSTERNAME: 'mine' } })
     expect([(await config()).cluster.peername, (await config()).consensus.crdt.cluster_name]).toEqual(['env', 'mine'])
     expect(await service(['init'], { env: { CLUSTER_SECRET: 'zz' } })).toMatchObject({ code: 0 })
@@ -165,7 +167,7 @@ describe('daemon refuses to start', () => {
     })
   })
 
-  test('with a bad value, naming its key and not showing it', async () => {
+  test('with an invalid value, naming its key without printing the secret', async () => {
     await service(['init'])
     const good = await config()
     const cases: ReadonlyArray<readonly [object, string]> = [
@@ -190,7 +192,7 @@ describe('daemon refuses to start', () => {
     expect(stderr).not.toContain('abcdef')
   })
 
-  test('on a folder that another process has', async () => {
+  test('if another process has locked the folder', async () => {
     await service(['init'])
     const lock = await lockFolder(folder)
     const expected = recorded('daemon')
@@ -203,7 +205,7 @@ describe('daemon refuses to start', () => {
     await lock.release()
   })
 
-  test('to join through something that is no peer', async () => {
+  test('if --bootstrap is not a multiaddr', async () => {
     expect((await service(['daemon', '-j', 'localhost'])).stderr).toBe(
       'error parsing --bootstrap: --bootstrap: "localhost" is not a multiaddress\n'
     )
@@ -229,7 +231,7 @@ describe('invite', () => {
     expect(stdout).not.toContain('quic')
   })
 
-  test('prints a join link and its QR code, in the role that is asked for, with the secret or without', async () => {
+  test('prints a join link and QR code for the requested role, with or without the secret', async () => {
     await service(['init', '--ipfs', 'helia'], {
       env: {
         CLUSTER_LISTENMULTIADDRESS: '/ip4/10.1.2.3/tcp/9098/ws,/ip4/127.0.0.1/tcp/9096',
@@ -243,7 +245,7 @@ describe('invite', () => {
     expect(member.stdout).toContain('http://127.0.0.1:9094/webui/#join=')
     expect(linkIn(member.stdout)).toMatchObject({ role: 'member', secret: cluster.secret, clusterName: 'ipfs-cluster' })
     expect(linkIn(member.stdout)?.addresses.map(String)).toEqual([`/ip4/10.1.2.3/tcp/9098/ws/p2p/${id}`])
-    // Newcomers trust whom this peer trusts, and that is itself, too.
+    // A joining peer trusts this peer and every peer that this peer trusts.
     expect(String(linkIn(member.stdout)?.trustedPeers)).toBe(
       `${id},12D3KooWRWTQEAfTUiRJnXDJ3gH6NP7jqgwFYSzrVmwKLMzV4Cay`
     )
@@ -262,7 +264,7 @@ describe('invite', () => {
     }
   })
 
-  test('names many trusted peers: without a QR code, and from some hundred on by a file', async () => {
+  test('omits the QR code if there are many trusted peers, and suggests a file if there are hundreds', async () => {
     await service(['init', '--ipfs', 'helia'], {
       env: { CLUSTER_LISTENMULTIADDRESS: '/ip4/10.1.2.3/tcp/9098/ws,/ip4/127.0.0.1/tcp/9096' }
     })
@@ -300,14 +302,14 @@ describe('invite', () => {
     }
   })
 
-  test('says what is missing for browsers', async () => {
+  test('explains which listener is missing for browser links', async () => {
     await service(['init'], { env: { CLUSTER_LISTENMULTIADDRESS: '/ip4/10.1.2.3/tcp/9096' } })
     expect((await service(['invite'])).stdout).toContain(
       'No join link for browsers: this peer needs a listener for them, such as /ip4/0.0.0.0/tcp/9098/ws'
     )
   })
 
-  test('has nothing to say of a peer without a secret or an address', async () => {
+  test('fails for a peer without a secret or a fixed address', async () => {
     await service(['init'], { env: { CLUSTER_LISTENMULTIADDRESS: '/ip4/127.0.0.1/tcp/0' } })
     expect((await service(['invite'])).stderr).toMatch(
       /^error making the invitation: this peer has no fixed TCP address/
@@ -321,7 +323,7 @@ describe('invite', () => {
 describe('state', () => {
   const golden = join(import.meta.dirname, '../../../vectors/wire/state-export.jsonl')
   const exported = async (): Promise<readonly string[]> => lines((await service(['state', 'export'])).stdout)
-  /** Of two pins of one CID the later one stays. */
+  /** Returns the expected pins. If a CID appears twice, the later pin wins. */
   const kept = async (): Promise<readonly string[]> => {
     const byCid = new Map(
       (await readFile(golden, 'utf8')).trim().split('\n').map((
@@ -331,7 +333,7 @@ describe('state', () => {
     return [...byCid.values()].toSorted()
   }
 
-  test('what Go exported is imported and exported again, byte for byte', async () => {
+  test('imports an export of the Go implementation and re-exports it byte for byte', async () => {
     await service(['init'])
     expect(await service(['state', 'import', '-f', golden])).toEqual({ code: 0, stdout: '', stderr: '' })
     expect(await exported()).toEqual(await kept())
@@ -342,7 +344,7 @@ describe('state', () => {
     expect((await service(['state', 'export'])).stdout).toBe('')
   })
 
-  test('from stdin, in any layout, after a question', async () => {
+  test('imports pretty-printed JSON from stdin after confirmation', async () => {
     await service(['init'])
     const pretty = (await readFile(golden, 'utf8')).trim().split('\n').map((line) =>
       JSON.stringify(JSON.parse(line), null, 2)
@@ -360,14 +362,14 @@ describe('state', () => {
     expect(await exported()).toEqual(await kept())
   })
 
-  test('of two files, none: they are not one pinset', async () => {
+  test('import rejects more than one file', async () => {
     expect(await service(['state', 'import', '-f', 'one.json', 'two.json'])).toMatchObject({
       code: 1,
       stderr: expect.stringContaining('too many arguments') as string
     })
   })
 
-  test('without anybody to ask, nothing is replaced or removed, and it says so', async () => {
+  test('import and cleanup fail without changes if they cannot get a confirmation', async () => {
     await service(['init'])
     await service(['state', 'import', '-f', golden])
     expect(await service(['state', 'import', golden])).toMatchObject({
@@ -382,7 +384,7 @@ describe('state', () => {
     expect(await exported()).toEqual(await kept())
   })
 
-  test('pins that say nothing of copies get those that the cluster makes, and somebody who keeps them', async () => {
+  test("import applies the cluster's default replication factors and allocates pins to this peer", async () => {
     const cids = ['QmP5m4vxj9uUwrEJG53bPw3X2onwoywqevrGZ2Yzfngoay', 'QmdzvHZt6QRJzySuVzURUvKCUzrgGwksvrsnqTryqxD4yn']
     const file = join(home, 'pins')
     await writeFile(file, JSON.stringify([{ cid: cids[0] }, { Cid: cids[1], Name: 'x', Replication_Factor_Min: 1 }]))
@@ -407,7 +409,7 @@ describe('state', () => {
     ])
   })
 
-  test('a bad import changes nothing', async () => {
+  test('an invalid import changes nothing', async () => {
     await service(['init'])
     await service(['state', 'import', '-f', golden])
     expect(await service(['state', 'import', '-f', 'nosuch'])).toEqual(recorded('state', 'import', '-f', 'nosuch'))
@@ -434,7 +436,7 @@ describe('state', () => {
     }
   })
 
-  test('an import removes nothing of a store that is damaged', async () => {
+  test('an import does not delete the files of a damaged store', async () => {
     await service(['init'])
     await service(['state', 'import', '-f', golden])
     const store = join(folder, 'leveldb')
@@ -445,7 +447,7 @@ describe('state', () => {
     expect(await readdir(store)).toEqual(before)
   })
 
-  test('overrides of an import', async () => {
+  test('import flags override replication factors and allocations', async () => {
     await service(['init'])
     const peer = '12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5'
     expect((await service(['state', 'import', '-f', '--rmin', '1', '--rmax', '2', '--allocs', peer, golden])).code)
@@ -465,7 +467,7 @@ describe('state', () => {
     )
   })
 
-  test('crdt info and marks, as Go prints them', async () => {
+  test('crdt info, mark-dirty and mark-clean print the same output as the Go implementation', async () => {
     await service(['init'])
     expect(await service(['state', 'crdt', 'info'])).toEqual({
       code: 0,
@@ -507,7 +509,7 @@ describe('state', () => {
     )
   })
 
-  test('crdt repair mends what does not open', async () => {
+  test('crdt repair fixes a store that fails to open', async () => {
     await service(['init'])
     await service(['state', 'import', '-f', golden])
     const data = join(folder, 'leveldb')
@@ -532,7 +534,7 @@ describe('state', () => {
     expect(await exported()).toEqual(await kept())
   })
 
-  test('crdt repair mends the pins of the embedded IPFS, too', async () => {
+  test('crdt repair also fixes the pin store of the embedded IPFS', async () => {
     await service(['init', '--ipfs', 'helia'])
     const pins = join(folder, 'helia', 'pins')
     await mkdir(pins, { recursive: true })
@@ -551,7 +553,7 @@ describe('state', () => {
     await again.close()
   })
 
-  test('needs the daemon to be stopped', async () => {
+  test('requires the daemon to be stopped', async () => {
     await service(['init'])
     const lock = await lockFolder(folder)
     for (const args of [

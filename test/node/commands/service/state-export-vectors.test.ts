@@ -9,7 +9,7 @@ const lines = (await readFile(new URL('../../../vectors/wire/state-export.jsonl'
 
 describe('state export', () => {
   for (const [index, line] of lines.entries()) {
-    it(`reads and prints line ${index + 1} as Go does`, () => {
+    it(`round-trips line ${index + 1} of a Go state export`, () => {
       expect(new TextDecoder().decode(encodePinLine(pinFromJson(JSON.parse(line)), { fromState: true }))).toBe(line)
     })
   }

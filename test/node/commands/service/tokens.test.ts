@@ -1,4 +1,4 @@
-/** `ipfs-cluster-service token`, and a peer that takes up its changes. */
+/** Tests `ipfs-cluster-service token`, and that a running API picks up its changes. */
 import { chmod, chown, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -24,7 +24,7 @@ afterEach(async () => {
 const service = async (...args: readonly string[]) =>
   await runInside(runService, args, { env: { IPFS_CLUSTER_PATH: folder } })
 
-async function askForLogins (): Promise<void> {
+async function enableAuth (): Promise<void> {
   await service('init')
   const path = join(folder, 'service.json')
   const config = JSON.parse(await readFile(path, 'utf8')) as { api: { restapi: object } }
@@ -37,8 +37,8 @@ async function askForLogins (): Promise<void> {
   )
 }
 
-test('a token is made, used, listed and revoked while the API runs', async () => {
-  await askForLogins()
+test('a token can be created, used, listed and revoked while the API runs', async () => {
+  await enableAuth()
   const errors: unknown[] = []
   const tokens = tokensOf(folderAt(folder), {
     debug: () => {},
@@ -100,9 +100,9 @@ test('a token is made, used, listed and revoked while the API runs', async () =>
 })
 
 test.skipIf(process.getuid?.() !== 0)(
-  'a file that may not be read now is tried again, though it does not change [as root only]',
+  'retries reading the token file after a permission error, even if it is unchanged [as root only]',
   async () => {
-    await askForLogins()
+    await enableAuth()
     const token = (await service('token', 'create', 'ana', '--scope', 'read')).stdout.trim()
     const tokens = tokenGate(
       tokensOf(folderAt(folder), { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} })
@@ -121,13 +121,13 @@ test.skipIf(process.getuid?.() !== 0)(
   }
 )
 
-test('what cannot be is refused, and nothing is written', async () => {
+test('token create rejects invalid requests without writing a file', async () => {
   await service('init')
   expect(await service('token', 'create', 'ana', '--scope', 'read')).toMatchObject({
     code: 1,
     stderr: expect.stringContaining('no API asks for a login') as unknown
   })
-  await askForLogins()
+  await enableAuth()
   for (const args of [
     ['an a', '--scope', 'read'],
     ['ana', '--scope', 'write'],
@@ -143,8 +143,8 @@ test('what cannot be is refused, and nothing is written', async () => {
   await expect(stat(join(folder, 'tokens.json'))).rejects.toMatchObject({ code: 'ENOENT' })
 })
 
-test('tokens that are made and revoked at the same time are all made and revoked', async () => {
-  await askForLogins()
+test('concurrent token creations and revocations all take effect', async () => {
+  await enableAuth()
   const create = async (name: string): Promise<string> =>
     (await service('token', 'create', name, '--scope', 'read')).stdout.slice(4, 20)
   const first = await create('first')
@@ -160,9 +160,9 @@ test('tokens that are made and revoked at the same time are all made and revoked
 })
 
 test.skipIf(process.getuid?.() !== 0)(
-  'what root changes stays readable for whose folder it is [as root only]',
+  'files written by root keep the owner of the folder [as root only]',
   async () => {
-    await askForLogins()
+    await enableAuth()
     const path = join(folder, 'service.json')
     for (const each of [folder, path]) await chown(each, 1234, 1235)
     expect((await service('token', 'create', 'ana', '--scope', 'read')).code).toBe(0)
