@@ -1,7 +1,4 @@
-/**
- * `invite`: prints instructions for joining this cluster from another peer or a browser. It is the only command that
- * prints the current secret.
- */
+/** `invite`: prints instructions, including the secret, for joining this cluster from another peer or a browser. */
 import type { PeerId } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
 import { networkInterfaces } from 'node:os'
