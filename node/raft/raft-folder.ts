@@ -1,4 +1,6 @@
-/** `consensus.raft.data_folder`: the log and the pinset, each in a LevelDB, and the snapshots. */
+/**
+ * Raft storage in `consensus.raft.data_folder`: one LevelDB for the log, one for the pinset, and the snapshot files.
+ */
 import { realpath, rename, rm } from 'node:fs/promises'
 import { dirname, join, resolve, sep } from 'node:path'
 import type { Logger } from '../../src/component.ts'
@@ -17,9 +19,9 @@ import { readIfThere, writeWhole } from '../system/files.ts'
 import { syncFolder } from '../system/fsync-directory.ts'
 import { SnapshotFolder } from './snapshot-files.ts'
 
-/** LevelDB tells of lost writes once. This file remembers it. */
+/** Marker file for lost writes, which LevelDB reports only once. */
 const lostName = 'LOST-WRITES'
-/** It lies outside the data folder, so that it is still there when that one is gone. */
+/** File with the membership state. Stored outside the data folder, so that it survives the loss of that folder. */
 const standingName = 'raft-standing'
 
 export class RaftFolder implements RaftStorage {
@@ -44,7 +46,10 @@ export class RaftFolder implements RaftStorage {
     return (await namesIn(this.path)).length > 0
   }
 
-  /** Go has its log in one file, and each snapshot in a folder. Its import writes no log. */
+  /**
+   * Detects Raft data of the Go implementation: a single log file, or one folder per snapshot (its import writes no
+   * log).
+   */
   async isGos (): Promise<boolean> {
     return (await namesIn(this.path)).includes('raft.db')
       || (await namesIn(join(this.path, 'snapshots'))).some((name) => /^\d+-\d+-\d+$/.test(name))
@@ -62,7 +67,7 @@ export class RaftFolder implements RaftStorage {
     await this.refuseGos()
     await this.snapshots.prepare()
     const [logPath, pinsetPath] = [join(this.path, 'log'), join(this.path, 'pinset')]
-    // The log is read once, at the start.
+    // A small cache is enough, because the log is read only once, at startup.
     const log = await unlessDamaged(openLevelStore(logPath, { cacheSize: 1 << 20 }))
     try {
       if (log === undefined || await hasDropped(logPath)) await writeWhole(join(this.path, lostName), '', 0o600)
@@ -84,7 +89,10 @@ export class RaftFolder implements RaftStorage {
     }
   }
 
-  /** As in Go: the folder becomes `.old.0`, and older backups move up. Where it is a link, its target does. */
+  /**
+   * Renames the folder to `.old.0` and rotates older backups, as Go does. If the folder is a symlink, renames its
+   * target.
+   */
   async backUp (): Promise<void> {
     if (!await this.hasData()) return
     const path = await realpath(this.path)
@@ -102,14 +110,14 @@ export class RaftFolder implements RaftStorage {
     this.#log.info(`the Raft data is kept as ${old(0)}`)
   }
 
-  /** Lets `make` fill a new folder beside this one, and then puts it in its place. Where that fails, this one stays. */
+  /** Lets `make` fill a new sibling folder, then swaps it in. On failure, the current folder is kept. */
   async replace<T> (make: (storage: RaftStorage) => Promise<T>): Promise<T> {
     const path = await realpath(this.path).catch(() => this.path)
     const aside = new RaftFolder(this.#folder, { ...this.#config, dataFolder: `${path}.new` }, this.#log)
     await rm(aside.path, { recursive: true, force: true })
     try {
       const result = await make(aside)
-      // Cut off between the two renames, the peer must not found an empty cluster.
+      // If interrupted between the two renames, the peer must not bootstrap an empty cluster.
       await this.setStanding('voter')
       await this.backUp()
       await rm(path, { recursive: true, force: true })

@@ -1,4 +1,4 @@
-/** The components of a member, with Raft in the place of the CRDT. */
+/** Builds the components of a peer that uses Raft instead of the CRDT. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { PeerComponents } from '../../src/cluster/components.ts'
 import type { ComponentLogger } from '../../src/component.ts'
@@ -22,20 +22,20 @@ export interface RaftMemberComponents {
   readonly knownAddresses: readonly Multiaddr[]
 }
 
-/** Refuses what cannot run before anything else is opened. */
+/** Rejects configurations and data folders that Raft cannot run with, before anything else is opened. */
 export async function prepareRaft (
   { config: { cluster }, folder, identity, logger, joinThrough, knownAddresses }: RaftMemberComponents,
   raft: RaftConfig
 ): Promise<(components: PeerComponents, addressBook: AddressBook) => PeerComponents> {
   if (cluster.followerMode) throw new InvalidConfigError('cluster.follower_mode', noRaftFollowers)
-  // All members are often given the same addresses.
-  const isOthers = (address: Multiaddr): boolean => peerOf(address)?.equals(identity.peerId) !== true
+  // All peers often share one address list, so filter out this peer's own address.
+  const isRemote = (address: Multiaddr): boolean => peerOf(address)?.equals(identity.peerId) !== true
   const options = {
     ...raft,
     peerWatchInterval: cluster.peerWatchInterval,
     leaveOnShutdown: cluster.leaveOnShutdown,
-    joinThrough: joinThrough.filter(isOthers),
-    knownAddresses: [...cluster.peerAddresses, ...knownAddresses].filter(isOthers)
+    joinThrough: joinThrough.filter(isRemote),
+    knownAddresses: [...cluster.peerAddresses, ...knownAddresses].filter(isRemote)
   }
   const storage = new RaftFolder(folder, raft, logger.forComponent('raft'))
   if (options.joinThrough.length > 0 && await storage.isGos()) {

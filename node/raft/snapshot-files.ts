@@ -1,4 +1,4 @@
-/** Snapshots as files `<term>-<index>.snapshot`: the bytes that go over the wire, and then their CRC-32. */
+/** Stores snapshots as `<term>-<index>.snapshot` files: the wire format followed by its CRC-32. */
 import { randomBytes } from 'node:crypto'
 import { type FileHandle, open, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -22,7 +22,7 @@ export class SnapshotFolder implements SnapshotFiles {
     this.#path = path
   }
 
-  /** Makes the folder, and removes what a crash has left half written. */
+  /** Creates the folder and removes temporary files left by a crash. */
   async prepare (): Promise<void> {
     await makeFolder(this.#path, 0o700)
     await this.#remove((name) => name.endsWith('.tmp'))

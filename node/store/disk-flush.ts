@@ -1,13 +1,10 @@
-/**
- * Does what LevelDB's fsync leaves out on macOS. There it only reaches the drive, which may keep the bytes in its
- * cache.
- */
+/** Completes LevelDB's fsync on macOS, where it only hands the data to the drive, which may keep it in its cache. */
 import { open } from 'node:fs/promises'
 import { join } from 'node:path'
 
 /**
- * Makes the drive write out its cache, as Go's and Node's own fsync do on macOS (F_FULLFSYNC). Elsewhere LevelDB has
- * already done so.
+ * Flushes the drive's write cache on macOS (F_FULLFSYNC), as fsync does in Go and Node.js. No-op on other platforms,
+ * where LevelDB has already flushed it.
  */
 export async function flushDrive (folder: string): Promise<void> {
   if (process.platform !== 'darwin') return

@@ -1,6 +1,7 @@
 /**
- * Looks up values one by one, or in groups. The first look-ups of each turn of the event loop are made at once, because
- * another thread takes longer to wake than to read what is in memory. If more come, one such thread reads them all.
+ * Reads values one at a time or in batches. The first reads of each event loop iteration are synchronous, because
+ * waking a worker thread takes longer than reading cached data. If there are more, one worker thread reads them as a
+ * batch.
  */
 interface Waiting<K, V> {
   readonly key: K
@@ -8,24 +9,24 @@ interface Waiting<K, V> {
   readonly reject: (error: unknown) => void
 }
 
-const few = 8
+const maxSyncReads = 8
 /**
- * A look-up that took this long, in ms, had to wait for the disk, and blocked everything else. For a while other
- * threads then make all look-ups.
+ * A synchronous read that takes this many milliseconds has blocked the event loop on disk I/O. All reads then go to
+ * worker threads for a while.
  */
-const slow = 1
-const threadsFor = 1000
+const slowReadTime = 1
+const asyncPeriod = 1000
 
 export class GroupedGets<K, V> {
   readonly #getNow: (key: K) => V
   readonly #getMany: (keys: K[]) => Promise<readonly V[]>
-  /** For the end of this turn of the loop; undefined while nobody has asked in it. */
+  /** Reads deferred to the end of this event loop iteration. Undefined until the iteration's first read. */
   #waiting: Array<Waiting<K, V>> | undefined
   #isSlow = false
 
   /**
-   * @param getNow the value, from the thread that asks
-   * @param getMany one value for each key, in order, from another thread
+   * @param getNow reads one value synchronously
+   * @param getMany reads one value per key, in order, on a worker thread
    */
   constructor (getNow: (key: K) => V, getMany: (keys: K[]) => Promise<readonly V[]>) {
     this.#getNow = getNow
@@ -49,7 +50,7 @@ export class GroupedGets<K, V> {
   #endTurn (): void {
     const group = this.#waiting ?? []
     this.#waiting = undefined
-    if (this.#isSlow || group.length > few) void this.#readMany(group)
+    if (this.#isSlow || group.length > maxSyncReads) void this.#readMany(group)
     else {
       for (const { key, resolve, reject } of group) {
         try {
@@ -66,11 +67,11 @@ export class GroupedGets<K, V> {
     try {
       return this.#getNow(key)
     } finally {
-      if (performance.now() - begin >= slow) {
+      if (performance.now() - begin >= slowReadTime) {
         this.#isSlow = true
         setTimeout(() => {
           this.#isSlow = false
-        }, threadsFor).unref()
+        }, asyncPeriod).unref()
       }
     }
   }

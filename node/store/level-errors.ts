@@ -1,11 +1,11 @@
-/** What LevelDB's errors mean. */
+/** Translates LevelDB errors into `StoreError`s. */
 import { asError, errorText } from '../../src/component.ts'
 import { StoreError } from '../../src/store/errors.ts'
 
-/** How to mend a damaged folder, in the words of an error. */
-const mending = 'stop the peer and mend it with `ipfs-cluster-service state crdt repair`'
+/** The remedy that error messages give for a damaged folder. */
+const repairAdvice = 'stop the peer and mend it with `ipfs-cluster-service state crdt repair`'
 
-/** Codes of an error and of its causes, outermost first. */
+/** Returns the codes of an error and its causes, outermost first. */
 function codesOf (error: unknown): string[] {
   const codes: string[] = []
   for (let at = error; at instanceof Error; at = at.cause) codes.push('code' in at ? String(at.code) : '')
@@ -23,7 +23,7 @@ const isFull = (error: unknown): boolean =>
   /no space left|file too large|disk quota exceeded|ENOSPC|EFBIG|EDQUOT/i.test(rootText(error))
 
 export const damagedError = (folder: string, what: string, options?: ErrorOptions): StoreError =>
-  new StoreError('damaged', `the data folder ${folder} is damaged: ${what}; ${mending}`, options)
+  new StoreError('damaged', `the data folder ${folder} is damaged: ${what}; ${repairAdvice}`, options)
 
 export const fullError = (folder: string, what: string, options?: ErrorOptions): StoreError =>
   new StoreError(
@@ -46,7 +46,7 @@ export function openError (folder: string, error: unknown): StoreError {
   })
 }
 
-/** `isOpen`: nobody has closed the store. */
+/** Translates an error from a read or write. `isOpen` is false once the store has been closed. */
 export function useError (folder: string, error: unknown, isOpen: boolean): Error {
   if (error instanceof StoreError) return error
   const codes = codesOf(error)

@@ -1,10 +1,10 @@
 /**
- * Finds out what LevelDB does not tell about its folder: whether the machine went down while it was open, and what its
- * recovery left out.
+ * Detects conditions that LevelDB does not report: a machine crash while the store was open, and records dropped during
+ * recovery.
  *
- * Not all batches are synced. After a power loss the end of one log may be missing although a later log is there. In a
- * damaged log LevelDB skips what it cannot read. In both cases batches in the middle can be lost, so the data must be
- * checked.
+ * Not all batches are synced. After a power loss, the end of one log file may be missing although a later one exists.
+ * LevelDB also skips unreadable records in a damaged log. Both can lose batches in the middle of the sequence, so the
+ * data must be checked.
  */
 import { readdir, rm, stat, statfs } from 'node:fs/promises'
 import { uptime } from 'node:os'
@@ -15,18 +15,18 @@ import { syncFolder } from '../system/fsync-directory.ts'
 import { damagedError, fullError } from './level-errors.ts'
 import { cutManifest } from './level-manifest.ts'
 
-/** Exists in the folder while the store is open. LevelDB ignores it. */
+/** Marker file that exists while the store is open. LevelDB ignores it. */
 const markName = 'RUNNING'
-/** Text of the mark when batches may be missing; else it names the boot. */
-const doubt = 'gaps'
+/** Content of the marker file when batches may be missing. Otherwise the file holds the boot ID. */
+const gapsMarker = 'gaps'
 /** Free bytes needed beyond what is to be written, because tables have indexes and the manifest grows. */
 const spareBytes = 1 << 20
 
-/** The minute of the boot serves where it has no name. */
+/** Returns the boot ID, or the boot time in minutes on systems without one. */
 const thisBoot = async (): Promise<string> =>
   await bootId().catch(() => String(Math.round((Date.now() / 1000 - uptime()) / 60)))
 
-/** Names in the folder; none where it is missing. */
+/** Lists the entries of a folder. Returns an empty array if the folder is missing. */
 export async function namesIn (folder: string): Promise<readonly string[]> {
   try {
     return await readdir(folder)
@@ -36,7 +36,7 @@ export async function namesIn (folder: string): Promise<readonly string[]> {
   }
 }
 
-/** Throws StoreError where LevelDB would start a new store on top of a damaged one, or forget a part of it. */
+/** Throws StoreError if LevelDB would create a new store on top of a damaged one, or discard part of it. */
 export async function checkFolder (folder: string): Promise<void> {
   const names = await namesIn(folder)
   if (!names.includes('CURRENT') && names.some((name) => /^MANIFEST-|\.(ldb|sst|log)$/.test(name))) {
@@ -47,21 +47,21 @@ export async function checkFolder (folder: string): Promise<void> {
 }
 
 /**
- * Whether the data must be checked: the machine, and not only the process, went down while the folder was open, or
- * batches are missing and nobody has checked since.
+ * Returns true if the data must be checked: the machine (not just the process) crashed while the store was open, or
+ * batches were lost and no check has run since.
  */
 export async function isInDoubt (folder: string): Promise<boolean> {
   const text = await readIfThere(join(folder, markName))
   return text !== undefined && text !== await thisBoot()
 }
 
-/** Whether the recovery that just ended has skipped something. */
+/** Returns true if LevelDB dropped records during its most recent recovery. */
 export async function hasDropped (folder: string): Promise<boolean> {
   return / dropping \d+ bytes/.test(await readIfThere(join(folder, 'LOG')) ?? '')
 }
 
 export async function markOpen (folder: string, mayHaveGaps: boolean): Promise<void> {
-  await writeWhole(join(folder, markName), mayHaveGaps ? doubt : await thisBoot(), 0o600)
+  await writeWhole(join(folder, markName), mayHaveGaps ? gapsMarker : await thisBoot(), 0o600)
   await syncFolder(folder)
 }
 
@@ -69,7 +69,7 @@ export async function markClosed (folder: string): Promise<void> {
   await rm(join(folder, markName), { force: true })
 }
 
-/** Throws StoreError when there is no room for what opening anew writes: the contents of the logs. */
+/** Throws StoreError if there is not enough free space to reopen the store, which rewrites the contents of its logs. */
 export async function checkRoom (folder: string): Promise<void> {
   const { bavail, bsize } = await statfs(folder)
   let needed = spareBytes

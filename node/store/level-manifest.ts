@@ -1,9 +1,9 @@
 /**
- * Checks LevelDB's manifest before LevelDB reads it. LevelDB takes a manifest that was cut off for a whole one, forgets
- * the tables that the lost part names, and deletes them.
+ * Validates LevelDB's manifest before LevelDB reads it. LevelDB treats a truncated manifest as complete, and deletes
+ * the tables that were listed in the lost part.
  *
- * The log that the manifest names as the current one shows this: LevelDB removes a log only after the manifest names a
- * later one.
+ * Truncation is detected by the absence of the log that the manifest lists as current: LevelDB removes a log only after
+ * the manifest lists a later one.
  */
 import { varint } from 'multiformats'
 import { readFile } from 'node:fs/promises'
@@ -13,7 +13,7 @@ import { readIfThere } from '../system/files.ts'
 const blockLength = 32_768
 const headerLength = 7
 
-/** Payloads of a file in LevelDB's log format; what is incomplete at its end is left out, as LevelDB does. */
+/** Yields the records of a file in LevelDB's log format. Skips an incomplete last record, as LevelDB does. */
 function* recordsIn (bytes: Uint8Array): Generator<Uint8Array> {
   let parts: Uint8Array[] = []
   for (let at = 0; at + headerLength <= bytes.length;) {
@@ -34,7 +34,7 @@ function* recordsIn (bytes: Uint8Array): Generator<Uint8Array> {
   }
 }
 
-/** Numbers and byte strings that follow the tag of each field. */
+/** The layout that follows each field tag: `n` is a number, `s` a byte string. */
 const fields: Readonly<Record<number, string>> = {
   1: 's',
   2: 'n',
@@ -48,15 +48,15 @@ const fields: Readonly<Record<number, string>> = {
 const logTag = 2
 const tableTag = 7
 
-/** What the changes in a manifest name. */
+/** Summary of the edits in a manifest. */
 export interface Named {
   /** Number of the current log. */
   log: number
-  /** Tables that were ever added. */
+  /** Number of tables ever added. */
   tables: number
 }
 
-/** Adds what this change of the manifest names. Throws RangeError when it is none. */
+/** Adds one manifest edit to the summary. Throws RangeError if the edit is malformed. */
 function addEdit (named: Named, edit: Uint8Array): void {
   let at = 0
   const number = (): number => {
@@ -77,7 +77,7 @@ function addEdit (named: Named, edit: Uint8Array): void {
   }
 }
 
-/** Throws RangeError when the file is no manifest. */
+/** Summarizes a manifest. Throws RangeError if the file is not a manifest. */
 export function readManifest (file: Uint8Array): Named {
   const named: Named = { log: 0, tables: 0 }
   for (const record of recordsIn(file)) addEdit(named, record)
@@ -85,8 +85,8 @@ export function readManifest (file: Uint8Array): Named {
 }
 
 /**
- * Says what is missing of the files that the manifest of this folder needs; undefined when nothing seems to be. LevelDB
- * itself notices all other damage.
+ * Describes the damage if the folder's manifest is truncated or its current log is missing, and returns undefined
+ * otherwise. LevelDB itself detects all other damage.
  */
 export async function cutManifest (folder: string, names: readonly string[]): Promise<string | undefined> {
   const current = (await readIfThere(join(folder, 'CURRENT')))?.trim() ?? ''
@@ -98,7 +98,7 @@ export async function cutManifest (folder: string, names: readonly string[]): Pr
     if (error instanceof RangeError) return undefined
     throw error
   }
-  // A manifest that LevelDB's repair wrote names tables and no log.
+  // A manifest written by LevelDB's repair lists tables but no log.
   if (named.log === 0) {
     return named.tables === 0 && names.some((name) => /\.(ldb|sst)$/.test(name))
       ? `the file ${current} was cut off`

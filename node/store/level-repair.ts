@@ -1,6 +1,6 @@
 /**
- * Repairs a LevelDB folder. LevelDB's own repair does not compare checksums, so a damaged table can lead to a broken
- * store or end the process. So damaged tables are taken out first, and their undamaged entries are written back
+ * Repairs a LevelDB folder. LevelDB's own repair does not verify checksums, so a damaged table can corrupt the store or
+ * crash the process. Damaged tables are therefore moved out first, and their intact entries are written back
  * afterwards.
  */
 import { ClassicLevel } from 'classic-level'
@@ -13,14 +13,14 @@ import { markOpen } from './level-folder.ts'
 import type { Table } from './level-table.ts'
 import { readTable } from './level-table.ts'
 
-/** LevelDB's own repair puts its leftovers there, too. */
+/** Folder for damaged tables. LevelDB's own repair uses the same one. */
 const lostName = 'lost'
-/** Entries that are written back at once. */
-const together = 1000
+/** Number of entries written back per batch. */
+const batchSize = 1000
 
 /**
- * Makes a store that opens from what is undamaged, and moves the rest to `lost` inside the folder. Old values may come
- * back, so derived data must be made again.
+ * Rebuilds a usable store from the intact data, and moves the rest to the `lost` subfolder. Old values may reappear, so
+ * derived data must be rebuilt.
  */
 export async function repairFolder (folder: string): Promise<void> {
   const names = await readdir(folder).catch(() => [])
@@ -28,7 +28,7 @@ export async function repairFolder (folder: string): Promise<void> {
   const lost = join(folder, lostName)
   try {
     await makeFolder(lost)
-    // Also writes back the tables of an earlier repair that was cut off.
+    // Also writes back the tables of an earlier, interrupted repair.
     for (const name of names.filter(isTable)) {
       if (await tableIn(join(folder, name)).then((table) => table?.isWhole !== true)) {
         await rename(join(folder, name), join(lost, name))
@@ -42,7 +42,7 @@ export async function repairFolder (folder: string): Promise<void> {
   await markOpen(folder, true)
 }
 
-/** Throws StoreError where a table has other bytes than LevelDB wrote. */
+/** Throws StoreError if any table fails its checksums. */
 export async function checkTables (folder: string): Promise<void> {
   for (const name of (await readdir(folder).catch(() => [])).filter(isTable)) {
     const table = await tableIn(join(folder, name))
@@ -52,7 +52,7 @@ export async function checkTables (folder: string): Promise<void> {
 
 const isTable = (name: string): boolean => /\.(ldb|sst)$/.test(name)
 
-/** Undefined where nothing of it can be read. */
+/** Reads a table file. Returns undefined if none of it is readable. */
 async function tableIn (path: string): Promise<Table | undefined> {
   const bytes = await readFile(path)
   try {
@@ -81,14 +81,17 @@ function* chunksOf (table: Table): Generator<readonly Entry[]> {
   let chunk: Entry[] = []
   for (const entry of table.entries()) {
     chunk.push(entry)
-    if (chunk.length < together) continue
+    if (chunk.length < batchSize) continue
     yield chunk
     chunk = []
   }
   yield chunk
 }
 
-/** Existing entries may be newer, so they stay. Of several entries of one key the first is the newest. */
+/**
+ * Writes only keys that are absent, because existing entries may be newer. If a key repeats, its first entry is the
+ * newest.
+ */
 async function putMissing (database: ClassicLevel<Uint8Array, Uint8Array>, entries: readonly Entry[]): Promise<void> {
   const here = await database.getMany(entries.map(([key]) => key))
   const missing = new Map(

@@ -1,4 +1,4 @@
-/** The store on disk: LevelDB, one process at a time. */
+/** The on-disk store, backed by LevelDB. Only one process can open it at a time. */
 import { ClassicLevel } from 'classic-level'
 import { setImmediate as turn } from 'node:timers/promises'
 import type { AbortOptions } from '../../src/component.ts'
@@ -13,7 +13,7 @@ import { finishReplacing, isStoreFile } from './replace-store.ts'
 import { type Chunked, ShortLived } from './short-lived.ts'
 
 export interface LevelStoreOptions {
-  /** Flush every batch to the disk itself, so that it also survives power loss. @default false */
+  /** Fsync every batch, so that it also survives a power loss. @default false */
   readonly sync?: boolean | undefined
   /** Bytes of uncompressed blocks kept in memory. @default 16 MiB */
   readonly cacheSize?: number | undefined
@@ -28,12 +28,12 @@ const chunkSize = 1000
 /** The default of 16 KiB would cut chunks to a few dozen items. */
 const highWaterMarkBytes = 1 << 20
 /**
- * Most tables that LevelDB keeps open. It maps each, of 2 MiB, into memory. Its default of 1000 is a whole store of
- * millions of pins.
+ * Maximum number of open tables. LevelDB memory-maps each one (2 MiB), so its default of 1000 would map a whole store
+ * of millions of pins.
  */
 const maxOpenFiles = 100
 
-/** Opens, or creates, the store in `folder`. A locked, damaged or full one is a StoreError that says so. */
+/** Opens or creates the store in `folder`. Throws StoreError if it is locked or damaged, or the disk is full. */
 export async function openLevelStore (folder: string, options: LevelStoreOptions = {}): Promise<Store> {
   let inDoubt = false
   try {
@@ -63,7 +63,7 @@ export async function openLevelStore (folder: string, options: LevelStoreOptions
   }
 }
 
-/** LevelDB makes new files whenever it is opened, and later ones as it needs them. */
+/** Sets the owner of the store's files. LevelDB creates new files on every open, and more while it runs. */
 const handOverStore = async (folder: string): Promise<void> => {
   await handOver(folder, (await namesIn(folder)).filter(isStoreFile))
 }
@@ -74,14 +74,16 @@ class LevelStore implements Store {
   readonly #database: Database
   readonly #gets: GroupedGets<string, Uint8Array | undefined>
   readonly #sync: boolean
-  /** Number of batches written, and the last one that is surely on the disk. */
+  /** Number of batches written, and the number of the last batch known to be on disk. */
   #written = 0
   #synced = 0
-  /** Number of batches that removed something. After one, range reads continue with a new iterator. */
+  /** Number of batches with deletions. After each of them, range reads continue with a new iterator. */
   #removals = 0
-  /** A write failed. Its log may end in half a record, and LevelDB would not find what is written after that. */
+  /**
+   * True after a failed write. The log may end in a partial record, and LevelDB would lose anything written after it.
+   */
   #broken = false
-  #mending: Promise<void> | undefined
+  #reopening: Promise<void> | undefined
   #closed = false
 
   constructor (folder: string, database: Database, sync: boolean, mayHaveGaps: boolean) {
@@ -133,21 +135,21 @@ class LevelStore implements Store {
   }
 
   /**
-   * Opens LevelDB again after a failed write, once there is room, because it then writes to a new log. Reads continue
-   * until that moment.
+   * Reopens LevelDB after a failed write, once there is enough free space, so that it starts a new log. Reads keep
+   * working until then.
    */
   async mend (): Promise<void> {
     if (!this.#broken || this.#closed) return
-    this.#mending ??= this.#reopen().finally(() => {
-      this.#mending = undefined
+    this.#reopening ??= this.#reopen().finally(() => {
+      this.#reopening = undefined
     })
-    await this.#mending
+    await this.#reopening
   }
 
   async #reopen (): Promise<void> {
     try {
       await checkRoom(this.#folder)
-      await turn() // in which look-ups that were asked for before are made
+      await turn() // lets reads that are already queued run first
       await this.#database.close()
       await this.#database.open()
       this.#broken = false
@@ -170,18 +172,18 @@ class LevelStore implements Store {
 
   async close (): Promise<void> {
     if (this.#closed) return
-    await this.#mending?.catch(() => {})
+    await this.#reopening?.catch(() => {})
     this.#closed = true
     await turn()
-    // Without a sync the mark would be gone and the last batches perhaps not there.
-    const inOrder = !this.#broken
+    // Sync first, or the marker file could be gone while the last batches are not on disk.
+    const isClean = !this.#broken
       && (this.#synced === this.#written
         || await this.#database.batch([{ type: 'del', key: '\0' }], { sync: true }).then(async () =>
           await flushDrive(this.#folder)
         ).then(() => true, () => false))
     await this.#database.close()
     await handOverStore(this.#folder)
-    if (inOrder) await markClosed(this.#folder)
+    if (isClean) await markClosed(this.#folder)
   }
 
   async *#chunks<T> (
@@ -213,8 +215,8 @@ class LevelStore implements Store {
 
   async #run<T> (work: () => Promise<T>): Promise<T> {
     try {
-      await this.#mending?.catch(() => {})
-      // It could not be opened anew the last time.
+      await this.#reopening?.catch(() => {})
+      // The last attempt to reopen the database failed.
       if (this.#broken && this.#database.status !== 'open') await this.mend()
       return await work()
     } catch (error) {

@@ -1,26 +1,24 @@
-/**
- * Reads a LevelDB table without LevelDB, which does not compare checksums. So damaged blocks are found and left out.
- */
+/** Parses LevelDB table files directly, to detect and skip damaged blocks. LevelDB itself does not verify checksums. */
 import { varint } from 'multiformats'
 import { DecodeError } from '../../src/errors.ts'
 import { uncompress } from './snappy.ts'
 
 export interface Table {
-  /** Entries of the blocks that are whole, in order; deleted keys are left out. */
+  /** Yields the entries of the intact blocks in order, without deleted keys. */
   readonly entries: () => Generator<readonly [key: Uint8Array, value: Uint8Array]>
-  /** Every block is whole. */
+  /** True if every block is intact. */
   readonly isWhole: boolean
 }
 
 const footerLength = 48
 const magic = 0xdb4775248b80fb57n
-/** Behind each block: how it is compressed, and its checksum. */
+/** Bytes after each block: its compression type and checksum. */
 const trailerLength = 5
-/** Behind each key: a number, and whether it was put or deleted. */
+/** Bytes after each key: a sequence number and the operation type (put or delete). */
 const suffixLength = 8
 const maxBlockLength = 1 << 30
 
-/** Throws DecodeError where the table's index cannot be read: then nothing of it can. */
+/** Parses a table. Throws DecodeError if its index is unreadable, since no entry can be found without it. */
 export function readTable (file: Uint8Array): Table {
   const bytes = Buffer.from(file.buffer, file.byteOffset, file.byteLength)
   if (bytes.length < footerLength || bytes.readBigUInt64LE(bytes.length - 8) !== magic) {
@@ -32,7 +30,7 @@ export function readTable (file: Uint8Array): Table {
   if (index === undefined) throw new DecodeError('the index of the table is damaged')
   const handles = [...entriesIn(index)].map(([, value]) => readHandle(value))
   return {
-    isWhole: [...handles, ...besides(bytes, meta)].every((handle) => isSound(bytes, handle)),
+    isWhole: [...handles, ...metaHandles(bytes, meta)].every((handle) => isIntact(bytes, handle)),
     entries: function* () {
       for (const handle of handles) {
         const block = blockAt(bytes, handle)
@@ -47,8 +45,11 @@ export function readTable (file: Uint8Array): Table {
   }
 }
 
-/** The block that names what is no data, and that: the filter, by which LevelDB knows what it need not look for. */
-function besides (bytes: Buffer, meta: Handle): readonly Handle[] {
+/**
+ * Returns the handles of the metaindex block and of the blocks that it lists (the filter that lets LevelDB skip
+ * lookups).
+ */
+function metaHandles (bytes: Buffer, meta: Handle): readonly Handle[] {
   const block = blockAt(bytes, meta)
   return block === undefined ? [meta] : [meta, ...[...entriesIn(block)].map(([, value]) => readHandle(value))]
 }
@@ -73,13 +74,13 @@ function number (bytes: Uint8Array, at: number): readonly [value: number, length
   }
 }
 
-function isSound (bytes: Buffer, { offset, size }: Handle): boolean {
+function isIntact (bytes: Buffer, { offset, size }: Handle): boolean {
   const end = offset + size
   return end + trailerLength <= bytes.length && bytes.readUInt32LE(end + 1) === checksumOf(bytes, offset, end + 1)
 }
 
 function blockAt (bytes: Buffer, handle: Handle): Buffer | undefined {
-  if (!isSound(bytes, handle)) return undefined
+  if (!isIntact(bytes, handle)) return undefined
   const block = bytes.subarray(handle.offset, handle.offset + handle.size)
   return bytes[handle.offset + handle.size] === 0 ? block : Buffer.from(uncompress(block, maxBlockLength))
 }
@@ -107,8 +108,8 @@ const table = Uint32Array.from({ length: 256 }, (_, value) => {
 })
 
 /**
- * CRC-32C (Castagnoli) of these bytes, which Node's zlib does not have. LevelDB stores it masked, so that checksums of
- * data that holds checksums work well.
+ * Computes CRC-32C (Castagnoli), which Node's zlib lacks. The result is masked as in LevelDB, so that checksums stay
+ * reliable over data that itself contains checksums.
  */
 export function checksumOf (bytes: Uint8Array, from = 0, to = bytes.length): number {
   let crc = 0xffffffff

@@ -1,7 +1,7 @@
 /**
- * Replaces a whole store, or nothing. The new one is made in a folder inside the old one's, which LevelDB ignores, and
- * takes its place once it is complete. If a kill cuts this off, the next open finishes it. No folder is renamed that
- * could be a link or a mount.
+ * Replaces a whole store atomically. The new store is built in a subfolder of the old one, which LevelDB ignores, and
+ * moved up once complete. If the process is killed meanwhile, the next open finishes the replacement. The store's own
+ * folder is never renamed, because it could be a symlink or a mount point.
  */
 import { readdir, rename, rm, rmdir } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -9,24 +9,24 @@ import { makeFolder } from '../system/chown.ts'
 import { syncFolder } from '../system/fsync-directory.ts'
 import { namesIn } from './level-folder.ts'
 
-/** Being made; thrown away when that is cut off. */
+/** Subfolder name while the new store is being built. Discarded after an interruption. */
 const makingName = 'new'
-/** Complete: from now on the old store is to go. */
+/** Subfolder name once the new store is complete. From then on, the old store will be deleted. */
 const completeName = 'complete'
-/** The old store is gone, the files are on their way up. */
+/** Subfolder name after the old store is deleted, while the new files are being moved up. */
 const movingName = 'moving'
 
-/** Whether there is a store, also one whose way to its place was cut off. */
+/** Returns true if the folder holds a store, including one whose replacement was interrupted. */
 export const hasStore = async (folder: string): Promise<boolean> =>
   (await namesIn(folder)).some((name) => ['CURRENT', completeName, movingName].includes(name))
 
-/** Whether LevelDB, or this program for it, makes files of this name. */
+/** Returns true for file names created by LevelDB or by pinswarm's wrapper around it. */
 export const isStoreFile = (name: string): boolean =>
   /^(CURRENT|LOCK|LOG(\.old)?|RUNNING|MANIFEST-\d+|\d+\.(ldb|sst|log|dbtmp))$/.test(name)
 
 /**
- * Lets `make` write a store at the path it is given and close it. That store then replaces the one in `folder`, which
- * must be closed. When `make` fails, the old one stays.
+ * Calls `make` to write and close a store at the given path, then replaces the store in `folder` with it. The old store
+ * must be closed, and is kept if `make` fails.
  */
 export async function replaceStore<T> (folder: string, make: (path: string) => Promise<T>): Promise<T> {
   await finishReplacing(folder)
@@ -45,8 +45,8 @@ export async function replaceStore<T> (folder: string, make: (path: string) => P
 }
 
 /**
- * Ends a replacement that was cut off. Completes it where the new store is complete, else undoes it. Nobody may have
- * the store open.
+ * Finishes an interrupted replacement if the new store is complete, and rolls it back otherwise. The store must not be
+ * open.
  */
 export async function finishReplacing (folder: string): Promise<void> {
   const names = await namesIn(folder)

@@ -1,6 +1,6 @@
 /**
- * Closes a LevelDB iterator once it is old, even while nobody reads it. While one is open, LevelDB keeps what is
- * removed, and 1.20 may even show it again later (google/leveldb#320).
+ * Closes a LevelDB iterator after a short time, even if it is idle. An open iterator makes LevelDB retain deleted
+ * entries, and version 1.20 may even resurrect them later (google/leveldb#320).
  */
 export interface Chunked<T> {
   readonly nextv: (size: number) => Promise<T[]>
@@ -12,21 +12,21 @@ const maxAge = 100
 export class ShortLived<T> {
   readonly #iterator: Chunked<T>
   readonly #timer: ReturnType<typeof setTimeout>
-  #isOld = false
+  #isExpired = false
   #isReading = false
   #closing: Promise<void> | undefined
 
   constructor (iterator: Chunked<T>) {
     this.#iterator = iterator
     this.#timer = setTimeout(() => {
-      this.#isOld = true
+      this.#isExpired = true
       if (!this.#isReading) void this.close()
     }, maxAge)
   }
 
-  /** The next items, none at the end; undefined once the iterator is old. */
+  /** Returns the next items, an empty array at the end, or undefined once the iterator has expired. */
   async next (size: number): Promise<readonly T[] | undefined> {
-    if (this.#isOld) return undefined
+    if (this.#isExpired) return undefined
     this.#isReading = true
     try {
       return await this.#iterator.nextv(size)
@@ -42,7 +42,7 @@ export class ShortLived<T> {
     await this.#closing
   }
 
-  /** An iterator holds the last items that it read until it is garbage collected. So the last read is a small one. */
+  /** Reads one more item before closing, because an iterator retains its last result until it is garbage collected. */
   async #close (): Promise<void> {
     await this.#iterator.nextv(1).catch(() => {})
     await this.#iterator.close().catch(() => {})

@@ -1,4 +1,4 @@
-/** Agreement on the pinset, as small interfaces. The CRDT and Raft implement them. */
+/** The interfaces for agreeing on the pinset, implemented by the CRDT and by Raft. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions, Clock, Logger, Startable } from '../component.ts'
@@ -9,68 +9,70 @@ import type { RpcClient } from '../rpc/rpc.ts'
 import type { Transport } from '../transport/transport.ts'
 
 /**
- * Called for each change of the agreed pinset, in the order of the changes. Both must be idempotent, because the same
- * pin may be reported again.
+ * Callbacks for each change of the agreed pinset, called in order. Both must be idempotent, because the same pin may be
+ * reported again.
  */
 export interface PinsetHooks {
-  /** The winning value of a CID is now this pin. */
+  /** Called when this pin becomes the winning value of its CID. */
   pinned: (pin: Pin) => void
-  /** The CID is no longer in the pinset. */
+  /** Called when the CID leaves the pinset. */
   unpinned: (cid: CID) => void
 }
 
 export interface ChangeOptions extends AbortOptions {
   /**
-   * The pin that is the reason for the change, as it was read. If the pin has changed or gone since, nothing is done.
-   * @default done in any case
+   * Makes the change conditional: it is skipped if the stored pin has been removed or no longer equals this one.
+   * Without this option, the change is always applied.
    */
   readonly unlessChanged?: Pin | undefined
 }
 
 export interface PinLog {
-  /** Resolves when the change is durable here and announced. */
+  /** Adds or replaces a pin. Resolves when the change is stored locally and broadcast. */
   put: (pin: Pin, options?: ChangeOptions) => Promise<void>
-  /** Unknown CIDs are not an error. */
+  /** Removes a pin. An unknown CID is not an error. */
   delete: (cid: CID, options?: ChangeOptions) => Promise<void>
   /**
-   * Resolves when the pinset shows every change that was answered before this call. With batching that is later than
-   * the answers.
+   * Resolves when the pinset reflects every change acknowledged before this call. With batching, changes are
+   * acknowledged before they are visible.
    */
   settled: () => Promise<void>
   /**
-   * Resolves when the pinset here shows every change that any member had answered before this call. False where the
-   * leader cannot confirm that. Only Raft has it.
+   * Resolves when the local pinset reflects every change that any peer acknowledged before this call. Returns false if
+   * the leader cannot confirm that. Raft only.
    */
   confirm?: (options?: AbortOptions) => Promise<boolean>
-  /** Resolves when there is a leader, and rejects if none is elected in time. Only Raft has it. */
+  /** Resolves when there is a leader, and rejects if none is elected in time. Raft only. */
   writable?: (options?: AbortOptions) => Promise<void>
   readonly pinset: PinsetReader
 }
 
 export interface Peerset {
-  /** Members, sorted. This peer is among them, unless it has yet to join a Raft cluster. */
+  /** Returns the sorted peerset. Includes this peer, unless it has not yet joined a Raft cluster. */
   peers: () => Promise<readonly PeerId[]>
-  /** Where members are added and removed by name. @default whoever sends metrics is one */
+  /**
+   * Checks membership if peers are added and removed explicitly. If omitted, every peer that sends metrics is a member.
+   */
   has?: (peer: PeerId) => boolean
   add: (peer: PeerId, options?: AbortOptions) => Promise<void>
   remove: (peer: PeerId, options?: AbortOptions) => Promise<void>
-  /** Rejects if the cluster could not accept changes after this removal. @default every removal is safe */
+  /** Rejects if the cluster could not accept changes after this removal. If omitted, every removal is safe. */
   checkRemoval?: (peer: PeerId, options?: AbortOptions) => Promise<void>
 }
 
-/** `*`: everybody. */
+/** A list of trusted peers, or `*` to trust all peers. */
 export type TrustedPeers = '*' | readonly PeerId[]
 
 export interface Trust {
   isTrusted: (peer: PeerId) => boolean
-  /** Replaces the peers that the configuration named before. Peers that were trusted one by one stay trusted. */
+  /** Replaces the trusted peers from the configuration. Peers added with `trust` stay trusted. */
   configure: (peers: TrustedPeers) => void
-  /** Trust this peer until the process ends. */
+  /** Trusts the peer until the process exits. */
   trust: (peer: PeerId) => void
   distrust: (peer: PeerId) => void
 }
 
-/** The parts of this peer that a consensus may need. */
+/** The components of the local peer that a consensus implementation may use. */
 export interface ConsensusPeer {
   readonly rpc: RpcClient
   readonly transport: Transport
@@ -79,19 +81,19 @@ export interface ConsensusPeer {
   readonly log: Logger
 }
 
-/** A voter of a Raft cluster, as it answers now. */
+/** A Raft voter and the state that it currently reports. */
 export interface RaftVoter {
   readonly id: string
-  /** Its term, and where its log ends. Absent where it does not answer. */
+  /** The voter's term and the end of its log. Absent if the voter does not respond. */
   readonly position?: {
     readonly term: number,
     readonly lastIndex: number,
-    /** The term of the last entry. Absent where the voter does not report it. */
+    /** The term of the last entry. Absent if the voter does not report it. */
     readonly lastTerm?: number | undefined
   } | undefined
 }
 
-/** A Raft cluster as this peer sees it. */
+/** The state of a Raft cluster as seen by this peer. */
 export interface RaftStatus {
   readonly role: 'leader' | 'follower' | 'candidate' | 'joining'
   readonly leader: string | undefined
@@ -107,23 +109,23 @@ export interface Consensus extends Startable {
   readonly log: PinLog
   readonly peerset: Peerset
   readonly trust: Trust
-  /** Called once before the start, except in follower mode. The consensus may ask other members through this peer. */
+  /** Called once before `start`, except in follower mode. Lets the consensus send requests to other peers. */
   attach?: (peer: ConsensusPeer) => void
   /** Resolves once reads and writes are possible. */
   ready: (options?: AbortOptions) => Promise<void>
   progress: () => LogProgress
-  /** When another member last announced its state, in unix ms; -Infinity before. */
+  /** Returns when another peer last announced its state, as Unix time in ms, or -Infinity if none has. */
   heardAt: () => number
-  /** Calls the listener whenever there is progress. Returns the function that stops it. */
+  /** Calls the listener whenever there is progress. Returns a function that removes the listener. */
   onProgress: (listener: () => void) => () => void
   /**
-   * Whether this peer is the one that expires and re-allocates all pins. Undefined: each member does so for the pins
-   * that it is closest to.
+   * Returns whether this peer is responsible for expiring and reallocating all pins. Undefined means that each peer
+   * handles the pins closest to it.
    */
   isInCharge?: () => boolean | undefined
-  /** Resolves with the reason when this peer can be a member no longer. It should be stopped then. */
+  /** Resolves with the reason when this peer can no longer be part of the cluster. The caller should then stop it. */
   readonly ended?: Promise<Error>
   raftStatus?: (options?: AbortOptions) => Promise<RaftStatus>
-  /** Removes all of the state; only while stopped. */
+  /** Deletes all consensus state. Only allowed while stopped. */
   clean: () => Promise<void>
 }

@@ -1,4 +1,4 @@
-/** Blocks of the Merkle-CRDT: a delta, and links to the heads its author knew. */
+/** Merkle-CRDT blocks. Each holds a delta and links to the heads that its author knew. */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
 import * as dagPb from '@ipld/dag-pb'
 import { sha256 } from '@noble/hashes/sha2.js'
@@ -13,13 +13,13 @@ import { type Delta as DeltaMessage, DeltaSchema, ElementSchema } from './crdt_p
 import { maxBlockBytes, maxDeltaEntries, maxLinks, maxPriority } from './limits.ts'
 import { cleanId, cleanKey, multihashKey } from './names.ts'
 
-/** A key with a value; its id is the block's and does not travel. */
+/** A key and its value. The element's ID is that of its block, and is not transmitted. */
 export interface Element {
   readonly key: string
   readonly value: Uint8Array
 }
 
-/** Takes away the element of `key` that the block with this id added. */
+/** Removes the element of `key` that was added by the block with this ID. */
 export interface Tombstone {
   readonly key: string
   readonly id: string
@@ -35,7 +35,7 @@ export interface Delta {
 
 export interface DeltaBlock {
   readonly cid: CID
-  /** `/` and base32 of the multihash: the id of the elements that it adds. */
+  /** The ID of the elements that the block adds: `/` followed by its multihash in base32. */
   readonly id: string
   readonly links: readonly CID[]
   readonly delta: Delta
@@ -44,7 +44,7 @@ export interface DeltaBlock {
 
 const sha256Code = 0x12
 
-/** Bytes of the delta as protobuf. */
+/** Encodes a delta as protobuf. */
 export const encodeDelta = ({ elements, tombstones, priority }: Delta): Uint8Array =>
   toBinary(
     DeltaSchema,
@@ -55,7 +55,7 @@ export const encodeDelta = ({ elements, tombstones, priority }: Delta): Uint8Arr
     })
   )
 
-/** The block that carries this delta on top of these heads. */
+/** Builds a block with this delta on top of these heads. */
 export function encodeBlock (delta: Delta, heads: readonly CID[]): DeltaBlock {
   const links = heads.toSorted((one, other) => compareBytes(one.bytes, other.bytes))
   const bytes = dagPb.encode({ Data: encodeDelta(delta), Links: links.map((Hash) => ({ Hash, Name: '', Tsize: 0 })) })
@@ -64,8 +64,8 @@ export function encodeBlock (delta: Delta, heads: readonly CID[]): DeltaBlock {
 }
 
 /**
- * Reads a block and checks that it is the one that `cid` names. Throws DecodeError when it is not, or breaks the format
- * or a limit.
+ * Decodes a block and verifies it against `cid`. Throws DecodeError if it does not match, is malformed or exceeds a
+ * limit.
  */
 export function decodeBlock (cid: CID, bytes: Uint8Array): DeltaBlock {
   if (bytes.length > maxBlockBytes) throw new DecodeError(`block ${cid} of ${bytes.length} bytes`)
@@ -76,7 +76,7 @@ export function decodeBlock (cid: CID, bytes: Uint8Array): DeltaBlock {
   return readVerified(cid, bytes)
 }
 
-/** Reads a block whose CID is not known. Throws DecodeError when the bytes break the format or a limit. */
+/** Decodes a block and computes its CID. Throws DecodeError if it is malformed or exceeds a limit. */
 export function readBlock (bytes: Uint8Array): DeltaBlock {
   if (bytes.length > maxBlockBytes) throw new DecodeError(`block of ${bytes.length} bytes`)
   return readVerified(CID.createV1(dagPb.code, createDigest(sha256Code, sha256(bytes))), bytes)
@@ -94,7 +94,7 @@ function readVerified (cid: CID, bytes: Uint8Array): DeltaBlock {
   }
 }
 
-/** Priority of the delta in a block's bytes; undefined when they are no block. */
+/** Returns the priority of an encoded block, or undefined if the bytes are not a valid block. */
 export function blockPriority (bytes: Uint8Array): number | undefined {
   try {
     return Number(parse(dagPb.decode(bytes).Data ?? new Uint8Array(0)).priority)
@@ -103,7 +103,7 @@ export function blockPriority (bytes: Uint8Array): number | undefined {
   }
 }
 
-/** Leaves out entries without a key, or with an id that names no block, because they could never show in the set. */
+/** Decodes a delta. Drops entries with an empty key or an invalid block ID, because they could never affect the set. */
 export function decodeDelta (bytes: Uint8Array): Delta {
   if (countFields(bytes, [1, 2], maxDeltaEntries) > maxDeltaEntries) throw new DecodeError('delta of too many entries')
   const message = parse(bytes)

@@ -1,4 +1,4 @@
-/** Announcements of heads. */
+/** Encodes and decodes head announcements. */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
 import type { CID } from 'multiformats/cid'
 import { errorText } from '../component.ts'
@@ -14,7 +14,7 @@ export const encodeBroadcast = (heads: readonly CID[]): Uint8Array =>
     create(CRDTBroadcastSchema, { Heads: heads.map((head) => create(HeadSchema, { Cid: head.bytes })) })
   )
 
-/** The announced heads. Very old peers send a bare CID, which is one head. Throws DecodeError. */
+/** Returns the announced heads, or throws DecodeError. Very old peers send a bare CID, which counts as one head. */
 export function decodeBroadcast (bytes: Uint8Array): readonly CID[] {
   if (bytes.length > maxBroadcastBytes) throw new DecodeError(`broadcast of ${bytes.length} bytes`)
   const known = countFields(bytes, [1], maxLinks)

@@ -1,7 +1,7 @@
-/** A delta being written: pins and unpins of one commit. Pure. */
+/** Builds the delta of one commit from pins and unpins. Performs no I/O. */
 import type { Delta, Element, Tombstone } from './block.ts'
 
-/** Bytes of protobuf around a key and value, at most. */
+/** Maximum protobuf overhead of one key and value, in bytes. */
 const overhead = 16
 
 /** Collects changes in order. A later change of a key replaces an earlier element of it. */
@@ -10,7 +10,7 @@ export class DeltaDraft {
   readonly #tombstones = new Map<string, Tombstone>()
   #size = 0
 
-  /** Estimate of the encoded delta, in bytes, never too small. */
+  /** An upper bound for the size of the encoded delta, in bytes. */
   get size (): number {
     return this.#size
   }
@@ -24,7 +24,7 @@ export class DeltaDraft {
     this.#size += key.length + value.length + overhead
   }
 
-  /** `ids`: every live element of the key that the author knows. */
+  /** Removes a key. `ids` lists all of its live elements that the author knows. */
   delete (key: string, ids: readonly string[]): void {
     this.#forget(key)
     for (const id of ids) {

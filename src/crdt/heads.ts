@@ -1,4 +1,4 @@
-/** The roots of the DAG: merged blocks that no merged block links to. Pure. */
+/** Pure functions on heads, the roots of the DAG: merged blocks that no other merged block links to. */
 import type { CID } from 'multiformats/cid'
 import { compareBytes } from '../encoding/bytes.ts'
 import type { DeltaBlock } from './block.ts'
@@ -6,14 +6,14 @@ import { maxPriority } from './limits.ts'
 
 export interface Head {
   readonly cid: CID
-  /** Its block's priority. */
+  /** The priority of the head's block. */
   readonly height: number
 }
 
-/** By block id. */
+/** Heads by block ID. */
 export type Heads = ReadonlyMap<string, Head>
 
-/** The heads after these blocks are merged, by id. `isWanted` tells whether a merged block already links to a block. */
+/** Returns the heads after merging these blocks. `isWanted` reports whether a merged block already links to a block. */
 export function advanceHeads (
   heads: Heads,
   blocks: readonly DeltaBlock[],
@@ -29,12 +29,12 @@ export function advanceHeads (
 }
 
 /**
- * Priority of a new block on top of these heads: one more than the highest. It stops at the limit. Otherwise one hostile
- * block at the limit would make all later blocks unreadable.
+ * Returns the priority for a new block on top of these heads: one more than the highest, capped at the limit. Without
+ * the cap, one malicious block at the limit would make all later blocks undecodable.
  */
 export const nextPriority = (heads: Heads): number =>
   Math.min(maxPriority, 1 + [...heads.values()].reduce((most, { height }) => Math.max(most, height), 0))
 
-/** In the order that blocks link them and broadcasts list them. */
+/** Sorts heads into the order used in block links and broadcasts. */
 export const sortedHeads = (heads: Heads): readonly Head[] =>
   [...heads.values()].sort((one, other) => compareBytes(one.cid.bytes, other.cid.bytes))

@@ -1,16 +1,16 @@
-/** Bounds on everything that other peers send: nothing larger is decoded. */
+/** Size limits for data from other peers. Anything larger is rejected without being decoded. */
 
-/** Bytes of a delta after which it is committed. */
+/** Size in bytes at which a delta is committed. */
 export const maxDeltaBytes = 1024 * 1024
-/** Bytes of a block: what bitswap carries, and a little for its frame. */
+/** Maximum block size in bytes: the bitswap limit plus a little framing overhead. */
 export const maxBlockBytes = 2 * 1024 * 1024 + 4096
-/** Elements and tombstones of one delta together. The smallest honest one has about 40 bytes. */
+/** Maximum number of elements and tombstones in one delta. The smallest legitimate entry has about 40 bytes. */
 export const maxDeltaEntries = 65_536
-/** Heads of one block or one broadcast. */
+/** Maximum number of links in a block, or heads in a broadcast. */
 export const maxLinks = 8192
-/** Bytes of a broadcast. */
+/** Maximum broadcast size in bytes. */
 export const maxBroadcastBytes = 1024 * 1024
-/** Bytes of a key or an id as text. */
+/** Maximum length of a key or ID string. */
 export const maxKeyLength = 1024
-/** Larger priorities would not be exact numbers. Honest ones count blocks, and stay far below. */
+/** Larger priorities would not be safe integers. Legitimate priorities count blocks, and stay far below this. */
 export const maxPriority = Number.MAX_SAFE_INTEGER - 1

@@ -1,4 +1,4 @@
-/** Merging a group of blocks at once. Pure: what was read goes in, what changed comes out. */
+/** Merges a group of blocks at once. Pure: takes the current key states and returns the changes. */
 import type { DeltaBlock } from './block.ts'
 import { keyDeltas, type KeyState, mergeKey, unknownKey } from './set.ts'
 
@@ -8,8 +8,8 @@ export interface KeyChange {
 }
 
 /**
- * What the blocks, merged in this order, change in each key that they touch. `states` has the state of these keys
- * before, and `isMerged` tells which blocks were merged before. None of `blocks` may be merged yet.
+ * Returns the change to each key that results from merging the blocks in order. `states` holds the prior state of those
+ * keys, and `isMerged` reports whether a block was merged earlier. None of `blocks` may already be merged.
  */
 export function mergeBlocks (
   states: ReadonlyMap<string, KeyState>,
@@ -32,6 +32,6 @@ export function mergeBlocks (
   return changes
 }
 
-/** Lower blocks first, so that elements come before their tombstones. */
+/** Sorts blocks by ascending priority, so that elements come before their tombstones. */
 export const parentsFirst = (blocks: readonly DeltaBlock[]): readonly DeltaBlock[] =>
   blocks.toSorted((one, other) => one.delta.priority - other.delta.priority)

@@ -1,14 +1,14 @@
-/** Names of blocks and keys. */
+/** Block IDs and key normalization. */
 import { base32upper } from 'multiformats/bases/base32'
 import type { CID } from 'multiformats/cid'
 import { maxKeyLength } from './limits.ts'
 
-/** Id of a block: `/` and base32 of its multihash; codec and CID version do not count. */
+/** Returns a block's ID: `/` followed by its multihash in base32. The codec and CID version are ignored. */
 export const multihashKey = (cid: CID): string => '/' + base32upper.baseEncode(cid.multihash.bytes)
 
 const idText = /^\/[A-Z2-7]+$/
 
-/** The key as the Go peers clean it. Undefined where it is too long, or names nothing in the set. */
+/** Normalizes a key as Go peers do. Returns undefined if it is too long or does not identify anything in the set. */
 export function cleanKey (name: string): string | undefined {
   if (name.length > maxKeyLength) return undefined
   if (idText.test(name)) return name
@@ -20,7 +20,7 @@ export function cleanKey (name: string): string | undefined {
   return parts.length === 0 ? undefined : `/${parts.join('/')}`
 }
 
-/** The same for the id of a block. */
+/** Normalizes a block ID. Returns undefined if it is invalid. */
 export function cleanId (name: string): string | undefined {
   const id = cleanKey(name)
   return id !== undefined && idText.test(id) ? id : undefined

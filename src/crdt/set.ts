@@ -2,7 +2,7 @@
 import { compareBytes } from '../encoding/bytes.ts'
 import type { DeltaBlock } from './block.ts'
 
-/** An element that no tombstone has taken away. */
+/** An element that no tombstone has removed. */
 export interface LiveElement {
   /** Id of the block that added it. */
   readonly id: string
@@ -11,39 +11,39 @@ export interface LiveElement {
 }
 
 export interface Winner extends LiveElement {
-  /** The greatest value, where the block wrote the key more than once and another of its values won. */
+  /** The greatest value, if the block wrote the key more than once and another of its values won. */
   readonly greatest?: Uint8Array | undefined
 }
 
-/** What is known of one key. The key is in the set when there is a winner. */
+/** The state of one key. The key is in the set if there is a winner. */
 export interface KeyState {
   readonly winner: Winner | undefined
   /** Live elements that did not win. */
   readonly others: readonly LiveElement[]
   /** Number of live losing elements that were not read. It must be 0 when tombstones are merged. */
   readonly unread: number
-  /** Ids whose tombstone came before their block. */
+  /** IDs of blocks whose tombstone arrived before the block itself. */
   readonly early: ReadonlySet<string>
 }
 
-/** What one block does to one key. */
+/** The changes that one block makes to one key. */
 export interface KeyDelta {
   readonly id: string
   readonly priority: number
   readonly tombstones: readonly string[]
-  /** Values in the order of the block; honest authors write one. */
+  /** The values in block order. Well-behaved authors write only one. */
   readonly values: readonly Uint8Array[]
 }
 
 export const unknownKey: KeyState = { winner: undefined, others: [], unread: 0, early: new Set() }
 
-/** Ids of the live elements that were read, the winner first. */
+/** Returns the IDs of the live elements that were read, starting with the winner. */
 export const liveIdsOf = ({ winner, others }: KeyState): readonly string[] => [
   ...(winner === undefined ? [] : [winner.id]),
   ...others.map(({ id }) => id)
 ]
 
-/** The block's changes by key, in the order the keys first occur: tombstones, then elements. */
+/** Groups a block's changes by key, in order of first occurrence (tombstones before elements). */
 export function keyDeltas ({ id, delta }: Pick<DeltaBlock, 'id' | 'delta'>): ReadonlyMap<string, KeyDelta> {
   const deltas = new Map<
     string,
@@ -62,14 +62,14 @@ export function keyDeltas ({ id, delta }: Pick<DeltaBlock, 'id' | 'delta'>): Rea
 }
 
 /**
- * Merges one block's changes of a key. `isMerged` tells which blocks were merged before. A tombstone for one of them
- * cannot be early.
+ * Merges one block's changes to a key. `isMerged` reports whether a block was merged earlier, in which case a tombstone
+ * for it cannot be early.
  */
 export function mergeKey (state: KeyState, delta: KeyDelta, isMerged: (id: string) => boolean): KeyState {
   return addElement(removeElements(state, delta.tombstones, isMerged), delta)
 }
 
-/** The value that counts when the winner is chosen again. */
+/** Returns the winner with the value that counts when a winner is chosen again. */
 const settled = ({ id, priority, value, greatest }: Winner): LiveElement => ({ id, priority, value: greatest ?? value })
 
 function removeElements (state: KeyState, tombstones: readonly string[], isMerged: (id: string) => boolean): KeyState {

@@ -5,6 +5,6 @@ import { create } from 'multiformats/hashes/digest'
 
 const md5Code = 0xd5
 
-/** Base58 of the MD5 multihash of the cluster's name. MD5 only names; it protects nothing. */
+/** Returns the MD5 multihash of the cluster name in base58. MD5 serves only as an identifier here, not for security. */
 export const topicOf = (clusterName: string): string =>
   base58btc.baseEncode(create(md5Code, md5(new TextEncoder().encode(clusterName))).bytes)

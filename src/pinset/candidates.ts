@@ -1,4 +1,4 @@
-/** Finds the pins that a listing has to read, by an index where one helps. */
+/** Finds the pins that a listing must read, using an index if possible. */
 import { cidKey } from '../pin/keys.ts'
 import { spellings } from '../pin/names.ts'
 import { allPinTypes, pinTypeFlag, pinTypes } from '../pin/pin.ts'
@@ -10,14 +10,14 @@ import type { PinsFilter } from './pinset.ts'
 type Keys = AsyncIterable<readonly string[]>
 
 /**
- * Most pins that are found by the beginning of a name and then sorted. If there are more, the listing reads the whole
- * pinset in order, since a page of it then fills soon.
+ * Maximum number of name prefix matches that are collected and sorted. With more, the listing scans the whole pinset in
+ * order, since a page then fills quickly.
  */
-const few = 5000
+const maxPrefixMatches = 5000
 
 /**
- * The range of keys that begin with `prefix`, from behind the key of `after` on. `prefix` ends with the slash with
- * which that key begins.
+ * Returns the range of keys that start with `prefix` and follow the key of `after`. The trailing slash of `prefix` is
+ * also the leading slash of that key.
  */
 export const rangeBehind = (
   prefix: string,
@@ -27,7 +27,10 @@ export const rangeBehind = (
   return after === undefined ? range : { gt: prefix + cidKey(after).slice(1), lt: range.lt }
 }
 
-/** Keys of pins that may match the filter, in order; undefined where no index helps and every pin must be read. */
+/**
+ * Returns the sorted keys of pins that may match the filter, or undefined if no index applies and a full scan is
+ * needed.
+ */
 export async function candidates (
   store: Store,
   indexes: string,
@@ -42,12 +45,12 @@ export async function candidates (
   if (beginning !== '') {
     const found: string[] = []
     for (const prefix of distinct(spellings(beginning).map((text) => indexes + beginningPrefix(text)))) {
-      for await (const entries of store.keys({ ...prefixRange(prefix), limit: few + 1, signal })) {
+      for await (const entries of store.keys({ ...prefixRange(prefix), limit: maxPrefixMatches + 1, signal })) {
         found.push(...entries.map(keyOfEntry))
       }
     }
     const from = after === undefined ? '' : cidKey(after)
-    if (found.length <= few) return once(found.filter((key) => key > from).sort())
+    if (found.length <= maxPrefixMatches) return once(found.filter((key) => key > from).sort())
   }
   if ((types & pinTypeFlag('pin')) !== 0) return undefined
   return inOrder(
@@ -57,7 +60,7 @@ export async function candidates (
   )
 }
 
-/** Long names are cut in the index, so several may have the same prefix there. */
+/** Removes duplicate prefixes, which occur because long names are truncated in the index. */
 const distinct = (prefixes: readonly string[]): readonly string[] => [...new Set(prefixes)]
 
 async function* keysOf (entries: Keys): AsyncGenerator<readonly string[]> {

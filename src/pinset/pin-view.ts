@@ -1,6 +1,4 @@
-/**
- * Reads a value of the log as a pin, and makes what listings need of it: its JSON line, and its names in the indexes.
- */
+/** Decodes log values as pins, and derives the data that listings need: each pin's JSON line and its index entries. */
 import { keyToCid } from '../pin/keys.ts'
 import { encodePinLine } from '../pin/pin-json.ts'
 import { decodePin } from '../pin/pin-proto.ts'
@@ -8,10 +6,10 @@ import type { Pin } from '../pin/pin.ts'
 import { pinTypes } from '../pin/pin.ts'
 import type { View } from '../records/view.ts'
 
-/** Characters of an encoded name in its index key; longer ones share an entry and are compared on read. */
+/** Maximum length of an encoded name in an index key. Longer names are truncated, and compared in full on read. */
 const maxNameLength = 256
 
-/** The pin that a value describes; undefined when it is none. Listings then skip it. */
+/** Decodes a value as a pin. Returns undefined if it is invalid, so that listings skip it. */
 export function pinOf (key: string, value: Uint8Array): Pin | undefined {
   try {
     return decodePin(value, { cid: keyToCid(key) })
@@ -20,26 +18,26 @@ export function pinOf (key: string, value: Uint8Array): Pin | undefined {
   }
 }
 
-/** Twelve digits hold every expiry that a line can print. */
+/** Pads an expiry time to twelve digits, enough for any expiry that a JSON line can contain. */
 const expiryText = (seconds: number): string => String(seconds).padStart(12, '0')
 
-/** Range of the index of expiries before `now` (unix ms); `indexes` is where the indexes lie. */
+/** Returns the index range of pins that expire before `now` (Unix ms). `indexes` is the key prefix of the indexes. */
 export const expiredRange = (indexes: string, now: number): { readonly gte: string, readonly lt: string } => ({
   gte: `${indexes}e/`,
   lt: `${indexes}e/${expiryText(Math.max(0, Math.ceil(now / 1000)))}`
 })
 
-/** Prefix of the index of a pin type; plain pins are in none. */
+/** Returns the index prefix of a pin type. Plain pins are not indexed by type. */
 export const typePrefix = (type: number): string => `t/${type}/`
 
-/** Prefix of the index entries of names with this beginning. The entries are in the order of names. */
+/** Returns the index prefix of names that start with this string. Entries are sorted by name. */
 export const beginningPrefix = (beginning: string): string =>
   `n/${encodeURIComponent(beginning.toWellFormed()).slice(0, maxNameLength)}`
 
-/** Prefix of the index of names equal to `name`, or equal to it in their first characters. */
+/** Returns the index prefix of names that equal `name` after truncation. */
 export const namePrefix = (name: string): string => `${beginningPrefix(name)}/`
 
-/** Each ends with its key, which begins with the last slash. */
+/** Returns a pin's index entries. Each ends with the pin's key, which starts at the last slash. */
 function indexEntries (key: string, pin: Pin): readonly string[] {
   const entries: string[] = []
   if (pin.expireAt !== undefined) entries.push(`e/${expiryText(Math.floor(pin.expireAt / 1000))}${key}`)
@@ -48,7 +46,7 @@ function indexEntries (key: string, pin: Pin): readonly string[] {
   return entries
 }
 
-/** The key at the end of an index entry. */
+/** Extracts the pin's key from the end of an index entry. */
 export const keyOfEntry = (entry: string): string => entry.slice(entry.lastIndexOf('/'))
 
 export const pinView: View<Pin> = {

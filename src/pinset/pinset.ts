@@ -1,4 +1,4 @@
-/** Reads of the agreed pinset, whichever log keeps it. */
+/** The read interface of the agreed pinset, for both CRDT and Raft. */
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../component.ts'
 import type { PinJson } from '../pin/pin-json.ts'
@@ -11,21 +11,21 @@ export interface PinsFilter extends PinSelection, AbortOptions {
 }
 
 /**
- * Reads of the agreed pinset. Listings are streams, since there may be millions of pins. They come in the order of keys
+ * Reads the agreed pinset. Listings are streamed, since there may be millions of pins, and are sorted by key
  * (`cidKey`).
  */
 export interface PinsetReader {
   get: (cid: CID, options?: AbortOptions) => Promise<Pin | undefined>
   has: (cid: CID, options?: AbortOptions) => Promise<boolean>
-  /** The stored JSON line of one pin, as `lines` has it. */
+  /** Returns the stored JSON line of one pin, in the same form as `lines`. */
   line: (cid: CID, options?: AbortOptions) => Promise<Uint8Array | undefined>
-  /** Number of pins. It comes from a counter, without reading the pins. */
+  /** Returns the number of pins from a counter, without reading them. */
   count: () => number
   pins: (filter?: PinsFilter) => AsyncIterable<Pin>
-  /** Chunks of the stored JSON lines, without line ends: what listings and exports write. */
+  /** Yields the stored JSON lines in chunks, without line terminators. Used for listings and exports. */
   lines: (filter?: PinsFilter) => AsyncIterable<readonly Uint8Array[]>
-  /** Chunks of the lines as JSON values: for listings that need a few fields of millions of pins. */
+  /** Yields the lines as parsed JSON in chunks, for listings that need a few fields of millions of pins. */
   listed: (filter?: PinsFilter) => AsyncIterable<readonly PinJson[]>
-  /** Pins whose expiry is before `now` (unix ms), by index. */
+  /** Yields the pins that expire before `now` (Unix ms), using an index. */
   expired: (now: number, options?: AbortOptions) => AsyncIterable<Pin>
 }

@@ -1,4 +1,4 @@
-/** Reads of the pinset in the store: by key, and as ranges of records that are never all in memory. */
+/** Reads the pinset from the store, by key or by range, without ever loading all records into memory. */
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../component.ts'
 import { DecodeError } from '../errors.ts'
@@ -15,13 +15,13 @@ import type { PinsetReader, PinsFilter } from './pinset.ts'
 
 type PinRecords = ReadonlyArray<readonly [key: string, record: Uint8Array]>
 
-/** Lines that are parsed in one go: other requests get their turn in between. */
-const parsedTogether = 128
+/** Number of lines parsed per batch. Other requests can run between batches. */
+const parseBatchSize = 128
 
-/** False: these are no bytes of a line, but of a damaged record. */
+/** Returns false if the bytes cannot be a JSON line, which means that the record is damaged. */
 const isLine = (line: Uint8Array): boolean => line[0] === 0x7b && line[line.length - 1] === 0x7d
 
-/** The pinset in the records of a log that keeps them by `pinView`. */
+/** Reads the pinset from the records of a log that uses `pinView`. */
 export class StoredPinset implements PinsetReader {
   readonly #records: Records
   readonly count: () => number
@@ -91,8 +91,8 @@ export class StoredPinset implements PinsetReader {
 
   async *listed (filter: PinsFilter = {}): AsyncGenerator<readonly PinJson[]> {
     for await (const lines of this.lines(filter)) {
-      for (let from = 0; from < lines.length; from += parsedTogether) {
-        yield this.#parse(lines.slice(from, from + parsedTogether))
+      for (let from = 0; from < lines.length; from += parseBatchSize) {
+        yield this.#parse(lines.slice(from, from + parseBatchSize))
       }
     }
   }
@@ -125,7 +125,7 @@ export class StoredPinset implements PinsetReader {
     }
   }
 
-  /** Records alone: reading no keys is faster. */
+  /** Yields records without their keys, which is faster. */
   async *#values (filter: PinsFilter): AsyncGenerator<readonly Uint8Array[]> {
     const keys = await candidates(this.#records.store, this.#records.layout.indexes, filter)
     if (keys === undefined) {
@@ -136,7 +136,7 @@ export class StoredPinset implements PinsetReader {
     } else for await (const chunk of keys) yield (await this.#recordsOf(chunk, filter)).map(([, record]) => record)
   }
 
-  /** Records by key without their prefix. */
+  /** Yields records with their keys, stripped of the store prefix. */
   async *#entries (filter: PinsFilter): AsyncGenerator<PinRecords> {
     const { records, indexes, keyOf } = this.#records.layout
     const keys = await candidates(this.#records.store, indexes, filter)
@@ -149,7 +149,7 @@ export class StoredPinset implements PinsetReader {
     } else for await (const chunk of keys) yield await this.#recordsOf(chunk, filter)
   }
 
-  /** The records of those keys that still exist. */
+  /** Returns the records of the keys that still exist. */
   async #recordsOf (keys: readonly string[], { signal }: AbortOptions): Promise<PinRecords> {
     const records = await this.#records.store.getMany(keys.map(this.#records.layout.record), { signal })
     return keys.flatMap((key, at) => {

@@ -1,4 +1,4 @@
-/** Turns the changes of a log into what the store writes: records, index entries, and the number of listed items. */
+/** Translates log changes into store writes: records, index entries and the number of listed items. */
 import { equals } from 'multiformats/bytes'
 import type { StoreOperation } from '../store/store.ts'
 import type { RecordLayout } from './layout.ts'
@@ -7,18 +7,18 @@ import type { View } from './view.ts'
 
 export interface RecordChange {
   readonly key: string
-  /** What the store holds for the key. @default nothing */
+  /** The record currently stored for the key, if any. */
   readonly before?: KeyRecord | undefined
-  /** @default the key is gone */
+  /** The new record. If omitted, the key is removed. */
   readonly after?: Omit<KeyRecord, 'part'> | undefined
 }
 
-/** What became of an item. */
+/** A change to one item. */
 export interface ItemChange<T> {
   readonly key: string
-  /** Absent when the item is gone. */
+  /** Undefined if the item was removed. */
   readonly item: T | undefined
-  /** False: another writer wrote the same value again. */
+  /** False if the value is unchanged, because another writer wrote the same value again. */
   readonly isOther: boolean
 }
 
@@ -31,7 +31,10 @@ export interface RecordEffects<T> {
 
 const none = { operations: [], count: 0, change: undefined }
 
-/** The log adds its own operations (blocks and heads, or the index applied last), and writes all in one batch. */
+/**
+ * Computes the store operations for one change. The log adds its own (blocks and heads, or the applied index), and
+ * writes them all in one batch.
+ */
 export function recordEffects<T extends object> (
   view: View<T>,
   layout: RecordLayout,
@@ -54,7 +57,7 @@ export function recordEffects<T extends object> (
   return {
     operations: [put(part), ...isSame ? [] : indexed(view, layout, key, before, item)],
     count: countOf(part) - countOf(before?.part),
-    // Nobody hears of a value that is no item. A later version may have written it, and content would be unpinned.
+    // An undecodable value is not reported. A newer version may have written it, and reporting it would unpin content.
     change: item && { key, item, isOther: !isSame }
   }
 }
@@ -72,7 +75,7 @@ const removal = <T extends object>(
   change: before.part && { key, item: undefined, isOther: true }
 })
 
-/** The difference between the index entries of a key. */
+/** Returns the operations that update a key's index entries from the old item to the new one. */
 function indexed<T extends object> (
   view: View<T>,
   layout: RecordLayout,

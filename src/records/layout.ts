@@ -1,23 +1,21 @@
 /**
- * Where the records of a log lie in the store, below its namespace.
+ * The store keys of a log's records, within its namespace.
  *
  * <ns>/v<key>   the record of a key (record.ts)
- * <ns>/x/…      index entries, as the view names them (view.ts)
+ * <ns>/x/…      index entries, as defined by the view (view.ts)
  */
 export interface RecordLayout {
   readonly records: string
   readonly indexes: string
   readonly record: (key: string) => string
-  /** The key of the record with this name in the store. */
+  /** Converts a store key back to the record's key. */
   readonly keyOf: (name: string) => string
 }
 
-/** A key of one part that needs no escape: every pin has such a one. */
+/** Matches single-segment keys that need no escaping, which includes all pin keys. */
 const plain = /^\/[\w-]*$/
 
-/**
- * Keys are any text after a slash. The rest of a key is escaped into one part, so that `/a/b` does not lie below `/a`.
- */
+/** Escapes everything after a key's leading slash into one segment, so that `/a/b` is not stored below `/a`. */
 export const storedKey = (key: string): string =>
   plain.test(key) ? key : `/${encodeURIComponent(key.slice(1).toWellFormed())}`
 

@@ -1,16 +1,16 @@
-/** How far a log has come here; counts of DAG blocks, or of log entries. */
+/** The sync progress of the local log, counted in DAG blocks or log entries. */
 export interface LogProgress {
   readonly heads: number
   /** Priority of the highest head, or the last index of the log. */
   readonly height: number
-  /** Merged or applied here. */
+  /** Number merged or applied locally. */
   readonly synced: number
-  /** Known to exist, merged ones included. */
+  /** Number known to exist, including merged ones. */
   readonly known: number
-  /** Being brought here now, or next. */
+  /** Number being fetched or queued for fetching. */
   readonly queue: number
-  /** Missing below what is merged: remembered over restarts. */
+  /** Number of missing blocks that merged ones link to. Persisted across restarts. */
   readonly wanted: number
-  /** Something is missing, or the store was marked to be looked through. */
+  /** True if something is missing, or the store is marked for a full scan. */
   readonly dirty: boolean
 }

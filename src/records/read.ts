@@ -1,11 +1,11 @@
-/** Reads of items, whichever log keeps them. The pinset has its own reader, with indexes. */
+/** Reads items from any log. The pinset has its own reader, which uses indexes. */
 import type { AbortOptions } from '../component.ts'
 import { prefixRange } from '../store/store.ts'
 import { partOf, readRecord } from './record.ts'
 import type { Records } from './records.ts'
 import type { View } from './view.ts'
 
-/** The item of a key; undefined when there is none. */
+/** Returns the item for a key, or undefined if there is none. */
 export async function readItem<T extends object> (
   { store, layout, onDamage }: Records,
   view: View<T>,
@@ -19,13 +19,13 @@ export async function readItem<T extends object> (
 }
 
 export interface PartsRange extends AbortOptions {
-  /** What the keys begin with. @default anything */
+  /** Only read keys with this prefix. By default, all keys are read. */
   readonly prefix?: string | undefined
-  /** A bit for each tag. @default all */
+  /** Bit mask of the tags to include. By default, all tags are included. */
   readonly tags?: number | undefined
 }
 
-/** Chunks of the parts of all items, in the order of their stored keys: one range read. */
+/** Yields the listing parts of all items in chunks, sorted by stored key, using one range read. */
 export async function* readParts (
   { store, layout }: Records,
   { prefix = '/', tags, signal }: PartsRange = {}

@@ -1,16 +1,16 @@
-/** Stored form of what a log says of a key, with the part that listings need. */
+/** The storage format of a key's record: its current value and the precomputed part that listings need. */
 import { concat } from '../encoding/bytes.ts'
 import { readVarint, varintBytes } from '../encoding/varint.ts'
 import { DecodeError } from '../errors.ts'
 import type { Part } from './view.ts'
 
-/** The current value of a key. In Raft it has no id, and its priority is the index in the log. */
+/** The current value of a key. In Raft, the ID is empty and the priority is the log index. */
 export interface Stored {
-  /** Id of the block that brought the value. */
+  /** ID of the block that added the value. */
   readonly id: string
   readonly priority: number
   readonly value: Uint8Array
-  /** The greatest value, where the block wrote the key more than once and another of its values won. */
+  /** The greatest value, if the block wrote the key more than once and another of its values won. */
   readonly greatest?: Uint8Array | undefined
 }
 
@@ -18,11 +18,11 @@ export interface KeyRecord {
   readonly winner: Stored
   /** Number of live elements that did not win. */
   readonly others: number
-  /** Absent where the view does not list the value. */
+  /** Undefined if the view does not list the value. */
   readonly part: Part | undefined
 }
 
-/** flags, tag, and the offset of the part in four bytes */
+/** Header layout: flags (1 byte), tag (1 byte), offset of the part (4 bytes). */
 const headerLength = 6
 const hasPart = 1
 const hasGreatest = 2
@@ -48,8 +48,8 @@ export function encodeRecord ({ winner, others, part }: KeyRecord): Uint8Array {
 }
 
 /**
- * The bytes of a record's part, without decoding the rest. `tags` has one bit for each tag that is wanted. Undefined if
- * the part has another tag, or if there is none.
+ * Returns the bytes of a record's part without decoding the rest. Returns undefined if there is no part, or its tag is
+ * not in the bit mask `tags`.
  */
 export function partOf (record: Uint8Array, tags = -1): Uint8Array | undefined {
   const flags = record[0] ?? 0
@@ -59,7 +59,7 @@ export function partOf (record: Uint8Array, tags = -1): Uint8Array | undefined {
     : record.subarray(new DataView(record.buffer, record.byteOffset).getUint32(2))
 }
 
-/** Reads a record; values are copies. Throws DecodeError when the store's bytes are no record. */
+/** Decodes a record, copying its values. Throws DecodeError if the bytes are not a valid record. */
 export function decodeRecord (record: Uint8Array): KeyRecord {
   const reader = new Reader(record, headerLength)
   const flags = record[0] ?? 0
@@ -79,7 +79,7 @@ export function decodeRecord (record: Uint8Array): KeyRecord {
   }
 }
 
-/** The record; undefined when the bytes are none. */
+/** Decodes a record, or returns undefined if the bytes are not a valid record. */
 export function readRecord (record: Uint8Array): KeyRecord | undefined {
   try {
     return decodeRecord(record)

@@ -1,12 +1,12 @@
-/** The records of a log in the store: what readers of its items build on. */
+/** The stored records of a log, on which item readers are built. */
 import type { Store } from '../store/store.ts'
 import type { RecordLayout } from './layout.ts'
 
 export interface Records {
   readonly store: Store
   readonly layout: RecordLayout
-  /** Number of listed items. It comes from a counter, without reading the items. */
+  /** Returns the number of listed items from a counter, without reading them. */
   readonly count: () => number
-  /** Told when a record cannot be read: it is made anew, and listings go on without it. */
+  /** Called when a record is unreadable, so that it gets rebuilt. Listings continue without it. */
   readonly onDamage: () => void
 }

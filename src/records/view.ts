@@ -1,28 +1,24 @@
-/**
- * Tells a log what its values mean. It is all that a log, be it the CRDT or Raft, has to know about what it carries.
- */
+/** A view interprets the values of a log. It is all that the CRDT or Raft knows about the data that it replicates. */
 
-/** What a listing needs of an item. It is stored beside the value, so that listings need not decode the value. */
+/** The data that listings need for an item. Stored next to the value, so that listings need not decode the value. */
 export interface Part {
-  /** 0 to 31: listings skip parts by it. */
+  /** A number from 0 to 31 by which listings filter parts. */
   readonly tag: number
   readonly bytes: Uint8Array
 }
 
-/**
- * Pure and synchronous. It never reads the store, because that would cost a look-up for each record of a bulk merge.
- */
+/** Decodes values. Must be pure and synchronous: reading the store would cost one lookup per record in a bulk merge. */
 export interface View<T extends object> {
-  /** Raise it when parts or entries change. The next start then makes them again from the stored values. */
+  /** Increment this when parts or index entries change. The next start then rebuilds them from the stored values. */
   readonly version: number
-  /** The item that a value describes. If it is undefined, the value is stored but not listed. */
+  /** Decodes a value. If this returns undefined, the value is stored but not listed. */
   readonly read: (key: string, value: Uint8Array) => T | undefined
   readonly part: (item: T) => Part
-  /** Names in the indexes. Only the difference to those of the item before is written. */
+  /** Returns an item's index entries. Only the differences from the previous item's entries are written. */
   readonly entries: (key: string, item: T) => readonly string[]
 }
 
-/** A view that remembers the item of each value, and the part of each item. */
+/** A view that caches the item of each value and the part of each item. */
 export class RememberingView<T extends object> implements View<T> {
   readonly version: number
   readonly entries: View<T>['entries']
@@ -36,7 +32,7 @@ export class RememberingView<T extends object> implements View<T> {
     this.entries = view.entries
   }
 
-  /** Remembers the item of a value that the caller has encoded, so that it is never decoded. */
+  /** Caches the item of a value that the caller encoded, so that it is never decoded. */
   remember (value: Uint8Array, item: T): void {
     this.#items.set(value, item)
   }

@@ -1,6 +1,6 @@
 /**
- * A durable map that all members share. Every trusted author may change it at any time, and all members come to the
- * same map. Members announce their changes on a pubsub topic. The replica reads its values only through a view.
+ * A persistent, eventually consistent map shared by all peers. Any trusted peer may change it at any time, and
+ * announces its changes on a pubsub topic. The replica interprets values only through a view.
  */
 import type { PeerId } from '@libp2p/interface'
 import type { Clock, Logger, Startable } from '../component.ts'
@@ -29,43 +29,43 @@ import { type BatchingOptions, createWriter, type ReplicaWriter } from './writer
 
 export interface ReplicaComponents {
   readonly store: Store
-  /** Fetches blocks of other members; must serve `blocks` to them. */
+  /** Fetches blocks from other peers. Must also serve `blocks` to them. */
   readonly exchange: BlockExchange
   readonly pubsub: PubSub
-  /** Whose announcements count. */
+  /** Decides whose announcements are accepted. */
   readonly isTrusted: (peer: PeerId) => boolean
   readonly clock: Clock
   readonly logger: Logger
-  /** Where commits are counted. @default nobody reads them */
+  /** Records commit metrics. If omitted, they are not reported. */
   readonly measures?: Measures | undefined
-  /** @default nothing is traced */
+  /** If omitted, tracing is disabled. */
   readonly tracer?: Tracer | undefined
   /**
-   * Calls the listener for each connected member that is subscribed to the topic. Only such a member can receive our
+   * Calls the listener for each connected peer that subscribes to the topic, since only those can receive this peer's
    * heads. Returns a function that removes the listener.
    */
   readonly onConnect?: ((listener: (peer: PeerId) => void, topic: string) => () => void) | undefined
   /**
-   * Streams between members. Pinswarm members send each other many blocks in one stream.
-   * @default all blocks are fetched one by one
+   * Streams for bulk sync, in which pinswarm peers transfer many blocks at once. If omitted, all blocks are fetched one
+   * by one.
    */
   readonly streams?: SyncStreams | undefined
-  /** Numbers in [0, 1). @default Math.random */
+  /** Returns a random number in [0, 1). @default Math.random */
   readonly random?: (() => number) | undefined
 }
 
 export interface ReplicaOptions<T extends object> extends Omit<StoredReplicaOptions<T>, 'onMerged'> {
   readonly topic: string
   /**
-   * Each replica needs its own, because the frames do not say which replica their blocks belong to.
-   * @default that of the pinset
+   * The bulk sync protocol, by default the pinset's. Each replica needs its own, because frames do not identify their
+   * replica.
    */
   readonly syncProtocol?: string | undefined
   readonly batching?: BatchingOptions | undefined
-  /** Pause in ms between repairs of a dirty replica; 0 = only at start. @default 3_600_000 */
+  /** Interval in ms between repairs of a dirty replica. 0 repairs only at startup. @default 3_600_000 */
   readonly repairInterval?: number | undefined
   /**
-   * Pause in ms, ± 30 %, between announcements of heads that nobody else announced.
+   * Interval in ms, ± 30 %, between rebroadcasts of heads that no other peer has announced.
    * @default 60_000
    */
   readonly rebroadcastInterval?: number | undefined
@@ -77,27 +77,27 @@ export interface ReplicaStats {
   readonly heads: readonly Head[]
   /** Priority of the highest head. */
   readonly height: number
-  /** Something is missing, or may be. */
+  /** True if blocks are or may be missing. */
   readonly dirty: boolean
-  /** Blocks merged. */
+  /** Number of merged blocks. */
   readonly merged: number
-  /** Blocks known to exist and not merged. */
+  /** Number of blocks that are known to exist but not merged. */
   readonly missing: number
 }
 
-/** The change cannot be written: it breaks the rules, or is too long. */
+/** Thrown if a change violates the replica's rules or is too large. */
 export class ChangeRefusedError extends Error {
   override name = 'ChangeRefusedError'
 }
 
-/** Bytes of one value at most: a delta must have room for it. */
+/** Maximum value size in bytes, so that a value always fits into one delta. */
 export const maxValueBytes = maxDeltaBytes - 4096
 
 export class Replica<T extends object> implements Startable {
   readonly topic: string
   /** The blocks that this peer serves. */
   readonly blocks: LocalBlocks
-  /** What readers build on (records/read.ts). */
+  /** The stored records, for use with the readers in records/read.ts. */
   readonly records: Records
   readonly #components: ReplicaComponents
   readonly #options: ReplicaOptions<T>
@@ -147,7 +147,7 @@ export class Replica<T extends object> implements Startable {
       tracer,
       clock,
       logger,
-      // Members that have asked for this block get it at once. All others learn of it from the broadcast.
+      // Peers that have already requested this block get it immediately. All others learn of it from the broadcast.
       announce: async ({ cid }) => {
         this.#components.exchange.offer?.(cid)
         await this.#broadcaster.announce(cid, abort.signal)
@@ -192,16 +192,16 @@ export class Replica<T extends object> implements Startable {
   }
 
   /**
-   * Resolves when the change is durable here and announced; with batching, when it is queued. Throws
-   * ChangeRefusedError.
+   * Resolves when the change is stored locally and announced, or with batching, when it is queued. Throws
+   * ChangeRefusedError if the change is invalid.
    */
   async write (change: Change<T>): Promise<void> {
     const { key, value } = change
     if (value !== undefined && value.length > maxValueBytes) {
       throw new ChangeRefusedError(`the value takes ${value.length} bytes, more than fits into one change`)
     }
-    // Members clean the keys of each block that they read. So the author of an unclean key would store the value under
-    // another key than everybody else.
+    // Peers normalize the keys of each block that they read, so the author of a non-normalized key would store the
+    // value under a different key than all other peers.
     if (cleanKey(key) !== key) {
       throw new ChangeRefusedError(`${key} is no key: its clean form is ${cleanKey(key) ?? 'none'}`)
     }
@@ -244,7 +244,7 @@ export class Replica<T extends object> implements Startable {
     }
   }
 
-  /** Calls the listener whenever there is progress. Returns the function that stops it. */
+  /** Calls the listener whenever there is progress. Returns a function that removes the listener. */
   onProgress (listener: () => void): () => void {
     this.#listeners.add(listener)
     return () => {
@@ -252,29 +252,32 @@ export class Replica<T extends object> implements Startable {
     }
   }
 
-  /** When another member last told of its heads, in unix ms; -Infinity before. */
+  /** Returns when another peer last announced its heads, as Unix time in ms, or -Infinity if none has. */
   heardAt (): number {
     return this.#heardAt
   }
 
-  /** To be called when more peers may be trusted than before. Fetches the heads that they have already announced. */
+  /**
+   * Fetches the heads that newly trusted peers announced earlier. Call this when the set of trusted peers may have
+   * grown.
+   */
   hearIgnored (): void {
     if (this.#running === undefined) return
     for (const { heads, from } of this.#ignored.take(this.#components.isTrusted)) this.#sync.announce(heads, from)
   }
 
-  /** Fetches what is missing now, instead of at the next interval. */
+  /** Fetches missing blocks now instead of at the next repair interval. */
   async repair (): Promise<void> {
     this.#started()
     await this.#sync.repair()
   }
 
-  /** Sets whether the next repair looks through the whole DAG. */
+  /** Sets whether the next repair walks the whole DAG. */
   async setDirty (dirty: boolean): Promise<void> {
     await this.#stored.setDirty(dirty)
   }
 
-  /** Removes everything; only while stopped. */
+  /** Deletes all data. Only allowed while stopped. */
   async clear (): Promise<void> {
     if (this.#running !== undefined) throw new Error('the state can only be cleaned while the consensus is stopped')
     await this.#stored.clear()
@@ -285,7 +288,7 @@ export class Replica<T extends object> implements Startable {
     return this.#running
   }
 
-  /** Whether a message is delivered here and forwarded to other peers. */
+  /** Decides whether a pubsub message is delivered locally and forwarded to other peers. */
   #accepts ({ from, data }: PubSubMessage): boolean {
     const { isTrusted, logger, streams } = this.#components
     if (!isTrusted(from)) {
@@ -309,7 +312,7 @@ export class Replica<T extends object> implements Startable {
     this.#sync.announce(heads, from)
   }
 
-  /** Once at the start, then at each interval. */
+  /** Repairs a dirty replica at startup and then at each interval. */
   async #repairLoop (signal: AbortSignal): Promise<void> {
     const { clock, logger } = this.#components
     const interval = this.#options.repairInterval ?? 3_600_000

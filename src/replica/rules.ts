@@ -1,25 +1,25 @@
-/** Which changes count. */
+/** Validation rules that decide which changes a replica applies. */
 import type { Delta, DeltaBlock } from '../crdt/block.ts'
 
 export interface Rules {
   /**
-   * Raise it when answers change. The next start then merges all stored blocks again.
+   * Increment this when the rules change. The next start then merges all stored blocks again.
    * @default 1
    */
   readonly version?: number | undefined
   /**
-   * Why a change does not count; undefined where it does. A change without a value is a deletion. The block is kept and
-   * served in any case.
+   * Returns the reason for ignoring a change, or undefined to accept it. A change without a value is a deletion. The
+   * block is stored and served either way.
    *
-   * The answer must depend on key and value alone, because merge, repair and rebuild all ask. If it depended on the
-   * time, on an order or on other records, members would differ for ever.
+   * The result must depend only on the key and value, because merge, repair and rebuild all call this. If it depended
+   * on time, order or other records, peers would diverge permanently.
    */
   readonly refusal: (key: string, value?: Uint8Array) => string | undefined | Promise<string | undefined>
 }
 
 export const anyChange: Rules = { refusal: () => undefined }
 
-/** The block without the changes that the rules refuse. A promise only if the rules return one. */
+/** Returns the block without the changes that the rules refuse. Returns a promise only if the rules do. */
 export function counting (rules: Rules, block: DeltaBlock): DeltaBlock | Promise<DeltaBlock> {
   const { elements, tombstones } = block.delta
   const answers = [

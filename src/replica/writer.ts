@@ -1,4 +1,4 @@
-/** Turns changes into deltas: group commit, or batches by size and age. */
+/** Turns changes into deltas, either by group commit or in batches limited by size and age. */
 import type { Clock, Logger } from '../component.ts'
 import { errorText } from '../component.ts'
 import type { DeltaBlock } from '../crdt/block.ts'
@@ -8,11 +8,11 @@ import { traced } from '../observations/tracer.ts'
 import type { Change, Operation } from './store/operations.ts'
 import type { Commit, StoredReplica } from './store/stored-replica.ts'
 
-/** `crdt.batching`; off unless both size and age are above 0. */
+/** The `crdt.batching` settings. Batching is disabled unless both size and age are above 0. */
 export interface BatchingOptions {
   /** @default 0 */
   readonly maxBatchSize?: number | undefined
-  /** In ms. @default 0 */
+  /** In milliseconds. @default 0 */
   readonly maxBatchAge?: number | undefined
   /** @default 50_000 */
   readonly maxQueueSize?: number | undefined
@@ -38,7 +38,7 @@ export interface ReplicaWriter<T> {
 
 interface Components<T extends object> {
   readonly replica: Pick<StoredReplica<T>, 'commit' | 'liveIds'>
-  /** Tells the others of a new head. */
+  /** Announces a new head to other peers. */
   readonly announce: (block: DeltaBlock) => Promise<void>
   readonly measures: Measures
   readonly tracer?: Tracer | undefined
@@ -46,7 +46,7 @@ interface Components<T extends object> {
   readonly logger: Logger
 }
 
-/** Operations that one commit looks at. */
+/** Maximum number of operations considered per commit. */
 const maxWindow = 4096
 
 export const createWriter = <T extends object>(
@@ -62,10 +62,10 @@ function countCommit (measures: Measures, changes: number): void {
   measures.committedChanges += changes
 }
 
-/** Requests that one traced commit names. */
+/** Maximum number of requests that one traced commit links to. */
 const maxCauses = 64
 
-/** Commits within a trace span. Its parent is the first request that asked for one of the changes. */
+/** Commits within a trace span, whose parent is the first request that contributed a change. */
 async function commitTraced<T extends object> (
   { replica, tracer }: Components<T>,
   operations: () => ReadonlyArray<Operation<T>>,
@@ -87,8 +87,8 @@ interface Waiting<T> {
 }
 
 /**
- * Commits changes in groups. Those that come while a commit is being written form the next one. So it needs no timer,
- * and a single change does not wait.
+ * Commits changes in groups. Changes that arrive during a commit form the next group, so no timer is needed and a
+ * single change does not wait.
  */
 class GroupWriter<T extends object> implements ReplicaWriter<T> {
   readonly #components: Components<T>
@@ -126,16 +126,16 @@ class GroupWriter<T extends object> implements ReplicaWriter<T> {
           return window.map(({ operation }) => operation)
         }, () => this.#queue.slice(0, maxCauses).flatMap(({ cause }) => cause ?? []))
         if (block !== undefined) countCommit(this.#components.measures, done)
-        this.#answer(block, this.#queue.splice(0, done))
+        this.#acknowledge(block, this.#queue.splice(0, done))
       } catch (error) {
         for (const { reject } of this.#queue.splice(0, Math.max(1, window.length))) reject(error)
       }
     }
-    this.#draining = undefined // no await since the last look at the queue, so nothing is left in it
+    this.#draining = undefined // no await since the last check of the queue, so it is still empty
   }
 
-  /** The next commit does not wait for the announcement of this one. Announcements keep their order. */
-  #answer (block: DeltaBlock | undefined, settled: ReadonlyArray<Waiting<T>>): void {
+  /** Announces the block, then resolves the writes. Announcements stay in order, but do not delay the next commit. */
+  #acknowledge (block: DeltaBlock | undefined, settled: ReadonlyArray<Waiting<T>>): void {
     if (block === undefined) {
       for (const { resolve } of settled) resolve()
       return
@@ -153,7 +153,10 @@ interface Batching {
   readonly maxQueueSize: number
 }
 
-/** Answers when queued; commits by size, by age of the first item, and at the end. */
+/**
+ * Acknowledges a change once it is queued. Commits when the batch is full, when its first item is old enough, and on
+ * stop.
+ */
 class BatchWriter<T extends object> implements ReplicaWriter<T> {
   readonly #components: Components<T>
   readonly #batching: Batching
@@ -163,7 +166,7 @@ class BatchWriter<T extends object> implements ReplicaWriter<T> {
    * deletion is committed, its element is added here.
    */
   readonly #deletions = new Set<{ readonly key: string, readonly ids: string[] }>()
-  /** The traced requests that asked for the queued changes. */
+  /** The traced requests that caused the queued changes. */
   readonly #causes: TracePlace[] = []
   /** Number of committed operations, and callers that wait until it reaches their `count`. */
   #committed = 0
@@ -266,8 +269,8 @@ class BatchWriter<T extends object> implements ReplicaWriter<T> {
   }
 
   /**
-   * The deletions that still wait were asked for after these operations, so they also remove the elements that these
-   * added.
+   * Records committed operations. Pending deletions were requested after them, so they also remove the newly added
+   * elements.
    */
   #settle (committed: ReadonlyArray<Operation<T>>, block: DeltaBlock | undefined): void {
     this.#committed += committed.length

@@ -1,8 +1,8 @@
-/** What can go wrong with a store, whatever keeps it. */
+/** Errors common to all store implementations. */
 
 /**
- * `locked`: another process has it open; `damaged`: its files do not fit together; `closed`: used before open or after
- * close; `full`: no room to write.
+ * `locked`: another process has the store open. `damaged`: its files are inconsistent. `closed`: it was used before
+ * opening or after closing. `full`: there is no free space for the write.
  */
 export type StoreErrorReason = 'locked' | 'damaged' | 'closed' | 'full' | 'unavailable'
 

@@ -1,4 +1,4 @@
-/** A store in memory: for tests, simulations and peers that keep nothing. */
+/** An in-memory store for tests, simulations and peers without persistence. */
 import type { AbortOptions } from '../component.ts'
 import { StoreError } from './errors.ts'
 import type { BatchOptions, Store, StoreOperation, StoreRange } from './store.ts'
@@ -9,7 +9,7 @@ type Entry = readonly [key: string, value: Uint8Array]
 /** Items in one chunk of a range read. */
 const chunkSize = 1000
 
-/** Sorted lazily: writes collect in a map and are merged into a new sorted array by the next range read. */
+/** Sorts lazily: writes go to a map, and the next range read merges them into a new sorted array. */
 export class MemoryStore implements Store {
   readonly #values = new Map<string, Uint8Array>()
   readonly #unsorted = new Set<string>()
@@ -110,7 +110,7 @@ export class MemoryStore implements Store {
   }
 }
 
-/** Index of the first entry whose key is `key` or later. */
+/** Returns the index of the first entry whose key is not less than `key`. */
 function lowerBound (entries: readonly Entry[], key: string): number {
   let low = 0
   let high = entries.length

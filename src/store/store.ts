@@ -7,55 +7,56 @@ export type StoreOperation = { readonly type: 'put', readonly key: string, reado
 }
 
 export interface StoreRange extends AbortOptions {
-  /** Keys from here on, inclusive. */
+  /** Inclusive lower bound. */
   gte?: string | undefined
   gt?: string | undefined
-  /** Keys before this, exclusive. */
+  /** Exclusive upper bound. */
   lt?: string | undefined
   reverse?: boolean | undefined
   limit?: number | undefined
 }
 
 export interface BatchOptions extends AbortOptions {
-  /** Also survive power loss (fsync), not only a killed process. @default false */
+  /** Fsync the batch, so that it survives a power loss and not just a killed process. @default false */
   sync?: boolean | undefined
 }
 
 export interface Store {
   get: (key: string, options?: AbortOptions) => Promise<Uint8Array | undefined>
-  /** One answer per key, in order. */
+  /** Returns one result per key, in order. */
   getMany: (keys: readonly string[], options?: AbortOptions) => Promise<ReadonlyArray<Uint8Array | undefined>>
   has: (key: string, options?: AbortOptions) => Promise<boolean>
-  /** One answer per key, in order; values are not read. */
+  /** Returns one result per key, in order, without reading the values. */
   hasMany: (keys: readonly string[], options?: AbortOptions) => Promise<readonly boolean[]>
-  /** All or nothing, and durable against a kill of the process when it resolves. */
+  /** Applies the operations atomically. Once it resolves, they survive a killed process. */
   batch: (operations: readonly StoreOperation[], options?: BatchOptions) => Promise<void>
   /**
-   * Range reads come in chunks of up to about 1000 items. They are no snapshot. An entry that exists all the time comes
-   * once. One that is added or removed meanwhile may be missed. A slow reader holds nothing open in the store.
+   * Reads a range in chunks of up to about 1000 items. This is not a snapshot: an entry that exists throughout is
+   * returned once, but one that is added or removed meanwhile may be missed. A slow reader holds no resources in the
+   * store.
    */
   entries: (range: StoreRange) => AsyncIterable<ReadonlyArray<readonly [key: string, value: Uint8Array]>>
   keys: (range: StoreRange) => AsyncIterable<readonly string[]>
   values: (range: StoreRange) => AsyncIterable<readonly Uint8Array[]>
   /**
-   * Any batch may be missing, not only the last ones. That happens after a power loss, or when the store dropped
-   * damaged data.
+   * True if any batch may be missing, not just the latest ones. This happens after a power loss, or if the store
+   * dropped damaged data.
    * @default false
    */
   readonly mayHaveGaps?: boolean | undefined
   /**
-   * Call this after a batch failed, before reading for the next one. Afterwards the failed batch is either written or
-   * not, and that no longer changes.
+   * Recovers from a failed batch. Call it before reading for the next one. Afterwards, the failed batch is permanently
+   * either written or not written.
    */
   readonly mend?: (() => Promise<void>) | undefined
   close: () => Promise<void>
 }
 
-/** What is left of a range behind the last key that was read. */
+/** Returns the remainder of a range after the last key that was read. */
 export const rangeBehind = ({ gte, gt, lt, reverse }: StoreRange, last: string): StoreRange =>
   reverse === true ? { gte, gt, lt: last, reverse } : { gt: last, lt }
 
-/** The range of all keys that begin with `prefix`. */
+/** Returns the range of all keys that start with `prefix`. */
 export const prefixRange = (prefix: string): { gte: string, lt: string } => ({
   gte: prefix,
   lt: prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1)

@@ -1,6 +1,6 @@
 /**
- * The benches in a real Chromium: `npm run bench -- --browser [--rounds 3] [--only member,pins,content,tabs,scroll,size] [--profile FOLDER]`.
- * Peers are processes of their own, tabs are profiles of their own, everything on this machine's loopback.
+ * Benchmarks in a real Chromium: `npm run bench -- --browser [--rounds 3] [--only member,pins,content,tabs,scroll,size] [--profile FOLDER]`.
+ * Each peer is a separate process and each tab has a separate profile. All traffic uses loopback.
  */
 import { mkdir } from 'node:fs/promises'
 import { buildWebui } from '../../node/build/build-webui.ts'
@@ -13,15 +13,15 @@ import { onStage } from './browser/tabs.ts'
 
 export interface BrowserBenchOptions {
   readonly rounds: number
-  /** Names of benches; empty = all. */
+  /** Names of the benchmarks to run. Empty runs all. */
   readonly only: readonly string[]
   /** Sizes of the pinset, ascending. */
   readonly pins: readonly number[]
-  /** Where CPU profiles of the tabs go. */
+  /** Output folder for CPU profiles of the tabs. */
   readonly profile?: string | undefined
 }
 
-/** Runs them and returns the lines to print. */
+/** Runs the browser benchmarks and returns the lines to print. */
 export async function benchBrowser ({ rounds, only, pins, profile }: BrowserBenchOptions): Promise<readonly string[]> {
   const figures = new Figures()
   const wants = (name: string): boolean => only.length === 0 || only.includes(name)
@@ -32,7 +32,7 @@ export async function benchBrowser ({ rounds, only, pins, profile }: BrowserBenc
     figures.note('dashboard on top of it, kB gzipped', dashboard / 1000, '≤ 150')
   }
   if (wants('scroll')) await buildWebui()
-  // A profile should name functions as the sources do.
+  // Do not minify when profiling, so that function names match the sources.
   await onStage(profile === undefined, async (stage) => {
     if (wants('member')) await benchMember(stage, figures, rounds)
     if (wants('content')) await benchContent(stage, figures, 100, rounds, profile)

@@ -1,6 +1,6 @@
 /**
- * One keep-alive connection that asks one thing at a time, by hand on a socket: node:http took 0.17 ms of processor a request,
- * more than a server should need for a pin, and the load shares the machine with what it measures.
+ * A minimal keep-alive HTTP client on a raw socket, with one request at a time. node:http used 0.17 ms of CPU per
+ * request, more than a server should need for a pin, and the load generator shares the machine with the server.
  */
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
@@ -8,9 +8,9 @@ import { connect } from 'node:net'
 
 export interface SmallAnswer {
   readonly status: number
-  /** Chunks included, where it came in chunks. */
+  /** The raw body, including chunk framing if the response was chunked. */
   readonly text: string
-  /** Ms from the first byte out to the last one in. */
+  /** Milliseconds from the first byte sent to the last byte received. */
   readonly total: number
 }
 
@@ -49,7 +49,7 @@ export class Connection {
     return new Connection(socket, host)
   }
 
-  /** The answer must be a small one. */
+  /** Sends a request. The response must be small. */
   async ask (method: string, path: string): Promise<SmallAnswer> {
     return await new Promise((resolve, reject) => {
       if (this.#waiting !== undefined || this.#socket.destroyed) {
@@ -87,7 +87,7 @@ export class Connection {
   }
 }
 
-/** Runs `body` on so many connections at once; closes them all. */
+/** Runs `body` on `count` connections concurrently, then closes them. */
 export async function onConnections (
   base: string,
   count: number,

@@ -1,4 +1,6 @@
-/** `npm run bench -- --costs`: what nobody can go below on this machine, one thing at a time: signature, hash, fsync, round trip. */
+/**
+ * `npm run bench -- --costs`: measures this machine's baseline cost of a signature, a hash, an fsync and a round trip.
+ */
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { CID } from 'multiformats/cid'
 import { createHash, randomBytes } from 'node:crypto'
@@ -21,7 +23,7 @@ export interface Cost {
   readonly p99: number
 }
 
-/** Microseconds of each of `times` runs, after as many to warm up as a tenth. */
+/** Times `times` runs in microseconds, after a tenth as many warm-up runs. */
 async function timed (what: string, times: number, run: (index: number) => unknown): Promise<Cost> {
   for (let index = 0; index < times / 10; index++) await run(index)
   const all: number[] = []
@@ -74,7 +76,7 @@ async function diskCosts (folder: string): Promise<readonly Cost[]> {
   return costs
 }
 
-/** Answers every line with an HTTP answer of no content: a server that does nothing. */
+/** Starts a no-op server that responds to every request with HTTP 204. */
 export function serveNothing (listening: (port: number) => void): void {
   const server = createServer((socket) => {
     socket.setNoDelay(true).on('data', () => {
@@ -107,7 +109,7 @@ async function networkCosts (): Promise<readonly Cost[]> {
   }
 }
 
-/** Everything, in µs, as lines to print. */
+/** Runs all measurements and returns the lines to print, in µs. */
 export async function costLines (): Promise<readonly string[]> {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-costs-'))
   try {

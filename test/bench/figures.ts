@@ -1,4 +1,4 @@
-/** Every figure of the table, in its order, with the goal it has. */
+/** The measurements in the results table, in display order, with their goals. */
 import type { Goal } from './goals.ts'
 import { atLeast, atMost, both, bySize, each, reaching, within } from './goals.ts'
 
@@ -7,7 +7,7 @@ export interface Figure {
   readonly goal?: Goal | undefined
 }
 
-/** Median of the answer: `no worse` allows what two runs of the same program differ by. */
+/** Goal for response latency: no worse than the other server. */
 const noWorse = atMost(1)
 
 export const figures = {

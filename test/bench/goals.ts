@@ -1,34 +1,34 @@
-/** What a figure should reach, judged from the column of ours and the one beside it. */
+/** Goals for measurements, evaluated from pinswarm's column and the comparison column. */
 
-/** `size` is the number of pins the figure was measured with. */
+/** Evaluates a goal. `size` is the number of pins used in the measurement. */
 export type Goal = (ours: number | undefined, other: number | undefined, size: number) => Verdict
 
 export interface Verdict {
-  /** As printed; empty where nothing was promised for this size. */
+  /** The goal as printed. Empty if there is no goal for this size. */
   readonly text: string
-  /** Undefined where there is nothing to judge by. */
+  /** Undefined if the values needed to evaluate the goal are missing. */
   readonly met?: boolean | undefined
-  /** The further goal in brackets was met too. */
+  /** True if the stretch goal, printed in parentheses, was also met. */
   readonly further?: boolean | undefined
 }
 
 const none: Verdict = { text: '' }
 
-/** At least so many times the other; the second number is the further goal. */
+/** Requires at least `times` the other server's value. `further` is the stretch goal. */
 export const atLeast = (times: number, further?: number): Goal => (ours, other) => {
   const text = `≥ ${times}×${further === undefined ? '' : ` (${further}×)`}`
   if (ours === undefined || other === undefined) return { text }
   return { text, met: ours / other >= times, further: further === undefined ? undefined : ours / other >= further }
 }
 
-/** At most this part of the other. */
+/** Requires at most this fraction of the other server's value. */
 export const atMost = (part: number, further?: number): Goal => (ours, other) => {
   const text = `≤ ${part}×${further === undefined ? '' : ` (${further}×)`}`
   if (ours === undefined || other === undefined) return { text }
   return { text, met: ours / other <= part, further: further === undefined ? undefined : ours / other <= further }
 }
 
-/** At most this many, whatever the other needs. */
+/** Requires at most `limit`, regardless of the other server's value. */
 export const within = (limit: number, unit: string): Goal => (ours) => ({
   text: `≤ ${limit} ${unit}`,
   met: ours === undefined ? undefined : ours <= limit
@@ -38,7 +38,7 @@ export const reaching = (limit: number, unit: string): Goal => (ours) => ({
   met: ours === undefined ? undefined : ours >= limit
 })
 
-/** Both. */
+/** Requires both goals to be met. */
 export const both = (one: Goal, two: Goal): Goal => (ours, other, size) => {
   const [a, b] = [one(ours, other, size), two(ours, other, size)]
   return {
@@ -48,11 +48,11 @@ export const both = (one: Goal, two: Goal): Goal => (ours, other, size) => {
   }
 }
 
-/** For these numbers of pins only. */
+/** Selects a goal by number of pins. Other sizes have no goal. */
 export const bySize = (goals: Readonly<Record<number, Goal>>): Goal => (ours, other, size) =>
   goals[size]?.(ours, other, size) ?? none
 
-/** A promise for each column: a newcomer depends on whom it asks. */
+/** Applies a separate goal to each column, because a new peer's sync time depends on the source peer. */
 export const each = (mine: Goal, theirs: Goal): Goal => (ours, other, size) => {
   const [a, b] = [mine(ours, undefined, size), theirs(other, undefined, size)]
   if (a.text === '' && b.text === '') return none

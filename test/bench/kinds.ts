@@ -1,4 +1,4 @@
-/** The kinds of server the bench can start or is told of. */
+/** The kinds of server that the benchmark can start or connect to. */
 import { join } from 'node:path'
 import { createGoPeer, newSecret } from '../interop/programs.ts'
 import { createPeerProcess } from '../processes.ts'
@@ -9,14 +9,14 @@ import type { StandIn } from './stand-in-process.ts'
 import { startStandIn } from './stand-in-process.ts'
 import { fillStore } from './sync.ts'
 
-/** Pings as rare as by default, and no talk: what costs nothing in production should cost nothing here. */
+/** Uses the default ping interval and minimal logging, so that the benchmark has no overhead that production lacks. */
 const quiet = { CLUSTER_MONITORPINGINTERVAL: '15s', IPFS_CLUSTER_LOG_LEVEL: 'error' }
 
 const labelOf = (kind: string, { role }: Opening): string => role === undefined ? kind : `${kind}, ${role}`
 const joining = ({ join: address }: Opening): NodeJS.ProcessEnv =>
   address === undefined ? {} : { CLUSTER_PEERADDRESSES: address }
 
-/** The first address by TCP of a peer, with its identity. */
+/** Returns a peer's first TCP multiaddr, including its peer ID. */
 async function addressOf (base: string): Promise<string> {
   const { addresses } = JSON.parse((await call(base, 'GET', '/id')).body) as { addresses: readonly string[] }
   const address = addresses.find((each) => /^\/ip4\/127\.0\.0\.1\/tcp\/\d+\/p2p\//.test(each))
@@ -24,17 +24,17 @@ async function addressOf (base: string): Promise<string> {
   return address
 }
 
-/** Closes what is open at this moment. */
+/** The close functions of all currently open servers. */
 const open = new Set<() => Promise<void>>()
 
-/** Ends every process the bench has started: for whoever interrupts it. */
+/** Stops every process that the benchmark started. Called when it is interrupted. */
 export async function closeAll (): Promise<void> {
   await Promise.all([...open].map(async (close) => {
     await close()
   }))
 }
 
-/** Starts a peer; ends it, and the stand-in, when that fails and at `close`. */
+/** Starts a peer. Stops it and its mock kubo if the start fails, and on `close`. */
 async function opened (
   label: string,
   standIn: StandIn | undefined,
@@ -75,10 +75,10 @@ async function opened (
   }
 }
 
-/** `npm run build` makes it; without types to strip it starts faster, and is what users run. */
+/** The output of `npm run build`. This is what users run, and it starts faster because it has no types to strip. */
 export const builtProgram = join(import.meta.dirname, '../../dist/bin/ipfs-cluster-service.js')
 
-/** Ours: from the sources, or from another program. */
+/** A pinswarm server, run from the sources or from the given program. */
 export const ours = (program?: string): Kind => ({
   name: 'ours',
   controlled: true,
@@ -113,7 +113,7 @@ export const go: Kind = {
   }
 }
 
-/** A server that runs already: its pinset grows with each round, and nobody restarts it. */
+/** An already running server. It is never restarted, so its pinset grows with each round. */
 export const given = (name: string, base: string, pid: number | undefined): Kind => ({
   name,
   controlled: false,

@@ -1,6 +1,6 @@
 /**
- * The stand-in for kubo as a program: so that two servers are compared with the same, fast IPFS behind each.
- * `node test/bench/kubo-stand-in.ts PORT` prints its port when it listens (0 = any).
+ * Runs the mock kubo as a program, so that the compared servers use the same fast IPFS backend.
+ * `node test/bench/kubo-stand-in.ts PORT` prints its port once it is listening (0 picks any port).
  */
 import type { AddressInfo } from 'node:net'
 import { kuboStandIn } from '../kubo/stand-in.ts'

@@ -1,4 +1,7 @@
-/** Reads a listing over and over until it is killed: `node test/bench/list-reader.ts BASE PATH`. Says when the first bytes of each have come. */
+/**
+ * Reads a listing repeatedly until killed: `node test/bench/list-reader.ts BASE PATH`. Prints a line when each response
+ * starts.
+ */
 import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'
 import { request } from 'node:http'

@@ -1,4 +1,7 @@
-/** The load client: many keep-alive connections to one REST API, and the figures one run of it gives. Times in ms. */
+/**
+ * The load generator: drives one REST API over many keep-alive connections and returns the measurements. Times are in
+ * ms.
+ */
 import { CID } from 'multiformats/cid'
 import * as Digest from 'multiformats/hashes/digest'
 import { randomBytes } from 'node:crypto'
@@ -17,7 +20,7 @@ export interface Answer {
 
 const agent = new Agent({ keepAlive: true, maxSockets: 256 })
 
-/** One request, read to its end; the body is kept only when it is small. */
+/** Sends one request and reads the whole response. Keeps the body only if it is small. */
 export async function call (
   base: string,
   method: string,
@@ -66,7 +69,7 @@ export async function call (
   })
 }
 
-/** A CID nobody has pinned before. */
+/** Returns a random CID that has never been pinned. */
 export const freshCid = (): string => CID.createV1(0x55, Digest.create(0x12, randomBytes(32))).toString()
 
 export const quantile = (values: readonly number[], q: number): number =>
@@ -82,20 +85,20 @@ export interface PinRun {
 }
 
 export interface PinRunOptions {
-  /** @default -1, everywhere */
+  /** @default -1 (pin everywhere) */
   readonly replication?: number
-  /** The kubo behind the server: asked for its pins, where there is one, instead of the server for its queue. */
+  /** The server's mock kubo. If given, its pin count is polled instead of the server's queue. */
   readonly standIn?: Pick<StandIn, 'pins'> | undefined
-  /** Called every few seconds with how far it is. */
+  /** Called every few seconds with a progress message. */
   readonly progress?: (text: string) => void
 }
 
-/** Ms without one more pin after which a run is given up: it will not end. */
-const patience = 60_000
+/** Milliseconds without a new pin after which a run is aborted as stalled. */
+const stallTimeout = 60_000
 
-/** Resolves when no operation is left: as the stand-in says, which costs the server nothing, or as the server says. */
+/** Resolves when all pins are done. Polls the mock kubo if there is one, which puts no load on the server. */
 async function untilPinned (base: string, wanted: number, { standIn, progress }: PinRunOptions): Promise<void> {
-  let [told, grew, last] = [performance.now(), performance.now(), 0]
+  let [reportedAt, grew, last] = [performance.now(), performance.now(), 0]
   for (;;) {
     const has = await standIn?.pins()
     if (
@@ -105,11 +108,11 @@ async function untilPinned (base: string, wanted: number, { standIn, progress }:
     ) return
     const now = performance.now()
     if (has !== undefined && has > last) [grew, last] = [now, has]
-    if (has !== undefined && now - grew > patience) {
-      throw new Error(`kubo has ${has} of ${wanted} pins, and no more came in ${patience / 1000} s`)
+    if (has !== undefined && now - grew > stallTimeout) {
+      throw new Error(`kubo has ${has} of ${wanted} pins, and no more came in ${stallTimeout / 1000} s`)
     }
-    if (now - told > 5000) {
-      told = now
+    if (now - reportedAt > 5000) {
+      reportedAt = now
       progress?.(`${has ?? 'not yet all'} of ${wanted} pinned`)
     }
     await new Promise((resolve) => setTimeout(resolve, 20))
@@ -167,7 +170,7 @@ function* multipart (bytes: number, boundary: string): Iterable<Uint8Array> {
   yield Buffer.from(`\r\n--${boundary}--\r\n`)
 }
 
-/** MiB/s of one `add` of random bytes. */
+/** Adds random bytes once and returns the throughput in MiB/s. */
 export async function addRun (base: string, mebibytes: number, local: boolean): Promise<number> {
   const boundary = 'bench-boundary'
   const answer = await call(
@@ -181,7 +184,7 @@ export async function addRun (base: string, mebibytes: number, local: boolean): 
   return mebibytes / answer.total * 1000
 }
 
-/** A folder of new files of some 40 bytes each. */
+/** Yields a multipart body with a folder of new files of about 40 bytes each. */
 function* smallFiles (count: number, boundary: string): Iterable<Uint8Array> {
   const salt = randomBytes(8).toString('hex')
   for (let from = 0; from < count; from += 500) {
@@ -197,7 +200,7 @@ function* smallFiles (count: number, boundary: string): Iterable<Uint8Array> {
   yield Buffer.from(`--${boundary}--\r\n`)
 }
 
-/** Files a second of one `add` of so many. */
+/** Adds `count` small files in one request and returns the files per second. */
 export async function addSmallRun (base: string, count: number): Promise<number> {
   const boundary = 'bench-boundary'
   const answer = await call(base, 'POST', '/add?stream-channels=true', smallFiles(count, boundary), {

@@ -1,4 +1,4 @@
-/** Resident memory of processes over time, and what the bench did meanwhile. */
+/** Records the resident memory of processes over time, together with the benchmark's phases. */
 import { residentMemory } from './proc.ts'
 
 export interface Sample {
@@ -11,7 +11,7 @@ export interface Phase {
   to: number
 }
 
-/** What happened to one server and those who came with it; times in seconds from its beginning. */
+/** The samples of one server and its companion processes. Times are in seconds from the start of the track. */
 export interface Track {
   readonly title: string
   readonly lines: Map<string, Sample[]>
@@ -31,7 +31,7 @@ export class MemoryLog {
   #begun = 0
   #timer: NodeJS.Timeout | undefined
 
-  /** Everything from here on belongs to this track. */
+  /** Starts a new track, which receives all following samples and phases. */
   begin (title: string): void {
     this.#endPhase()
     this.#begun = performance.now()
@@ -41,7 +41,7 @@ export class MemoryLog {
     }, 1000)
   }
 
-  /** Until the next phase, or the end of the track. */
+  /** Starts a phase, which lasts until the next phase or the end of the track. */
   phase (name: string): void {
     this.#endPhase()
     const now = this.#now()
@@ -78,7 +78,7 @@ export class MemoryLog {
     for (const { track, label, pid } of this.#watched) {
       const line = track.lines.get(label) ?? []
       track.lines.set(label, line)
-      // A gap in the line where there was no process.
+      // NaN leaves a gap in the plot while the process is not running.
       line.push({ at: this.#now(), megabytes: residentMemory(pid()) ?? Number.NaN })
     }
   }

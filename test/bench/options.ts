@@ -1,4 +1,4 @@
-/** The command line of the bench of servers. */
+/** Parses the command line of the server benchmark. */
 import { existsSync } from 'node:fs'
 import { has } from '../prerequisites.ts'
 import { builtProgram, given, go, ours } from './kinds.ts'
@@ -8,7 +8,7 @@ import type { Kind } from './server.ts'
 export const rowNames = ['accept', 'list', 'one', 'memory', 'restart', 'newcomer', 'add', 'small', 'api'] as const
 export type RowName = typeof rowNames[number]
 
-/** As `parseArgs` gives them. */
+/** The options as returned by `parseArgs`. */
 export interface RawOptions {
   readonly pins?: string | undefined
   readonly clients: string
@@ -42,7 +42,7 @@ const pair = (text: string): [string, string] => {
   return [text.slice(0, at), text.slice(at + 1)]
 }
 
-/** A whole number above nothing, or an error that names the option. */
+/** Parses a positive integer, or throws an error that names the option. */
 function count (name: string, text: string): number {
   const value = Number(text)
   if (!Number.isInteger(value) || value < 1) throw new Error(`--${name} takes a whole number above 0, got ${text}`)
@@ -56,14 +56,14 @@ function rowsOf (only: string): ReadonlySet<RowName> {
   return new Set(known.length === 0 ? rowNames : known)
 }
 
-/** Ours first, then Go where it is and is wanted, then what was given by URL. */
+/** Returns the servers to measure: pinswarm, then Go if available and wanted, then those given by URL. */
 function kindsOf (options: RawOptions): readonly Kind[] {
   const pids = new Map(options.pid.map(pair))
   const others = options.url.map(pair).map(([name, base]) =>
     given(name, base, pids.has(name) ? count('pid', pids.get(name) ?? '') : undefined)
   )
   if (options['only-urls']) return others
-  // Hours of Go at a million pins are nothing to run into by accident.
+  // Go takes hours for a million pins, so that run needs an explicit --go.
   if (options.built && !existsSync(builtProgram)) throw new Error('--built needs `npm run build` first')
   return [
     ours(options.built ? builtProgram : undefined),
@@ -72,7 +72,7 @@ function kindsOf (options: RawOptions): readonly Kind[] {
   ]
 }
 
-/** What is to be run; throws with the name of the option that is wrong. */
+/** Validates the options. Throws an error that names the invalid option. */
 export function serverBenchOptions (options: RawOptions): ServerBenchOptions {
   const pins = count('pins', options.pins ?? (options.million ? '1000000' : '20000'))
   const kinds = kindsOf(options)

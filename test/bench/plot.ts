@@ -1,4 +1,4 @@
-/** Resident memory over time as an SVG: one line a process, what happened meanwhile shaded behind them. */
+/** Plots resident memory over time as SVG, with one line per process and the phases shaded behind them. */
 import type { Sample, Track } from './memory.ts'
 
 const [width, height, left, bottom, top] = [960, 260, 56, 28, 34]
@@ -7,14 +7,14 @@ const colours = ['#2166ac', '#b2182b', '#1b7837', '#762a83', '#b35806', '#4d4d4d
 export const escapeHtml = (text: string): string =>
   text.replace(/[&<>"]/g, (character) => `&#${character.charCodeAt(0)};`)
 
-/** A round step that divides `most` into about five. */
+/** Returns a round step size that divides `most` into about five intervals. */
 export function stepFor (most: number): number {
   const rough = Math.max(most, 1e-9) / 5
   const power = 10 ** Math.floor(Math.log10(rough))
   return power * ([1, 2, 5].find((factor) => factor * power >= rough) ?? 10)
 }
 
-/** `M x y L x y…`, a new beginning after each gap. */
+/** Builds an SVG path (`M x y L x y…`) that starts a new segment after each gap. */
 function path (samples: readonly Sample[], x: (at: number) => number, y: (megabytes: number) => number): string {
   let drawn = ''
   let gap = true
@@ -25,7 +25,7 @@ function path (samples: readonly Sample[], x: (at: number) => number, y: (megaby
   return drawn
 }
 
-/** The most of both axes, so that plots of several servers can be compared. */
+/** The maximum of both axes, shared so that the plots of several servers are comparable. */
 export interface Scale {
   readonly seconds: number
   readonly megabytes: number

@@ -1,4 +1,4 @@
-/** What /proc says of a process. */
+/** Reads process statistics from /proc. */
 import { readFileSync } from 'node:fs'
 
 const field = (pid: number, name: string): number | undefined => {
@@ -7,15 +7,15 @@ const field = (pid: number, name: string): number | undefined => {
     return kilobytes === undefined ? undefined : Number(kilobytes) * 1024 / 1e6
   } catch {
     return undefined
-  } // Between two lives of a server there is no process.
+  } // The process does not exist while a server restarts.
 }
 
-/** MB a process has in memory; undefined where there is none, or no /proc. */
+/** Returns a process's resident memory in MB, or undefined if the process or /proc does not exist. */
 export const residentMemory = (pid: number): number | undefined => field(pid, 'VmRSS')
-/** The most it ever had. */
+/** Returns a process's peak resident memory in MB. */
 export const peakMemory = (pid: number): number | undefined => field(pid, 'VmHWM')
 
-/** Seconds of processor all threads of a process have used; NaN where there is none. Linux counts them in hundredths. */
+/** Returns the CPU seconds used by all threads of a process, or NaN if it does not exist. Linux counts in 1/100 s. */
 export function processorTime (pid: number): number {
   try {
     const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? []
@@ -25,10 +25,10 @@ export function processorTime (pid: number): number {
   }
 }
 
-/** Who takes part in a run, by name; absent where the process is not known. */
+/** The PID getters of the processes in a run, by name. Undefined if the PID is unknown. */
 export type Parties = Readonly<Record<string, (() => number) | undefined>>
 
-/** Runs it, and says how many seconds of processor each party has used meanwhile. */
+/** Runs the function, and returns the CPU seconds that each process used meanwhile. */
 export async function withCosts<T> (
   parties: Parties,
   run: () => Promise<T>
@@ -43,6 +43,6 @@ export async function withCosts<T> (
   }
 }
 
-/** `server 0.50, client 0.06`: milliseconds of each for one of `count`. */
+/** Formats each process's CPU ms per operation, for example `server 0.50, client 0.06`. */
 export const costText = (seconds: ReadonlyMap<string, number>, count: number): string =>
   [...seconds].map(([name, spent]) => `${name} ${(spent / count * 1000).toFixed(2)}`).join(', ')

@@ -1,4 +1,4 @@
-/** Where a peer's main thread spends its time: CPU profiles of Node, added up by area. */
+/** Summarizes Node.js CPU profiles of a peer's main thread by code area. */
 import { readdir, readFile, rename } from 'node:fs/promises'
 import { join } from 'node:path'
 
@@ -17,19 +17,19 @@ interface Profile {
   readonly timeDeltas: readonly number[]
 }
 
-/** Environment of a Node process that should write its profile into this folder when it ends. */
+/** Returns the environment that makes a Node.js process write a CPU profile to this folder on exit. */
 export const profiling = (folder: string): NodeJS.ProcessEnv => ({
   NODE_OPTIONS: `--cpu-prof --cpu-prof-dir=${folder}`
 })
 
-/** Names what was written since the last call after what ran. */
+/** Renames the profile written since the last call to `<name>.cpuprofile`. */
 export async function nameProfile (folder: string, name: string): Promise<void> {
   for (const file of await readdir(folder)) {
     if (file.startsWith('CPU.')) await rename(join(folder, file), join(folder, `${name}.cpuprofile`))
   }
 }
 
-/** By function where it says enough, else by file; the first that fits. */
+/** Maps function names to areas. The first match wins, and `byFile` is the fallback. */
 const byFunction: ReadonlyArray<readonly [RegExp, string]> = [
   [/^\(idle\)$/, 'idle'],
   [/^\(garbage collector\)$/, 'garbage collection'],
@@ -68,7 +68,7 @@ function areaOf ({ functionName, url }: Frame, above: string | undefined): strin
   const named = byFunction.find(([pattern]) => pattern.test(functionName))?.[1]
   if (named === '?json' && url === '') return 'JSON'
   if (named !== undefined && named !== '?json') return named
-  // Built-ins count for who called them.
+  // Built-ins are attributed to their caller.
   if (url === '' && above !== undefined) return above
   return byFile.find(([pattern]) => pattern.test(url))?.[1] ?? 'other'
 }
@@ -79,7 +79,7 @@ export interface Share {
   readonly part: number
 }
 
-/** Self time by area, the most first; parts of what was not idle. */
+/** Returns self time by area, largest first, with each area's share of the non-idle time. */
 export function sharesOf ({ nodes, samples, timeDeltas }: Profile): readonly Share[] {
   const byId = new Map(nodes.map((node) => [node.id, node]))
   const areas = new Map<number, string>()
@@ -107,7 +107,7 @@ export function sharesOf ({ nodes, samples, timeDeltas }: Profile): readonly Sha
   ) => b.milliseconds - a.milliseconds)
 }
 
-/** What the profiles in a folder say, as lines to print. */
+/** Summarizes the profiles in a folder as lines to print. */
 export async function profileLines (folder: string): Promise<readonly string[]> {
   const lines: string[] = []
   for (const file of (await readdir(folder)).filter((name) => name.endsWith('.cpuprofile')).toSorted()) {

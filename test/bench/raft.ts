@@ -1,4 +1,4 @@
-/** Three peers with Raft on this machine: ours, Go's, and for elections both together. */
+/** Benchmarks a local three-peer Raft cluster: pinswarm, Go, and mixed clusters for elections. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Side } from '../interop/members.ts'
 import { has } from '../prerequisites.ts'
@@ -6,9 +6,12 @@ import { eventually, type RaftProcess, RaftProcesses, startReady } from '../raft
 import { call, freshCid, median, pinRun } from './load.ts'
 
 const elections = 7
-/** Go tells who leads only in its log. Lines about single pins are off, but for one of Go's that comes with "ready". */
+/**
+ * Go reports the leader only in its log. Per-pin log lines are off, except for one that Go logs at the same level as
+ * "ready".
+ */
 const env = { CLUSTER_MONITORPINGINTERVAL: '15s', IPFS_CLUSTER_LOG_LEVEL: 'error,cluster:info,raftlib:info' }
-const say = (text: string): boolean => process.stderr.write(`${text}\n`)
+const log = (text: string): boolean => process.stderr.write(`${text}\n`)
 
 type Figures = Map<string, number>
 
@@ -41,14 +44,14 @@ async function withCluster<T> (
     await cluster.found(sides)
     return await use(cluster.members)
   } catch (error) {
-    say(cluster.logs())
+    log(cluster.logs())
     throw error
   } finally {
     await cluster.close()
   }
 }
 
-/** From the kill of the leader until another one has won. */
+/** Returns the median time from killing the leader until another peer wins the election. */
 async function failover (members: readonly RaftProcess[]): Promise<number> {
   const times = []
   while (times.length < elections) {
@@ -58,7 +61,7 @@ async function failover (members: readonly RaftProcess[]): Promise<number> {
     await startReady(leader)
     await sleep(500)
   }
-  say(
+  log(
     `new leader among ${members.map(({ side }) => side).join(', ')}: ${
       times.map((time) => time.toFixed(2)).join(' ')
     } s`
@@ -72,7 +75,7 @@ async function underLoad (members: readonly RaftProcess[], pins: number, clients
   const follower = members.find((each) => each !== leader) as RaftProcess
   const note = (name: string, value: number): void => {
     figures.set(name, value)
-    say(`${leader.side}, ${name}: ${value.toFixed(2)}`)
+    log(`${leader.side}, ${name}: ${value.toFixed(2)}`)
   }
   const pinAt = async ({ base, ipfs }: RaftProcess, count: number): ReturnType<typeof pinRun> =>
     await pinRun(base, Math.ceil(count), clients, { standIn: ipfs })

@@ -1,4 +1,4 @@
-/** The report of a run: one page that needs nothing else, with the table and the memory of each process over time. */
+/** Renders a run's report as a self-contained HTML page, with the results table and each process's memory over time. */
 import type { Track } from './memory.ts'
 import { escapeHtml, plot, scaleOf } from './plot.ts'
 import type { Table } from './table.ts'
@@ -17,7 +17,7 @@ function rows ({ servers, rows: all }: Table): string {
   return `<table><thead><tr>${head}</tr></thead><tbody>${body.join('\n')}</tbody></table>`
 }
 
-/** `about` names the machine and the load. */
+/** Renders the report. `about` describes the machine and the load. */
 export function reportHtml (about: string, table: Table, tracks: readonly Track[]): string {
   const scale = scaleOf(tracks)
   return `<!doctype html>

@@ -1,4 +1,4 @@
-/** What rewards cost with 2,000 peers of 1 TB, and with a pin of 10 GiB. */
+/** Measures the cost of rewards with 2,000 peers of 1 TB each, and with a 10 GiB pin. */
 import * as dagCbor from '@ipld/dag-cbor'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { execFileSync } from 'node:child_process'
@@ -77,7 +77,7 @@ async function* drawing (store: Store): AsyncGenerator<string> {
   yield `reading ${count} pins and drawing for all peers: ${ms.toFixed(0)} ms in a slot, ${ofCore(ms)}`
 }
 
-/** The processor time of a real auditor, multiplied up. */
+/** Measures a real auditor's CPU time per audit, and extrapolates it to all peers. */
 async function* asking (owner: MemberSettings): AsyncGenerator<string> {
   const { member, close } = await startCommunity([owner], {}, blockSize)
   try {
@@ -121,7 +121,7 @@ async function* proving (store: Store, path: string, gibibytes: number): AsyncGe
   const [pin, begin] = [root.cid.toString(), performance.now()]
   const tree = await trees.build(pin)
   yield `the tree of ${gibibytes} GiB: ${(tree.bytes / 1000 / (performance.now() - begin)).toFixed(0)} MB/s`
-  // Takes the file out of the system's cache.
+  // Evicts the file from the page cache.
   execFileSync('dd', [`if=${path}`, 'iflag=nocache', 'count=0', 'status=none'])
   const times: number[] = []
   while (times.length < 200) {
@@ -142,7 +142,7 @@ async function* proving (store: Store, path: string, gibibytes: number): AsyncGe
 export async function* rewardsLines (): AsyncGenerator<string> {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-bench-'))
   const store = await openLevelStore(join(folder, 'store'))
-  // Simulated time has no timer that would keep the process.
+  // Keeps the process alive, because simulated time has no real timers.
   const alive = setInterval(() => {}, 1000)
   try {
     yield* settling()

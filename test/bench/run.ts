@@ -1,13 +1,13 @@
 /**
  * npm run bench -- [--pins 20000] [--clients 32] [--rounds 3] [--only accept,list,one,memory,restart,newcomer,add,small,api] [--add 256] [--small 20000]
  *   [--newcomer-pins 20000] [--newcomer-limit 150] [--url name=http://host:port]… [--pid name=PID]… [--only-urls] [--built] [--report FILE.html] [--profile FOLDER]
- *   A fresh peer before a stand-in for kubo, beside it Go's where GO_CLUSTER_BIN names its programs, and every server given by --url (servers.ts).
- * npm run bench -- --million [--go]   the same with 1,000,000 pins in one round, for ours alone unless asked; the newcomer joins the server that accepted them
+ *   Measures a fresh peer with a mock kubo, a Go peer if GO_CLUSTER_BIN is set, and every server given by --url (servers.ts).
+ * npm run bench -- --million [--go]   the same with 1,000,000 pins in one round, for pinswarm only unless --go is given; the new peer joins the server that accepted them
  * npm run bench -- --browser [--rounds 3] [--only member,pins,content,tabs,scroll,size] [--pins 20000,100000] [--profile FOLDER]   tabs (browser.ts)
- * npm run bench -- --sync [--rounds 3] [--pins 20000,100000] [--batch 1]   a pinset into a fresh Node member (sync.ts)
- * npm run bench -- --raft [--pins 20000]   three peers with Raft, ours and Go's (raft.ts)
+ * npm run bench -- --sync [--rounds 3] [--pins 20000,100000] [--batch 1]   syncs a pinset into a fresh Node peer (sync.ts)
+ * npm run bench -- --raft [--pins 20000]   three peers with Raft, pinswarm and Go (raft.ts)
  * npm run bench -- --rewards               audits and settlement; it writes 10 GiB (rewards.ts)
- * npm run bench -- --costs   what nobody can go below here: signature, hash, fsync, round trip (costs.ts)
+ * npm run bench -- --costs   baseline costs on this machine: signature, hash, fsync, round trip (costs.ts)
  */
 import { mkdir, writeFile } from 'node:fs/promises'
 import { availableParallelism, cpus, loadavg, totalmem } from 'node:os'

@@ -1,55 +1,55 @@
-/** A server of the REST API under test, and what one needs to know to open another of its kind. */
+/** Types for a REST API server under test, and for starting more servers of its kind. */
 import type { StandIn } from './stand-in-process.ts'
 
 export interface Server {
-  /** Kind and role, as the plot names it: `ours`, `ours, newcomer`. */
+  /** Kind and role as shown in the plot, such as `ours` or `ours, newcomer`. */
   readonly label: string
   /** REST URL. */
   readonly base: string
-  /** Absent where the bench does not know the process. */
+  /** Undefined if the benchmark does not know the server's process. */
   readonly pid?: (() => number) | undefined
-  /** Absent where the bench may not start and stop it. */
+  /** Undefined if the benchmark may not start and stop the server. */
   readonly control?: Control | undefined
-  /** What it wrote, where the bench started it. */
+  /** Returns the server's log output. Only available if the benchmark started it. */
   readonly log?: (() => string) | undefined
   readonly close: () => Promise<void>
 }
 
 export interface Control {
-  /** From spawn until the peer answers with a live IPFS identity, in ms. */
+  /** Starts the server. Returns the ms from spawn until it reports a live IPFS identity. */
   readonly start: () => Promise<number>
-  /** SIGTERM; resolves when the process is gone. */
+  /** Sends SIGTERM and resolves when the process has exited. */
   readonly stop: () => Promise<void>
-  /** Where another member reaches it. */
+  /** Returns the multiaddr at which other peers can reach the server. */
   readonly address: () => Promise<string>
-  /** The kubo behind it; absent with an embedded Helia. */
+  /** The server's mock kubo. Undefined with an embedded Helia. */
   readonly standIn?: StandIn | undefined
 }
 
 export interface Opening {
-  /** What it is for, where it is not the server itself. */
+  /** The server's purpose, if it is not the round's main server. */
   readonly role?: string
   readonly secret?: string
-  /** Address of a member to join. */
+  /** Address of a peer to join. */
   readonly join?: string
-  /** Ours only: the embedded store instead of a kubo. */
+  /** Pinswarm only: use the embedded store instead of kubo. */
   readonly helia?: boolean
-  /** Ours only: begins with this many pins, each a delta of its own. */
+  /** Pinswarm only: start with this many pins, one delta each. */
   readonly unbatched?: number
-  /** Ours only: a folder for CPU profiles, one written at each stop. */
+  /** Pinswarm only: output folder for CPU profiles. One is written at each stop. */
   readonly profile?: string | undefined
 }
 
 /** A kind of server: each `open` starts a fresh one, unless it was given by URL. */
 export interface Kind {
   readonly name: string
-  /** Why rows that need process control cannot be had; undefined where they can. */
+  /** True if the benchmark can start and stop the server, which some rows require. */
   readonly controlled: boolean
   readonly ours: boolean
   readonly open: (opening?: Opening) => Promise<Server>
 }
 
-/** Runs `body` with a server that is closed after it, whatever happens. */
+/** Runs `body` with the server, and always closes the server afterwards. */
 export async function withServer<T> (opened: Promise<Server>, body: (server: Server) => Promise<T>): Promise<T> {
   const server = await opened
   try {

@@ -1,4 +1,7 @@
-/** Runs the rows over the servers, in rounds: each server alone on the machine, fresh in each round, the order turned each time. */
+/**
+ * Runs the rows against the servers in rounds. Servers run one at a time, start fresh in each round, and alternate
+ * order.
+ */
 import { newSecret } from '../interop/programs.ts'
 import type { FigureName } from './figures.ts'
 import { MemoryLog } from './memory.ts'
@@ -17,7 +20,9 @@ import { small } from './rows/small.ts'
 import type { Kind, Server } from './server.ts'
 import { withServer } from './server.ts'
 
-/** By server, then by figure: a number or what was reached instead, for each round. */
+/**
+ * Results by server and measurement. Each round has a number, or a description of the progress made before a timeout.
+ */
 export type Results = ReadonlyMap<string, ReadonlyMap<FigureName, ReadonlyArray<number | string>>>
 
 export interface ServerBench {
@@ -28,7 +33,7 @@ export interface ServerBench {
 const onServer: readonly ServerRow[] = [list, one, memory, restart]
 const onTheirOwn: readonly OwnRow[] = [newcomer, add, small, api]
 
-/** Opens a server and watches it, and its kubo, until it is closed. */
+/** Opens a server, and monitors the memory of it and its kubo until it is closed. */
 async function watched (log: MemoryLog, opening: Promise<Server>): Promise<Server> {
   const server = await opening
   const { pid, control } = server
@@ -80,7 +85,7 @@ async function round (
     const profile = kind.ours ? settings.profile : undefined
     const secret = newSecret()
     await withServer(stage.open({ profile, secret }), async (server) => {
-      /** Ends a profile, with the process, and begins the next. */
+      /** Restarts the server to finish the current profile and start the next. */
       const profiled = async (name: string): Promise<void> => {
         if (profile === undefined) return
         await server.control?.stop()
@@ -109,7 +114,7 @@ async function round (
   }
 }
 
-/** Runs it all; what was measured until a failure is lost, because a table with holes would hide it. */
+/** Runs all rounds. A failure discards all results, because a table with gaps would hide it. */
 export async function benchServers (options: ServerBenchOptions): Promise<ServerBench> {
   const memory = new MemoryLog()
   const results = new Map(options.kinds.map((kind) => [kind.name, new Map<FigureName, Array<number | string>>()]))

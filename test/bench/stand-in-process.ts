@@ -1,4 +1,4 @@
-/** The kubo stand-in as a process of its own. */
+/** Runs the mock kubo in a separate process. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
@@ -8,7 +8,7 @@ import { call } from './load.ts'
 export interface StandIn {
   readonly port: number
   readonly pid: () => number
-  /** How many pins it has. */
+  /** Returns the number of pins in the mock kubo. */
   readonly pins: () => Promise<number>
   readonly stop: () => Promise<void>
 }

@@ -1,6 +1,6 @@
 /**
- * How long a fresh Node member takes for the pinset of another one, over TCP on loopback, both on LevelDB and in one process.
- * `batch`: pins in one delta.
+ * Measures how long a fresh Node peer takes to sync another peer's pinset over loopback TCP. Both use LevelDB and run
+ * in one process. `batch` is the number of pins per delta.
  */
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import type { PeerId } from '@libp2p/interface'
@@ -62,7 +62,10 @@ async function openMember (folder: string): Promise<Member> {
   return { store, transport, consensus, parts: [transport, exchange, consensus] }
 }
 
-/** Writes pins into a store that no member has open, `batch` of them in each delta; everywhere, or one copy each at `holder`. */
+/**
+ * Writes pins into a store that is not in use, `batch` per delta. They are pinned everywhere, or only at `holder` if
+ * given.
+ */
 export async function fillStore (folder: string, pins: number, batch: number, holder?: PeerId): Promise<void> {
   const where = holder === undefined
     ? { replicationFactorMin: -1, replicationFactorMax: -1 }
@@ -81,9 +84,9 @@ export async function fillStore (folder: string, pins: number, batch: number, ho
 }
 
 export interface SyncFigures {
-  /** From the connection of a fresh member until it has every pin. */
+  /** Time from connecting a fresh peer until it has every pin. */
   readonly seconds: number
-  /** Processor time of both members together. */
+  /** Combined CPU time of both peers. */
   readonly processor: number
 }
 
@@ -110,7 +113,7 @@ async function syncOnce (source: Member, pins: number): Promise<SyncFigures> {
   }
 }
 
-/** Medians for a pinset of this size. */
+/** Returns the median results for a pinset of this size. */
 export async function benchSync (pins: number, rounds: number, batch: number): Promise<SyncFigures> {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-sync-'))
   await fillStore(folder, pins, batch)
@@ -130,7 +133,7 @@ export async function benchSync (pins: number, rounds: number, batch: number): P
   }
 }
 
-/** The figures of each size as lines to print. */
+/** Returns the results for each size as lines to print. */
 export async function syncLines (sizes: readonly number[], rounds: number, batch: number): Promise<readonly string[]> {
   const lines: string[] = []
   for (const pins of sizes) {

@@ -1,4 +1,4 @@
-/** The table of figures: one column a server, the ratio of the first two, and what was promised. */
+/** The results table: one column per server, the ratio of the first two, and the goal. */
 import type { FigureName } from './figures.ts'
 import { figureNames, figures } from './figures.ts'
 import { median } from './load.ts'
@@ -29,14 +29,14 @@ const format = (value: number): string =>
     ? value.toFixed(1)
     : value.toFixed(2)
 
-/** The median; what was reached instead where more than half of the rounds did not get there. */
+/** Returns the median, or a progress description if at least half of the rounds did not finish. */
 function middle (values: ReadonlyArray<number | string> | undefined): number | string | undefined {
   if (values === undefined || values.length === 0) return undefined
   const numbers = values.filter((value) => typeof value === 'number')
   return numbers.length * 2 > values.length ? median(numbers) : values.find((value) => typeof value === 'string')
 }
 
-/** Figures that nobody has are left out. */
+/** Builds the table, omitting measurements for which no server has a value. */
 export function tableOf (results: Results, { pins, settings, kinds }: ServerBenchOptions): Table {
   const servers = [...results.keys()]
   const rows = figureNames.flatMap((name: FigureName) => {
@@ -57,7 +57,7 @@ export function tableOf (results: Results, { pins, settings, kinds }: ServerBenc
   return { servers, rows }
 }
 
-/** As lines of text. */
+/** Formats the table as lines of text. */
 export function tableText ({ servers, rows }: Table): readonly string[] {
   const lines = [
     ['', ...servers, servers.length > 1 ? `${servers[0]}/${servers[1]}` : '', 'goal', ''],

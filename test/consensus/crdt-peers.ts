@@ -1,4 +1,4 @@
-/** CRDT members on a network in memory. */
+/** Creates CRDT peers on an in-memory network. */
 import type { Clock } from '../../src/component.ts'
 import { silentLogger, systemClock } from '../../src/component.ts'
 import type { CrdtConsensus, CrdtConsensusOptions } from '../../src/consensus/crdt/crdt-consensus.ts'
@@ -30,9 +30,9 @@ export interface CrdtClusterOptions {
   readonly clock?: Clock
   readonly random?: () => number
   readonly store?: () => Store
-  /** Do not start or connect. */
+  /** Do not start or connect the peers. */
   readonly idle?: boolean
-  /** Members sync in bulk, too. */
+  /** Enables bulk sync. */
   readonly bulk?: boolean
 }
 

@@ -15,7 +15,7 @@ async function openCluster (count: number, options: CrdtClusterOptions): Promise
   return cluster
 }
 
-/** Everything a member knows that must be the same everywhere. */
+/** Serializes the state that must be identical on all peers. */
 async function digest ({ consensus }: CrdtMember): Promise<string> {
   const { heads, merged, missing } = consensus.stats()
   return JSON.stringify({
@@ -27,7 +27,7 @@ async function digest ({ consensus }: CrdtMember): Promise<string> {
   })
 }
 
-/** What the hooks left a member with: names by CID. */
+/** Replays a peer's hook calls, and returns the resulting pin names by CID. */
 function followed ({ told }: CrdtMember): Map<string, string> {
   const pins = new Map<string, string>()
   for (const line of told) {
@@ -38,7 +38,7 @@ function followed ({ told }: CrdtMember): Map<string, string> {
   return pins
 }
 
-/** Every block below the heads, read from one member. */
+/** Returns all blocks reachable from one peer's heads. */
 async function history ({ consensus }: CrdtMember): Promise<DeltaBlock[]> {
   const blocks = new Map<string, DeltaBlock>()
   const queue = consensus.stats().heads.map(({ cid }) => cid)
@@ -57,9 +57,9 @@ async function change (random: () => number, { consensus }: CrdtMember, step: nu
   else await consensus.log.put(testPin(number, { name: `s${step}` }))
 }
 
-describe('several replicas on a bad network', () => {
+describe('CRDT replicas on an unreliable network', () => {
   it.each([1, 2, 3, 4, 5, 6, 7, 8])(
-    'come to one pinset with losses, repetitions, partitions and restarts, seed %i',
+    'converge on one pinset despite message loss, duplicates, partitions and restarts (seed %i)',
     async (seed) => {
       const random = seededRandom(seed)
       const clock = new ManualClock()
@@ -109,7 +109,7 @@ describe('several replicas on a bad network', () => {
     }
   )
 
-  it('bring a newcomer up to date, who hears of one head only', async () => {
+  it('sync the whole pinset to a new peer that receives only one head', async () => {
     const { members, network } = await openCluster(2, { idle: true })
     const [author, newcomer] = members as [CrdtMember, CrdtMember]
     await author.transport.start()
@@ -126,7 +126,7 @@ describe('several replicas on a bad network', () => {
     expect(followed(newcomer)).toEqual(followed(author))
   })
 
-  it('keep out who is not trusted, until he is', async () => {
+  it("ignore a peer's changes until it becomes trusted", async () => {
     const clock = new ManualClock()
     const { members } = await openCluster(3, { clock, consensus: { trustedPeers: [testPeer(1), testPeer(2)] } })
     const [one, two, stranger] = members as [CrdtMember, CrdtMember, CrdtMember]
@@ -138,7 +138,7 @@ describe('several replicas on a bad network', () => {
     })
     await clock.advance(300_000)
     expect(counts()).toEqual([1, 1, 2])
-    // No time passes: nobody has to say again what he said.
+    // No time passes, so the heads are fetched without being announced again.
     one.consensus.trust.trust(testPeer(3))
     two.consensus.trust.configure('*')
     await vi.waitFor(() => {
@@ -146,7 +146,7 @@ describe('several replicas on a bad network', () => {
     })
   })
 
-  it('keep what a peer wrote that is not trusted any more, and take nothing further', async () => {
+  it('keep the earlier changes of a peer that is no longer trusted, and ignore its new ones', async () => {
     const clock = new ManualClock()
     const { members } = await openCluster(2, { clock })
     const [one, other] = members as [CrdtMember, CrdtMember]
@@ -165,7 +165,7 @@ describe('several replicas on a bad network', () => {
     })
   })
 
-  it('let a concurrent pin win against an unpin, on every side', async () => {
+  it('let a pin win over a concurrent unpin on both sides of a partition', async () => {
     const clock = new ManualClock()
     const { members, network } = await openCluster(2, { clock })
     const [one, two] = members as [CrdtMember, CrdtMember]

@@ -1,4 +1,4 @@
-/** Go members that say nothing: who makes which of them speak, when, and how often. */
+/** Tests which peers prompt silent Go peers to announce their heads, when, and how often. */
 import { expect, it } from 'vitest'
 import { silentLogger } from '../../src/component.ts'
 import { encodeBroadcast } from '../../src/crdt/broadcast.ts'
@@ -14,13 +14,13 @@ const minute = 60_000
 
 interface GoMember {
   readonly transport: Transport
-  /** Calls that came, refused ones included. */
+  /** The RPC calls received, including refused ones. */
   readonly calls: string[]
   readonly pins: Pin[]
   readonly announce: () => Promise<void>
 }
 
-/** A member as a newcomer sees Go's: silent until it writes. */
+/** Creates a mock Go peer, which announces no heads until it writes. */
 async function goMember (
   cluster: TestCluster,
   number: number,
@@ -97,7 +97,7 @@ async function pass (cluster: TestCluster, ms: number): Promise<void> {
 
 const callsTo = (members: readonly GoMember[]): string[] => members.flatMap(({ calls }) => calls)
 
-it('a newcomer makes one Go member write, once, and has it removed', async () => {
+it('a new peer makes one Go peer add a dummy pin once, and then remove it', async () => {
   const cluster = new TestCluster()
   const members = await goMembers(cluster, 3)
   await newcomers(cluster, 1)
@@ -111,20 +111,20 @@ it('a newcomer makes one Go member write, once, and has it removed', async () =>
   expect((pin?.expireAt ?? 0) - cluster.clock.now()).toBeLessThan(0)
 })
 
-it('what is not heard the first time is said again when gossip is sure to reach the newcomer', async () => {
+it('delays removing the dummy pin until gossip can reach the new peer if the first announcement is missed', async () => {
   const cluster = new TestCluster()
   const members = await goMembers(cluster, 3, { isHeard: false })
   await newcomers(cluster, 1)
   await pass(cluster, 10_000)
   expect(callsTo(members)).toEqual(['Status', 'LogPin'])
-  // The clock is put back.
+  // Set the clock back.
   const { now } = cluster.clock
   cluster.clock.now = () => now() - 60 * minute
   await pass(cluster, minute)
   expect(callsTo(members)).toEqual(['Status', 'LogPin', expect.stringMatching(/^LogUnpin /)])
 })
 
-it('of many newcomers one asks, for all', async () => {
+it('only one of several new peers prompts a Go peer', async () => {
   const cluster = new TestCluster()
   const members = await goMembers(cluster, 2)
   await newcomers(cluster, 5)
@@ -132,7 +132,7 @@ it('of many newcomers one asks, for all', async () => {
   expect(members.flatMap(({ pins }) => pins)).toHaveLength(1)
 })
 
-it('nobody is asked after somebody has spoken', async () => {
+it('does not prompt a Go peer once any peer has announced its heads', async () => {
   const cluster = new TestCluster()
   const members = await goMembers(cluster, 2)
   await newcomers(cluster, 1)
@@ -145,7 +145,7 @@ it('nobody is asked after somebody has spoken', async () => {
 it.each<[string, MemberOptions]>([
   ['follower', { followerMode: true }],
   ['peer that does not trust them', { crdt: { trustedPeers: [] } }]
-])('a %s asks nobody', async (_, options) => {
+])('a %s does not prompt Go peers', async (_, options) => {
   const cluster = new TestCluster()
   const members = await goMembers(cluster, 2)
   await newcomers(cluster, 1, options)
@@ -153,14 +153,14 @@ it.each<[string, MemberOptions]>([
   expect(callsTo(members)).toEqual([])
 })
 
-it('members of ours are not made to write', async () => {
+it('does not prompt pinswarm peers to write', async () => {
   const cluster = new TestCluster()
   await newcomers(cluster, 3)
   await pass(cluster, minute)
   expect(cluster.members.map(({ peer }) => peer.consensus.progress().height)).toEqual([0, 0, 0])
 })
 
-it('three refusals are enough', async () => {
+it('stops prompting Go peers after three refusals', async () => {
   const cluster = new TestCluster()
   const members = await goMembers(cluster, 5, { trusts: false })
   await newcomers(cluster, 1)
@@ -168,7 +168,7 @@ it('three refusals are enough', async () => {
   expect(callsTo(members)).toEqual(['refused', 'refused', 'refused'])
 })
 
-it('who is not ready to write is left alone, and the next one asked', async () => {
+it('skips a Go peer whose state is not open yet, and prompts the next one', async () => {
   const cluster = new TestCluster()
   const starting = await goMembers(cluster, 2, { isOpen: false })
   const ready = await goMember(cluster, 200)
@@ -178,7 +178,7 @@ it('who is not ready to write is left alone, and the next one asked', async () =
   expect(ready.pins).toHaveLength(1)
 })
 
-it('after a partition it asks again, but not each time that a connection comes and goes', async () => {
+it('prompts a Go peer again after a partition, but rate-limits prompts on a flapping connection', async () => {
   const cluster = new TestCluster()
   const members = await goMembers(cluster, 1)
   await newcomers(cluster, 1)

@@ -8,7 +8,7 @@ import { below, honestHistory, keyOf, pick, shuffled, valueOf, wildHistory } fro
 
 const seeds = Array.from({ length: 40 }, (_, index) => index + 1)
 
-/** Values with their priorities, as GoRules prints them. */
+/** Returns the values with their priorities, in the format of `GoRules.state`. */
 function fullState (model: Model): Record<string, string> {
   const entries = [...model.keys].flatMap(([key, { winner }]) =>
     winner === undefined ? [] : [[key, `${winner.priority} ${hex(winner.value)}`] as const]
@@ -16,7 +16,7 @@ function fullState (model: Model): Record<string, string> {
   return Object.fromEntries(entries.sort(([one], [other]) => one < other ? -1 : 1))
 }
 
-/** The same blocks in groups of random size. */
+/** Merges the blocks in groups of random size. */
 function mergeInGroups (random: () => number, model: Model, blocks: readonly DeltaBlock[]): void {
   for (let at = 0; at < blocks.length;) {
     const size = 1 + below(random, 6)
@@ -25,8 +25,8 @@ function mergeInGroups (random: () => number, model: Model, blocks: readonly Del
   }
 }
 
-describe('the merge rules', () => {
-  it('are those of the Go peers, step by step, also for blocks nobody honest writes', () => {
+describe('CRDT merge rules', () => {
+  it('match the Go implementation after every block, including blocks that no honest peer would write', () => {
     for (const seed of seeds) {
       const random = seededRandom(seed)
       const go = new GoRules()
@@ -39,7 +39,7 @@ describe('the merge rules', () => {
     }
   })
 
-  it('come to one state in any order, in any groups, with repetitions', () => {
+  it('converge regardless of block order, grouping and duplicates', () => {
     for (const seed of seeds) {
       const random = seededRandom(seed)
       const blocks = honestHistory(random)
@@ -58,7 +58,7 @@ describe('the merge rules', () => {
     }
   })
 
-  it('come to one state when heads are heard in any order, some of them late', () => {
+  it('converge when heads arrive in any order, some of them late', () => {
     for (const seed of seeds) {
       const random = seededRandom(seed)
       const blocks = honestHistory(random, { authors: 4, steps: 60, keys: 4 })
@@ -67,7 +67,7 @@ describe('the merge rules', () => {
         const model = new Model()
         const heard = shuffled(random, blocks).filter(() => random() > 0.4)
         for (const { cid } of heard) model.receive(cid, all, pick(random, ['parents first', 'top down']))
-        // The repair: sooner or later every last head is announced again.
+        // Simulates rebroadcast: every final head is eventually announced again.
         const links = new Set(blocks.flatMap((block) => block.links.map(String)))
         for (const { cid } of shuffled(random, blocks)) if (!links.has(cid.toString())) model.receive(cid, all)
         return [fullState(model), model.headCids()]
@@ -77,8 +77,8 @@ describe('the merge rules', () => {
   })
 })
 
-describe('a replica that writes', () => {
-  it('names every live element when it deletes, and writes nothing for what is not there', () => {
+describe('CRDT commits', () => {
+  it('tombstone every live element of a deleted key, and write nothing for an absent key', () => {
     const [one, other] = [new Model(), new Model()]
     const first = one.commit([[keyOf(1), valueOf(1, 'one')]])
     const second = other.commit([[keyOf(1), valueOf(1, 'other')]])
@@ -91,7 +91,7 @@ describe('a replica that writes', () => {
     expect(one.commit([[keyOf(2)]])).toBeUndefined()
   })
 
-  it('lets the last change of a key in one commit count', () => {
+  it('keep only the last change to a key within one commit', () => {
     const model = new Model()
     model.commit([[keyOf(1), valueOf(1, 'old')]])
     expect(model.commit([[keyOf(2), valueOf(2, 'never')], [keyOf(2)]])).toBeUndefined()
@@ -105,7 +105,7 @@ describe('a replica that writes', () => {
     expect(model.state()).toEqual({ [keyOf(1)]: hex(valueOf(1, 'c')) })
   })
 
-  it('refuses to merge tombstones without every element of the key', async () => {
+  it('refuse to merge tombstones unless all elements of the key were read', async () => {
     const { mergeKey } = await import('../../src/crdt/set.ts')
     expect(() =>
       mergeKey({ ...unknownKey, unread: 1 }, { id: '/A', priority: 1, tombstones: ['/B'], values: [] }, () => true)

@@ -20,19 +20,19 @@ const flip = (bytes: Uint8Array, flips: ReadonlyArray<readonly [number, number]>
   return changed
 }
 
-describe('blocks', () => {
+describe('block decoding', () => {
   const block = encodeBlock({
     elements: [{ key: keyOf(1), value: valueOf(1, 'one') }],
     tombstones: [{ key: keyOf(2), id: keyOf(3) }],
     priority: 7
   }, [testCid(4), testCid(3)])
 
-  it('come back as they were', () => {
+  it('round-trips a block', () => {
     expect(decodeBlock(block.cid, block.bytes)).toEqual(block)
     expect(block.links.map(String)).toEqual([testCid(3), testCid(4)].map(String))
   })
 
-  it('are refused when they are not what the CID names', () => {
+  it('rejects a block that does not match its CID or is too large', () => {
     expect(() => decodeBlock(block.cid, flip(block.bytes, [[3, 1]]))).toThrow('other bytes')
     expect(() => decodeBlock(testCid(1), block.bytes)).toThrow('not dag-pb')
     expect(() => decodeBlock(CID.createV1(dagPb.code, createDigest(0x13, new Uint8Array(64))), block.bytes)).toThrow(
@@ -41,13 +41,13 @@ describe('blocks', () => {
     expect(() => decodeBlock(block.cid, new Uint8Array(maxBlockBytes + 1))).toThrow('bytes')
   })
 
-  it('are refused with too many links', () => {
+  it('rejects a block with too many links', () => {
     const links = Array.from({ length: maxLinks + 1 }, (_, index) => ({ Hash: testCid(index), Name: '', Tsize: 0 }))
     const bytes = dagPb.encode({ Data: encodeDelta(block.delta), Links: links })
     expect(() => decodeBlock(cidOf(bytes), bytes)).toThrow('links')
   })
 
-  it('may leave out the name and size of links, and have no delta', () => {
+  it('accepts a block with no delta and with links that lack a name and size', () => {
     const bytes = dagPb.encode({ Links: [{ Hash: testCid(3) }] })
     expect(decodeBlock(cidOf(bytes), bytes)).toMatchObject({
       links: [testCid(3)],
@@ -56,25 +56,25 @@ describe('blocks', () => {
   })
 })
 
-it('a broadcast with a CID of version 0 that is spelled out is refused, as by Go', () => {
+it('rejects a broadcast whose CID has an explicit version 0 prefix, as Go does', () => {
   const bytes = unhex(
     '0a260a240000002010eb99fd03c910aab5c53c7f64bb27d9d680d0ff50f0b985d0e92b2d72188747'
   )
   expect(() => decodeBroadcast(bytes)).toThrow('Invalid CID version')
 })
 
-describe('deltas', () => {
-  it('are refused with more entries than fit into memory', () => {
+describe('delta decoding', () => {
+  it('rejects a delta with more entries than the limit', () => {
     const empty = Uint8Array.from({ length: 2 * (maxDeltaEntries + 1) }, (_, index) => index % 2 === 0 ? 0x0a : 0)
     expect(() => decodeDelta(empty)).toThrow('entries')
   })
 
-  it('are refused with a height that is no exact number', () => {
+  it('rejects a delta whose priority is not a safe integer', () => {
     const bytes = toBinary(DeltaSchema, create(DeltaSchema, { priority: 2n ** 63n }))
     expect(() => decodeDelta(bytes)).toThrow('priority')
   })
 
-  it('clean keys as the Go peers do, and leave out what names nothing', () => {
+  it('normalizes keys as Go peers do, and drops invalid keys and IDs', () => {
     const element = (key: string) => create(ElementSchema, { key, id: '/IGNORED', value: Uint8Array.of(1) })
     const tombstone = (key: string, id: string) => create(ElementSchema, { key, id })
     const bytes = toBinary(
@@ -108,7 +108,7 @@ describe('deltas', () => {
     expect([tombstones, priority]).toEqual([[{ key: '/ABC', id: '/DEF' }], 3])
   })
 
-  it('come back as they were, whatever is in them', () => {
+  it('round-trips arbitrary deltas', () => {
     const name = fc.string({ unit: fc.constantFrom('A', 'Z', '2', '7'), minLength: 1, maxLength: 60 }).map((text) =>
       `/${text}`
     )
@@ -123,19 +123,19 @@ describe('deltas', () => {
   })
 })
 
-describe('broadcasts', () => {
-  it('carry several heads', () => {
+describe('broadcast decoding', () => {
+  it('round-trips a broadcast with several heads', () => {
     const heads = [testCid(1), testCid(2), testCid(3)]
     expect(decodeBroadcast(encodeBroadcast(heads)).map(String)).toEqual(heads.map(String))
     expect(decodeBroadcast(encodeBroadcast([]))).toEqual([])
   })
 
-  it('may be the bare CID of a very old peer', () => {
+  it('accepts the bare CID that very old peers send', () => {
     const legacy = CID.createV0(testCid(1).multihash as Parameters<typeof CID.createV0>[0])
     expect(decodeBroadcast(legacy.bytes).map(String)).toEqual([legacy.toString()])
   })
 
-  it('are refused when too large, or with a CID that is none', () => {
+  it('rejects a broadcast that is too large or contains an invalid CID', () => {
     expect(() => decodeBroadcast(new Uint8Array(maxBroadcastBytes + 1))).toThrow('bytes')
     expect(() => decodeBroadcast(encodeBroadcast(Array.from({ length: maxLinks + 1 }, () => testCid(1))))).toThrow(
       'too many'

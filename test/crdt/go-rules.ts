@@ -1,4 +1,4 @@
-/** The merge rules of Go's CRDT, written down literally: slow, and what the real core is measured by. */
+/** A literal, slow implementation of the Go CRDT's merge rules, used as the reference for the real one. */
 import type { DeltaBlock } from '../../src/crdt/block.ts'
 import { compareBytes } from '../../src/encoding/bytes.ts'
 import { hex } from './model.ts'

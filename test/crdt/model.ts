@@ -1,4 +1,4 @@
-/** A replica in memory, made of the pure core alone: what any store must come to. */
+/** An in-memory replica built only from the pure CRDT core. Every stored replica must reach the same state. */
 import type { CID } from 'multiformats/cid'
 import { type DeltaBlock, encodeBlock } from '../../src/crdt/block.ts'
 import { DeltaDraft } from '../../src/crdt/draft.ts'
@@ -18,7 +18,7 @@ export class Model {
   readonly #wanted = new Set<string>()
   heads: Heads = new Map()
 
-  /** Puts are [key, value], deletes are [key]; undefined when nothing changes. */
+  /** Commits puts ([key, value]) and deletes ([key]). Returns undefined if nothing changes. */
   commit (operations: ReadonlyArray<readonly [key: string, value?: Uint8Array]>): DeltaBlock | undefined {
     const draft = new DeltaDraft()
     for (const [key, value] of operations) {
@@ -49,7 +49,10 @@ export class Model {
     }
   }
 
-  /** What a peer does with an announced head: everything below it that is not here is fetched, and merged as one group or from the top down. */
+  /**
+   * Handles an announced head as a peer does: fetches its missing ancestors, and merges them as one group or newest
+   * first.
+   */
   receive (
     head: CID,
     all: ReadonlyMap<string, DeltaBlock>,
@@ -70,7 +73,7 @@ export class Model {
     else this.merge(parentsFirst(walk))
   }
 
-  /** Hex values by key. */
+  /** Returns the hex-encoded values by key. */
   state (): Record<string, string> {
     const entries = [...this.keys].flatMap(([key, { winner }]) =>
       winner === undefined ? [] : [[key, hex(winner.value)] as const]

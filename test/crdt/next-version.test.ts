@@ -1,4 +1,7 @@
-/** The next version of Go's CRDT adds a name of the DAG to deltas (field 4) and heads (field 2): members of both versions share a pinset. */
+/**
+ * The next version of the Go CRDT adds a DAG name to deltas (field 4) and heads (field 2). Peers of both versions must
+ * be able to share a pinset.
+ */
 import * as dagPb from '@ipld/dag-pb'
 import { expect, it } from 'vitest'
 import { silentLogger } from '../../src/component.ts'
@@ -10,13 +13,13 @@ import { collect, testCid } from '../contract/values.ts'
 import { PinReplica } from '../replica/pin-replica.ts'
 import { keyOf, valueOf } from './random-dag.ts'
 
-/** A field of protobuf with a short text. */
+/** Encodes a protobuf field with a short string. */
 const textField = (number: number, text: string): Uint8Array =>
   Uint8Array.of(number * 8 + 2, text.length, ...new TextEncoder().encode(text))
 const bytesField = (number: number, bytes: Uint8Array): Uint8Array =>
   concat([Uint8Array.of(number * 8 + 2, bytes.length), bytes])
 
-it('deltas with a name keep their CID, merge as any other, and are served on unchanged', async () => {
+it('a delta with a DAG name keeps its CID, merges normally and is served unchanged', async () => {
   const first = encodeBlock(
     { elements: [{ key: keyOf(1), value: valueOf(1, 'old') }], tombstones: [], priority: 1 },
     []
@@ -39,7 +42,7 @@ it('deltas with a name keep their CID, merge as any other, and are served on unc
   expect(await replica.block(cid)).toEqual(bytes)
 })
 
-it('heads with a name are heads', () => {
+it('decodes announced heads that carry a DAG name', () => {
   const heads = [1, 2].map((number) =>
     bytesField(1, concat([bytesField(1, testCid(number).bytes), textField(2, 'a-dag')]))
   )

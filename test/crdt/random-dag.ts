@@ -1,4 +1,4 @@
-/** Random histories of several authors, honest or not. */
+/** Generates random DAG histories with several honest or misbehaving authors. */
 import type { DeltaBlock } from '../../src/crdt/block.ts'
 import { encodeBlock } from '../../src/crdt/block.ts'
 import { multihashKey } from '../../src/crdt/names.ts'
@@ -22,7 +22,7 @@ export function shuffled<T> (random: () => number, items: readonly T[]): T[] {
 export const keyOf = (number: number): string => cidKey(testCid(number))
 export const valueOf = (number: number, name: string): Uint8Array => encodePin(testPin(number, { name }))
 
-/** Blocks that honest authors write while they hear of each other now and then; in the order written. */
+/** Returns the blocks of honest authors that sync with each other occasionally, in the order written. */
 export function honestHistory (random: () => number, { authors = 3, steps = 40, keys = 5 } = {}): DeltaBlock[] {
   const replicas = Array.from({ length: authors }, () => new Model())
   const written: DeltaBlock[] = []
@@ -38,14 +38,17 @@ export function honestHistory (random: () => number, { authors = 3, steps = 40, 
       return random() < 0.35 ? [keyOf(key)] as const : [keyOf(key), valueOf(key, `name ${below(random, 4)}`)] as const
     })
     const block = replica.commit(operations)
-    if (block === undefined || all.has(block.id)) continue // two authors may write the very same block
+    if (block === undefined || all.has(block.id)) continue // two authors may write identical blocks
     written.push(block)
     all.set(block.id, block)
   }
   return written
 }
 
-/** Blocks that no honest author writes: a key twice in one delta, tombstones for what is not there, heights that are wrong. */
+/**
+ * Returns blocks that no honest author writes: duplicate keys in a delta, tombstones for absent elements, wrong
+ * priorities.
+ */
 export function wildHistory (random: () => number, { blocks = 25, keys = 3 } = {}): DeltaBlock[] {
   const written: DeltaBlock[] = []
   for (let count = 0; count < blocks; count++) {

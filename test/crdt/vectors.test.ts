@@ -42,11 +42,11 @@ function* permutations<T> (items: readonly T[]): Generator<readonly T[]> {
   }
 }
 
-describe('blocks and broadcasts of the Go peer', () => {
+describe('block and broadcast vectors from the Go implementation', () => {
   it.each([
     ...steps.flatMap(({ op, block }) => block === undefined ? [] : [[op, block] as const]),
     ...concurrent.map((block) => [`concurrent ${block.cid}`, block] as const)
-  ])('%s: decodes, and encodes to the same bytes', (_name, vector) => {
+  ])('%s: decodes and re-encodes to the same bytes', (_name, vector) => {
     const block = read(vector)
     expect(block.delta.priority).toBe(vector.priority)
     expect(block.delta.elements.map(({ key, value }) => ({ key, value: hex(value) }))).toEqual(
@@ -60,18 +60,18 @@ describe('blocks and broadcasts of the Go peer', () => {
     expect(again.cid.toString()).toBe(vector.cid)
   })
 
-  it.each(broadcasts)('broadcast of %s, both ways', (cid, bytes) => {
+  it.each(broadcasts)('encodes and decodes the broadcast of %s', (cid, bytes) => {
     expect(decodeBroadcast(unhex(bytes)).map(String)).toEqual([cid])
     expect(hex(encodeBroadcast([CID.parse(cid)]))).toBe(bytes)
   })
 
-  it.each(keys.topics)('topic of $Name', ({ Name, Topic }) => {
+  it.each(keys.topics)('derives the pubsub topic of $Name', ({ Name, Topic }) => {
     expect(topicOf(Name)).toBe(Topic)
   })
 })
 
 describe('the sequential scenario', () => {
-  it('comes to the state of the Go peer after each step', () => {
+  it('reaches the same state as the Go peer after each step', () => {
     const replica = new Model()
     for (const { op, block, state_after: state } of steps) {
       if (block !== undefined) replica.merge([read(block)])
@@ -79,7 +79,7 @@ describe('the sequential scenario', () => {
     }
   })
 
-  it('writes the very blocks of the Go peer', () => {
+  it('writes the same blocks as the Go peer', () => {
     const replica = new Model()
     for (const { op, block, state_after: state } of steps) {
       const before = replica.state()
@@ -95,7 +95,7 @@ describe('the sequential scenario', () => {
     }
   })
 
-  it('keeps only what is needed of the datastore of the Go peer', () => {
+  it("keeps the same live elements, blocks, heads and values as the Go peer's datastore", () => {
     const replica = new Model()
     for (const { block } of steps) if (block !== undefined) replica.merge([read(block)])
     const dump = vectors.sequential.datastore_dump
@@ -132,7 +132,7 @@ describe('the concurrent scenario', () => {
   const blocks = concurrent.map(read)
   const all = byId(blocks)
 
-  it('breaks the tie, lets the add win, and ends as the Go peers', () => {
+  it('breaks a tie, lets an add win over a delete, and ends in the same state as the Go peers', () => {
     const replica = new Model()
     replica.merge(blocks.slice(0, 2))
     expect([replica.state(), replica.headCids()]).toEqual([tied, tiedHeads])

@@ -31,7 +31,7 @@ async function pinsetOf (pins: readonly Pin[]): Promise<PinReplica['pinset']> {
 const keyOf = ({ cid }: Pin): string => cidKey(cid)
 const inOrder = (pins: readonly Pin[]): readonly Pin[] => pins.toSorted((a, b) => keyOf(a) < keyOf(b) ? -1 : 1)
 
-/** The whole list, filtered in memory. */
+/** Computes the expected result by filtering the whole list in memory. */
 function selected (
   pins: readonly Pin[],
   { types = 30, name, namePrefix = '', metadata = {}, after }: PinsFilter
@@ -48,7 +48,7 @@ function selected (
 const lineKeys = async (pinset: PinReplica['pinset'], filter: PinsFilter): Promise<readonly string[]> =>
   (await collect(pinset.listed(filter))).flat().map(({ cid }) => `/${cid.slice(1).toUpperCase()}`)
 
-/** All pages, one after another, and how long they are. */
+/** Reads all pages in order, and returns the keys of each. */
 async function pages (
   pinset: PinReplica['pinset'],
   filter: PinsFilter,
@@ -98,8 +98,8 @@ const filter = fc.record({
   after: optional(fc.nat(200).map(testCid))
 })
 
-describe('selections of the pinset', () => {
-  it('are what filtering the whole list gives, in pages too', async () => {
+describe('filtered pinset listings', () => {
+  it('return the same pins as filtering the whole list, also when paginated', async () => {
     await fc.assert(
       fc.asyncProperty(
         pins,
@@ -122,7 +122,7 @@ describe('selections of the pinset', () => {
     )
   })
 
-  it('go on behind a pin that has left, and miss nothing that stays', async () => {
+  it('resume after a cursor pin that was removed, without missing any remaining pin', async () => {
     const replica = new PinReplica({ store: new MemoryStore(), logger: silentLogger.forComponent('crdt') })
     await replica.open()
     const put = (number: number): PinOperation => ({
@@ -142,7 +142,7 @@ describe('selections of the pinset', () => {
     for (let number = 0; number < 50; number++) expect(seen).toContain(cidKey(testCid(number)))
   })
 
-  it('hold when more names begin alike than are put in order', async () => {
+  it('stay correct when more names share a prefix than can be sorted in memory', async () => {
     const list = Array.from(
       { length: 5200 },
       (_, number) => testPin(number, { name: `${number % 2 === 0 ? 'even' : 'odd'}/${number}` })

@@ -10,7 +10,10 @@ import { MemoryStore } from '../../src/store/memory.ts'
 import { collect } from '../contract/values.ts'
 import { PinReplica } from '../replica/pin-replica.ts'
 
-/** Input that 0.2.0 accepted and kept in the stored JSON line, and the value that it stored as bytes. */
+/**
+ * Invalid input that 0.2.0 accepted and kept in the stored JSON line (`typed`), and the value that it stored as bytes
+ * (`stored`).
+ */
 const cid = {
   typed: 'QmYwAPJzv5CZsnA625s3Xf2nemtYgPpHdWEz79ojWnPbd…',
   stored: 'QmYwAPJzv5CZsnA625s3Xf2nemtYgPpHdWEz79ojWnPZH1'

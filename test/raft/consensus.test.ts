@@ -23,8 +23,8 @@ consensusContract('Raft', async (count) =>
 const range = (count: number): number[] => Array.from({ length: count }, (_, number) => number)
 const shortLog = { snapshotInterval: 1000, snapshotThreshold: 2, trailingLogs: 1 }
 
-describe('changes', () => {
-  it('share a few syncs on each member, and show at once where they were made', async () => {
+describe('Raft changes', () => {
+  it('share a few fsyncs on each member, and are immediately visible on the peer that made them', async () => {
     const members = await new MemoryCluster().found(3)
     for (const { storage } of members) storage.syncs = 0
     await put(members[1], ...range(200))
@@ -32,14 +32,14 @@ describe('changes', () => {
     for (const { storage } of members) expect(storage.syncs).toBeLessThanOrEqual(4)
   })
 
-  it('are seen by an unpin at another member', async () => {
+  it('are visible to an unpin on another member that has not applied them yet', async () => {
     const [, one, other] = await new MemoryCluster().found(3)
     await put(one, 1)
     expect(other.peer.pinCount()).toBe(0)
     expect((await other.peer.unpin(testCid(1))).name).toBe('1')
   })
 
-  it("have their condition checked by the leader, not in a follower's old pinset", async () => {
+  it("have their condition checked by the leader, not against a follower's stale pinset", async () => {
     const [leader, follower] = await new MemoryCluster().found(3)
     await put(follower, 1)
     const unlessChanged = await follower.peer.pinGet(testCid(1))
@@ -48,7 +48,7 @@ describe('changes', () => {
     expect(await confirmedNames(leader)).toEqual(['renewed'])
   })
 
-  it('have an unknown outcome without a majority, are not repeated, and count for an export only', async () => {
+  it('report an unknown outcome without a majority, are not retried, and appear only in an export', async () => {
     const cluster = new MemoryCluster()
     const [leader, follower] = await cluster.found(3)
     cluster.network.partition([leader.peerId])
@@ -67,7 +67,7 @@ describe('changes', () => {
     expect(await confirmedNames(await leader.start())).toEqual(['3'])
   })
 
-  it('go on without an election timeout when the leader stops', async () => {
+  it('resume without an election timeout when the leader stops gracefully', async () => {
     const cluster = new MemoryCluster()
     const [leader, ...others] = await cluster.found(3)
     const begin = cluster.clock.now()
@@ -76,7 +76,7 @@ describe('changes', () => {
     expect(cluster.clock.now() - begin).toBeLessThan(cluster.options.heartbeatTimeout)
   })
 
-  it('that expire and re-allocate pins come from the leader alone', async () => {
+  it('for expiring and reallocating pins are made only by the leader', async () => {
     const cluster = new MemoryCluster(
       {},
       { stateSyncInterval: 2000, monitorPingInterval: 1000, disableRepinning: false }
@@ -99,8 +99,8 @@ describe('changes', () => {
   })
 })
 
-describe('snapshots', () => {
-  it('replace the pinset of a member that was away, and only the difference is told', async () => {
+describe('Raft snapshots', () => {
+  it('replace the pinset of a member that was offline, and report only the differences to the hooks', async () => {
     const cluster = new MemoryCluster(shortLog)
     const [leader, follower, away] = await cluster.found(3)
     await put(away, 1, 2)
@@ -108,7 +108,7 @@ describe('snapshots', () => {
     await leader.consensus.log.delete(testCid(1))
     await put(leader, 3, 4)
     await cluster.until(() => follower.storage.files.has(leader.peer.sync().height))
-    // This leader has kept the log for it. The next one has not.
+    // This leader has kept the log for the offline member, but the next leader has not.
     await leader.stop()
     away.told.length = 0
     cluster.network.heal()
@@ -117,7 +117,7 @@ describe('snapshots', () => {
     expect(away.told).toEqual([`pinned ${testCid(3)} 3`, `pinned ${testCid(4)} 4`, `unpinned ${testCid(1)}`])
   })
 
-  it('are not needed by a member for which the leader has kept the log', async () => {
+  it('are not sent to a member for which the leader has kept the log', async () => {
     const cluster = new MemoryCluster(shortLog)
     const [leader, , away] = await cluster.found(3)
     await away.stop()
@@ -127,7 +127,7 @@ describe('snapshots', () => {
     expect(away.lines.join()).not.toContain('took the snapshot')
   })
 
-  it('shorten the log, are written again when lost, and bring a lost pinset back', async () => {
+  it('compact the log, are rewritten when lost, and restore a lost pinset', async () => {
     const cluster = new MemoryCluster(shortLog)
     const [first] = await cluster.found(1)
     await put(first, ...range(20))
@@ -141,8 +141,8 @@ describe('snapshots', () => {
   })
 })
 
-describe('members', () => {
-  it('join through a follower, and keep their log when told to join again', async () => {
+describe('Raft membership', () => {
+  it('a peer joins through a follower, and keeps its log when told to join again', async () => {
     const cluster = new MemoryCluster()
     const [leader, follower] = await cluster.found(3)
     await put(leader, 1)
@@ -155,7 +155,7 @@ describe('members', () => {
     expect([newcomer.storage.backups, leader.peer.sync().height]).toEqual([0, height])
   })
 
-  it.each([['a leader', 0], ['a follower', 1]] as const)('%s that is removed ends, with a backup', async (_, place) => {
+  it.each([['a leader', 0], ['a follower', 1]] as const)('%s that is removed stops and backs up its data', async (_, place) => {
     const cluster = new MemoryCluster()
     const members = await cluster.found(3)
     const [removed, other] = [members[place], members[2]]
@@ -169,7 +169,7 @@ describe('members', () => {
     expect((await (await removed.start()).consensus.ended).message).toContain('has no log now')
   })
 
-  it('that were removed while away are told so, and keep their data', async () => {
+  it('a member that was removed while offline reports the removal and keeps its data', async () => {
     const [leader, away] = await new MemoryCluster().found(3)
     await away.stop()
     await leader.peer.peerRemove(away.peerId)
@@ -180,7 +180,7 @@ describe('members', () => {
     expect(away.storage.backups).toBe(0)
   })
 
-  it('leave on shutdown, but for the last one', async () => {
+  it('every member except the last leaves on shutdown with leaveOnShutdown', async () => {
     const [one, two, last] = await new MemoryCluster({ leaveOnShutdown: true }).found(3)
     for (const member of [one, two]) await member.stop()
     await put(last, 1)
@@ -190,7 +190,7 @@ describe('members', () => {
     expect([one, two, last].map(({ storage }) => storage.backups)).toEqual([1, 1, 0])
   })
 
-  it('of another cluster are not added, nor peers without Raft', async () => {
+  it('refuses to add a member of another cluster or a peer without Raft', async () => {
     const cluster = new MemoryCluster()
     const [leader] = await cluster.found(3)
     const [foreign] = await cluster.found(1)
@@ -204,14 +204,14 @@ describe('members', () => {
     expect(await votersOf(leader)).toBe(3)
   })
 
-  it('found nothing with peers that have other voters', async () => {
+  it('refuses to found a cluster with peers that have a different list of voters', async () => {
     const cluster = new MemoryCluster()
     await cluster.found(3)
     const late = await cluster.add({ initPeerset: testPeers(4) })
     expect((await late.consensus.ended).message).toContain('init_peerset must name the same peers everywhere')
   })
 
-  it('stop where they were founded with other voters than the leader', async () => {
+  it('a member stops if it was founded with different voters than the leader', async () => {
     const cluster = new MemoryCluster()
     cluster.network.partition([testPeer(1)])
     const odd = await cluster.add({ initPeerset: testPeers(4) })
@@ -225,8 +225,8 @@ describe('members', () => {
   })
 })
 
-describe('disks', () => {
-  it('an emptied voter gives no vote: it is removed, and joins anew', async () => {
+describe('Raft storage faults', () => {
+  it('a voter that lost its data does not vote, and is removed and rejoins', async () => {
     const cluster = new MemoryCluster()
     const [leader, emptied, behind] = await cluster.found(3)
     cluster.network.partition([behind.peerId])
@@ -236,7 +236,7 @@ describe('disks', () => {
     cluster.network.partition([leader.peerId], [behind.peerId])
     await emptied.start({ initPeerset: testPeers(3) })
     await cluster.clock.sleep(3000)
-    // These two would be a majority that has never heard of the pin.
+    // Together, these two would form a majority that does not have the pin.
     cluster.network.partition([leader.peerId])
     await cluster.clock.sleep(10_000)
     expect((await behind.consensus.raftStatus()).leader).toBeUndefined()
@@ -246,7 +246,7 @@ describe('disks', () => {
     for (const member of cluster.members) expect(await confirmedNames(member)).toEqual(['1'])
   })
 
-  it('an emptied voter that has founded a cluster by itself follows no other', async () => {
+  it('a voter that lost its data and founded its own cluster does not follow another leader', async () => {
     const cluster = new MemoryCluster()
     const [leader, emptied] = await cluster.found(3)
     await emptied.stop()
@@ -259,7 +259,7 @@ describe('disks', () => {
     expect([await confirmedNames(emptied), await confirmedNames(leader)]).toEqual([['1'], ['2', '3']])
   })
 
-  it('a voter with an old copy of its folder is named, and gets the rest again', async () => {
+  it('the leader warns about a voter restored from an old backup, and resends the missing entries', async () => {
     const [leader, restored] = await new MemoryCluster().found(3)
     const copy = new MemoryStorage()
     const entries = (await collect(restored.storage.log.entries({}))).flat()
@@ -271,7 +271,7 @@ describe('disks', () => {
     expect(leader.lines.join()).toContain('its folder is an old copy')
   })
 
-  it('a leader without room gives way, and catches up when there is some', async () => {
+  it('a leader with a full disk steps down, and catches up once space is free', async () => {
     const cluster = new MemoryCluster()
     const [leader, follower] = await cluster.found(3)
     leader.storage.isFull = true
@@ -281,7 +281,7 @@ describe('disks', () => {
     await cluster.until(() => leader.peer.pinCount() === 2)
   })
 
-  it('a damaged last entry keeps a voter from starting, until it joins anew', async () => {
+  it('a voter with a damaged last entry refuses to start until it rejoins', async () => {
     const [leader, damaged] = await new MemoryCluster().found(3)
     await put(damaged, 1)
     await damaged.stop()
@@ -291,7 +291,7 @@ describe('disks', () => {
     expect([await confirmedNames(damaged), damaged.storage.backups]).toEqual([['1'], 1])
   })
 
-  it('a stop leaves a short log for the next start', async () => {
+  it('a graceful stop compacts the log for the next start', async () => {
     const [only] = await new MemoryCluster({ ...shortLog, snapshotInterval: Infinity }).found(1)
     await put(only, 1, 2, 3)
     await only.stop()

@@ -1,24 +1,24 @@
-/** What the simulator needs thousands of seeds for. */
+/** Direct tests of cases that the simulator needs thousands of seeds to find. */
 import { expect, it } from 'vitest'
 import { type DurableState, type Entry, foundingState, origin } from '../../src/consensus/raft/core/messages.ts'
 import { Raft } from '../../src/consensus/raft/core/raft.ts'
 import { defaultRaftSettings } from '../../src/consensus/raft/core/settings.ts'
 
-/** Member A, which has heard nobody for five seconds. */
+/** Returns member A after five seconds without any messages. */
 function leftAlone (state: DurableState): Raft<null> {
   const raft = new Raft<null>({ self: 'A', state, applied: 0, settings: defaultRaftSettings, random: () => 0.5 })
   for (let now = 0; now < 5000; now += 50) raft.tick(now)
   return raft
 }
 
-it('follows the leader that it voted for, although that one joined while it was away', () => {
+it('follows the leader that it voted for, even if that leader joined while it was offline', () => {
   const raft = leftAlone(foundingState(['A', 'B']))
   raft.receive('C', { kind: 'vote', term: 3, last: { index: 9, term: 2 }, isTransfer: false }, null)
   raft.receive('C', { kind: 'append', term: 3, previous: origin, entries: [], commit: 0 }, null)
   expect(raft.leader).toBe('C')
 })
 
-it('stands for election after a restart, where only its own log has its removal', () => {
+it('starts an election after a restart if its removal is only in its own log', () => {
   const founded = foundingState(['A', 'B'])
   const removal: Entry = { index: 2, term: 2, kind: 'configuration', voters: ['B'] }
   const raft = leftAlone({ ...founded, term: 2, lastIndex: 2, entries: [...founded.entries, removal] })

@@ -41,9 +41,9 @@ it.each<readonly [string, string, Frame]>([
     size: 118,
     snapshot: { ...last, configuration: { index: 1, voters: [self] } }
   }]
-])("reads and writes Go's %s", (_, hex, frame) => {
+])("decodes and encodes the Go implementation's %s request", (_, hex, frame) => {
   expect(read(fromHex(hex))).toEqual(frame)
-  // Our entries carry no time.
+  // Pinswarm entries have no timestamp.
   expect(toHex(encodeRequest(self, frame))).toBe(hex.replace('af010000000edce5e800', 'af010000000000000000'))
 })
 
@@ -54,13 +54,13 @@ it.each(
     ['snapshot', 'a085a441646472c0a24944c0af50726f746f636f6c56657273696f6e00a753756363657373c3a45465726d02'],
     ['timeout-now', 'a083a441646472c0a24944c0af50726f746f636f6c56657273696f6e00']
   ] as const
-)("reads and writes Go's answer to %s", (kind, hex) => {
+)("decodes and encodes the Go implementation's %s response", (kind, hex) => {
   const response = decodeResponse(fromHex(hex).subarray(1))
   expect(response.success).toBe(kind !== 'timeout-now')
   expect(`a0${toHex(encodeResponse(self, kind, response))}`).toBe(hex)
 })
 
-it("reads and writes Go's configuration, commands and snapshot", async () => {
+it("decodes and encodes the Go implementation's configuration, commands and snapshot", async () => {
   expect(raftProtocol).toBe(raft.protocol)
   expect(decode(votersSchema, fromHex(raft.configuration_hex))).toEqual([self])
   expect(toHex(encode(votersSchema, [self]))).toBe(raft.configuration_hex)
@@ -73,7 +73,7 @@ it("reads and writes Go's configuration, commands and snapshot", async () => {
 })
 
 it.each([[{}, 'm'], [{ a: '1' }, 'm m']])(
-  'writes every key of a pin with the metadata %o',
+  'encodes every field of a pin with the metadata %o',
   (metadata, keysOfMetadata) => {
     const { data } = makeCommand(testPin(1, { metadata }), 'pin')
     const reader = new Reader(data.subarray(3))
@@ -83,7 +83,7 @@ it.each([[{}, 'm'], [{ a: '1' }, 'm m']])(
   }
 )
 
-it('reads back any append', () => {
+it('round-trips arbitrary append requests', () => {
   const number = fc.nat({ max: 2 ** 48 })
   const content = fc.oneof<Array<fc.Arbitrary<EntryContent>>>(
     fc.uint8Array().map((data) => ({ kind: 'command', data })),
@@ -100,6 +100,6 @@ it('reads back any append', () => {
   )
 })
 
-it.each([[4, 2], [3, 1], [3, 3]])('refuses entry %i of term %i after entry 2 in term 2', (index, term) => {
+it.each([[4, 2], [3, 1], [3, 3]])('rejects an append with entry %i of term %i after entry 2 of term 2', (index, term) => {
   expect(() => read(encodeRequest(self, { ...append, entries: [{ index, term, kind: 'noop' }] }))).toThrow('follow')
 })

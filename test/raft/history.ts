@@ -1,4 +1,7 @@
-/** Clients pin, unpin and read a few CIDs at all members of a cluster under faults, and note what they see. */
+/**
+ * Records a history of clients that pin, unpin and read a few CIDs on all members of a cluster while faults are
+ * injected.
+ */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { testCid } from '../contract/values.ts'
 import { seededRandom } from '../doubles/random.ts'
@@ -6,17 +9,20 @@ import { isLinearizable, type Operation } from './linearizability.ts'
 import { faults, type RaftProcess, type RaftProcesses } from './processes.ts'
 
 const clients = 12
-/** So many CIDs are in use at a time, for so many operations. The check is done for each CID by itself. */
+/**
+ * Number of CIDs in use at a time, and number of operations before switching to new ones. Each CID is checked
+ * separately.
+ */
 const [busyCids, turn] = [4, 400]
-/** Ms after which a client gives up. */
-const patience = 2500
+/** Client request timeout in ms. */
+const requestTimeout = 2500
 
 export interface HistoryOptions {
   readonly operations: number
-  /** At least so many. */
+  /** Minimum number of faults to inject. */
   readonly faults: number
   readonly seed: number
-  /** False: reads are local, and the check has to find stale ones. */
+  /** If false, reads are local, and the check is expected to find stale ones. */
   readonly isConfirmed: boolean
   readonly say: (line: string) => void
 }
@@ -32,14 +38,17 @@ export interface Verdict {
 
 type Seen = Pick<Operation, 'kind' | 'value'>
 
-/** `value`: the name to pin with, empty to unpin, undefined to read. Throws where the outcome is not known. */
+/**
+ * Performs one operation. `value` is the pin name, empty to unpin, or undefined to read. Throws if the outcome is
+ * unknown.
+ */
 async function perform (
   { base }: RaftProcess,
   cid: string,
   value: string | undefined,
   isConfirmed: boolean
 ): Promise<Seen> {
-  const signal = AbortSignal.timeout(patience)
+  const signal = AbortSignal.timeout(requestTimeout)
   const ask = async (method: string, path: string): Promise<string | undefined> => {
     const response = await fetch(base + path, { method, signal })
     const text = await response.text()
@@ -48,7 +57,7 @@ async function perform (
   }
   if (value !== undefined) {
     const answer = await ask(value === '' ? 'DELETE' : 'POST', `/pins/${cid}?name=${value}`)
-    // An unpin that finds nothing has read that.
+    // An unpin that finds no pin counts as a read of the empty value.
     return { kind: answer === undefined ? 'read' : 'write', value }
   }
   if (isConfirmed) await ask('GET', '/raft/barrier')
@@ -65,7 +74,7 @@ export async function checkHistory (cluster: RaftProcesses, options: HistoryOpti
   let isOver = false
 
   const client = async (_: unknown, place: number): Promise<void> => {
-    // Each stays with its member, so that both sides of a partition have work.
+    // Each client sticks to one member, so that both sides of a partition receive requests.
     const member = cluster.members[place % cluster.members.length] as RaftProcess
     while (!isOver) {
       const number = Math.floor(++serial / turn) * busyCids + Math.floor(random() * busyCids)

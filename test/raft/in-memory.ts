@@ -1,4 +1,7 @@
-/** Members with Raft in one process: a network and disks in memory, and a clock that runs as fast as they can. */
+/**
+ * Runs Raft members in one process, with an in-memory network and storage, and a simulated clock that runs as fast as
+ * possible.
+ */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { onTestFinished } from 'vitest'
@@ -87,7 +90,7 @@ export interface WrappedTransport {
 export class MemoryMember {
   readonly peerId: PeerId
   readonly transport: Transport
-  /** What the hooks were told, and what was logged. */
+  /** The recorded hook calls and log lines. */
   readonly told: string[] = []
   readonly lines: string[] = []
   storage = new MemoryStorage()
@@ -141,7 +144,7 @@ export class MemoryCluster {
   readonly clock = new ManualClock()
   readonly random = seededRandom(1)
   readonly network = createMemoryNetwork({ clock: this.clock })
-  /** Replaces the transport of each member that starts from now on. */
+  /** Wraps the transport of each member that starts from now on. */
   wrap = (transport: Transport): WrappedTransport => ({ transport })
   readonly members: MemoryMember[] = []
   readonly options: RaftOptions
@@ -174,7 +177,7 @@ export class MemoryCluster {
     return await member.start(options)
   }
 
-  /** Resolves when all are ready; the leader comes first. */
+  /** Founds a cluster. Resolves with its members, leader first, once all are ready. */
   async found (count: number): Promise<readonly [MemoryMember, MemoryMember, MemoryMember, ...MemoryMember[]]> {
     const initPeerset = testPeers(this.members.length + count).slice(-count)
     const members = await Promise.all(initPeerset.map(async () => await this.add({ initPeerset })))
@@ -183,7 +186,7 @@ export class MemoryCluster {
     return members.sort((one, other) => leads(other) - leads(one)) as never
   }
 
-  /** Gives up after five minutes of this clock. */
+  /** Waits for a condition. Throws after five minutes of simulated time. */
   async until (holds: () => boolean | Promise<boolean>): Promise<void> {
     for (const end = this.clock.now() + 300_000; !await holds(); await this.clock.sleep(25)) {
       if (this.clock.now() > end) throw new Error(`it does not come true: ${holds.toString()}`)

@@ -14,11 +14,11 @@ it.each([
   ['a failed write that is applied late', true, [write('a', 0), write('b', 1, 2), read('b', 3, 4), read('a', 5, 6)]],
   ['a failed write that is never applied', true, [write('a', 0), read('', 1, 2)]],
   ['writes that overlap', true, [write('a', 0, 3), write('b', 1, 4), read('a', 5, 6)]]
-])('%s: %s', (_, expected, history) => {
+])('checks a history with %s (linearizable: %s)', (_, expected, history) => {
   expect(isLinearizable(history)).toBe(expected)
 })
 
-it('agrees with trying every order', () => {
+it('gives the same result as a brute-force search over all orders', () => {
   const fits = (left: readonly Operation[], value: string): boolean =>
     left.length === 0
     || left.some((next) =>

@@ -1,16 +1,19 @@
-/** Checks the history of one register: the search of Wing and Gong, with Lowe's cache of states that were seen. */
+/**
+ * Checks the history of one register for linearizability, using Wing and Gong's search with Lowe's cache of visited
+ * states.
+ */
 export interface Operation {
   readonly kind: 'write' | 'read'
-  /** Empty: nothing is there, as at the beginning. */
+  /** The empty string means no value, which is also the initial state. */
   readonly value: string
   readonly begin: number
-  /** Infinity for a write that has failed: it may take effect at any later time, or never. */
+  /** Infinity for a failed write, which may take effect at any later time, or never. */
   readonly end: number
 }
 
 export function isLinearizable (history: readonly Operation[]): boolean {
   const read = new Set(history.flatMap(({ kind, value }) => kind === 'read' ? [value] : []))
-  // An open write that nobody has read can always come last.
+  // A failed write whose value was never read can always be ordered last, so ignore it.
   const operations = history.filter(({ end, value }) => end < Infinity || read.has(value))
     .sort((one, other) => one.begin - other.begin)
   const seen = new Set<string>()

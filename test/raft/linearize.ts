@@ -1,4 +1,4 @@
-/** npm run raft:linearize: is the pinset of real processes linearizable under faults? */
+/** `npm run raft:linearize`: checks that the pinset of a cluster of real processes is linearizable under faults. */
 import { parseArgs } from 'node:util'
 import { checkHistory } from './history.ts'
 import { RaftProcesses } from './processes.ts'
@@ -29,7 +29,7 @@ const cluster = new RaftProcesses({
   CLUSTER_RAFT_SNAPSHOTTHRESHOLD: '200',
   CLUSTER_RAFT_TRAILINGLOGS: '20'
 })
-// A paused peer would not end with the terminal's signal.
+// A paused peer would not exit on the terminal's SIGINT.
 process.once('SIGINT', () => void cluster.close().finally(() => process.exit(130)))
 try {
   await cluster.found(Array.from({ length: peers }, () => 'ours'), { canPart: true })

@@ -46,7 +46,10 @@ it('elects a leader when the founder dies right after simultaneous joins', async
   await put(others[0] as MemoryMember, 1)
 })
 
-/** Limits the streams that a peer opens to `bytesPerMs` in total. They take turns; small writes do not wait. */
+/**
+ * Limits the streams that a peer opens to `bytesPerMs` in total. Large writes take turns, and small ones are not
+ * delayed.
+ */
 const throttled =
   (clock: Clock, bytesPerMs: number, isSent: (bytes: number) => boolean = () => true) =>
   (inner: Transport): WrappedTransport => {
@@ -81,7 +84,7 @@ describe('on a slow uplink', () => {
     return founder
   }
 
-  it('a peer joins by a snapshot that takes longer than every timeout, without an election', async () => {
+  it('a peer joins without causing an election, even if its snapshot takes longer than every timeout', async () => {
     const cluster = new MemoryCluster(shortLog)
     cluster.wrap = throttled(cluster.clock, 16)
     const founder = await founderWithSnapshot(cluster)
@@ -90,7 +93,7 @@ describe('on a slow uplink', () => {
     expect([newcomer.peer.pinCount(), await termOf(newcomer)]).toEqual([50, 2])
   })
 
-  it('appends that wait behind each other do not time out', async () => {
+  it('queued appends do not time out', async () => {
     const cluster = new MemoryCluster({ maxAppendEntries: 4 })
     cluster.wrap = throttled(cluster.clock, 64)
     const [leader, follower] = await cluster.found(3)
@@ -100,7 +103,7 @@ describe('on a slow uplink', () => {
     expect(leader.lines.filter((line) => line.includes('does not take part'))).toEqual([])
   })
 
-  it('a snapshot in progress replaces heartbeats that do not get through', async () => {
+  it('snapshot progress counts as a heartbeat while real heartbeats are blocked', async () => {
     const cluster = new MemoryCluster(shortLog)
     let bulkAt = -Infinity
     const throttle = throttled(cluster.clock, 300, (bytes) => {
@@ -152,7 +155,7 @@ describe('on a slow uplink', () => {
     const client = new RaftClient(newcomer.transport, cluster.clock, 1000)
     await client.call(`${founder.peerId}`, { kind: 'vote', term: 9, last: origin, isTransfer: true })
     await newcomer.peer.ready()
-    // A transfer that went on would double the bytes.
+    // If the first transfer continued, twice as many bytes would be sent.
     expect(sent).toBeLessThan(1.3 * (founder.storage.files.get(52)?.length ?? 0))
   })
 })

@@ -13,7 +13,7 @@ import { confirmedNames, MemoryCluster, type MemoryMember, MemoryStorage, put, v
 
 const logOf = ({ lines }: MemoryMember): string => lines.join('\n')
 
-/** A founder with pins 1 to 3, and members that joined through it. */
+/** Creates a founder with pins 1 to 3, and further members that join through it. */
 async function grow (
   cluster: MemoryCluster,
   count: number
@@ -49,7 +49,7 @@ describe('--bootstrap', () => {
     expect(await confirmedNames(founder)).toEqual(['1', '2', '3'])
   })
 
-  it.each([2, 3])('keeps the only remaining log of %d when the other voters have started over', async (count) => {
+  it.each([2, 3])('keeps the only remaining log in a cluster of %d when the other voters have started over', async (count) => {
     const cluster = new MemoryCluster()
     const [founder, survivor, ...others] = await grow(cluster, count)
     await loseFounder(cluster)
@@ -64,7 +64,7 @@ describe('--bootstrap', () => {
     expect(logOf(survivor)).toMatch(/--bootstrap is ignored.* 3 pins.*`state export/)
   })
 
-  it('does not stop a member when it names a removed peer', async () => {
+  it('does not stop a member if the address is that of a removed peer', async () => {
     const cluster = new MemoryCluster()
     const [founder, member] = await grow(cluster, 3)
     await member.peer.peerRemove(founder.peerId)
@@ -86,7 +86,7 @@ describe('--bootstrap', () => {
     expect([await votersOf(founder), away.storage.backups]).toEqual([3, 1])
   })
 
-  it('moves a one-peer cluster only if it has never had a pin', async () => {
+  it("moves a single-peer cluster's peer to another cluster only if it has never had a pin", async () => {
     const cluster = new MemoryCluster()
     const [[target], [unused], [used]] = [await cluster.found(1), await cluster.found(1), await cluster.found(1)]
     await put(used, 1)
@@ -98,7 +98,7 @@ describe('--bootstrap', () => {
     await cluster.until(() => /--bootstrap is ignored.* 1 pin\b.*`state export/.test(logOf(used)))
   })
 
-  it('keeps a damaged log when it names a peer of another cluster', async () => {
+  it('keeps a damaged log if the address is that of a peer in another cluster', async () => {
     const cluster = new MemoryCluster()
     const [founder, damaged] = await grow(cluster, 3)
     await loseFounder(cluster)
@@ -127,7 +127,7 @@ describe('state import', () => {
   const outcomeOf = async (member: MemoryMember): Promise<string | undefined> =>
     (await Promise.race([(await member.start()).peer.ready(), member.consensus.ended]))?.message
 
-  it('at a single voter stops that voter', async () => {
+  it('stops a voter if only that voter ran the import', async () => {
     const members = await new MemoryCluster().found(3)
     await put(members[0], 1)
     await importAt(members[1], members, 7, 8)
@@ -136,7 +136,7 @@ describe('state import', () => {
   })
 
   it.each([[[1, 2], true], [[1, 3], false], [[1], false], [[1, 2, 3], false]])(
-    'of the pins %j beside voters that imported 1 and 2: accepted is %s',
+    'importing the pins %j while the other voters imported 1 and 2 (accepted: %s)',
     async (numbers, isAccepted) => {
       const members = await new MemoryCluster().found(3)
       const [one, two, late] = members
@@ -175,7 +175,7 @@ describe('peers rm', () => {
     expect(await votersOf(leader)).toBe(1)
   })
 
-  it('is skipped at a shutdown with --leave if it would cost the majority', async () => {
+  it('--leave does not remove the peer on shutdown if the cluster would lose its majority', async () => {
     const [leader, leaving, down] = await new MemoryCluster().found(3)
     await leaving.stop()
     await (await leaving.start({ leaveOnShutdown: true })).peer.ready()
@@ -209,7 +209,7 @@ describe('without a leader', () => {
       .toMatchObject({ last: { term: 3, index: 6 }, pinCount: 3 })
   })
 
-  it.each([false, true])('a peer blames the consensus and not IPFS (restarted: %s)', async (isRestarted) => {
+  it.each([false, true])('a peer reports the consensus as the cause, not IPFS (restarted: %s)', async (isRestarted) => {
     const cluster = new MemoryCluster({}, { replicationFactorMin: 2, replicationFactorMax: 2 })
     const [alone, ...lost] = await cluster.found(3)
     await put(alone, 1)

@@ -1,4 +1,4 @@
-/** A Raft cluster of real processes, Go's and ours, each before a stand-in for kubo. */
+/** A Raft cluster of real Go and pinswarm processes, each with a mock kubo. */
 import { privateKeyToProtobuf } from '@libp2p/crypto/keys'
 import { base64pad } from 'multiformats/bases/base64'
 import { cp } from 'node:fs/promises'
@@ -19,7 +19,7 @@ export interface RaftProcess extends Counterpart, Place {
   readonly address: string
   readonly ipfs: StandIn
   readonly get: (path: string) => Promise<string>
-  /** Its own side's service program on its folder; stdout. */
+  /** Runs this implementation's service program on the peer's folder, and returns its stdout. */
   readonly service: (...args: string[]) => Promise<string>
 }
 
@@ -36,7 +36,9 @@ async function newPlace (): Promise<Place> {
 
 const local = (port: number): string => `/ip4/127.0.0.1/tcp/${port}`
 
-/** The first value that is not false, undefined or an error. */
+/**
+ * Polls until the function returns something other than false or undefined without throwing, and returns that value.
+ */
 export async function eventually<T> (
   look: () => Promise<T | false | undefined> | T | false | undefined,
   patience = 120_000
@@ -56,7 +58,7 @@ export async function eventually<T> (
 export const raftOf = async ({ base }: Pick<RaftProcess, 'base'>): Promise<RaftJson> =>
   await (await fetch(`${base}/raft`)).json() as RaftJson
 
-/** Starts it, and waits until it says that it is ready. */
+/** Starts the peer and waits until it logs that it is ready. */
 export async function startReady (peer: Pick<Counterpart, 'start' | 'log'>, args?: readonly string[]): Promise<void> {
   const from = peer.log().length
   await peer.start(args)
@@ -73,7 +75,7 @@ export class RaftProcesses {
     this.#env = env
   }
 
-  /** They found the cluster together. `canPart`: they reach each other only by links that `partition` cuts. */
+  /** Founds a cluster with all peers. With `canPart`, they connect only through links that `partition` can cut. */
   async found (sides: readonly Side[], { canPart = false } = {}): Promise<void> {
     const places = await Promise.all(sides.map(async (side) => ({ side, ...await newPlace() })))
     for (const place of places) {
@@ -92,7 +94,7 @@ export class RaftProcesses {
     await Promise.all(this.members.map(async (member) => await startReady(member)))
   }
 
-  /** Not started yet. */
+  /** Creates a peer without starting it. */
   async create (side: Side, more: NodeJS.ProcessEnv = {}, place?: Place): Promise<RaftProcess> {
     const { id, key, port } = place ?? await newPlace()
     const ipfs = await startStandIn()
@@ -115,14 +117,14 @@ export class RaftProcesses {
     return member
   }
 
-  /** The program of a side on a copy of the folder of a member that has stopped. */
+  /** Creates a peer of the given implementation on a copy of a stopped member's folder. */
   async takeOver (member: RaftProcess, side: Side): Promise<RaftProcess> {
     const next = await this.create(side, {}, member)
     await cp(member.folder, next.folder, { recursive: true })
     return next
   }
 
-  /** As the first of ours sees it. */
+  /** Returns the leader as seen by the first pinswarm member. */
   async leader (): Promise<RaftProcess> {
     const ours = this.members.find(({ side }) => side === 'ours') as RaftProcess
     return await eventually(async () => {
@@ -131,13 +133,13 @@ export class RaftProcesses {
     })
   }
 
-  /** Nothing passes between these and the others. */
+  /** Blocks all traffic between these members and the others. */
   partition (side: readonly RaftProcess[], how: 'cut' | 'silent' = 'silent'): void {
     const isInside = (id: string): boolean => side.some((member) => member.id === id)
     for (const { link, ends } of this.#links) link.state = isInside(ends[0]) === isInside(ends[1]) ? 'open' : how
   }
 
-  /** Does it to the member for so many ms. */
+  /** Injects the fault into the member for `ms` milliseconds. */
   async harm (member: RaftProcess, fault: Fault, ms: number): Promise<void> {
     if (fault === 'kill') await member.stop('SIGKILL')
     else if (fault === 'pause') process.kill(member.pid(), 'SIGSTOP')

@@ -1,4 +1,4 @@
-/** npm run raft:simulate: the Raft core under faults, seed by seed. */
+/** `npm run raft:simulate`: runs the Raft core under simulated faults, one seed at a time. */
 import { parseArgs } from 'node:util'
 import { errorText } from '../../src/component.ts'
 import { findBug, plantedBugs } from './simulator/planted.ts'

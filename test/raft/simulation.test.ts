@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { runSeed, type Tally } from './simulator/scenario.ts'
 
-it('keeps the safety properties and recovers, in 300 seeds', { timeout: 300_000 }, () => {
+it('the Raft core keeps its safety properties and recovers from faults in 300 simulated runs', { timeout: 300_000 }, () => {
   const tallies = Array.from({ length: 300 }, (_, place) => {
     try {
       return runSeed(place + 1)
@@ -9,13 +9,13 @@ it('keeps the safety properties and recovers, in 300 seeds', { timeout: 300_000 
       throw new Error(`npm run raft:simulate -- --from ${place + 1} --seeds 1`, { cause })
     }
   })
-  // A simulation in which nothing happens would pass, too.
+  // Check for activity, because a simulation in which nothing happens would also pass.
   for (const name of ['commits', 'elections', 'snapshots', 'changes', 'reads'] satisfies Array<keyof Tally>) {
     expect(tallies.reduce((sum, tally) => sum + tally[name], 0), name).toBeGreaterThan(200)
   }
 })
 
-it('does the same with the same seed', () => {
+it('the simulation is deterministic for a given seed', () => {
   expect(runSeed(7)).toEqual(runSeed(7))
   expect(runSeed(7)).not.toEqual(runSeed(8))
 })

@@ -1,4 +1,4 @@
-/** What tests do with a Raft cluster of processes. */
+/** Test helpers for a Raft cluster of real processes. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, onTestFailed, onTestFinished } from 'vitest'
 import { freshCid } from '../bench/load.ts'
@@ -18,7 +18,7 @@ export function openProcesses (env: NodeJS.ProcessEnv = {}): RaftProcesses {
   return cluster
 }
 
-/** Pins a new CID, again if need be: a busy machine may cost a leader its lease. */
+/** Pins a new CID, with retries, because a leader may lose its lease on a busy machine. */
 export async function pinAt ({ base }: Pick<RaftProcess, 'base'>, query = ''): Promise<string> {
   const cid = freshCid()
   return await eventually(async () => await pinOnce(base, cid, query))
@@ -43,11 +43,11 @@ export async function expectEverywhere (
   }
 }
 
-/** Pins at all members while each is killed, paused and cut off. Resolves with what was acknowledged. */
+/** Pins on all members while each in turn is killed, paused and partitioned. Resolves with the acknowledged CIDs. */
 export async function pinUnderFaults (cluster: RaftProcesses, count: number): Promise<readonly string[]> {
   const cids: string[] = []
   let isOver = false
-  /** A Go peer crashes on a request that comes while it starts. */
+  /** The member that is starting. It gets no requests, because a Go peer crashes on a request during startup. */
   let starting: RaftProcess | undefined
   const clients = cluster.members.flatMap((member) => Array.from({ length: 4 }, async () => {
     while (!isOver) {

@@ -1,4 +1,4 @@
-/** A replica of anything, not only of pins: keys below keys, refusals that hang on the value, and the ways back from damage. */
+/** Tests a replica of arbitrary data instead of pins: nested keys, value-dependent rules and recovery from damage. */
 import { expect, it } from 'vitest'
 import { silentLogger } from '../../src/component.ts'
 import type { DeltaBlock } from '../../src/crdt/block.ts'
@@ -32,10 +32,10 @@ const rules: Rules = {
   }
 }
 
-/** Some lie below others, some look so once they are escaped. */
+/** Some keys are nested in others, and some look like the escaped form of another. */
 const keys = ['/a', '/a/b', '/a/b/c', '/a%2Fb', '/A', '/claim/ä ö/💾', '/kept', '/a-b_c.d~']
 
-/** What several authors write, who do not keep to the rules. */
+/** Returns the blocks of several authors that ignore the rules. */
 function history (random: () => number): readonly DeltaBlock[] {
   const authors = [new Model(), new Model(), new Model()]
   const written = new Map<string, DeltaBlock>()
@@ -58,7 +58,7 @@ function history (random: () => number): readonly DeltaBlock[] {
 
 const isRefused = (key: string, value?: Uint8Array): boolean => rules.refusal(key, value) !== undefined
 
-/** What the pure core says of the changes that count. */
+/** Returns the state that the pure CRDT core computes from the accepted changes. */
 function expected (blocks: readonly DeltaBlock[]): Record<string, string> {
   const model = new Model()
   model.merge(
@@ -87,7 +87,7 @@ async function open (store: MemoryStore, rulesVersion?: number): Promise<StoredR
   return replica
 }
 
-/** By key, as records, parts and indexes have it: all three say the same. */
+/** Returns the contents by key, and asserts that records, indexes and the count agree. */
 async function contents ({ records: { store, layout, count } }: StoredReplica<Note>): Promise<Record<string, string>> {
   const here: Record<string, string> = {}
   for (const key of keys) {
@@ -106,7 +106,7 @@ async function contents ({ records: { store, layout, count } }: StoredReplica<No
   return Object.fromEntries(Object.entries(here).toSorted(([one], [other]) => one < other ? -1 : 1))
 }
 
-it('comes to one state in any order, also after damage and anew of its blocks', async () => {
+it('converges in any merge order, also after record repair and a rebuild from the blocks', async () => {
   for (let seed = 1; seed <= 25; seed++) {
     const random = seededRandom(seed)
     const blocks = history(random)
@@ -131,7 +131,7 @@ it('comes to one state in any order, also after damage and anew of its blocks', 
   }
 })
 
-it('keeps and serves the blocks of what does not count, and counts it when the rules change', async () => {
+it('stores and serves blocks with refused changes, and applies those changes when the rules change', async () => {
   const author = new Model()
   const [block] = [author.commit([['/a', bytesOf('bad')], ['/a/b', bytesOf('good')]])] as [DeltaBlock]
   const store = new MemoryStore()

@@ -1,4 +1,4 @@
-/** What a replica makes of a store that lost some of what it was given, or has other bytes. */
+/** Tests how a replica recovers from a store that lost or corrupted data. */
 import { describe, expect, it } from 'vitest'
 import { silentLogger } from '../../src/component.ts'
 import { cidKey } from '../../src/pin/keys.ts'
@@ -28,11 +28,11 @@ async function openReplica (store: MemoryStore): Promise<PinReplica> {
   return replica
 }
 
-/** Remembers each batch, and fails with the one that it is told to, which is then lost or written all the same. */
+/** Records each batch, and fails a chosen one, which is then either lost or written anyway. */
 class FaultyStore extends MemoryStore {
   mayHaveGaps = false
   readonly batches: Array<readonly StoreOperation[]> = []
-  /** Batches until one fails. */
+  /** Number of batches that succeed before one fails. */
   failsIn = Infinity
   isWritten = false
 
@@ -52,8 +52,8 @@ const putOf = (number: number, name: string): PinOperation => {
 }
 
 /**
- * All that counts, whatever the order of the merges was: of equal elements either one may have won, and tombstones for blocks that
- * never had their element are kept or not.
+ * Returns the state that is independent of merge order. It ignores which of two equal elements won, and whether
+ * tombstones for blocks that never had the element were kept.
  */
 async function contents (store: MemoryStore, replica: PinReplica): Promise<unknown> {
   const under = async (prefix: string): Promise<ReadonlyArray<readonly [string, Uint8Array]>> =>
@@ -88,7 +88,7 @@ async function contents (store: MemoryStore, replica: PinReplica): Promise<unkno
   }
 }
 
-/** A store with the history in it, merged in groups. */
+/** Returns a store with a random history, merged in groups. */
 async function filled (
   random: () => number
 ): Promise<
@@ -104,7 +104,7 @@ async function filled (
 const seeds = Array.from({ length: 40 }, (_, index) => index + 1)
 
 describe('a damaged store', () => {
-  it('comes back from its blocks when the records of the replica are lost or damaged', async () => {
+  it('is rebuilt from its blocks when the state or format record is lost or damaged', async () => {
     for (const seed of seeds) {
       const random = seededRandom(seed)
       const { store, replica } = await filled(random)
@@ -121,7 +121,7 @@ describe('a damaged store', () => {
     }
   })
 
-  it('misses a lost batch, and is whole again with the blocks that were in it', async () => {
+  it("detects a lost batch, and recovers fully once that batch's blocks are merged again", async () => {
     for (const seed of seeds) {
       const random = seededRandom(seed)
       const { store, replica, blocks } = await filled(random)
@@ -140,7 +140,7 @@ describe('a damaged store', () => {
     }
   })
 
-  it('is made anew as often as that is cut off, and once to the end', async () => {
+  it('completes its rebuild no matter how often the rebuild is interrupted', async () => {
     for (const seed of seeds.slice(0, 15)) {
       const random = seededRandom(seed)
       const { store, replica } = await filled(random)
@@ -161,7 +161,7 @@ describe('a damaged store', () => {
     }
   })
 
-  it('goes on from a batch that failed, whether it was written or not', async () => {
+  it('continues after a failed batch, whether or not the batch was written', async () => {
     for (const isWritten of [true, false]) {
       const store = new FaultyStore()
       const replica = await openReplica(store)
@@ -186,7 +186,7 @@ describe('damaged records', () => {
       ? bytes.slice(0, below(random, bytes.length))
       : bytes.map((byte, at) => at === 2 || at === 5 || at >= bytes.length - 1 ? byte ^ 0x55 : byte)
 
-  it('are left out of listings and made anew', async () => {
+  it('are omitted from listings and rebuilt', async () => {
     for (const seed of seeds) {
       const random = seededRandom(seed)
       const { store, replica } = await filled(random)
@@ -219,7 +219,7 @@ describe('damaged records', () => {
     expect([replica.pinset.count(), replica.dirty]).toEqual([1, false])
   })
 
-  it('of blocks are fetched again, and nothing else changes', async () => {
+  it('cause a damaged block to be fetched again, without changing anything else', async () => {
     for (const seed of seeds.slice(0, 20)) {
       const random = seededRandom(seed)
       const { store, replica, blocks } = await filled(random)

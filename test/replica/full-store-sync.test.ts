@@ -5,7 +5,7 @@ import { Model } from '../crdt/model.ts'
 import { keyOf, valueOf } from '../crdt/random-dag.ts'
 import { openLonePeer } from './lone-peer.ts'
 
-it('what a full store cannot take is not fetched again and again, but when there is room again', async () => {
+it('backs off fetching a block that a full store cannot save, and merges it once space is free', async () => {
   const author = new Model()
   const blocks = [1, 2, 3].flatMap((number) => author.commit([[keyOf(number), valueOf(number, `n${number}`)]]) ?? [])
   const [below, , head] = blocks

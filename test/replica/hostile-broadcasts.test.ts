@@ -1,4 +1,4 @@
-/** A trusted member whose announcements and requests are none; the others go on. */
+/** Tests a trusted peer that sends malformed announcements and requests. The other peers must keep working. */
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { stopAll } from '../../src/component.ts'
 import { frame } from '../../src/encoding/frames.ts'
@@ -22,7 +22,7 @@ async function open () {
   return { one, other, evil, network, isConnected, goesOn }
 }
 
-it('broadcasts that do not decode are not passed on, and cost their author its place', async () => {
+it('does not forward malformed broadcasts, and disconnects their author', async () => {
   const { one, evil, network, isConnected, goesOn } = await open()
   await goesOn(1)
   for (let number = 0; number < 30; number++) {
@@ -33,7 +33,7 @@ it('broadcasts that do not decode are not passed on, and cost their author its p
   await goesOn(2)
 })
 
-it('requests for sync that do not decode cost their sender its place', async () => {
+it('disconnects a peer that sends malformed sync requests', async () => {
   const { one, evil, isConnected, goesOn } = await open()
   await goesOn(1)
   for (let number = 0; number < 20 && isConnected(); number++) {

@@ -1,4 +1,4 @@
-/** One CRDT member whose network the test plays. */
+/** A single CRDT peer whose network is simulated by the test. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { onTestFinished } from 'vitest'
@@ -20,19 +20,19 @@ export interface LonePeer {
   readonly clock: ManualClock
   readonly store: Store
   readonly measures: Measures
-  /** Blocks that others have, by CID. */
+  /** The blocks available from other peers, by CID. */
   readonly network: Map<string, Uint8Array>
-  /** CIDs asked for, in order. */
+  /** The requested CIDs, in order. */
   readonly fetched: string[]
-  /** Fetches going on, and the most there ever were. */
+  /** The current and peak number of concurrent fetches. */
   readonly fetching: { now: number, most: number }
-  /** Heads announced, message by message. */
+  /** The heads that this peer announced, one array per message. */
   readonly sent: string[][]
   readonly told: string[]
-  /** Lets others announce heads; false when the message is refused. */
+  /** Delivers another peer's announcement. Returns false if the message is rejected. */
   readonly hear: (heads: readonly CID[], from?: PeerId) => boolean
   readonly hearBytes: (bytes: Uint8Array, from?: PeerId) => boolean
-  /** Somebody connects. */
+  /** Simulates a peer connecting. */
   readonly meet: () => void
   readonly has: (...blocks: readonly DeltaBlock[]) => void
 }

@@ -1,4 +1,4 @@
-/** The ladder from an older layout of the store to the next one. */
+/** Tests migrations from one store layout version to the next. */
 import { expect, it } from 'vitest'
 import { silentLogger } from '../../src/component.ts'
 import { pinRules } from '../../src/consensus/crdt/pin-rules.ts'
@@ -14,7 +14,7 @@ import { PinReplica } from './pin-replica.ts'
 const layout = layoutOf('/c')
 const text = (bytes: Uint8Array | undefined): string => new TextDecoder().decode(bytes)
 
-/** What today's version stores. */
+/** Returns a store written by the current version. */
 async function filled (): Promise<MemoryStore> {
   const store = new MemoryStore()
   const replica = new PinReplica({ store, logger: silentLogger.forComponent('crdt') })
@@ -23,7 +23,7 @@ async function filled (): Promise<MemoryStore> {
   return store
 }
 
-it('goes up step by step, begins a step again that was cut off, and is done once', async () => {
+it('migrates step by step, repeats an interrupted step, and does not migrate twice', async () => {
   const store = await filled()
   const steps: string[] = []
   let cut = true
@@ -49,7 +49,7 @@ it('goes up step by step, begins a step again that was cut off, and is done once
   expect(text(await store.get(layout.format))).toContain('"store":3')
 })
 
-it('an older program refuses a newer store, and leaves it as it is', async () => {
+it('an older version refuses a newer store and leaves it unchanged', async () => {
   const store = await filled()
   await store.batch([{ type: 'put', key: layout.format, value: new TextEncoder().encode('{"store":2,"view":1}') }])
   const before = (await collect(store.entries(prefixRange('/')))).flat()

@@ -1,4 +1,4 @@
-/** A second replica beside the pinset in one peer: what a ledger will be. */
+/** Tests a second replica, such as a ledger, next to the pinset in the same peer. */
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { silentLogger, stopAll, systemClock } from '../../src/component.ts'
 import { createCrdtConsensus } from '../../src/consensus/crdt/crdt-consensus.ts'
@@ -76,7 +76,7 @@ async function openPeer (network: MemoryNetwork, number: number) {
 const entriesOf = async (ledger: Replica<Entry>): Promise<readonly string[]> =>
   (await collect(readParts(ledger.records))).flat().map(text)
 
-it('shares its own keys by one exchange, and leaves the pinset alone', async () => {
+it('a second replica syncs its own keys over the shared exchange, independently of the pinset', async () => {
   const network = createMemoryNetwork()
   const one = await openPeer(network, 1)
   const other = await openPeer(network, 2)
@@ -103,7 +103,7 @@ it('shares its own keys by one exchange, and leaves the pinset alone', async () 
   expect(one.ledger.records.count()).toBe(3)
 })
 
-it('refuses changes one by one, by key and value alone', async () => {
+it("a replica's rules refuse individual changes based only on key and value", async () => {
   const network = createMemoryNetwork()
   const honest = await openPeer(network, 1)
   const hostile = await openPeer(network, 2)

@@ -1,4 +1,7 @@
-/** What a change costs at the store: more calls, operations or decoded pins would slow every pin down, and no other test would tell. */
+/**
+ * Counts the store calls, operations and decodes per change. An increase would slow down every pin, and no other test
+ * would notice.
+ */
 import { expect, it } from 'vitest'
 import { silentLogger } from '../../src/component.ts'
 import type { DeltaBlock } from '../../src/crdt/block.ts'
@@ -18,7 +21,7 @@ import { PinReplica } from './pin-replica.ts'
 const calls: string[] = []
 let decoded = 0
 
-/** A store that notes each call, with the number of keys or operations. */
+/** Returns a store that records each call with its number of keys or operations. */
 function notedStore (): Store {
   const store: Store = new MemoryStore()
   return new Proxy(store, {
@@ -48,16 +51,16 @@ async function openReplica (): Promise<PinReplica> {
   return replica
 }
 
-it('writes a new pin by one read of one key and one batch, and decodes nothing', async () => {
+it('writes a new pin with one single-key read and one batch, without decoding it', async () => {
   const replica = await openReplica()
   const pin = testPin(1, { name: 'new' })
   await replica.commit(() => [{ key: cidKey(pin.cid), value: encodePin(pin), item: asStored(pin) }])
-  // The block, its place, the record and the state; a name has an index entry.
+  // The block, its order entry, the record, the state, and the index entry for the name.
   expect(calls).toEqual(['getMany 1', 'batch 5'])
   expect(decoded).toBe(0)
 })
 
-it('merges what comes in bulk without a read, in one batch', async () => {
+it('merges bulk-synced blocks in one batch without reading the store', async () => {
   const author = new Model()
   const blocks = Array.from(
     { length: 2003 },

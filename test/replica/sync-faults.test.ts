@@ -1,4 +1,7 @@
-/** Members that are lost, slow or lie while a newcomer walks the DAG, block by block over the real exchange. */
+/**
+ * Tests a new peer that fetches the DAG block by block over the real exchange while other peers disconnect, stall or
+ * lie.
+ */
 import * as dagPb from '@ipld/dag-pb'
 import type { CID } from 'multiformats/cid'
 import { CID as Cid } from 'multiformats/cid'
@@ -41,7 +44,7 @@ function chain (length: number, first = 1): readonly [DeltaBlock, ...DeltaBlock[
 const lastOf = (blocks: readonly DeltaBlock[]): CID => (blocks.at(-1) as DeltaBlock).cid
 const nowhere = (number: number): CID => Cid.createV1(dagPb.code, testCid(number).multihash)
 
-/** Time that passes ten times as fast. */
+/** A clock that runs ten times as fast as real time. */
 const fastClock: Clock = {
   now: () => Date.now() * 10,
   sleep: async (ms, options) => {
@@ -54,7 +57,7 @@ interface Member {
   readonly consensus: CrdtConsensus
 }
 
-/** A member that has these blocks; started, not connected. */
+/** Starts a peer that has these blocks, without connecting it. */
 async function openMember (
   network: MemoryNetwork,
   number: number,
@@ -92,7 +95,7 @@ async function openMember (
   return { transport, consensus }
 }
 
-/** A member that speaks bitswap as it likes. Counts the blocks that it is asked for. */
+/** Starts a peer with scripted bitswap responses, and records the blocks requested from it. */
 async function openNuisance (
   network: MemoryNetwork,
   number: number,
@@ -124,9 +127,9 @@ const hasAll = ({ wants }: BitswapMessage): Partial<BitswapMessage> | undefined 
   return haves.length === 0 ? undefined : { haves }
 }
 
-describe('a newcomer walks a chain', () => {
+describe('a new peer fetching a chain of blocks', () => {
   it.each([['answers nothing', silent], ['says that it has everything', hasAll]] as const)(
-    'past a member that announces the head and %s',
+    'completes despite a peer that announces the head and %s',
     async (_what, answer) => {
       const network = createMemoryNetwork()
       const blocks = chain(300)
@@ -144,7 +147,7 @@ describe('a newcomer walks a chain', () => {
     30_000
   )
 
-  it('on from where it stood when the only other member leaves and comes back', async () => {
+  it('resumes where it stopped when the only other peer disconnects and reconnects', async () => {
     const network = createMemoryNetwork({ latency: 1 })
     const blocks = chain(300)
     const full = await openMember(network, 1, blocks)
@@ -165,7 +168,7 @@ describe('a newcomer walks a chain', () => {
     })
   }, 30_000)
 
-  it('without fetching again after a restart what it had', async () => {
+  it('does not refetch merged blocks after a restart', async () => {
     const store = new MemoryStore()
     const blocks = chain(2000)
     const options = { store, fetching: { maxWaitingBlocks: 200 } }
@@ -186,7 +189,7 @@ describe('a newcomer walks a chain', () => {
     expect(first.fetched.length + again.fetched.length).toBeLessThanOrEqual(2000 + 2 * 200 + 2)
   }, 30_000)
 
-  it('and asks again at once when a member comes, however long it has waited', async () => {
+  it('retries immediately when a peer connects, regardless of the backoff', async () => {
     const peer = await openLonePeer()
     const blocks = chain(10)
     peer.has(...blocks.slice(5))
@@ -196,21 +199,21 @@ describe('a newcomer walks a chain', () => {
     while (peer.fetching.now > 0) await peer.clock.advance(500)
     peer.has(...blocks)
     peer.meet()
-    // Not a moment of the clock passes.
+    // No simulated time passes.
     await waitFor(() => {
       expect(peer.consensus.stats()).toMatchObject({ merged: 10, missing: 0 })
     })
   }, 30_000)
 })
 
-describe('one who announces nonsense', () => {
+describe('a peer that announces nonexistent blocks', () => {
   const wide = (first: number, links: number): DeltaBlock =>
     encodeBlock(
       { elements: [], tombstones: [], priority: 2 },
       Array.from({ length: links }, (_, index) => nowhere(first + index))
     )
 
-  it('does not hold up what others announce, although nobody says that the blocks are nowhere', async () => {
+  it("does not delay other peers' heads, even if its blocks are never reported as not found", async () => {
     const peer = await openLonePeer()
     const blocks = chain(200)
     const bad = wide(10_000, 5000)
@@ -220,14 +223,14 @@ describe('one who announces nonsense', () => {
       expect(peer.fetching.now).toBe(50)
     })
     peer.hear([lastOf(blocks)], testPeer(2))
-    // Not a moment of the clock passes.
+    // No simulated time passes.
     await waitFor(() => {
       expect(peer.consensus.log.pinset.count()).toBe(200)
     })
     expect(peer.fetching.most).toBeLessThanOrEqual(100)
   }, 30_000)
 
-  it('cannot hide the head of another one behind its own', async () => {
+  it("cannot delay another peer's head by queuing it behind its own", async () => {
     const peer = await openLonePeer()
     const [block] = chain(1)
     peer.has(block)
@@ -241,7 +244,7 @@ describe('one who announces nonsense', () => {
     })
   }, 30_000)
 
-  it('is told apart at once where members say that they have none of it', async () => {
+  it('does not block syncing when the other peers report that they do not have those blocks', async () => {
     const network = createMemoryNetwork()
     const blocks = chain(50)
     await openMember(network, 1, blocks)
@@ -260,9 +263,9 @@ describe('one who announces nonsense', () => {
   }, 30_000)
 })
 
-describe('a member that sends in bulk', () => {
+describe('a bulk sync sender', () => {
   it.each([['bit by bit', 40], ['nothing at all', undefined]] as const)(
-    '%s: the walk goes on beside it, and others are asked',
+    'that sends %s does not stop blocks from being fetched individually from other peers',
     async (_what, pause) => {
       const network = createMemoryNetwork()
       const blocks = chain(400)
@@ -288,7 +291,8 @@ describe('a member that sends in bulk', () => {
       await waitFor(() => {
         expect(asked).toBe(1)
       })
-      // It speaks no bulk sync itself: all of it must come block by block, while the slow one still sends.
+      // This peer does not support bulk sync, so all blocks must arrive one by one while the slow peer is still
+      // sending.
       await openMember(network, 3, blocks)
       await network.connectAll()
       await waitFor(() => {
@@ -299,7 +303,7 @@ describe('a member that sends in bulk', () => {
     30_000
   )
 
-  it('is asked a few times a minute only by the same member', async () => {
+  it('serves only a few requests per minute from the same peer', async () => {
     const network = createMemoryNetwork()
     const full = await openMember(network, 1, chain(5), { bulk: true })
     const asker = network.join(testPeer(2))
@@ -319,8 +323,8 @@ describe('a member that sends in bulk', () => {
   }, 30_000)
 })
 
-describe('a newcomer among members that come and go', () => {
-  it.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])('has what they have in the end, seed %i', async (seed) => {
+describe('a new peer among peers that disconnect and reconnect', () => {
+  it.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])('eventually has the same pinset as the others (seed %i)', async (seed) => {
     const random = seededRandom(seed)
     const network = createMemoryNetwork({ latency: [0, 3], loss: 0.3, duplicate: 0.1, random })
     const history = honestHistory(random, { authors: 3, steps: 150, keys: 40 })

@@ -10,7 +10,7 @@ import { openLonePeer } from './lone-peer.ts'
 const numbers = (count: number): number[] => Array.from({ length: count }, (_, index) => index)
 
 describe('group commit', () => {
-  it('puts what comes in together into one delta, without a timer', async () => {
+  it('puts concurrent changes into one delta, without a timer', async () => {
     const peer = await openLonePeer()
     await Promise.all(numbers(100).map((number) => peer.consensus.log.put(testPin(number))))
     expect(peer.consensus.stats()).toMatchObject({ merged: 1, height: 1 })
@@ -22,7 +22,7 @@ describe('group commit', () => {
     expect(peer.measures).toMatchObject({ commits: 3, committedChanges: 102 })
   })
 
-  it('gathers what comes in while a commit is written into the next one', async () => {
+  it('groups changes that arrive during a commit into the next commit', async () => {
     const store = new MemoryStore()
     const gates: Array<() => void> = []
     const batch = store.batch.bind(store)
@@ -48,7 +48,7 @@ describe('group commit', () => {
     expect([peer.consensus.stats().merged, peer.consensus.log.pinset.count()]).toEqual([2, 51])
   })
 
-  it('announces only what it can serve, and answers only what is announced', async () => {
+  it('announces a block only once it can be served, and acknowledges a write only once it is announced', async () => {
     const served: Array<[string, boolean]> = []
     let answered = false
     const { promise: heard, resolve: hear } = Promise.withResolvers<void>()
@@ -71,7 +71,7 @@ describe('group commit', () => {
     expect(answered).toBe(true)
   })
 
-  it('answers although nobody could be told, and tells them later', async () => {
+  it('acknowledges a write even if the broadcast fails, and rebroadcasts later', async () => {
     let broken = true
     const peer = await openLonePeer({
       rebroadcastInterval: 1000,
@@ -86,7 +86,7 @@ describe('group commit', () => {
     expect(peer.sent).toHaveLength(1)
   })
 
-  it('tells every caller of a failed commit, and works again afterwards', async () => {
+  it('rejects every caller of a failed commit, and recovers afterwards', async () => {
     const store = new MemoryStore()
     const peer = await openLonePeer({ store })
     const batch = store.batch.bind(store)
@@ -101,14 +101,14 @@ describe('group commit', () => {
     expect(peer.consensus.log.pinset.count()).toBe(1)
   })
 
-  it('refuses a pin that fits into no delta', async () => {
+  it('rejects a pin that is too large for a delta', async () => {
     const peer = await openLonePeer()
     await expect(peer.consensus.log.put(testPin(1, { metadata: { long: 'x'.repeat(maxDeltaBytes) } }))).rejects
       .toMatchObject({ name: 'PinRefusedError' })
     expect(peer.consensus.log.pinset.count()).toBe(0)
   })
 
-  it('finishes what was accepted before it stops', async () => {
+  it('commits accepted changes before it stops', async () => {
     const peer = await openLonePeer()
     const puts = numbers(20).map((number) => peer.consensus.log.put(testPin(number)))
     await peer.consensus.stop()
@@ -120,7 +120,7 @@ describe('group commit', () => {
 describe('batching', () => {
   const batching = { maxBatchSize: 10, maxBatchAge: 1000 }
 
-  it('answers when queued, and commits when the batch is full', async () => {
+  it('acknowledges a change once it is queued, and commits when the batch is full', async () => {
     const peer = await openLonePeer({ batching })
     for (const number of numbers(9)) await peer.consensus.log.put(testPin(number))
     await settle()
@@ -133,7 +133,7 @@ describe('batching', () => {
     expect([peer.consensus.log.pinset.count(), peer.consensus.stats().merged]).toEqual([10, 1])
   })
 
-  it('commits by the age of the first item', async () => {
+  it('commits when the first queued item reaches the maximum age', async () => {
     const peer = await openLonePeer({ batching })
     await peer.consensus.log.put(testPin(0))
     await peer.clock.advance(900)
@@ -152,7 +152,7 @@ describe('batching', () => {
     })
   })
 
-  it('commits the rest at the end, and refuses then', async () => {
+  it('commits the remaining changes on stop, and rejects later ones', async () => {
     const peer = await openLonePeer({ batching })
     for (const number of numbers(13)) await peer.consensus.log.put(testPin(number))
     await peer.consensus.stop()
@@ -160,7 +160,7 @@ describe('batching', () => {
     await expect(peer.consensus.log.put(testPin(20))).rejects.toThrow()
   })
 
-  it('drops an element that the same batch removes, and removes what was there when asked', async () => {
+  it('drops a pin that the same batch unpins, and removes the elements that existed when the unpin was requested', async () => {
     const store = new MemoryStore()
     const peer = await openLonePeer({ batching, store })
     await peer.consensus.log.put(testPin(0, { name: 'kept' }))
@@ -186,10 +186,10 @@ describe('batching', () => {
     await peer.consensus.log.delete(testCid(2))
     await peer.clock.advance(1001)
     await settle()
-    expect(peer.sent).toHaveLength(2) // nothing left to say
+    expect(peer.sent).toHaveLength(2) // the batch is empty, so nothing is announced
   })
 
-  it('lets a concurrent pin win against a deletion that was queued before it came', async () => {
+  it('lets a concurrent pin win over a deletion that was queued before the pin arrived', async () => {
     const peer = await openLonePeer({ batching })
     const other = await openLonePeer()
     await peer.consensus.log.put(testPin(1, { name: 'old' }))
@@ -212,7 +212,7 @@ describe('batching', () => {
     expect(await namesOf(peer.consensus)).toEqual(['new'])
   })
 
-  it('removes what was queued before the deletion and is committed in an earlier batch', async () => {
+  it('removes a pin that was queued before the deletion but committed in an earlier batch', async () => {
     const store = new MemoryStore()
     const peer = await openLonePeer({ store, batching: { ...batching, maxBatchSize: 2 } })
     const batch = store.batch.bind(store)
@@ -223,7 +223,7 @@ describe('batching', () => {
     }
     await peer.consensus.log.put(testPin(1, { name: 'removed' }))
     await peer.consensus.log.put(testPin(2, { name: 'kept' }))
-    await peer.consensus.log.delete(testCid(1)) // the put of it is being written
+    await peer.consensus.log.delete(testCid(1)) // while the batch with its pin is being written
     write()
     await vi.waitFor(() => {
       expect(peer.consensus.log.pinset.count()).toBe(2)
@@ -234,7 +234,7 @@ describe('batching', () => {
     })
   })
 
-  it('refuses when too much is queued', async () => {
+  it('rejects changes when the queue is full', async () => {
     const store = new MemoryStore()
     const peer = await openLonePeer({ store, batching: { ...batching, maxQueueSize: 5 } })
     const batch = store.batch.bind(store)

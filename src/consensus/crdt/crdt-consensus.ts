@@ -1,4 +1,4 @@
-/** CRDT consensus: the pinset in a replica that every trusted member may change at any time. */
+/** CRDT consensus: the pinset is stored in a replica that every trusted peer may change at any time. */
 import type { PeerId } from '@libp2p/interface'
 import { equals } from 'multiformats/bytes'
 import type { CID } from 'multiformats/cid'
@@ -41,7 +41,7 @@ import { createTrust } from './trust.ts'
 
 export interface CrdtConsensusComponents {
   readonly store: Store
-  /** Fetches CRDT blocks; must serve `blocks` to others. */
+  /** Fetches CRDT blocks. Must also serve `blocks` to other peers. */
   readonly exchange: BlockExchange
   readonly pubsub: PubSub
   readonly monitor: Pick<Monitor, 'latestValid'>
@@ -49,23 +49,23 @@ export interface CrdtConsensusComponents {
   readonly hooks: PinsetHooks
   readonly clock: Clock
   readonly logger: ComponentLogger
-  /** Where commits are counted. @default nobody reads them */
+  /** Records commit metrics. If omitted, they are not reported. */
   readonly measures?: Measures | undefined
-  /** @default nothing is traced */
+  /** If omitted, tracing is disabled. */
   readonly tracer?: Tracer | undefined
-  /** Called for each peer that is trusted by name, so that its connections and addresses are kept. */
+  /** Called for each explicitly trusted peer, so that its connections and addresses are kept. */
   readonly onTrusted?: ((peer: PeerId) => void) | undefined
   /**
-   * Calls the listener for each connected member that is subscribed to the topic. Only such a member can receive our
+   * Calls the listener for each connected peer that subscribes to the topic, since only those can receive this peer's
    * heads. Returns a function that removes the listener.
    */
   readonly onConnect?: ((listener: (peer: PeerId) => void, topic: string) => () => void) | undefined
   /**
-   * Streams between members. Pinswarm members send each other much of the pinset in one stream.
-   * @default all blocks are fetched one by one
+   * Streams for bulk sync, in which pinswarm peers transfer large parts of the pinset at once. If omitted, all blocks
+   * are fetched one by one.
    */
   readonly streams?: SyncStreams | undefined
-  /** Numbers in [0, 1). @default Math.random */
+  /** Returns a random number in [0, 1). @default Math.random */
   readonly random?: (() => number) | undefined
 }
 
@@ -75,14 +75,14 @@ export interface CrdtConsensusOptions {
   /** @default '*' */
   readonly trustedPeers?: TrustedPeers | undefined
   readonly batching?: BatchingOptions | undefined
-  /** Pause in ms between repairs of a dirty replica; 0 = only at start. @default 3_600_000 */
+  /** Interval in ms between repairs of a dirty replica. 0 repairs only at startup. @default 3_600_000 */
   readonly repairInterval?: number | undefined
   /**
-   * Pause in ms, ± 30 %, between announcements of heads that nobody else announced.
+   * Interval in ms, ± 30 %, between rebroadcasts of heads that no other peer has announced.
    * @default 60_000
    */
   readonly rebroadcastInterval?: number | undefined
-  /** Metric whose senders are the members. @default 'ping' */
+  /** The metric whose senders form the peerset. @default 'ping' */
   readonly peersetMetric?: string | undefined
   /** Prefix of every key in the store. @default '/c' */
   readonly namespace?: string | undefined
@@ -98,9 +98,9 @@ export interface CrdtConsensus extends Consensus {
   readonly blocks: LocalBlocks
   readonly topic: string
   stats: () => ReplicaStats
-  /** Fetches what is missing now, instead of at the next interval. */
+  /** Fetches missing blocks now instead of at the next repair interval. */
   repair: () => Promise<void>
-  /** Sets whether the next repair looks through the whole DAG. */
+  /** Sets whether the next repair walks the whole DAG. */
   setDirty: (dirty: boolean) => Promise<void>
 }
 
@@ -119,7 +119,7 @@ class MerkleCrdtConsensus implements CrdtConsensus {
   readonly #replica: Replica<Pin>
   readonly #tracer: Tracer | undefined
   readonly #ready = Promise.withResolvers<void>()
-  #quietMembers: QuietMembers | undefined
+  #headsRequester: QuietMembers | undefined
 
   constructor (components: CrdtConsensusComponents, options: CrdtConsensusOptions) {
     const { monitor, peerId, hooks, logger, tracer, onTrusted } = components
@@ -169,17 +169,17 @@ class MerkleCrdtConsensus implements CrdtConsensus {
 
   attach (peer: ConsensusPeer): void {
     const { isTrusted } = this.trust
-    this.#quietMembers = new QuietMembers({ ...peer, isTrusted, heardAt: () => this.#replica.heardAt() })
+    this.#headsRequester = new QuietMembers({ ...peer, isTrusted, heardAt: () => this.#replica.heardAt() })
   }
 
   async start (): Promise<void> {
     await this.#replica.start()
     this.#ready.resolve()
-    await this.#quietMembers?.start()
+    await this.#headsRequester?.start()
   }
 
   async stop (): Promise<void> {
-    await this.#quietMembers?.stop()
+    await this.#headsRequester?.stop()
     await this.#replica.stop()
   }
 
@@ -238,6 +238,6 @@ class MerkleCrdtConsensus implements CrdtConsensus {
   }
 }
 
-/** Whether the pinset holds this very pin. */
+/** Returns a condition that holds while the stored pin equals `pin`. */
 const isStill = (pin: Pin | undefined): ((now: Pin | undefined) => boolean) | undefined =>
   pin && ((now) => now !== undefined && equals(encodePin(now), encodePin(pin)))

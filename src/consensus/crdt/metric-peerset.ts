@@ -1,4 +1,4 @@
-/** The peerset of CRDT mode: everybody with a valid metric, and ourselves. */
+/** The peerset in CRDT mode: this peer and every peer with a valid metric. */
 import type { PeerId } from '@libp2p/interface'
 import { compareBytes } from '../../encoding/bytes.ts'
 import type { Monitor } from '../../monitor/monitor.ts'
@@ -18,7 +18,7 @@ export function createMetricPeerset (
       for (const { peer } of components.monitor.latestValid(metric)) peers.set(peer.toString(), peer)
       return [...peers.values()].sort((one, other) => compareBytes(one.toMultihash().bytes, other.toMultihash().bytes))
     },
-    // A peer is a member as long as it sends metrics: nothing to add, and no way to remove it.
+    // A peer is in the peerset as long as it sends metrics, so it cannot be added or removed explicitly.
     add: async () => {},
     remove: async () => {
       throw new PeersetError('crdt consensus component cannot remove peers')

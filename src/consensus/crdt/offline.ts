@@ -1,4 +1,4 @@
-/** The CRDT state of a peer that does not run: export, import, cleaning and repair, and its DAG. */
+/** Access to the CRDT state of a stopped peer: export, import, cleanup, repair and DAG inspection. */
 import type { AbortOptions, ComponentLogger } from '../../component.ts'
 import { silentLogger } from '../../component.ts'
 import type { DeltaBlock } from '../../crdt/block.ts'
@@ -19,30 +19,30 @@ import { StoredReplica } from '../../replica/store/stored-replica.ts'
 import type { Store } from '../../store/store.ts'
 import { pinRules } from './pin-rules.ts'
 
-/** Each may have about a MiB. */
+/** Number of blocks read per batch. Each can be about 1 MiB. */
 const blocksAtOnce = 16
 
 export interface CrdtInfo {
   readonly heads: readonly Head[]
   readonly pins: number
-  /** Blocks merged. */
+  /** Number of merged blocks. */
   readonly blocks: number
-  /** Blocks known to be missing; a running peer fetches them. */
+  /** Number of blocks known to be missing. A running peer fetches them. */
   readonly missing: number
-  /** Something is missing, or may be. */
+  /** True if blocks are or may be missing. */
   readonly dirty: boolean
 }
 
 export interface OfflineCrdtState {
   readonly pinset: PinsetReader
-  /** Adds pins, which the next start announces. Resolves with their number. */
+  /** Adds pins, which are broadcast at the next start. Resolves with their count. */
   readonly importPins: (pins: AsyncIterable<Pin>, options?: AbortOptions) => Promise<number>
   /** Removes the whole state. */
   readonly clear: () => Promise<void>
   readonly info: () => CrdtInfo
-  /** Every merged block, parents first; damaged ones are left out. */
+  /** Yields every merged block, parents first. Skips damaged blocks. */
   readonly blocks: (options?: AbortOptions) => AsyncIterable<DeltaBlock>
-  /** A dirty state is looked through for missing blocks at the next start. */
+  /** Sets the dirty flag, which makes the next start scan the DAG for missing blocks. */
   readonly setDirty: (dirty: boolean) => Promise<void>
 }
 
@@ -50,13 +50,12 @@ export interface OfflineCrdtOptions {
   /** `crdt.datastore_namespace`. @default '/c' */
   readonly namespace?: string | undefined
   /**
-   * Remove everything but the blocks, and make the state again from them.
-   * @default only where the state is damaged
+   * Delete everything except the blocks, and rebuild the state from them. By default, only a damaged state is rebuilt.
    */
   readonly rebuild?: boolean | undefined
 }
 
-/** Opens the state in `store`, which the caller closes. No peer may run on it. */
+/** Opens the CRDT state in `store`. The caller closes the store, and no running peer may be using it. */
 export async function openOfflineCrdtState (
   components: { readonly store: Store, readonly logger?: ComponentLogger | undefined },
   { namespace = '/c', rebuild = false }: OfflineCrdtOptions = {}
@@ -102,7 +101,7 @@ async function* storedBlocks (replica: StoredReplica<Pin>, options: AbortOptions
   }
 }
 
-/** In deltas of about 1 MiB. */
+/** Commits the pins in deltas of about 1 MiB, and returns their count. */
 async function importPins (
   replica: StoredReplica<Pin>,
   pins: AsyncIterable<Pin>,

@@ -1,7 +1,7 @@
 /**
- * Makes Go members announce their heads. They do so when they write, and otherwise only every 84 to 156 s. A newcomer
- * that finds only Go members would know nothing of the pinset for that long. So it has one of them write a pin that
- * means nothing, and remove it. The heads that this member then announces lead to all that it has.
+ * Prompts Go peers to announce their heads. They announce on each write, and otherwise only every 84 to 156 s, so a new
+ * peer connected only to Go peers would see an empty pinset for that long. To avoid this, it asks one of them to add
+ * and remove a dummy pin. The heads announced for that write lead to the whole DAG.
  */
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
@@ -17,51 +17,48 @@ import { isOwnVersion } from '../../version.ts'
 import type { ConsensusPeer } from '../consensus.ts'
 
 /**
- * Least time in ms to wait for an announcement before a Go member is asked. The real wait is random, up to twice as
- * long, so that of many newcomers only the first one has to ask. Pinswarm members announce their heads to a newcomer
+ * Minimum time in ms to wait for an announcement before prompting a Go peer. The actual wait is random, up to twice as
+ * long, so that only the first of many new peers sends a request. Pinswarm peers announce their heads to a new peer
  * after one second.
  */
-const patience = 2_500
-/** Members that may refuse, or not answer, before this peer gives up. */
+const minWait = 2_500
+/** Number of peers that may refuse or time out before this peer gives up. */
 const maxRefusals = 3
+/** Rate limit: a burst of three, then one every ten minutes, so that a flapping connection costs the cluster little. */
+const rateLimit = { atOnce: 3, perSecond: 1 / 600 }
 /**
- * Three times at once, then once in ten minutes, so that a connection that comes and goes all day costs the cluster
- * little.
- */
-const allowed = { atOnce: 3, perSecond: 1 / 600 }
-/**
- * Ms after which Go's gossipsub has surely added this peer to its mesh. It does so at its heartbeat, every 10 s by
- * default. Messages that it publishes earlier may not reach this peer.
+ * Milliseconds after which a Go peer's gossipsub has certainly added this peer to its mesh. That happens on its
+ * heartbeat, every 10 s by default. Messages published earlier may not reach this peer.
  */
 const heartbeat = 11_000
-/** Ms between looks whether somebody has spoken. */
-const lookInterval = 250
-/** Ms after which the pin expires, in case this peer stops before it has removed the pin. */
+/** Interval in ms for checking whether an announcement has arrived. */
+const pollInterval = 250
+/** Milliseconds until the dummy pin expires, in case this peer stops before removing it. */
 const lifetime = 60_000
 
 /**
- * An identity CID of `{"pinswarm":"hello"}`. The block is in the CID, so no IPFS looks for it, and nobody has pinned
- * it.
+ * An identity CID of `{"pinswarm":"hello"}`. The block is inlined in the CID, so no IPFS node fetches it, and no user
+ * has pinned it.
  */
-const meaningless = CID.parse('bafyqaefbnbygs3tto5qxe3lfnbswy3dp')
+const dummyCid = CID.parse('bafyqaefbnbygs3tto5qxe3lfnbswy3dp')
 /**
- * Trackers do nothing for a meta pin. Go can only remove one that refers to a cluster DAG, so this one refers to
- * itself, as a DAG without shards.
+ * Builds the dummy pin as a meta pin, which trackers ignore. Go can only remove a meta pin that references a cluster
+ * DAG, so this one references itself, as a DAG without shards.
  */
-const hello = (now: number): Pin => ({
-  ...pinWith(meaningless, {
+const dummyPin = (now: number): Pin => ({
+  ...pinWith(dummyCid, {
     name: 'a newcomer asks for the pinset',
     replicationFactorMin: -1,
     replicationFactorMax: -1,
     expireAt: now + lifetime
   }),
   type: 'meta-pin',
-  reference: meaningless
+  reference: dummyCid
 })
 
 interface Components extends ConsensusPeer {
   readonly isTrusted: (peer: PeerId) => boolean
-  /** When somebody last told of his heads, in unix ms. */
+  /** Returns when any peer last announced its heads, as Unix time in ms. */
   readonly heardAt: () => number
 }
 
@@ -75,7 +72,7 @@ export class QuietMembers implements Startable {
 
   constructor (components: Components) {
     this.#components = components
-    this.#bucket = new TokenBucket(allowed, () => components.clock.now())
+    this.#bucket = new TokenBucket(rateLimit, () => components.clock.now())
   }
 
   async start (): Promise<void> {
@@ -98,29 +95,31 @@ export class QuietMembers implements Startable {
     await Promise.all(this.#tasks)
   }
 
-  /** Somebody may have connected. */
+  /** Starts a background check, because a peer may have connected. */
   #listen (): void {
     const { signal } = this.#stopped
-    const task = this.#met({ signal }).catch((error: unknown) => {
+    const task = this.#onConnected({ signal }).catch((error: unknown) => {
       if (!signal.aborted) this.#components.log.error('asking for the pinset: %s', errorText(error))
     }).finally(() => this.#tasks.delete(task))
     this.#tasks.add(task)
   }
 
-  /** After a time alone, this listens first, and asks only if nobody announces anything. */
-  async #met (options: AbortOptions): Promise<void> {
+  /**
+   * On the first connection after being isolated, waits for an announcement and prompts a peer only if none arrives.
+   */
+  async #onConnected (options: AbortOptions): Promise<void> {
     const { transport, heardAt, clock, random } = this.#components
     if (!this.#isAlone || transport.connectedPeers().length === 0) return
     this.#isAlone = false
     const since = clock.now()
-    await clock.sleep(patience * (1 + random()), options)
+    await clock.sleep(minWait * (1 + random()), options)
     const isQuiet = (): boolean => heardAt() < since
-    if (isQuiet() && this.#bucket.take(1)) await this.#ask(isQuiet, options)
+    if (isQuiet() && this.#bucket.take(1)) await this.#prompt(isQuiet, options)
   }
 
-  async #ask (isQuiet: () => boolean, options: AbortOptions): Promise<void> {
+  async #prompt (isQuiet: () => boolean, options: AbortOptions): Promise<void> {
     const { transport, isTrusted, random, log } = this.#components
-    // Announcements of untrusted members would be ignored.
+    // Announcements from untrusted peers would be ignored.
     const near = shuffled(transport.connectedPeers().filter(isTrusted), random)
     let refusals = 0
     for (const peer of near) {
@@ -135,23 +134,28 @@ export class QuietMembers implements Startable {
     }
   }
 
-  /** False if the member is ours: it greets us with what it knows. */
+  /**
+   * Makes a Go peer add and remove the dummy pin. Returns false for a pinswarm peer, which announces its heads on
+   * connect.
+   */
   async #makeWrite (peer: PeerId, isQuiet: () => boolean, options: AbortOptions): Promise<boolean> {
     const { rpc, clock, log } = this.#components
-    const pin = hello(clock.now())
+    const pin = dummyPin(clock.now())
     const isGo = await within(clock, answerTimeout, options, async (limited) => {
       if (isOwnVersion(await rpc.call(peer, 'Cluster.Version', {}, limited))) return false
-      // By its source, a Go peer panics when it must write before its state is open. This call is answered once it is.
-      const { status } = await rpc.call(peer, 'PinTracker.Status', meaningless, limited)
+      // According to its source, a Go peer panics on a write before its state is open. This call returns once it is
+      // open.
+      const { status } = await rpc.call(peer, 'PinTracker.Status', dummyCid, limited)
       if (status === 'cluster_error') throw new Error('its state is not open')
       log.info('nobody tells of the pinset: asking %s', peer)
       await rpc.call(peer, 'Consensus.LogPin', pin, limited)
       return true
     })
     if (!isGo) return false
-    // The removal is announced, too. So it waits until we have heard somebody, or until Go's gossip surely reaches us.
+    // The removal is announced too, so delay it until an announcement arrives or the Go peer's gossip is sure to reach
+    // us.
     const since = clock.now()
-    while (isQuiet() && timeSince(clock, since) < heartbeat) await clock.sleep(lookInterval, options)
+    while (isQuiet() && timeSince(clock, since) < heartbeat) await clock.sleep(pollInterval, options)
     await within(
       clock,
       answerTimeout,

@@ -1,11 +1,11 @@
-/** Who may change the pinset: signers of heads, and callers of trusted RPC. */
+/** Tracks the trusted peers, which may sign heads and call trusted RPC methods, and thus change the pinset. */
 import type { PeerId } from '@libp2p/interface'
 import type { Trust, TrustedPeers } from '../consensus.ts'
 
 export interface TrustListeners {
-  /** Called for each peer that is trusted by name, so that connections to it are kept. */
+  /** Called for each explicitly trusted peer, so that connections to it are kept. */
   readonly onTrusted?: ((peer: PeerId) => void) | undefined
-  /** Called when there may be more who are trusted. */
+  /** Called when the set of trusted peers may have grown. */
   readonly onMore: () => void
 }
 
@@ -14,18 +14,18 @@ export function createTrust (
   configured: TrustedPeers,
   { onTrusted = () => {}, onMore }: TrustListeners
 ): Trust {
-  let isEverybody = false
+  let trustsAll = false
   let named = new Set<string>()
-  /** Until the process ends, whatever the configuration says. */
+  /** Peers trusted at runtime. They stay trusted until the process exits, regardless of the configuration. */
   const added = new Set<string>()
   const configure = (peers: TrustedPeers): void => {
-    isEverybody = peers === '*'
+    trustsAll = peers === '*'
     named = new Set(peers === '*' ? [] : peers.map(String))
     if (peers !== '*') peers.forEach(onTrusted)
   }
   configure(configured)
   return {
-    isTrusted: (peer) => isEverybody || peer.equals(self) || named.has(peer.toString()) || added.has(peer.toString()),
+    isTrusted: (peer) => trustsAll || peer.equals(self) || named.has(peer.toString()) || added.has(peer.toString()),
     configure: (peers) => {
       configure(peers)
       onMore()

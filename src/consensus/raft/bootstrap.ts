@@ -1,4 +1,4 @@
-/** How a peer that starts becomes a voter: it goes on with its log, joins a cluster, or founds one. */
+/** Makes a starting peer a voter: it resumes from its log, joins a cluster, or founds a new one. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { within } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
@@ -18,54 +18,60 @@ export interface EntranceComponents extends SurveyComponents, VoterComponents {
 
 export class Entrance {
   readonly #components: EntranceComponents
-  /** There is data that a join has to set aside. */
+  /** True if there is existing data that must be backed up before joining. */
   #hasData: boolean
-  /** The data may hold acknowledged pins, so a join may set it aside only after this peer's removal. */
+  /** True if the data may hold acknowledged pins. A join may then replace it only after this peer's removal. */
   #isProtected: boolean
   /** The readable part of a damaged log. */
   readonly #damaged: RaftLog | undefined
 
-  /** Runs the stored state at once, unless it is unused and the peer is to join. Throws where it is damaged. */
+  /**
+   * Starts the stored state immediately, unless it is unused and the peer is told to join. Throws if the log is
+   * damaged.
+   */
   constructor (components: EntranceComponents, { state, damage }: LoadedLog) {
-    const isToJoin = components.options.joinThrough.length > 0
-    if (damage !== undefined && !isToJoin) throw components.voter.damagedLog(damage)
+    const shouldJoin = components.options.joinThrough.length > 0
+    if (damage !== undefined && !shouldJoin) throw components.voter.damagedLog(damage)
     const log = state && new RaftLog(state, components.voter.machine.applied)
     const isMember = state?.isJoining === false && log?.isUnused === false
     this.#components = components
     this.#hasData = damage !== undefined || (state?.lastIndex ?? 0) > 0
     this.#isProtected = damage !== undefined || isMember
     this.#damaged = damage === undefined ? undefined : log
-    if (damage === undefined && state !== undefined && (!isToJoin || isMember || state.isJoining)) {
+    if (damage === undefined && state !== undefined && (!shouldJoin || isMember || state.isJoining)) {
       components.voter.run(state)
     }
   }
 
-  /** Tries for as long as a leader may take, and then rejects. For other founders it waits without end. */
+  /**
+   * Becomes a voter, retrying for `waitForLeaderTimeout` before it rejects. Waits indefinitely for other founding
+   * peers.
+   */
   async enter (abort: AbortOptions): Promise<void> {
-    const { clock, options, voter, told } = this.#components
+    const { clock, options, voter, limitedLog } = this.#components
     if (voter.voters.length > 0 && (options.joinThrough.length === 0 || await this.#staysMember(abort))) return
-    // A leader that misses this peer dials it within that time.
+    // A leader that has this peer as a voter dials it within this time.
     if (options.joinThrough.length === 0) await clock.sleep(options.heartbeatTimeout, abort)
     for (let begin = clock.now();; await clock.sleep(options.heartbeatTimeout, abort)) {
       try {
-        return await (options.joinThrough.length > 0 ? this.#joinNamed(abort) : this.#findPlace(abort))
+        return await (options.joinThrough.length > 0 ? this.#joinNamed(abort) : this.#joinOrFound(abort))
       } catch (error) {
         abort.signal?.throwIfAborted()
-        // It has been added, whatever became of the call.
+        // This peer has been added, even though the call failed.
         if (voter.running?.node.raft.leader !== undefined) return
         if (error instanceof FoundersMissingError) begin = clock.now()
         if (timeSince(clock, begin) > options.waitForLeaderTimeout) throw error
-        told.warn('this peer is no member yet:', errorText(error))
+        limitedLog.warn('this peer is no member yet:', errorText(error))
       }
     }
   }
 
   /**
-   * Handles `--bootstrap` at a peer that has a log, as when the flag stays in a unit file. Returns false only if the
-   * voters confirm that the peer was removed. Go empties the log at each such start.
+   * Handles `--bootstrap` on a peer that has a log, as when the flag stays in a unit file. Returns false only if the
+   * voters confirm that the peer was removed. The Go implementation clears the log on every such start.
    */
   async #staysMember (abort: AbortOptions): Promise<boolean> {
-    const { self, clock, options, voter, told } = this.#components
+    const { self, clock, options, voter, limitedLog } = this.#components
     for (const begin = clock.now();; await clock.sleep(options.heartbeatTimeout, abort)) {
       const named = await survey(this.#components, options.joinThrough, abort)
       const raft = voter.running?.node.raft
@@ -76,8 +82,8 @@ export class Entrance {
       }
       if (raft?.leader === undefined && timeSince(clock, begin) <= options.waitForLeaderTimeout) continue
       const foreign = named.find(({ voters }) => voters.length > 0 && !voters.includes(self))
-      if (foreign !== undefined) told.error(`--bootstrap is ignored: ${this.#otherCluster(foreign)}`)
-      else told.info('--bootstrap is ignored: this peer is already a member of a Raft cluster')
+      if (foreign !== undefined) limitedLog.error(`--bootstrap is ignored: ${this.#otherCluster(foreign)}`)
+      else limitedLog.info('--bootstrap is ignored: this peer is already a member of a Raft cluster')
       return true
     }
   }
@@ -107,8 +113,11 @@ export class Entrance {
     }).catch(() => {})
   }
 
-  /** A peer without a log may have lost it. It founds a cluster only where nobody counts on it. */
-  async #findPlace (abort: AbortOptions): Promise<void> {
+  /**
+   * Joins or founds a cluster. A peer without a log may have lost it, so it founds one only if no cluster lists it as a
+   * voter.
+   */
+  async #joinOrFound (abort: AbortOptions): Promise<void> {
     const { self, transport, storage, options, voter, log } = this.#components
     const standing = voter.running === undefined ? await storage.standing() : 'invited'
     const others = await survey(this.#components, [
@@ -139,7 +148,8 @@ export class Entrance {
         }: consensus.raft.init_peerset must name the same peers everywhere. If this peer is to join there, ${joinAnew}`
       )
     }
-    // They could elect nobody yet, and this peer does not know whether it has voted with them before.
+    // Without a majority no leader could be elected, and this peer cannot know whether it has voted in that cluster
+    // before.
     const silent = founders.filter((id) => id !== self && !others.some(({ peer }) => peer.toString() === id))
     if (founders.length - silent.length < majorityOf(founders)) throw new FoundersMissingError(silent)
     log.info(`founding a Raft cluster with the voters ${founders.join(', ')}`)
@@ -163,7 +173,7 @@ export class Entrance {
         abort,
         async (limited) => await rpc.call(peer, method, transport.peerId, limited)
       )
-    // The leader has to reach this peer, and may be another one.
+    // Connect to all members: the leader must be able to reach this peer, and may not be the member that was contacted.
     await this.#connectTo(addresses, abort)
     if (this.#isProtected && !voters.includes(self)) {
       const poll = this.#damaged && await pollVoters(this.#components, this.#damaged, abort)
@@ -172,7 +182,8 @@ export class Entrance {
     if (voters.includes(self)) {
       log.warn('the cluster counts on a log that this peer lacks: it is removed, and joins anew')
     }
-    // Also where the member does not list this peer, since its list may be old. A voter must never forget its log.
+    // Remove this peer even if the member does not list it, since that list may be stale. A voter must never lose its
+    // log.
     await call('Consensus.RmPeer')
     this.#isProtected = false
     if (this.#hasData) {

@@ -1,34 +1,34 @@
-/** Waits for facts that somebody else brings about. */
+/** Lets callers wait for conditions that other tasks make true. */
 import { onAbort } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
 
 export class Conditions {
   readonly #waiting = new Set<() => void>()
 
-  /** Resolves once `holds` is true. Rejects with what it throws. */
+  /** Resolves once `holds` returns true. Rejects if it throws. */
   async until (holds: () => boolean, { signal }: AbortOptions = {}): Promise<void> {
     signal?.throwIfAborted()
     if (holds()) return
     const { promise, resolve, reject } = Promise.withResolvers<void>()
-    const look = (): void => {
+    const evaluate = (): void => {
       try {
         if (holds()) resolve()
       } catch (error) {
         reject(error)
       }
     }
-    this.#waiting.add(look)
-    const leave = onAbort(signal, reject)
+    this.#waiting.add(evaluate)
+    const removeListener = onAbort(signal, reject)
     try {
       await promise
     } finally {
-      this.#waiting.delete(look)
-      leave()
+      this.#waiting.delete(evaluate)
+      removeListener()
     }
   }
 
-  /** Something may have changed. */
+  /** Re-evaluates all pending conditions. */
   check (): void {
-    for (const look of this.#waiting) look()
+    for (const evaluate of this.#waiting) evaluate()
   }
 }

@@ -1,4 +1,4 @@
-/** What can go wrong with Raft. Texts begin as Go's do, where Go has one. */
+/** Raft errors. If the Go implementation has an equivalent error, the message starts with the same text. */
 
 export class NoLeaderError extends Error {
   override name = 'NoLeaderError'
@@ -9,7 +9,7 @@ export class NoLeaderError extends Error {
   }
 }
 
-/** The change may be in a log already. It is not tried again, since it could then undo a later one. */
+/** The change may already be in a log. It is not retried, because a retry could undo a later change. */
 export class OutcomeUnknownError extends Error {
   override name = 'OutcomeUnknownError'
   constructor (reason: string) {
@@ -22,12 +22,12 @@ export class OutcomeUnknownError extends Error {
 }
 const unknown = 'the outcome is unknown'
 
-/** No log has the change, so it is safe to try again. */
+/** The change is not in any log, so it is safe to retry. */
 export class NotTakenError extends Error {
   override name = 'NotTakenError'
 }
 
-/** A peer cannot become a voter, or stay one, until its operator acts. */
+/** The peer cannot become or remain a voter without operator action. */
 export class MembershipError extends Error {
   override name = 'MembershipError'
 }
@@ -39,7 +39,7 @@ export class FoundersMissingError extends Error {
   }
 }
 
-/** The orderly end of a membership. */
+/** Signals that this peer was removed from the cluster in the normal way. */
 export class RemovedError extends Error {
   override name = 'RemovedError'
   constructor () {

@@ -1,4 +1,4 @@
-/** What this peer does with the calls of other members. */
+/** Handles incoming Raft requests from other members. */
 import { errorText } from '../../component.ts'
 import { MembershipError, NotTakenError } from './errors.ts'
 import type { RaftNode } from './node.ts'
@@ -12,7 +12,7 @@ export function raftHandlers (voter: Voter, onHeard: () => void): RaftHandlers {
   }
   return {
     request: async (from, request) => {
-      // A probe, which anybody may send.
+      // A request with term 0 is a probe, which any peer may send.
       if (request.kind !== 'timeout-now' && request.term === 0) {
         const raft = voter.failure === undefined ? voter.running?.node.raft : node().raft
         return {

@@ -1,5 +1,5 @@
 /**
- * Log and vote in a store. Each value begins with a checksum, since LevelDB compares none when it reads a table.
+ * Persists the Raft log and vote. Each value starts with a checksum, since LevelDB verifies none when reading a table.
  *
  * /state       term, vote, snapshot, and the bounds of the log, as JSON
  * /e/<index>   an entry: type, term, data
@@ -13,19 +13,19 @@ const format = 1
 const stateKey = '/state'
 const entryPrefix = '/e/'
 const entryKey = (index: number): string => entryPrefix + index.toString(16).padStart(14, '0')
-/** Checksum, type, term. */
+/** Bytes before an entry's data: checksum, type and term. */
 const entryHeader = 13
 
 export interface LoadedLog {
-  /** Undefined where there is none. Of a damaged log it has the entries before the damage. */
+  /** Undefined if there is no stored log. For a damaged log, holds the entries before the damage. */
   readonly state: DurableState | undefined
-  /** What is lost that other members may count on. */
+  /** Describes lost data that other members may rely on. */
   readonly damage: string | undefined
 }
 
 export class LogStore {
   readonly #store: Store
-  /** The indexes that have a key. */
+  /** The range of indexes that currently have a key in the store. */
   #kept = { after: 0, last: 0 }
 
   constructor (store: Store) {
@@ -36,7 +36,7 @@ export class LogStore {
     await this.#store.mend?.()
     const bytes = await this.#store.get(stateKey)
     if (bytes === undefined) return { state: undefined, damage: undefined }
-    if (!isWhole(bytes)) return { state: undefined, damage: 'term and vote cannot be read' }
+    if (!isIntact(bytes)) return { state: undefined, damage: 'term and vote cannot be read' }
     const { version, ...stored } = JSON.parse(new TextDecoder().decode(bytes.subarray(4))) as
       & Omit<DurableState, 'entries'>
       & { readonly version: number }
@@ -46,7 +46,7 @@ export class LogStore {
     this.#kept = { after: stored.base.index, last: stored.lastIndex }
     let { base } = stored
     let entries = await this.#entriesAfter(base.index)
-    // The snapshot has all that the damaged entry said.
+    // The snapshot covers the damaged entry, so continue after the snapshot.
     if (base.index + entries.length < stored.snapshot.index) {
       base = stored.snapshot
       entries = await this.#entriesAfter(base.index)
@@ -58,7 +58,7 @@ export class LogStore {
     }
   }
 
-  /** One batch with one fsync. */
+  /** Writes the state in one batch with one fsync. */
   async write ({ entries, ...state }: DurableState): Promise<void> {
     const operations: StoreOperation[] = []
     const remove = (after: number, last: number): void => {
@@ -73,13 +73,13 @@ export class LogStore {
     this.#kept = { after: state.base.index, last: state.lastIndex }
   }
 
-  /** Up to the first that is missing or damaged. */
+  /** Reads the entries after `base`, up to the first missing or damaged one. */
   async #entriesAfter (base: number): Promise<readonly Entry[]> {
     const entries: Entry[] = []
     for await (const chunk of this.#store.entries({ gt: entryKey(base), lt: prefixRange(entryPrefix).lt })) {
       for (const [key, bytes] of chunk) {
         const Index = base + entries.length + 1
-        if (key !== entryKey(Index) || bytes.length < entryHeader || !isWhole(bytes)) return entries
+        if (key !== entryKey(Index) || bytes.length < entryHeader || !isIntact(bytes)) return entries
         const view = viewOf(bytes)
         entries.push(
           entryOf({ Index, Type: view.getUint8(4), Term: view.getFloat64(5), Data: bytes.subarray(entryHeader) })
@@ -101,7 +101,7 @@ function encodeEntry (entry: Entry): Uint8Array {
 
 const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
 
-/** FNV-1a of all but the first four bytes. */
+/** Computes the FNV-1a hash of all but the first four bytes. */
 function checksum (bytes: Uint8Array): number {
   let hash = 0x811c9dc5
   for (let at = 4; at < bytes.length; at++) hash = Math.imul(hash ^ (bytes[at] as number), 0x01000193)
@@ -114,4 +114,4 @@ function sealed (bytes: Uint8Array): Uint8Array {
   return bytes
 }
 
-const isWhole = (bytes: Uint8Array): boolean => bytes.length > 4 && viewOf(bytes).getUint32(0) === checksum(bytes)
+const isIntact = (bytes: Uint8Array): boolean => bytes.length > 4 && viewOf(bytes).getUint32(0) === checksum(bytes)

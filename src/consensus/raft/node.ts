@@ -1,4 +1,4 @@
-/** Runs the algorithm on a real clock, disk and network, until it is stopped or its disk fails. */
+/** Runs the Raft algorithm with a real clock, disk and network, until it is stopped or the disk fails. */
 import { abortWith, onAbort } from '../../async/signals.ts'
 import type { AbortOptions, Clock, Logger } from '../../component.ts'
 import { errorText } from '../../component.ts'
@@ -17,8 +17,10 @@ import type { StoredRaft } from './stored-raft.ts'
 import type { RaftClient } from './wire/client.ts'
 import { decodeSnapshot, encodeSnapshot } from './wire/commands.ts'
 
-/** The log is in memory. With so many new entries a snapshot does not wait for its interval. */
-const crowdedLog = 250_000
+/**
+ * Number of new entries that triggers a snapshot before the interval has elapsed, because the log is held in memory.
+ */
+const maxNewEntries = 250_000
 
 export interface NodeComponents {
   readonly self: string
@@ -31,8 +33,8 @@ export interface NodeComponents {
   readonly clock: Clock
   readonly random: () => number
   readonly log: Logger
-  /** For what other members can cause again and again. */
-  readonly told: Logger
+  /** Rate-limited logger for messages that other members can trigger repeatedly. */
+  readonly limitedLog: Logger
 }
 
 type Caller = PromiseWithResolvers<Response | undefined>
@@ -44,20 +46,20 @@ export class RaftNode {
   readonly #stored: StoredRaft
   readonly #ended = new AbortController()
   readonly #callers = new Set<Caller>()
-  /** All that uses the disk. */
+  /** All running tasks that use the disk. */
   readonly #tasks = new Set<Promise<void>>()
   #isWoken = false
   #keptSnapshot = 0
   /** When a snapshot was last considered, and at which index. */
-  #looked: { readonly at: number, readonly index: number }
+  #lastCheck: { readonly at: number, readonly index: number }
   #isSnapshotDamaged = false
-  #isLookWanted = false
+  #isCheckWanted = false
 
   constructor (components: NodeComponents, stored: StoredRaft, state: DurableState) {
     this.#components = components
     this.#stored = stored
     this.machine = stored.machine
-    this.#looked = { at: 0, index: state.snapshot.index }
+    this.#lastCheck = { at: 0, index: state.snapshot.index }
     this.raft = new Raft({ ...components, state, applied: stored.machine.applied, settings: components.options })
   }
 
@@ -65,20 +67,20 @@ export class RaftNode {
     return this.#ended.signal.aborted
   }
 
-  /** Resolves with the reason of its end, once it has let go of the disk. */
+  /** Runs the node. Resolves with the reason that it ended, after all disk access has finished. */
   async run (signal: AbortSignal): Promise<unknown> {
-    const part = abortWith(this.#ended, signal)
+    const unlink = abortWith(this.#ended, signal)
     this.#spawn(this.#tick())
     this.#spawn(this.#apply())
     const reason = await new Promise((resolve) => onAbort(this.#ended.signal, resolve))
-    part()
+    unlink()
     for (const { reject } of this.#callers) reject(reason)
     this.#components.conditions.check()
     while (this.#tasks.size > 0) await Promise.all(this.#tasks)
     return reason
   }
 
-  /** Rejects when this node ends first. */
+  /** Waits for a condition. Rejects if the node ends first. */
   async until (holds: () => boolean, options?: AbortOptions): Promise<void> {
     await this.#components.conditions.until(() => {
       if (holds()) return true
@@ -87,13 +89,13 @@ export class RaftNode {
     }, options)
   }
 
-  /** To be called after anything was given to `raft`. */
+  /** Schedules the processing of `raft`'s outputs. Call this after every input to `raft`. */
   wake (): void {
     if (this.#isWoken) return
     this.#isWoken = true
     queueMicrotask(() => {
       this.#isWoken = false
-      for (const output of this.raft.drain()) if (!this.hasEnded) this.#carryOut(output)
+      for (const output of this.raft.drain()) if (!this.hasEnded) this.#perform(output)
       this.#components.conditions.check()
     })
   }
@@ -106,7 +108,7 @@ export class RaftNode {
     this.wake()
     const response = await caller.promise
     if (response !== undefined) return response
-    this.#components.told.warn(
+    this.#components.limitedLog.warn(
       `${from} wants to lead this peer, but is no voter here. To move this peer to that cluster, it must give up its log. ${
         moveAdvice(this.machine.count())
       }`
@@ -114,7 +116,10 @@ export class RaftNode {
     throw new MembershipError('this peer belongs to another Raft cluster')
   }
 
-  /** Only from the leader, whom its heartbeats have made known. The items are read, so that no nonsense is stored. */
+  /**
+   * Stores a snapshot, but only from the current leader, as known from its heartbeats. Decodes the items, so that
+   * malformed data is never stored.
+   */
   async storeSnapshot (
     from: string,
     { term, snapshot }: SnapshotRequest,
@@ -130,14 +135,14 @@ export class RaftNode {
     else await this.#components.snapshots.write(snapshot, encodeSnapshot(decodeSnapshot(chunks)))
   }
 
-  /** Does not wait for the interval of snapshots. Their threshold still holds. */
+  /** Takes a snapshot without waiting for the snapshot interval. The snapshot threshold still applies. */
   async shortenLog (options: AbortOptions): Promise<void> {
-    this.#isLookWanted = true
+    this.#isCheckWanted = true
     this.wake()
-    await this.until(() => !this.#isLookWanted, options)
+    await this.until(() => !this.#isCheckWanted, options)
   }
 
-  #carryOut (output: Output<Caller>): void {
+  #perform (output: Output<Caller>): void {
     switch (output.kind) {
       case 'call':
         void this.#call(output.call)
@@ -169,12 +174,13 @@ export class RaftNode {
   }
 
   async #call (call: Call): Promise<void> {
-    const { client, snapshots, told } = this.#components
+    const { client, snapshots, limitedLog } = this.#components
     const { to, request } = call
     const leader = this.raft.leading
     const onProgress = (): void => {
       if (this.raft.leading === leader) leader?.sending(to)
-      // The follower would reject it, and the rest would compete with the next leader's snapshot for the link.
+      // Abort: the follower would reject the snapshot, and the transfer would compete with the next leader's for
+      // bandwidth.
       else if (request.kind === 'snapshot') throw new Error('leadership lost while sending a snapshot')
     }
     let response: Response | undefined
@@ -187,7 +193,7 @@ export class RaftNode {
         : await client.call(to, request, onProgress)
     } catch (error) {
       if (error instanceof StoreError && error.reason === 'damaged') this.#isSnapshotDamaged = true
-      if (!this.hasEnded && this.raft.leading === leader) told.warn(`${to} does not take part:`, errorText(error))
+      if (!this.hasEnded && this.raft.leading === leader) limitedLog.warn(`${to} does not take part:`, errorText(error))
     }
     this.raft.answered(call, response)
     this.wake()
@@ -215,14 +221,14 @@ export class RaftNode {
     const { machine, raft, raft: { log } } = this
     const { hooks, conditions, options } = this.#components
     const canApply = (): boolean => machine.applied < log.applicable && log.snapshot.index <= log.applicable
-    const isTimeToLook = (): boolean =>
-      this.#isSnapshotDamaged || this.#isLookWanted || raft.now - this.#looked.at >= options.snapshotInterval
-      || machine.applied - this.#looked.index >= crowdedLog
+    const isCheckDue = (): boolean =>
+      this.#isSnapshotDamaged || this.#isCheckWanted || raft.now - this.#lastCheck.at >= options.snapshotInterval
+      || machine.applied - this.#lastCheck.index >= maxNewEntries
     while (!this.hasEnded) {
-      await this.until(() => canApply() || isTimeToLook())
+      await this.until(() => canApply() || isCheckDue())
       if (canApply()) await machine.advance(log, log.applicable, hooks, this.#ended)
       conditions.check()
-      if (isTimeToLook()) await this.#snapshotIfDue()
+      if (isCheckDue()) await this.#snapshotIfDue()
     }
   }
 
@@ -230,7 +236,7 @@ export class RaftNode {
     const { machine, raft } = this
     const { options, log } = this.#components
     const least = this.#isSnapshotDamaged ? 0 : options.snapshotThreshold
-    this.#looked = { at: raft.now, index: machine.applied }
+    this.#lastCheck = { at: raft.now, index: machine.applied }
     try {
       if (machine.applied - raft.log.snapshot.index < least) return
       const snapshot = raft.log.snapshotAt(machine.applied) ?? raft.log.snapshot
@@ -242,7 +248,7 @@ export class RaftNode {
         log.error('no snapshot could be written, so the log stays as long as it is:', errorText(error))
       }
     } finally {
-      this.#isSnapshotDamaged = this.#isLookWanted = false
+      this.#isSnapshotDamaged = this.#isCheckWanted = false
       this.wake()
     }
   }

@@ -1,4 +1,4 @@
-/** The Raft state of a peer that does not run. */
+/** Access to the Raft state of a stopped peer. */
 import type { Logger } from '../../component.ts'
 import type { Pin } from '../../pin/pin.ts'
 import type { PinsetReader } from '../../pinset/pinset.ts'
@@ -13,8 +13,8 @@ import { type Command, makeCommand } from './wire/commands.ts'
 const pinsInBatch = 1000
 
 /**
- * Runs `use` on the pinset that the whole log makes. Its last entries count, too: this peer does not know whether they
- * were committed, and they may have been acknowledged.
+ * Calls `use` with the pinset that results from the whole log. This includes the last entries: the peer does not know
+ * whether they were committed, but they may have been acknowledged.
  */
 export async function withRaftPinset<T> (
   storage: RaftStorage,
@@ -26,7 +26,7 @@ export async function withRaftPinset<T> (
     if (damage !== undefined) logger.warn(`the Raft log is damaged (${damage}): the newest changes may be missing`)
     if (state !== undefined && machine.applied < state.lastIndex) {
       const log = new RaftLog(state, 0)
-      // A leader may yet replace those entries.
+      // A leader may still overwrite these entries.
       await machine.markForRedo()
       while (machine.applied < state.lastIndex) await machine.advance(log, state.lastIndex)
     }
@@ -51,7 +51,7 @@ export const readRaftInfo = async (storage: RaftStorage, logger: Logger): Promis
     return { last: { term, index }, voters, pinCount: pinset.count(), damage }
   })
 
-/** Makes an empty storage that of a new cluster with these pins. Resolves with their number. */
+/** Initializes an empty storage as a new cluster with these pins. Resolves with their count. */
 export async function importRaftState (
   storage: RaftStorage,
   logger: Logger,

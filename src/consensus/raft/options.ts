@@ -1,24 +1,24 @@
-/** What the parts of the Raft consensus are given. */
+/** Options shared by the Raft components. */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { RaftSettings } from './core/settings.ts'
 
-/** Times in ms. */
+/** Times are in ms. */
 export interface RaftOptions extends RaftSettings {
-  /** Who founds the cluster together with this peer. */
+  /** The peers that found the cluster together with this peer. */
   readonly initPeerset: readonly PeerId[]
   readonly waitForLeaderTimeout: number
   readonly networkTimeout: number
-  /** Further tries of a change that no leader has taken. */
+  /** Number of retries for a change that no leader has accepted. */
   readonly commitRetries: number
   readonly commitRetryDelay: number
   readonly snapshotInterval: number
   readonly snapshotThreshold: number
-  /** Between two looks at whether this peer was removed. */
+  /** Interval between checks of whether this peer was removed. */
   readonly peerWatchInterval: number
   readonly leaveOnShutdown: boolean
-  /** Members of the cluster that this peer is to join. */
+  /** Addresses of members of the cluster to join. */
   readonly joinThrough: readonly Multiaddr[]
-  /** Peers that it knows from before. It asks them before it founds a cluster. */
+  /** Addresses of previously known peers, which are queried before a new cluster is founded. */
   readonly knownAddresses: readonly Multiaddr[]
 }

@@ -1,4 +1,4 @@
-/** Keeps the way to the other voters open, and notices when this peer has been removed. */
+/** Maintains connections to the other voters, and detects the removal of this peer. */
 import { within } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
 import { peerIdOfText } from '../../encoding/parse-address.ts'
@@ -9,7 +9,7 @@ import { exportFirst, joinAnew, LostLogError, MembershipError, recoveryGuide, Re
 import { pollVoters, survey } from './survey.ts'
 
 /**
- * Connects to all voters, with addresses from the leader where needed. Followers exchange no messages until they need a
+ * Connects to all voters, with addresses from the leader if needed. Followers exchange no messages until they need a
  * vote, and by then the only peer that knew their addresses may be gone. Never rejects.
  */
 export async function connectToVoters (components: EntranceComponents, abort: AbortOptions): Promise<void> {
@@ -30,9 +30,9 @@ export async function connectToVoters (components: EntranceComponents, abort: Ab
   await within(clock, options.heartbeatTimeout, abort, async () => await dials).catch(() => {})
 }
 
-/** Resolves with the reason once this peer is no member any more. */
+/** Resolves with the reason once this peer is no longer a member. */
 export async function watchPeers (components: EntranceComponents, abort: AbortOptions): Promise<Error> {
-  const { self, voter, clock, options, told } = components
+  const { self, voter, clock, options, limitedLog } = components
   let connecting: Promise<void> | undefined
   for (let leaderless = 0;;) {
     await clock.sleep(options.peerWatchInterval, abort)
@@ -44,7 +44,8 @@ export async function watchPeers (components: EntranceComponents, abort: AbortOp
     const isListed = voter.voters.includes(self)
     if (raft === undefined || raft.isJoining || (isListed && leaderless < options.waitForLeaderTimeout)) continue
     if (!isListed && leaderless > 0 && raft.log.configuration.index <= raft.log.commit) return new RemovedError()
-    // A Go leader does not tell a removed peer that the removal is committed, and nobody tells one that was down.
+    // A Go leader does not notify a removed peer that the removal is committed, and no leader notifies one that was
+    // offline.
     const { isRemoved, missing } = await pollVoters(components, raft.log, abort)
     if (isRemoved && !isListed) return new RemovedError()
     const advice = exportFirst(voter.machine.count())
@@ -54,7 +55,7 @@ export async function watchPeers (components: EntranceComponents, abort: AbortOp
       )
     }
     if (!isListed) continue
-    told.error(
+    limitedLog.error(
       `there is no leader. It takes ${
         majorityOf(voter.voters)
       } of the ${voter.voters.length} voters, and these do not take part: ${

@@ -1,4 +1,6 @@
-/** What a leader does for those who ask it. Each method rejects with NotTakenError where this node does not lead. */
+/**
+ * Serves writes, reads and membership changes on the leader. Each method rejects with NotAcceptedError on a non-leader.
+ */
 import { equals } from 'multiformats/bytes'
 import { Mutex } from '../../async/mutex.ts'
 import { errorText } from '../../component.ts'
@@ -14,7 +16,7 @@ import { maxVoters } from './wire/frames.ts'
 
 export class Proposer {
   readonly #node: RaftNode
-  readonly #turns = new Mutex()
+  readonly #mutex = new Mutex()
   /** The changes that wait while a group is being committed. */
   #next: { readonly changes: Change[], readonly committed: Promise<Position> } | undefined
 
@@ -22,11 +24,11 @@ export class Proposer {
     this.#node = node
   }
 
-  /** Resolves with a committed position that includes them. */
+  /** Commits the changes. Resolves with a committed position that includes them. */
   async commit (changes: readonly Change[]): Promise<Position> {
     if (this.#next === undefined) {
       const group: Change[] = []
-      const committed = this.#turns.run(async () => {
+      const committed = this.#mutex.run(async () => {
         this.#next = undefined
         return await this.#commitGroup(group)
       })
@@ -36,7 +38,7 @@ export class Proposer {
     return await this.#next.committed
   }
 
-  /** Resolves with a position that includes all that was committed before the call. */
+  /** Resolves with a position that includes everything committed before the call. */
   async read (): Promise<Position> {
     const leader = this.#leader()
     const read = leader.read()
@@ -45,14 +47,14 @@ export class Proposer {
     return read
   }
 
-  /** Nothing is done for a peer that is, or is not, a voter already. */
+  /** Adds or removes a voter. No-op if the peer is already in the requested state. */
   async setVoter (peer: string, isVoter: boolean): Promise<void> {
-    await this.#turns.run(async () => {
+    await this.#mutex.run(async () => {
       const leader = this.#leader()
       await this.#whileLeading(leader, () => leader.mayChangeVoters)
       this.#requireOpen(leader)
       const { voters } = this.#node.raft.log.configuration
-      // A leader that has been replaced may not know of the peer.
+      // Confirm leadership, because a deposed leader may have an outdated list of voters.
       if (voters.includes(peer) === isVoter) return await this.read()
       if (!isVoter && voters.length === 1) throw new MembershipError('cannot remove ourselves from a 1-peer cluster')
       if (isVoter && voters.length >= maxVoters) {
@@ -106,7 +108,7 @@ export class Proposer {
   }
 }
 
-/** Those whose condition holds, each after the ones before it. */
+/** Returns the changes whose conditions hold, evaluating each after the effects of the preceding ones. */
 export async function stillWanted (machine: StateMachine, changes: readonly Change[]): Promise<readonly Change[]> {
   const keys = changes.flatMap(({ command, ifStill }) => ifStill === undefined ? [] : command.key)
   const stored = await machine.values(keys)
@@ -114,7 +116,7 @@ export async function stillWanted (machine: StateMachine, changes: readonly Chan
   return changes.filter(({ command: { key, value }, ifStill }) => {
     if (ifStill !== undefined) {
       const now = values.get(key)
-      // A value from Go's snapshot may say the same in other bytes.
+      // A value from a Go snapshot may encode the same pin with different bytes.
       const pin = now && pinOf(key, now)
       if (pin === undefined || !equals(encodePin(pin), ifStill)) return false
     }

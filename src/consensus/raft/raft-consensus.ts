@@ -1,4 +1,4 @@
-/** Raft consensus: the pinset in one log, which a leader writes and a majority of the voters keeps. */
+/** Raft consensus: the pinset is stored in one log, written by a leader and replicated to a majority of the voters. */
 import { raceSignal, within } from '../../async/signals.ts'
 import type { AbortOptions, Clock, ComponentLogger, Startable } from '../../component.ts'
 import { errorText } from '../../component.ts'
@@ -30,22 +30,22 @@ import { raftServer } from './wire/server.ts'
 
 export interface RaftConsensusComponents {
   readonly transport: Transport
-  /** Stores the addresses of voters that cannot be dialed at the moment. @default they are not stored */
+  /** Stores the addresses of voters that cannot be dialed at the moment. If omitted, they are not stored. */
   readonly addressBook?: Pick<AddressBook, 'remember'> | undefined
   readonly storage: RaftStorage
   readonly hooks: PinsetHooks
   readonly clock: Clock
   readonly logger: ComponentLogger
-  /** @default nothing is traced */
+  /** If omitted, tracing is disabled. */
   readonly tracer?: Tracer | undefined
-  /** Numbers in [0, 1). @default Math.random */
+  /** Returns a random number in [0, 1). @default Math.random */
   readonly random?: (() => number) | undefined
 }
 
-/** Whoever has the cluster secret may become a voter, so there is nobody to distrust. */
+/** Any peer with the cluster secret may become a voter, so all peers are trusted. */
 const trustAll: Trust = { isTrusted: () => true, configure: () => {}, trust: () => {}, distrust: () => {} }
 
-/** Ms that a stop waits for a snapshot. Without one, the next start only has more of the log to read. */
+/** Milliseconds that `stop` waits for a final snapshot. Without one, the next start merely reads a longer log. */
 const lastSnapshotTime = 3000
 
 export class RaftConsensus implements Consensus {
@@ -76,7 +76,7 @@ export class RaftConsensus implements Consensus {
       options,
       random,
       log,
-      told: withoutRepeats(log, clock),
+      limitedLog: withoutRepeats(log, clock),
       snapshots: storage.snapshots,
       conditions: new Conditions(),
       client: new RaftClient(transport, clock, options.networkTimeout),
@@ -95,7 +95,7 @@ export class RaftConsensus implements Consensus {
       settled: async () => await this.#settled(),
       confirm: async (abort) => await this.#confirm(abort),
       writable: async (abort) => await this.#redirect.waitForLeader(abort),
-      // The stores are opened at the start, and anew by a join.
+      // Resolved lazily, because the stores are opened at startup and reopened by a join.
       pinset: new StoredPinset({
         layout: raftLayout,
         get store () {
@@ -114,7 +114,7 @@ export class RaftConsensus implements Consensus {
       },
       remove: async (peer, abort) => await this.#redirect.setVoter(peer, false, abort),
       checkRemoval: async (peer, abort = {}) => {
-        // Brings the list of voters up to date. Without a leader, that is the cause to report.
+        // Updates the list of voters. If there is no leader, that is the error to report.
         await this.#confirm(abort)
         await requireMajorityWithout(this.#components, peer.toString(), abort)
       }
@@ -122,12 +122,12 @@ export class RaftConsensus implements Consensus {
   }
 
   async start (): Promise<void> {
-    const entrance = new Entrance(this.#components, await this.#components.voter.open())
+    const bootstrap = new Entrance(this.#components, await this.#components.voter.open())
     await this.#server.start()
     this.#spawn(this.#followProgress())
     this.#spawn(this.#followVoters())
     this.#spawn(this.#followLeaders())
-    this.#spawn(this.#beMember(entrance))
+    this.#spawn(this.#beMember(bootstrap))
     this.#spawn(this.#becomeReady())
   }
 
@@ -147,7 +147,7 @@ export class RaftConsensus implements Consensus {
     await storage.setStanding('new')
   }
 
-  /** A Go leader does it for the closest pins only, so everybody else has to as well. */
+  /** Returns undefined under a Go leader, which handles only the pins closest to it, so every peer must do the same. */
   isInCharge (): boolean | undefined {
     return this.#redirect.isLedByGo ? undefined : this.#components.voter.running?.node.raft.role === 'leader'
   }
@@ -183,7 +183,10 @@ export class RaftConsensus implements Consensus {
     return false
   }
 
-  /** A Go leader answers before this peer has the change. The end of its log is beyond all that it has answered. */
+  /**
+   * Waits for the end of a Go leader's log to be applied locally. A Go leader acknowledges a change before this peer
+   * has it, and its log includes everything that it has acknowledged.
+   */
   async #settled (): Promise<void> {
     const { voter: { running }, client, clock, options } = this.#components
     const leader = running?.node.raft.leader
@@ -194,8 +197,8 @@ export class RaftConsensus implements Consensus {
     })
   }
 
-  async #beMember (entrance: Entrance): Promise<void> {
-    await entrance.enter(this.#stopped)
+  async #beMember (bootstrap: Entrance): Promise<void> {
+    await bootstrap.enter(this.#stopped)
     const reason = await watchPeers(this.#components, this.#stopped)
     // Without a log, a former voter looks for its cluster instead of founding one.
     if (reason instanceof LostLogError) await this.#components.storage.setStanding('voter')
@@ -203,7 +206,10 @@ export class RaftConsensus implements Consensus {
     this.#end.resolve(reason)
   }
 
-  /** The tracker begins only with the pinset of now. One of the past would have it unpin what is pinned again. */
+  /**
+   * Signals readiness once the pinset is current. With a stale one, the tracker would unpin content that was pinned
+   * again.
+   */
   async #becomeReady (): Promise<void> {
     const { self, voter, conditions, clock, options } = this.#components
     for (;; await clock.sleep(options.commitRetryDelay, this.#stopped)) {
@@ -236,12 +242,12 @@ export class RaftConsensus implements Consensus {
     await this.#follow(() => voter.running?.node.raft.leader, (leader) => {
       if (leader === undefined) return log.info('there is no leader')
       log.info(`${leader === self ? 'this peer' : leader} leads term ${voter.running?.node.raft.term}`)
-      // Finds out whether it is one of Go's.
+      // Detects whether the leader is a Go peer.
       this.#redirect.confirm(this.#stopped).catch(() => {})
     })
   }
 
-  /** Acts on each new value until the peer stops. */
+  /** Calls `act` for each new value of `read` until the peer stops. */
   async #follow<T> (read: () => T | undefined, act: (value: T | undefined) => void | Promise<void>): Promise<never> {
     for (let seen: T | undefined;;) {
       await this.#components.conditions.until(() => read() !== seen, this.#stopped)
@@ -257,7 +263,7 @@ export class RaftConsensus implements Consensus {
 
   async #stop (): Promise<void> {
     const { voter, client, storage, conditions, clock, log } = this.#components
-    await this.#takeLeave().catch((error: unknown) =>
+    await this.#handOverAndLeave().catch((error: unknown) =>
       log.warn('this peer stays a voter, since it could not leave:', errorText(error))
     )
     await within(clock, lastSnapshotTime, {}, async (limited) => await voter.running?.node.shortenLog(limited))
@@ -273,8 +279,10 @@ export class RaftConsensus implements Consensus {
     if (this.#isRemoved) await storage.backUp()
   }
 
-  /** A leader that names its successor spares the others the wait for a timeout. */
-  async #takeLeave (): Promise<void> {
+  /**
+   * Transfers leadership, which saves the other voters an election timeout, and leaves the cluster if configured to.
+   */
+  async #handOverAndLeave (): Promise<void> {
     const { self, voter, transport, clock, options, log } = this.#components
     const node = voter.running?.node
     if (node === undefined || voter.voters.length < 2 || !voter.voters.includes(self)) return

@@ -1,4 +1,4 @@
-/** Brings changes and reads to the leader, be it this peer, another one of ours, or one of Go's. */
+/** Routes changes and reads to the leader, which may be this peer, another pinswarm peer or a Go peer. */
 import type { PeerId } from '@libp2p/interface'
 import { raceSignal, TimeoutError, withTimeout } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
@@ -13,7 +13,7 @@ import type { Running, Voter } from './voter.ts'
 import { isUnspoken } from './wire/client.ts'
 import { type Change, maxForwarded } from './wire/forward-frames.ts'
 
-/** Bytes from which on a group of forwarded changes takes no more. */
+/** A group of forwarded changes is closed once it reaches this many bytes. */
 const maxGroupBytes = 1 << 20
 
 export interface RedirectComponents extends NodeComponents {
@@ -45,25 +45,28 @@ export class Redirect {
     this.#components = components
   }
 
-  /** Known once something was asked of the leader. */
+  /** True if the leader is a Go peer. Only known after the first request to that leader. */
   get isLedByGo (): boolean {
     return this.#components.voter.running?.node.raft.term === this.#goTerm
   }
 
-  /** Resolves when the change is committed. Unless Go leads, the pinset here shows it by then. */
+  /** Resolves when the change is committed. Unless the leader is a Go peer, the local pinset reflects it by then. */
   async change (change: Change, options: AbortOptions): Promise<void> {
     await this.#withLeader(options, async (target) => {
       if (target.leader === this.#components.self) {
         const { index } = await target.proposer.commit([change])
-        // It is committed, whatever becomes of this node.
+        // The change is committed, even if this node stops now.
         await target.node.until(() => target.node.machine.applied >= index).catch(() => {})
       } else if (target.term === this.#goTerm || !await this.#forwardInGroup(target, change)) {
-        await this.#askGo(target, change)
+        await this.#sendToGo(target, change)
       }
     })
   }
 
-  /** False where Go leads, which confirms no reads. */
+  /**
+   * Waits until the local pinset has caught up with the leader. Returns false under a Go leader, which cannot confirm
+   * reads.
+   */
   async confirm (options: AbortOptions = {}): Promise<boolean> {
     return await this.#withLeader(options, async (target) => {
       const position = target.leader === this.#components.self
@@ -89,7 +92,7 @@ export class Redirect {
     })
   }
 
-  /** Tries again only what surely no log has. */
+  /** Runs `attempt` against the leader. Retries only if the change is certainly not in any log. */
   async #withLeader<T> (options: AbortOptions, attempt: (target: Target) => Promise<T>): Promise<T> {
     const { clock, options: { commitRetries, commitRetryDelay, heartbeatTimeout, waitForLeaderTimeout } } =
       this.#components
@@ -131,7 +134,7 @@ export class Redirect {
     return this.#target()
   }
 
-  /** Changes that come at about the same time travel together. False where Go leads. */
+  /** Forwards the change in a batch with concurrent changes. Returns false if the leader is a Go peer. */
   async #forwardInGroup (target: Target, change: Change): Promise<boolean> {
     let group = this.#group
     if (group?.term !== target.term || group.changes.length >= maxForwarded || group.bytes >= maxGroupBytes) {
@@ -147,12 +150,12 @@ export class Redirect {
     await this.#components.clock.sleep(0)
     if (this.#group?.changes === changes) this.#group = undefined
     const position = await this.#forward(target, changes).catch(asUnknown)
-    // They are committed, also if this peer is far behind.
+    // The changes are committed, even if this peer is too far behind to apply them in time.
     if (position !== undefined) await this.#applied(target.node, position).catch(() => {})
     return position !== undefined
   }
 
-  /** Undefined where Go leads. */
+  /** Forwards changes to the leader. Returns undefined if the leader is a Go peer. */
   async #forward ({ leader, term }: Target, changes: readonly Change[]): Promise<Position | undefined> {
     if (term === this.#goTerm) return undefined
     try {
@@ -166,8 +169,11 @@ export class Redirect {
     }
   }
 
-  /** Go's calls have no room for a condition, so it is checked here, where the pinset may be a moment old. */
-  async #askGo ({ leader, node }: Target, change: Change): Promise<void> {
+  /**
+   * Sends a change to a Go leader. Its RPC takes no condition, so that is checked against the local, possibly stale
+   * pinset.
+   */
+  async #sendToGo ({ leader, node }: Target, change: Change): Promise<void> {
     if (change.ifStill !== undefined && (await stillWanted(node.machine, [change])).length === 0) return
     const { pin, value } = change.command
     const method = value === undefined ? 'Consensus.LogUnpin' : 'Consensus.LogPin'

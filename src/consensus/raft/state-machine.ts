@@ -1,4 +1,4 @@
-/** The pinset that the committed entries make, in the same records as with the CRDT. One call at a time. */
+/** Applies committed entries to the pinset, using the same record format as the CRDT. Calls must not overlap. */
 import type { AbortOptions, Logger } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import { decode, encode, struct, uint } from '../../encoding/msgpack/msgpack.ts'
@@ -19,9 +19,9 @@ import { decodeSnapshot, encodeSnapshot, readCommand, type SnapshotItem } from '
 
 export const raftLayout = recordLayout('/r')
 const progressKey = '/r/progress'
-/** While it is there, the records do not count. It holds an index that is known to be committed. */
+/** While this key exists, the records are invalid and must be rebuilt. It holds an index known to be committed. */
 const redoKey = '/redo'
-/** Weight of the entries in one batch. Heartbeats get their turn in between. */
+/** Total weight of the entries applied in one batch. Heartbeats can be handled between batches. */
 const batchWeight = 128 << 10
 
 interface Progress {
@@ -30,13 +30,13 @@ interface Progress {
   readonly count: number
 }
 const progressSchema = struct<Progress>('progress', { view: ['v', uint], applied: ['a', uint], count: ['c', uint] })
-const nothing: Progress = { view: pinView.version, applied: 0, count: 0 }
+const noProgress: Progress = { view: pinView.version, applied: 0, count: 0 }
 
 interface KeyChange {
   readonly key: string
-  /** Undefined: it is removed. */
+  /** Undefined if the key is removed. */
   readonly value: Uint8Array | undefined
-  /** What the value says, if that is known. */
+  /** The decoded value, if known. */
   readonly pin?: Pin
 }
 
@@ -50,7 +50,7 @@ export class StateMachine implements Records {
   readonly layout = raftLayout
   readonly store: Store
   readonly #components: StateMachineComponents
-  #progress = nothing
+  #progress = noProgress
   #isDamaged = false
 
   constructor (components: StateMachineComponents) {
@@ -75,40 +75,40 @@ export class StateMachine implements Records {
     })
   }
 
-  /** Reads how far the store has come. Also to be called after a write has failed. */
+  /** Loads the applied index and pin count from the store. Must also be called after a failed write. */
   async load (): Promise<void> {
     await this.store.mend?.()
     const bytes = await this.store.get(progressKey)
     try {
-      this.#progress = bytes === undefined ? nothing : decode(progressSchema, bytes)
+      this.#progress = bytes === undefined ? noProgress : decode(progressSchema, bytes)
     } catch {
-      this.#progress = { ...nothing, view: 0 }
+      this.#progress = { ...noProgress, view: 0 }
     }
   }
 
-  /** The next `mend` makes all records anew. */
+  /** Marks all records to be rebuilt by the next `mend`. */
   async markForRedo (committed = this.applied): Promise<void> {
     await this.store.batch([{ type: 'put', key: redoKey, value: encode(uint, committed) }], { sync: true })
   }
 
-  /** Makes the records anew where they are in doubt. */
+  /** Rebuilds the records if they are marked for it, may have gaps, or use an outdated view. */
   async mend (log: RaftLog): Promise<void> {
     const mark = await this.store.get(redoKey)
     if (mark === undefined && this.store.mayHaveGaps !== true && this.#progress.view === pinView.version) return
     const committed = mark === undefined ? this.applied : decode(uint, mark)
     this.#components.log.info('making the pinset anew from the snapshot and the Raft log')
-    // Nothing is removed unless the snapshot can be read.
+    // Check that the snapshot is readable before deleting anything.
     if (log.base.index > 0) await this.#components.snapshots.read(log.snapshot, async () => {})
     await this.markForRedo(committed)
     for await (const keys of this.store.keys(prefixRange('/r/'))) {
       await this.store.batch(keys.map((key) => ({ type: 'del', key })))
     }
-    this.#progress = nothing
+    this.#progress = noProgress
     while (this.applied < committed) await this.advance(log, committed)
     await this.store.batch([{ type: 'del', key: redoKey }], { sync: true })
   }
 
-  /** Comes one step nearer to this index of the log: by a batch of entries, or by the snapshot. */
+  /** Advances one step towards the log index, by applying a batch of entries or restoring the snapshot. */
   async advance (log: RaftLog, index: number, hooks?: PinsetHooks, options: AbortOptions = {}): Promise<void> {
     if (this.applied < log.base.index) return await this.#restore(log.snapshot, hooks, options)
     const entries = log.slice(this.applied + 1, index, batchWeight)
@@ -116,7 +116,7 @@ export class StateMachine implements Records {
     await this.write(entries.flatMap((entry) => this.#changeOf(entry)), this.applied + entries.length, hooks)
   }
 
-  /** The stored values of these keys. */
+  /** Returns the stored values of these keys. */
   async values (keys: readonly string[]): Promise<ReadonlyArray<Uint8Array | undefined>> {
     const records = await this.store.getMany(keys.map(raftLayout.record))
     return records.map((record) => record && readRecord(record)?.winner.value)
@@ -132,17 +132,17 @@ export class StateMachine implements Records {
     return count === this.count()
   }
 
-  /** A range of the store is no snapshot, so nothing may be applied meanwhile. */
+  /** Writes a snapshot. Range reads are not isolated from writes, so nothing may be applied meanwhile. */
   async saveSnapshot (position: Position, options: AbortOptions = {}): Promise<void> {
     await this.#components.snapshots.write(position, encodeSnapshot(this.#items(options)))
   }
 
-  /** One batch. Of several changes of a key the last one counts. */
+  /** Applies the changes in one batch. If a key changes more than once, the last change wins. */
   async write (all: readonly KeyChange[], applied: number, hooks?: PinsetHooks): Promise<void> {
     const changes = [...new Map(all.map((change) => [change.key, change])).values()]
     const records = await this.store.getMany(changes.map(({ key }) => raftLayout.record(key)))
     const operations: StoreOperation[] = []
-    const told: Array<readonly [string, Pin | undefined]> = []
+    const notifications: Array<readonly [string, Pin | undefined]> = []
     let { count } = this.#progress
     for (const [place, { key, value, pin }] of changes.entries()) {
       const record = records[place]
@@ -154,14 +154,14 @@ export class StateMachine implements Records {
       const effects = recordEffects({ ...pinView, read }, raftLayout, { key, before, after })
       operations.push(...effects.operations)
       count += effects.count
-      // Who pins the same again wants it tried again.
-      if (effects.change !== undefined || item !== undefined) told.push([key, effects.change?.item ?? item])
+      // Also notify for an unchanged pin, because pinning it again is a request to retry.
+      if (effects.change !== undefined || item !== undefined) notifications.push([key, effects.change?.item ?? item])
     }
     const progress = { view: pinView.version, applied, count }
     operations.push({ type: 'put', key: progressKey, value: encode(progressSchema, progress) })
     await this.store.batch(operations)
     this.#progress = progress
-    for (const [key, pin] of told) {
+    for (const [key, pin] of notifications) {
       if (pin === undefined) hooks?.unpinned(keyToCid(key))
       else hooks?.pinned(pin)
     }
@@ -176,7 +176,10 @@ export class StateMachine implements Records {
     }
   }
 
-  /** Writes and tells the difference. The applied index moves last, so what is cut off begins again. */
+  /**
+   * Restores a snapshot and reports the differences to the hooks. The applied index is written last, so an interrupted
+   * restore starts over.
+   */
   async #restore (snapshot: Position, hooks: PinsetHooks | undefined, { signal }: AbortOptions): Promise<void> {
     const wanted = this.count() === 0 ? undefined : new Set<string>()
     await this.#components.snapshots.read(snapshot, async ({ chunks }) => {

@@ -1,4 +1,4 @@
-/** How far this peer and the other voters have come. */
+/** Reports the log progress of this peer and the other voters. */
 import { within } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
 import type { LogProgress } from '../../records/progress.ts'
@@ -13,7 +13,7 @@ export function progressOf (voter: Voter): LogProgress {
   const synced = voter.isOpen ? voter.machine.applied : 0
   const known = Math.max(synced, raft?.log.commit ?? 0, raft?.leaderCommit ?? 0)
   const height = raft?.log.last.index ?? synced
-  // Without a leader nobody knows what is missing.
+  // Without a leader, there is no way to know what is missing, so the log counts as dirty.
   return {
     heads: Math.min(height, 1),
     height,
@@ -25,7 +25,7 @@ export function progressOf (voter: Voter): LogProgress {
   }
 }
 
-/** Each voter is asked itself, so this works the same under any leader, and under none. */
+/** Returns the cluster status. Queries each voter directly, so it works with any leader or none. */
 export async function statusOf (
   { self, voter, client, clock, options }: EntranceComponents,
   abort: AbortOptions
@@ -53,7 +53,7 @@ export async function requireMajorityWithout (
   abort: AbortOptions
 ): Promise<void> {
   const { voters } = components.voter
-  // The leader ignores a peer that is no voter, and refuses to remove the last one.
+  // The leader ignores the removal of a non-voter, and refuses to remove the last voter.
   if (!voters.includes(removed) || voters.length === 1) return
   const remaining = (await statusOf(components, abort)).voters.filter(({ id }) => id !== removed)
   abort.signal?.throwIfAborted()

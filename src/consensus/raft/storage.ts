@@ -1,4 +1,4 @@
-/** What a Raft member keeps on its disk. */
+/** Interfaces for the persistent storage of a Raft member. */
 import type { Store } from '../../store/store.ts'
 import type { Position } from './core/messages.ts'
 
@@ -8,35 +8,35 @@ export interface SnapshotData {
 }
 
 export interface SnapshotFiles {
-  /** Whole or not at all, and on the disk itself when it resolves. */
+  /** Writes a snapshot atomically. Resolves once it is fsynced. */
   write: (position: Position, chunks: AsyncIterable<Uint8Array>) => Promise<void>
-  /** Rejects with a StoreError, before `use` is called, where the snapshot is missing or damaged. */
+  /** Reads a snapshot. Rejects with a StoreError, before calling `use`, if it is missing or damaged. */
   read: <T>(position: Position, use: (data: SnapshotData) => Promise<T>) => Promise<T>
   removeBefore: (index: number) => Promise<void>
 }
 
 export interface RaftStores {
-  /** Every write to it is synced. */
+  /** The store of the Raft log. Every write is fsynced. */
   readonly log: Store
-  /** The store of the log has found writes that were whole once, and cannot be read any more. */
+  /** True if the log store found completed writes that are no longer readable. */
   readonly hasLostWrites: boolean
-  /** It can be made anew from snapshot and log, so its writes are not synced. */
+  /** The store of the pinset. It can be rebuilt from the snapshot and the log, so writes are not fsynced. */
   readonly pinset: Store
   close: () => Promise<void>
 }
 
 /**
- * What a peer knows of itself when its Raft data is gone.
- * - `new`: it may found a cluster.
- * - `invited`: it is to join the peers that it knows.
- * - `voter`: it has voted with others.
+ * The membership state of a peer, which is kept even if its Raft data is lost.
+ * - `new`: the peer may found a cluster.
+ * - `invited`: the peer must join the peers that it knows.
+ * - `voter`: the peer has been a voter in a cluster with other peers.
  */
 export type Standing = 'new' | 'invited' | 'voter'
 
 export interface RaftStorage {
   readonly snapshots: SnapshotFiles
   open: () => Promise<RaftStores>
-  /** Sets the stores, which must be closed, and the snapshots aside. */
+  /** Moves the stores and snapshots to a backup. The stores must be closed. */
   backUp: () => Promise<void>
   standing: () => Promise<Standing>
   setStanding: (standing: Standing) => Promise<void>

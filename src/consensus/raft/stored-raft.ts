@@ -1,4 +1,4 @@
-/** Opens log and pinset, and checks that they fit each other. */
+/** Opens the Raft log and the pinset, and checks that they are consistent. */
 import type { Logger } from '../../component.ts'
 import { StoreError } from '../../store/errors.ts'
 import { RaftLog } from './core/log.ts'

@@ -1,4 +1,4 @@
-/** Asks other peers which Raft cluster they are in. */
+/** Queries other peers for the Raft cluster that they belong to. */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { within } from '../../async/signals.ts'
@@ -25,7 +25,7 @@ export interface Acquaintance {
   readonly peer: PeerId
   readonly term: number
   readonly lastIndex: number
-  /** None where it is in no cluster. */
+  /** Empty if the peer is not in a cluster. */
   readonly voters: readonly string[]
   readonly addresses: readonly Multiaddr[]
 }
@@ -51,7 +51,7 @@ export async function ask (
   }
 }
 
-/** Those of them that answer and run Raft. */
+/** Queries the targets, and returns the results of those that respond and run Raft. */
 export async function survey (
   components: SurveyComponents,
   targets: ReadonlyArray<PeerId | Multiaddr>,
@@ -64,7 +64,7 @@ export async function survey (
 }
 
 export interface VoterPoll {
-  /** A majority of the voters in this peer's own log no longer lists it. */
+  /** True if a majority of the voters in this peer's own log no longer lists this peer. */
   readonly isRemoved: boolean
   /** The other voters that do not respond, have no log, or are in a cluster without this peer. */
   readonly missing: readonly string[]
@@ -87,7 +87,10 @@ export async function pollVoters (components: SurveyComponents, log: RaftLog, ab
   }
 }
 
-/** Two clusters that were founded apart have different entries at the same positions, and Go's peers do not notice. */
+/**
+ * Rejects a peer that belongs to another cluster. Separately founded clusters have different entries at the same log
+ * positions, and Go peers do not detect that.
+ */
 export async function checkNewcomer (components: SurveyComponents, peer: PeerId, abort: AbortOptions): Promise<void> {
   const { voters } = await ask(components, peer, abort)
   if (voters.length === 0 || voters.includes(components.transport.peerId.toString())) return

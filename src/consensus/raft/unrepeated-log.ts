@@ -1,14 +1,16 @@
-/** Raft meets the same trouble ten times a second. The log tells of each once a minute. */
+/**
+ * A logger that logs each distinct message at most once a minute, since Raft can hit the same error ten times a second.
+ */
 import { Backoff } from '../../async/backoff.ts'
 import type { Clock, Logger } from '../../component.ts'
 
-const pause = 60_000
+const interval = 60_000
 
 export function withoutRepeats (log: Logger, clock: Clock): Logger {
-  const told = new Backoff(clock, pause, pause)
+  const backoff = new Backoff(clock, interval, interval)
   const at = (level: keyof Logger): Logger['warn'] => (message, ...values) => {
-    if (told.isWaiting(message)) return
-    told.failed(message)
+    if (backoff.isWaiting(message)) return
+    backoff.failed(message)
     log[level](message, ...values)
   }
   return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') }

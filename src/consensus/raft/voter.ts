@@ -1,4 +1,4 @@
-/** This peer's own part in a Raft cluster: its data, and the node that runs on it. */
+/** This peer's participation in a Raft cluster: its stored data and the node that runs on it. */
 import { backoffTime } from '../../async/backoff.ts'
 import { pauseFor } from '../../async/signals.ts'
 import { errorText } from '../../component.ts'
@@ -14,7 +14,7 @@ import { openStoredRaft, type StoredRaft } from './stored-raft.ts'
 
 export interface VoterComponents extends NodeComponents {
   readonly storage: RaftStorage
-  /** It cannot go on. */
+  /** Called on a fatal error, after which the voter cannot continue. */
   readonly onEnd: (reason: Error) => void
 }
 
@@ -34,11 +34,11 @@ export class Voter {
     this.#components = components
   }
 
-  /** Undefined before it takes part, and while its disk fails. */
+  /** The running node. Undefined before the voter starts, and while its disk is failing. */
   get running (): Running | undefined {
     return this.#last?.node.hasEnded === false ? this.#last : undefined
   }
-  /** Why it does not run any more. */
+  /** The error that stopped the node, if any. */
   get failure (): unknown {
     return this.#failure
   }
@@ -48,7 +48,7 @@ export class Voter {
   get machine (): StateMachine {
     return this.#open.machine
   }
-  /** None until it has joined. */
+  /** The current voters. Empty until this peer has joined. */
   get voters (): readonly string[] {
     const raft = this.#last?.node.raft
     return raft === undefined || raft.isJoining ? [] : raft.log.configuration.voters
@@ -68,13 +68,13 @@ export class Voter {
     return loaded
   }
 
-  /** Takes part with the state that is stored. */
+  /** Starts the node with an already stored state. */
   run (state: DurableState): void {
     const stop = new AbortController()
     this.#life = { stop, done: this.#live(state, stop.signal) }
   }
 
-  /** Takes part with a new state. The stores must be empty. */
+  /** Stores a new state and starts the node. The stores must be empty. */
   async begin (state: DurableState): Promise<void> {
     await this.#open.logStore.write(state)
     this.run(state)
@@ -98,9 +98,12 @@ export class Voter {
     return this.#stored
   }
 
-  /** After a failed write nobody knows what the disk has. So the node begins anew from the disk, as after a crash. */
+  /**
+   * Runs the node. After a failed write the contents of the disk are unknown, so it restarts from disk as after a
+   * crash.
+   */
   async #live (first: DurableState | undefined, signal: AbortSignal): Promise<void> {
-    const { clock, told, conditions, onEnd, options: { heartbeatTimeout } } = this.#components
+    const { clock, limitedLog: log, conditions, onEnd, options: { heartbeatTimeout } } = this.#components
     for (let failures = 1; !signal.aborted; failures++) {
       try {
         const node = new RaftNode(this.#components, this.#open, first ?? await this.#reload())
@@ -114,7 +117,7 @@ export class Voter {
       const failure = this.#failure
       if (failure instanceof MembershipError) return onEnd(failure)
       if (failure instanceof StoreError && failure.reason === 'damaged') return onEnd(this.damagedLog(failure.message))
-      if (!signal.aborted) told.error('this peer takes no part in Raft until it can write again:', errorText(failure))
+      if (!signal.aborted) log.error('this peer takes no part in Raft until it can write again:', errorText(failure))
       await pauseFor(clock, backoffTime(failures, heartbeatTimeout, 4 * heartbeatTimeout), signal)
     }
   }

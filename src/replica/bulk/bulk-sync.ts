@@ -1,7 +1,6 @@
 /**
- * Fetches the missing part of the DAG from another pinswarm member in one stream, instead of block by block
- * (sync-frames.ts, sync-incoming.ts). What was merged stays when the stream breaks, and the next member sends the rest.
- * Only trusted members are asked.
+ * Fetches the missing part of the DAG from a trusted pinswarm peer in one stream, instead of block by block (see
+ * frames.ts and receiver.ts). If the stream breaks, the merged blocks are kept and the next peer sends the rest.
  */
 import type { PeerId } from '@libp2p/interface'
 import { alarm, onAbort, withTimeout } from '../../async/signals.ts'
@@ -21,18 +20,18 @@ export type SyncStreams = Pick<
   'openStream' | 'handle' | 'unhandle' | 'connectedPeers' | 'onConnect' | 'onDisconnect' | 'penalize'
 >
 
-/** Times in ms. */
+/** Times are in ms. */
 export interface BulkSyncOptions {
-  /** Wait for the stream, for the plan, and between frames. @default 10_000 */
+  /** Timeout for opening the stream, for the plan, and between frames. @default 10_000 */
   readonly answerTimeout?: number | undefined
-  /** How long a member that failed is left alone. @default 30_000 */
+  /** How long a peer is skipped after a failed sync. @default 30_000 */
   readonly refusalTime?: number | undefined
-  /** Blocks merged at once. @default 4000 */
+  /** Number of blocks merged per batch. @default 4000 */
   readonly groupBlocks?: number | undefined
 }
 
 export interface BulkSyncComponents {
-  /** @default that of the pinset */
+  /** Defaults to the pinset's sync protocol. */
   readonly protocol?: string | undefined
   readonly replica: BlockMerger
   readonly streams: SyncStreams
@@ -41,24 +40,24 @@ export interface BulkSyncComponents {
   readonly logger: Logger
 }
 
-/** Bytes a second. Received bytes give the member as much more time as sending them takes at this pace. */
-const leastPace = 16 * 1024
-/** Streams that are served at the same time. Further askers are refused, and ask another member. */
+/** Minimum transfer rate in bytes per second. Received bytes extend the timeout by their transfer time at this rate. */
+const minRate = 16 * 1024
+/** Maximum number of streams served concurrently. Further requesters are refused and try another peer. */
 const maxServed = 16
 const maxInboundStreams = 4
-/** How often one member may ask within `time` ms. For each answer the places of all blocks are read. */
-const maxAsked = { times: 12, time: 60_000 }
+/** Maximum number of requests per peer within `time` ms. Each response requires reading the whole block order. */
+const quota = { times: 12, time: 60_000 }
 
 export class BulkSync {
   readonly #components: BulkSyncComponents
   readonly #protocol: string
   readonly #options: Required<{ [K in keyof BulkSyncOptions]: number }>
-  /** Members that are not asked for `time` ms, beginning at `since`. */
+  /** Peers that are skipped for `time` ms, starting at `since`. */
   readonly #refused = new Map<string, { readonly since: number, readonly time: number }>()
   readonly #serving = new Map<ByteStream, Promise<void>>()
-  /** How often each member has asked since `since`. */
-  #askers = { since: -Infinity, times: new Map<string, number>() }
-  /** Members asked in this run, and the stream of the one that sends. */
+  /** Number of requests from each peer since `since`. */
+  #requests = { since: -Infinity, times: new Map<string, number>() }
+  /** Peers already tried in this run, and the stream of the current sender. */
   readonly #asked = new Set<string>()
   #sending: ByteStream | undefined
   #stopped = new AbortController()
@@ -76,31 +75,31 @@ export class BulkSync {
     }
   }
 
-  /** Blocks that the running stream has promised and that are not merged yet. */
+  /** Number of blocks planned by the current stream that are not merged yet. */
   get expected (): number {
     return this.#incoming?.expected ?? 0
   }
 
-  /** Bytes of frames that came, of all members. */
+  /** Total frame bytes received from all peers. */
   get received (): number {
     return this.#received
   }
 
-  /** `onNear` is called for each member that connects from now on. */
-  async start (onNear: (peer: PeerId) => void): Promise<void> {
+  /** Starts serving bulk sync. `onPeer` is called for each peer that connects from now on. */
+  async start (onPeer: (peer: PeerId) => void): Promise<void> {
     const { streams, replica, logger } = this.#components
     this.#stopped = new AbortController()
     this.#forget = [
       streams.onConnect((peer) => {
         this.forgive(peer)
-        onNear(peer)
+        onPeer(peer)
       }),
       streams.onDisconnect((peer) => {
         this.forgive(peer)
       })
     ]
     await streams.handle(this.#protocol, (stream) => {
-      const busy = this.#asksTooOften(stream.remotePeer) || this.#serving.size >= maxServed
+      const busy = this.#isOverLimit(stream.remotePeer) || this.#serving.size >= maxServed
         || [...this.#serving.keys()].some(({ remotePeer }) => remotePeer.equals(stream.remotePeer))
       const serving = serveSync(stream, replica, logger, {
         patience: 3 * this.#options.answerTimeout,
@@ -124,17 +123,17 @@ export class BulkSync {
     this.#refused.clear()
   }
 
-  /** It may be asked again. */
+  /** Allows requests to a previously skipped peer again. */
   forgive (peer: PeerId): void {
     this.#refused.delete(peer.toString())
   }
 
-  /** Members that can be asked now. Those in `first` come first. */
+  /** Returns the peers that can be queried now, starting with those in `first`. */
   candidates (first: readonly PeerId[] = []): readonly PeerId[] {
     const { streams, isTrusted } = this.#components
-    const near = new Map(streams.connectedPeers().map((peer) => [peer.toString(), peer]))
-    const names = [...new Set([...first.map(String).filter((name) => near.has(name)), ...near.keys()])]
-    return names.flatMap((name) => near.get(name) ?? []).filter((peer) => isTrusted(peer) && !this.#isRefused(peer))
+    const peers = new Map(streams.connectedPeers().map((peer) => [peer.toString(), peer]))
+    const names = [...new Set([...first.map(String).filter((name) => peers.has(name)), ...peers.keys()])]
+    return names.flatMap((name) => peers.get(name) ?? []).filter((peer) => isTrusted(peer) && !this.#isRefused(peer))
   }
 
   #refuse (peer: PeerId, time: number): void {
@@ -146,7 +145,7 @@ export class BulkSync {
     return refusal !== undefined && timeSince(this.#components.clock, refusal.since) < refusal.time
   }
 
-  /** Switches from the sending member to another one, if there is one that was not asked yet. */
+  /** Switches from the current sender to another peer, if an untried one exists. */
   skip (): void {
     if (this.#others([]).length > 0) this.#sending?.abort(new Error('others may be quicker'))
   }
@@ -155,18 +154,17 @@ export class BulkSync {
     return this.candidates(first).filter((candidate) => !this.#asked.has(candidate.toString()))
   }
 
-  #asksTooOften (peer: PeerId): boolean {
+  #isOverLimit (peer: PeerId): boolean {
     const { clock } = this.#components
-    if (timeSince(clock, this.#askers.since) >= maxAsked.time) this.#askers = { since: clock.now(), times: new Map() }
-    const times = (this.#askers.times.get(peer.toString()) ?? 0) + 1
-    this.#askers.times.set(peer.toString(), times)
-    if (times === 2 * maxAsked.times) this.#components.streams.penalize(peer, 'asks for the pinset again and again', 10)
-    return times > maxAsked.times
+    if (timeSince(clock, this.#requests.since) >= quota.time) this.#requests = { since: clock.now(), times: new Map() }
+    const times = (this.#requests.times.get(peer.toString()) ?? 0) + 1
+    this.#requests.times.set(peer.toString(), times)
+    if (times === 2 * quota.times) this.#components.streams.penalize(peer, 'asks for the pinset again and again', 10)
+    return times > quota.times
   }
 
   /**
-   * Asks one member after the other until one has sent all that it has. Resolves with false when none did. Never
-   * rejects.
+   * Tries one peer after another until one has sent all of its blocks. Resolves with false if none did. Never rejects.
    */
   async run (first: readonly PeerId[]): Promise<boolean> {
     const { logger, streams } = this.#components
@@ -176,7 +174,7 @@ export class BulkSync {
       if (peer === undefined) return false
       this.#asked.add(peer.toString())
       try {
-        const merged = await this.#ask(peer)
+        const merged = await this.#syncFrom(peer)
         if (merged !== undefined) {
           logger[merged > 0 ? 'info' : 'debug']('synced with', peer, 'blocks', merged)
           return true
@@ -197,8 +195,8 @@ export class BulkSync {
     return false
   }
 
-  /** Number of blocks received; undefined when the member refused. */
-  async #ask (peer: PeerId): Promise<number | undefined> {
+  /** Syncs from one peer. Returns the number of blocks received, or undefined if the peer refused. */
+  async #syncFrom (peer: PeerId): Promise<number | undefined> {
     const { replica, streams, clock } = this.#components
     const { signal } = this.#stopped
     const summary = await summarize(replica.order({ signal }), replica.blocks)
@@ -238,8 +236,8 @@ export class BulkSync {
 }
 
 /**
- * What comes on a stream, which is aborted when it is too slow. Waiting uses up the time that is left, and received
- * bytes add to it. These are not frames, because a large one may take longer than the whole time.
+ * Yields a stream's chunks, and aborts it if it is too slow. Waiting uses up a time budget, and received bytes refill
+ * it. This measures chunks instead of frames, because one large frame may take longer than the whole budget.
  */
 async function* timed (stream: ByteStream, patience: number, clock: Clock): AsyncGenerator<Uint8Array> {
   const tooSlow = new Error('the member is too slow')
@@ -252,7 +250,7 @@ async function* timed (stream: ByteStream, patience: number, clock: Clock): Asyn
     })
     const next = await iterator.next().finally(stop)
     if (next.done === true) return
-    left = Math.min(patience, left - timeSince(clock, start) + next.value.length * 1000 / leastPace)
+    left = Math.min(patience, left - timeSince(clock, start) + next.value.length * 1000 / minRate)
     if (left <= 0) throw tooSlow
     yield next.value
   }

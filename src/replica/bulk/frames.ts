@@ -1,10 +1,9 @@
 /**
- * Frames of `/pinswarm/sync/1.0.0`, by which a pinswarm member sends another one the part of the DAG that it lacks, in
- * one stream.
+ * Frames of `/pinswarm/sync/1.0.0`, with which a pinswarm peer sends another the missing part of the DAG in one stream.
  *
- * The asker sends one frame, which sums up what it has as ranges of priorities. Each range has its end, its number of
- * blocks, and the exclusive or of their hashes. Beyond the last range the asker has nothing. The answer is a plan, then
- * blocks by rising priority, then an end; or a refusal.
+ * The requester sends one frame that summarizes its blocks as priority ranges. Each range has an end, a block count and
+ * the XOR of the block hashes. The requester has no blocks beyond the last range. The response is either a refusal, or
+ * a plan followed by blocks in ascending priority and an end frame.
  */
 import { maxBlockBytes } from '../../crdt/limits.ts'
 import { concat } from '../../encoding/bytes.ts'
@@ -13,22 +12,24 @@ import { DecodeError } from '../../errors.ts'
 
 export const syncProtocol = '/pinswarm/sync/1.0.0'
 
-/** The blocks of a range: those with a priority up to `upTo` that are in no range before. */
+/** Summarizes the blocks with a priority up to `upTo` that are not in an earlier range. */
 export interface RangeSummary {
   readonly upTo: number
   readonly blocks: number
-  /** Exclusive or of the blocks' hashes. */
+  /** XOR of the block hashes. */
   readonly hash: Uint8Array
 }
 
 export type SyncAnswer =
-  /** How many blocks follow, without the heads. A few more may come when the member receives new ones meanwhile. */
+  /**
+   * The number of blocks that follow, excluding heads. A few more may follow if the sender receives new ones meanwhile.
+   */
   | { readonly kind: 'plan', readonly blocks: number }
-  /** Blocks that the asker may merge before what is below them. */
+  /** Blocks that the requester may merge before their ancestors. */
   | { readonly kind: 'heads', readonly blocks: readonly Uint8Array[] }
   | { readonly kind: 'blocks', readonly blocks: readonly Uint8Array[] }
   | { readonly kind: 'end' }
-  /** It lacks blocks itself, or serves too many others. */
+  /** The sender is missing blocks itself, or is serving too many peers. */
   | { readonly kind: 'refusal' }
 
 const kinds = ['plan', 'heads', 'blocks', 'end', 'refusal'] as const
@@ -36,11 +37,11 @@ export const maxRanges = 256
 export const hashLength = 32
 const rangeLength = 8 + 4 + hashLength
 export const maxSyncRequest = 1 + maxRanges * rangeLength
-/** Bytes of blocks after which a frame is sent. */
+/** A frame is sent once its blocks total this many bytes. */
 export const blocksPerFrame = 256 * 1024
 /** A frame is sent once it has `blocksPerFrame` bytes. So its last block may exceed that by nearly its whole length. */
 export const maxSyncAnswer = 1 + 4 + blocksPerFrame + maxBlockBytes
-/** Blocks that one plan can hold. */
+/** Maximum block count that a plan can encode. */
 const maxPlan = 0xffff_ffff
 const version = 1
 
@@ -57,7 +58,7 @@ export function encodeSyncRequest (ranges: readonly RangeSummary[]): Uint8Array 
   return frame([body])
 }
 
-/** Ranges rise. Throws DecodeError. */
+/** Decodes a request. Throws DecodeError if it is malformed or its ranges are not ascending. */
 export function decodeSyncRequest (body: Uint8Array): readonly RangeSummary[] {
   if (body[0] !== version || (body.length - 1) % rangeLength !== 0 || body.length > maxSyncRequest) {
     throw new DecodeError('sync request: wrong length')
@@ -81,7 +82,7 @@ export function encodeSyncAnswer (answer: SyncAnswer): Uint8Array {
   return frame([kind, concat(answer.blocks.flatMap((bytes) => [uint32(bytes.length), bytes]))])
 }
 
-/** Blocks are views of the body. Throws DecodeError. */
+/** Decodes a response frame, or throws DecodeError. The returned blocks are views into `body`. */
 export function decodeSyncAnswer (body: Uint8Array): SyncAnswer {
   const kind = kinds[body[0] ?? -1]
   const view = new DataView(body.buffer, body.byteOffset, body.length)

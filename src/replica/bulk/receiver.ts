@@ -1,6 +1,7 @@
 /**
- * Merges what one member sends in bulk, in large groups as it arrives. Blocks come from the bottom up, so only the end
- * of the stream can prove that a head leads to them. So a block waits until another one links to it, or until the end.
+ * Merges the blocks of a bulk sync in large batches as they arrive. Blocks arrive oldest first, so only the end of the
+ * stream proves that a head leads to them. Each block therefore waits until another one links to it, or the stream
+ * ends.
  */
 import type { DeltaBlock } from '../../crdt/block.ts'
 import { readBlock } from '../../crdt/block.ts'
@@ -10,33 +11,35 @@ import { DecodeError } from '../../errors.ts'
 import type { BlockMerger } from '../store/stored-replica.ts'
 import type { SyncAnswer } from './frames.ts'
 
-/** Bytes of blocks after which a group is merged. */
+/** A batch is merged once its blocks total this many bytes. */
 const maxGroupBytes = 4 * 1024 * 1024
 /**
- * Most blocks of a stream to which no later one links yet. Honest streams have one for each writer that wrote at the
- * same time as others.
+ * Maximum number of received blocks that no later block links to yet. A legitimate stream has one per concurrent
+ * writer.
  */
 const maxLoose = 512
 const maxLooseBytes = 16 * 1024 * 1024
 /**
- * The same at the end of the stream, in addition to the heads that came first. These are blocks that the member
- * received meanwhile.
+ * Maximum number of unlinked blocks at the end of the stream, in addition to the initial heads. These are blocks that
+ * the sender received during the sync.
  */
 const maxLooseEnds = 64
-/** Blocks beyond the plan: those that came to the member meanwhile. */
+/** Maximum number of blocks beyond the plan, which the sender may have received during the sync. */
 const maxUnplanned = 4096
 const maxPlan = 20_000_000
-/** Heads that may come before everything else. */
+/** Maximum number of heads that may precede the other blocks. */
 const maxHeads = 1024
-/** Most links to blocks that did not come before. They occur when an author gave a block a wrong priority. */
+/**
+ * Maximum number of links to blocks that were not sent earlier. These occur if an author gave a block a wrong priority.
+ */
 const maxOpenLinks = 64
 
-/** Blocks of one stream on their way into the replica. While one group is merged, the next one fills. */
+/** Receives the blocks of one stream into the replica. The next batch fills while the previous one is merged. */
 export class Incoming {
   readonly #replica: BlockMerger
   readonly #groupBlocks: number
   readonly #blocksBefore: number
-  /** Blocks below the heads that came first. */
+  /** IDs of the missing blocks that the initial heads link to. */
   readonly #promised: string[] = []
   /** Blocks that nothing links to yet, by id. */
   readonly #loose = new Map<string, DeltaBlock>()
@@ -57,7 +60,7 @@ export class Incoming {
     this.#blocksBefore = replica.blocks
   }
 
-  /** Blocks of the plan that are not merged yet. */
+  /** Number of planned blocks that are not merged yet. */
   get expected (): number {
     return Math.max(0, (this.#plan ?? 0) - (this.#replica.blocks - this.#blocksBefore))
   }
@@ -77,8 +80,8 @@ export class Incoming {
   }
 
   /**
-   * Merges the heads first. So own writes build on them from the start, and after a restart it is known that blocks are
-   * missing.
+   * Merges the heads first, so that local writes build on them from the start, and the replica knows after a restart
+   * that blocks are missing.
    */
   async #takeHeads (blocks: readonly DeltaBlock[]): Promise<void> {
     if (this.#received > 0) throw new DecodeError('heads after blocks')
@@ -86,7 +89,7 @@ export class Incoming {
     this.#headLinks += blocks.reduce((sum, { links }) => sum + links.length, 0)
     if (this.#heads > maxHeads || this.#headLinks > maxLinks) throw new DecodeError('too many heads')
     await this.#replica.merge(blocks)
-    // Other blocks may be wanted because of heads that this member does not have.
+    // Track only these links, since other blocks may be wanted because of heads that the sender does not have.
     this.#promised.push(
       ...blocks.flatMap(({ links }) => links.map(multihashKey)).filter((id) => this.#replica.wanted.has(id))
     )
@@ -96,7 +99,7 @@ export class Incoming {
     if (block.delta.priority < this.#height) throw new DecodeError('blocks out of order')
     if (++this.#received > plan + maxUnplanned) throw new DecodeError('more blocks than planned')
     this.#height = block.delta.priority
-    for (const link of block.links) this.#tie(multihashKey(link))
+    for (const link of block.links) this.#accept(multihashKey(link))
     this.#loose.set(block.id, block)
     this.#looseBytes += block.bytes.length
     if (this.#loose.size > maxLoose || this.#looseBytes > maxLooseBytes) {
@@ -106,10 +109,10 @@ export class Incoming {
   }
 
   /**
-   * Called when a block links to this one. It then belongs to the DAG, and all blocks below it are in this group or an
-   * earlier one.
+   * Queues a block for merging once another block links to it. It is then part of the DAG, and all of its ancestors are
+   * in this batch or an earlier one.
    */
-  #tie (id: string): void {
+  #accept (id: string): void {
     const block = this.#loose.get(id)
     if (block === undefined) return
     this.#loose.delete(id)
@@ -127,11 +130,12 @@ export class Incoming {
     this.#openLinks += await this.#replica.openLinks(group)
     if (this.#openLinks > maxOpenLinks) throw new DecodeError('blocks without what is below them')
     this.#merging = this.#replica.merge(group)
-    // It is awaited with the next group. Without this handler, a failure before that would be an unhandled rejection.
+    // The merge is awaited with the next batch. Without this handler, an earlier failure would be an unhandled
+    // rejection.
     this.#merging.catch(() => {})
   }
 
-  /** After a stream that ended too early, merges what came before. Drops it if the member broke the rules. */
+  /** Merges the queued blocks after the stream ended early. Drops them if the sender violated the protocol. */
   async settle (error: unknown): Promise<void> {
     const honest = !(error instanceof Error && error.name === 'DecodeError')
     try {
@@ -146,7 +150,7 @@ export class Incoming {
   async end (): Promise<number> {
     if (this.#plan === undefined) throw new DecodeError('an end without a plan')
     if (this.#loose.size > this.#heads + maxLooseEnds) throw new DecodeError('blocks that belong to no head')
-    for (const id of this.#loose.keys()) this.#tie(id)
+    for (const id of this.#loose.keys()) this.#accept(id)
     await this.#merge()
     await this.#merging
     if (this.#promised.some((id) => this.#replica.wanted.has(id))) {

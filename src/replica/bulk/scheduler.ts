@@ -1,11 +1,11 @@
-/** Runs at most one bulk sync at a time. While it is quick, only heads are fetched one by one. */
+/** Runs at most one bulk sync at a time. While it is fast, only heads are fetched individually. */
 import type { PeerId } from '@libp2p/interface'
 import { withAnySignal } from '../../async/signals.ts'
 import type { Clock, Logger } from '../../component.ts'
 import type { BulkSync } from './bulk-sync.ts'
 
-/** A bulk sync that brings fewer than `bytes` in `time` ms is slow. All blocks are then fetched one by one, too. */
-const leastPace = { bytes: 256 * 1024, time: 3_000 }
+/** A bulk sync that delivers fewer than `bytes` in `time` ms is slow. All blocks are then also fetched individually. */
+const minRate = { bytes: 256 * 1024, time: 3_000 }
 
 interface Components {
   readonly bulk: BulkSync
@@ -25,21 +25,24 @@ export class BulkTurn {
   get isRunning (): boolean {
     return this.#state !== 'idle'
   }
-  /** It brings blocks so quickly that fetching them one by one would be in vain. */
+  /** True if bulk sync is so fast that fetching blocks individually would be wasted. */
   get isQuick (): boolean {
     return this.#state === 'quick'
   }
-  /** Number of bulk syncs that have begun. */
+  /** Number of bulk syncs started. */
   get runs (): number {
     return this.#runs
   }
 
-  /** Whether there is anybody to ask now. */
+  /** Returns true if no sync is running and there is a peer to sync from. */
   mayRun (first: readonly PeerId[]): boolean {
     return this.#state === 'idle' && this.#components.bulk.candidates(first).length > 0
   }
 
-  /** Asks members, the named ones first. `onChange` is called when the stream becomes slow or quick, and at the end. */
+  /**
+   * Runs a sync, trying the peers in `first` first. Calls `onChange` when the stream turns slow or fast, and at the
+   * end.
+   */
   async run (first: readonly PeerId[], onChange: () => void, signal: AbortSignal): Promise<void> {
     const done = new AbortController()
     this.#state = 'quick'
@@ -57,17 +60,17 @@ export class BulkTurn {
     }
   }
 
-  /** Switches to another member if the stream stays slow. */
+  /** Monitors the transfer rate, and switches to another peer if the stream stays slow. */
   async #watch (onChange: () => void, signal: AbortSignal): Promise<void> {
     const { bulk, clock, logger } = this.#components
     while (!signal.aborted) {
       const before = bulk.received
       try {
-        await clock.sleep(leastPace.time, { signal })
+        await clock.sleep(minRate.time, { signal })
       } catch {
         return
       }
-      const isSlow = bulk.received - before < leastPace.bytes
+      const isSlow = bulk.received - before < minRate.bytes
       if (isSlow && this.#state === 'slow') bulk.skip()
       if (isSlow === (this.#state === 'slow')) continue
       this.#state = isSlow ? 'slow' : 'quick'

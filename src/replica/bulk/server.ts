@@ -1,4 +1,4 @@
-/** Sends other pinswarm members the part of the DAG that they lack. */
+/** Sends other pinswarm peers the part of the DAG that they are missing. */
 import type { Logger } from '../../component.ts'
 import { asError } from '../../component.ts'
 import { sortedHeads } from '../../crdt/heads.ts'
@@ -18,19 +18,19 @@ import {
 import type { PriorityRange } from './summary.ts'
 import { difference } from './summary.ts'
 
-/** Blocks read from the store at once. */
+/** Number of blocks read from the store per batch. */
 const readAtOnce = 500
-/** Heads that are sent before everything else. */
+/** Maximum number of heads sent before the other blocks. */
 const maxHeadsFirst = 1024
 
 export interface SyncServerOptions {
-  /** Longest wait in ms for an asker that does not read. */
+  /** Timeout in ms for a requester that stops reading. */
   readonly patience: number
   /** Called with the reason when a request is malformed. */
   readonly onBadRequest: (reason: string) => void
 }
 
-/** Answers one stream, no faster than the asker reads. An asker that stops reading is cut off. Never rejects. */
+/** Serves one stream with backpressure, and aborts it if the requester stops reading. Never rejects. */
 export async function serveSync (
   stream: ByteStream,
   replica: BlockMerger,
@@ -54,7 +54,7 @@ export async function serveSync (
   }
   try {
     const request = await within(readRequest(stream))
-    // A member that lacks blocks itself could not send parents before children.
+    // A peer that is missing blocks itself could not send parents before children.
     if (isBusy || replica.wanted.size > 0) await send({ kind: 'refusal' })
     else await answer(replica, request, stream.closed, send)
     await stream.closeWrite()
@@ -90,11 +90,11 @@ async function answer (
   await send({ kind: 'end' })
 }
 
-/** Leaves out blocks above the heads that were sent. They came later, and are announced as usual. */
+/** Excludes blocks above the heads that were sent. Those arrived later, and are announced as usual. */
 const upToHeads = (ranges: readonly PriorityRange[], height: number): readonly PriorityRange[] =>
   ranges.map(({ from, upTo }) => ({ from, upTo: Math.min(upTo, height) }))
 
-/** Also sends what was merged below the heads since the plan was made. */
+/** Sends the blocks in the ranges, including any merged below the heads since the plan was computed. */
 async function sendBlocks (
   replica: BlockMerger,
   ranges: readonly PriorityRange[],

@@ -1,6 +1,4 @@
-/**
- * A short summary of the blocks that a member has. Compared with that of another member, it shows where they differ.
- */
+/** Compact summaries of a peer's blocks. Comparing two summaries shows in which priority ranges the peers differ. */
 import type { Place } from '../store/block-order.ts'
 import { placeHash, placePriority } from '../store/block-order.ts'
 import { hashLength, maxRanges, type RangeSummary } from './frames.ts'
@@ -18,7 +16,7 @@ function add (sum: Sum, place: Place): void {
   sum.blocks++
 }
 
-/** The blocks in about equal ranges; blocks of one priority are never in two. */
+/** Summarizes the blocks in ranges of about equal size. Blocks with the same priority are always in the same range. */
 export async function summarize (
   order: AsyncIterable<readonly Place[]>,
   blocks: number
@@ -41,7 +39,7 @@ export async function summarize (
   return sum.blocks === 0 ? ranges : [...ranges, { upTo, ...sum }]
 }
 
-/** A part of the DAG by priority, both ends included. */
+/** An inclusive range of block priorities. */
 export interface PriorityRange {
   readonly from: number
   readonly upTo: number
@@ -53,7 +51,7 @@ export interface Difference {
 }
 
 /**
- * The ranges in which the other member's blocks differ from those in this order, and how many blocks are in them here.
+ * Returns the ranges in which the remote summary differs from the local blocks, and the number of local blocks in them.
  */
 export async function difference (
   order: AsyncIterable<readonly Place[]>,

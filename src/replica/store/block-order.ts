@@ -1,6 +1,6 @@
 /**
- * The merged blocks by priority, and by hash within one priority, so parents come before children. Each merge writes
- * its blocks as sorted runs, named by their first place. So a block costs the store a few bytes, and not a key.
+ * An index of the merged blocks, sorted by priority and then by hash, so that parents come before children. Each merge
+ * writes its blocks as sorted runs, keyed by their first entry, so a block costs a few bytes instead of its own key.
  */
 import { base16 } from 'multiformats/bases/base16'
 import { base32upper } from 'multiformats/bases/base32'
@@ -12,12 +12,12 @@ import type { Store, StoreOperation } from '../../store/store.ts'
 import { prefixRange } from '../../store/store.ts'
 import type { Layout } from './layout.ts'
 
-/** Priority (uint64, big endian) and SHA-256 of a block: bytewise order is the order of blocks. */
+/** A block's sort key: its priority (big-endian uint64) followed by its SHA-256. Sorts bytewise in block order. */
 export type Place = Uint8Array
 
 const priorityLength = 8
 const placeLength = priorityLength + 32
-/** Places in one run, which then has 40 KB. Chromium keeps values of more than 64 KiB in files of their own. */
+/** Maximum number of places per run (40 KB). Chromium stores values above 64 KiB in separate files. */
 const maxRun = 1000
 
 const multihashPrefix = Uint8Array.of(0x12, 32)
@@ -25,7 +25,7 @@ const multihashPrefix = Uint8Array.of(0x12, 32)
 export const placePriority = (place: Place): number =>
   Number(new DataView(place.buffer, place.byteOffset).getBigUint64(0))
 export const placeHash = (place: Place): Uint8Array => place.subarray(priorityLength)
-/** Id of the block at this place. */
+/** Returns the ID of the block at this place. */
 export const placeId = (place: Place): string =>
   '/' + base32upper.baseEncode(concat([multihashPrefix, placeHash(place)]))
 
@@ -36,7 +36,7 @@ export function placeOf (priority: number, hash: Uint8Array): Place {
   return place
 }
 
-/** What a merge of these blocks adds to the order. */
+/** Returns the store operations that add these blocks to the order index. */
 export const orderOperations = (layout: Layout, blocks: readonly DeltaBlock[]): StoreOperation[] =>
   runs(layout, blocks.map(({ cid, delta }) => placeOf(delta.priority, cid.multihash.digest)))
 
@@ -54,7 +54,7 @@ function runs (layout: Layout, places: Place[]): StoreOperation[] {
   return operations
 }
 
-/** Makes the order anew from the stored blocks: for stores that were written without it. */
+/** Rebuilds the order index from the stored blocks, for stores that were written without it. */
 export async function rebuildOrder (store: Store, layout: Layout): Promise<void> {
   for await (const keys of store.keys(prefixRange(layout.order))) {
     await store.batch(keys.map((key) => ({ type: 'del', key })))
@@ -71,24 +71,24 @@ export async function rebuildOrder (store: Store, layout: Layout): Promise<void>
   for (let from = 0; from < operations.length; from += 100) await store.batch(operations.slice(from, from + 100))
 }
 
-/** Every place in order, in chunks. In memory are only the runs that overlap. */
+/** Yields all places in order, in chunks. Only overlapping runs are held in memory. */
 export async function* blockOrder (
   store: Store,
   layout: Layout,
   options: AbortOptions = {}
 ): AsyncGenerator<readonly Place[]> {
-  const merging = new Merging()
+  const merger = new RunMerger()
   for await (const chunk of store.values({ ...prefixRange(layout.order), signal: options.signal })) {
     const places: Place[] = []
     for (const run of chunk) {
       // Runs are sorted by their first place, so no later run has a place before this one.
-      merging.take(places, run.subarray(0, placeLength))
-      merging.add(run)
+      merger.take(places, run.subarray(0, placeLength))
+      merger.add(run)
     }
     if (places.length > 0) yield places
   }
   const rest: Place[] = []
-  merging.take(rest)
+  merger.take(rest)
   if (rest.length > 0) yield rest
 }
 
@@ -98,15 +98,15 @@ interface Cursor {
   place: Place
 }
 
-/** Merges sorted runs. `#open` has the next place of each, the smallest one last. */
-class Merging {
+/** Merges sorted runs. `#open` holds a cursor for each run, with the smallest place last. */
+class RunMerger {
   readonly #open: Cursor[] = []
 
   add (run: Uint8Array): void {
     if (run.length >= placeLength) this.#insert({ run, at: 0, place: run.subarray(0, placeLength) })
   }
 
-  /** Moves the places before this one to `places`. */
+  /** Moves all places that sort before `before` to `places`. */
   take (places: Place[], before?: Place): void {
     for (let cursor = this.#open.at(-1); cursor !== undefined; cursor = this.#open.at(-1)) {
       if (before !== undefined && compareBytes(cursor.place, before) >= 0) return

@@ -1,13 +1,13 @@
-/** Saves looking up in the store what is surely not there. In a first sync that is nearly everything. */
+/** Avoids store lookups for keys that are certainly absent, which is nearly all of them during an initial sync. */
 import type { Store } from '../../store/store.ts'
 import { prefixRange } from '../../store/store.ts'
 import { blockOrder, placeId } from './block-order.ts'
 import type { Layout } from './layout.ts'
 
-/** Bits for each name. The filter has room for twice the names, and one look-up in 5,000 is made in vain. */
+/** Bits per key. The filter is sized for twice as many keys as expected, which gives one false positive in 5,000. */
 const bitsPerName = 16
 const hashes = 4
-/** Four MiB; beyond, more look-ups are made in vain. */
+/** Size limit of 4 MiB. Beyond it, the false positive rate rises. */
 const maxBits = 2 ** 25
 
 /** A Bloom filter of the records and blocks in the store. */
@@ -25,7 +25,9 @@ export class BloomFilter {
     this.#mask = bits - 1
   }
 
-  /** A filter of what is in the store now, with room for `more` names. Nothing may be written until it resolves. */
+  /**
+   * Builds a filter of the store's contents, with capacity for `more` keys. Nothing may be written until it resolves.
+   */
   static async of (store: Store, layout: Layout, has: number, more: number): Promise<BloomFilter> {
     const filter = new BloomFilter(layout, 2 * (has + more))
     for await (const keys of store.keys(prefixRange(layout.records))) for (const key of keys) filter.add(key)
@@ -44,7 +46,7 @@ export class BloomFilter {
     }
   }
 
-  /** False: this key is not in the store. */
+  /** Returns false if the key is certainly not in the store. */
   mayHave (key: string): boolean {
     if (!this.#covers(key)) return true
     this.#hash(key)
@@ -55,7 +57,7 @@ export class BloomFilter {
     return true
   }
 
-  /** The store, asked only for what it may have. */
+  /** Wraps the store so that it is only queried for keys that it may have. */
   reading (store: Store): Pick<Store, 'getMany' | 'hasMany' | 'entries'> {
     return {
       getMany: async (keys, options) =>
@@ -82,7 +84,7 @@ export class BloomFilter {
     return key.startsWith(this.#layout.records) || key.startsWith(this.#layout.blocks)
   }
 
-  /** Two hashes of the key, from which its bits follow. */
+  /** Computes the two hashes from which the key's bit positions are derived. */
   #hash (key: string): void {
     let [one, other] = [0x811c9dc5, 0x9e3779b9]
     for (let index = 0; index < key.length; index++) {

@@ -1,4 +1,4 @@
-/** What merged blocks change in the store for each key: the record, and what the CRDT keeps beside it. */
+/** Computes the store changes that merged blocks cause for each key: its record and the CRDT's additional metadata. */
 import type { KeyChange } from '../../crdt/merge.ts'
 import type { LiveElement } from '../../crdt/set.ts'
 import { type ItemChange, recordEffects } from '../../records/effects.ts'
@@ -21,13 +21,13 @@ export interface ChangeContext<T extends object> {
   readonly view: View<T>
   readonly layout: Layout
   readonly records: ReadonlyMap<string, KeyRecord>
-  /** Ids of the blocks merged now. A value from them is announced even when it equals the old one. */
+  /** IDs of the blocks being merged. Their values are reported as changes even if they equal the old ones. */
   readonly merged: ReadonlySet<string>
 }
 
 export const noEffects = <T>(): Effects<T> => ({ operations: [], changes: [], items: 0, early: 0 })
 
-/** Adds to `effects` what a change of one key means. */
+/** Adds the effects of one key's change to `effects`. */
 export function applyChange<T extends object> (
   effects: Effects<T>,
   key: string,

@@ -1,4 +1,4 @@
-/** Stored form of a live element that did not win. */
+/** The storage format of a live element that is not its key's winner. */
 import type { LiveElement } from '../../crdt/set.ts'
 import { concat } from '../../encoding/bytes.ts'
 import { readVarint, varintBytes } from '../../encoding/varint.ts'
@@ -6,7 +6,7 @@ import { DecodeError } from '../../errors.ts'
 
 export const encodeElement = ({ priority, value }: LiveElement): Uint8Array => concat([varintBytes(priority), value])
 
-/** Throws DecodeError. */
+/** Decodes a stored element. Throws DecodeError if it is malformed. */
 export function decodeElement (id: string, bytes: Uint8Array): LiveElement {
   try {
     const [priority, length] = readVarint(bytes)

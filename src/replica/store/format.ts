@@ -1,4 +1,4 @@
-/** Opens a stored replica: migrates it from older versions, and finishes what was interrupted. Can also remove it. */
+/** Opens or clears a stored replica. Opening migrates older formats and finishes interrupted operations. */
 import type { CID } from 'multiformats/cid'
 import { errorText } from '../../component.ts'
 import { cidOfBytes } from '../../encoding/cid-bytes.ts'
@@ -24,8 +24,8 @@ import {
 } from './state.ts'
 
 /**
- * The steps from one version of the layout to the next; the first entry leads from 1 to 2. A step that was cut off
- * begins again at the next start, so it must cope with its own half-done work.
+ * The steps from each layout version to the next, starting with 1 to 2. An interrupted step runs again at the next
+ * start, so it must handle its own partial results.
  */
 export type Migrations = ReadonlyArray<(store: Store, layout: Layout) => Promise<void>>
 
@@ -37,7 +37,7 @@ export interface ReplicaStorage<T extends object> {
   readonly layout: Layout
   readonly view: View<T>
   readonly rules: Rules
-  /** @default those of this version */
+  /** Defaults to the migrations of this version. */
   readonly migrations?: Migrations | undefined
 }
 
@@ -47,7 +47,7 @@ export interface LoadedReplica {
   readonly dirty: boolean
 }
 
-/** The blocks are intact, but the rules now accept other changes of them than before. */
+/** Thrown if the blocks are intact, but the rules that decide which of their changes apply have changed. */
 export class RulesChangedError extends Error {
   override name = 'RulesChangedError'
   constructor () {
@@ -58,10 +58,10 @@ export class RulesChangedError extends Error {
 interface Format {
   readonly store: number
   readonly view: number
-  /** @default 1, also for stores of versions that had none */
+  /** The rules version. Defaults to 1, also for stores written before rules existed. */
   readonly rules?: number | undefined
   readonly clearing?: boolean
-  /** Blocks are being merged anew. */
+  /** True while the stored blocks are being merged again. */
   readonly rebuilding?: boolean
 }
 
@@ -106,11 +106,11 @@ async function migrate<T extends object> (storage: ReplicaStorage<T>, found: For
 }
 
 /**
- * Reads the state of the replica; an empty namespace becomes a new one. Ends a clearing that was cut off, and makes an
- * outdated view again.
+ * Loads the replica's state, or initializes an empty namespace. Finishes an interrupted clear, and rebuilds an outdated
+ * view.
  *
- * Throws DecodeError when records are missing or do not fit together, and RulesChangedError when the rules changed. The
- * state must then be rebuilt from the blocks.
+ * Throws DecodeError if records are missing or inconsistent, and RulesChangedError if the rules have changed. The state
+ * must then be rebuilt from the blocks.
  */
 export async function loadReplica<T extends object> (storage: ReplicaStorage<T>): Promise<LoadedReplica> {
   const { store, layout } = storage
@@ -168,8 +168,8 @@ async function checkCount (store: Store, layout: Layout, state: ReplicaState): P
 }
 
 /**
- * Marks the namespace as being rebuilt, until `endRebuild`, also after a crash. Throws StoreError when the namespace is
- * not ours. A damaged format record counts as ours.
+ * Marks the namespace as being rebuilt until `endRebuild`, even across a crash. Throws StoreError if the namespace was
+ * not written by pinswarm. A damaged format record counts as pinswarm's.
  */
 export async function beginRebuild<T extends object> (storage: ReplicaStorage<T>): Promise<void> {
   const { store, layout } = storage
@@ -198,7 +198,7 @@ export async function clearReplica<T extends object> (storage: ReplicaStorage<T>
   await store.batch([formatOperation(layout, current(storage))])
 }
 
-/** Derives parts, index entries and the count anew from the values. */
+/** Rebuilds the listing parts, index entries and item count from the stored values. */
 async function renewView<T extends object> (storage: ReplicaStorage<T>, state: ReplicaState): Promise<ReplicaState> {
   const { store, layout, view } = storage
   for await (const keys of store.keys(prefixRange(layout.indexes))) {

@@ -1,14 +1,14 @@
 /**
- * How a replica lies in the store. Only blocks, keys and ids go over the wire, so this layout is our own.
+ * The store keys of a replica. Only blocks, keys and IDs go over the wire, so this layout is specific to pinswarm.
  *
  * <ns>/format              versions of the store, the view and the rules, JSON
  * <ns>/state               heads and counters, JSON
- * <ns>/b<block id>         block bytes; there once the block is merged
+ * <ns>/b<block id>         block bytes; present once the block is merged
  * <ns>/v<key>, <ns>/x/…    record of a key, and its index entries (records/layout.ts)
  * <ns>/e<key><block id>    live element of a key that did not win: priority, value
  * <ns>/t<key><block id>    tombstone that came before its block
- * <ns>/w<block id>         CID of a block that a merged one links to and that is not here yet
- * <ns>/d                   marked dirty, by hand or after an incomplete repair of records
+ * <ns>/w<block id>         CID of a missing block that a merged one links to
+ * <ns>/d                   dirty flag, set manually or after an incomplete repair of records
  * <ns>/o/<first place>     run of merged blocks by priority (block-order.ts)
  * <ns>/r/<place>           block that waits to be merged again (rebuild.ts)
  *
@@ -20,7 +20,7 @@ export interface Layout extends RecordLayout {
   readonly format: string
   readonly state: string
   readonly dirty: string
-  /** Every key of the replica begins so. */
+  /** The common prefix of all keys of the replica. */
   readonly all: string
   readonly blocks: string
   readonly wanted: string
@@ -31,7 +31,7 @@ export interface Layout extends RecordLayout {
   readonly elements: (key: string) => string
   readonly tombstone: (key: string, id: string) => string
   readonly want: (id: string) => string
-  /** There when a Go peer wrote this namespace. */
+  /** A key that exists only if a Go peer wrote this namespace. */
   readonly foreign: string
 }
 

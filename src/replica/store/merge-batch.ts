@@ -1,4 +1,4 @@
-/** Works out the store batch that merges blocks. It writes nothing. */
+/** Computes the store batch that merges blocks, without writing it. */
 import type { CID } from 'multiformats/cid'
 import type { DeltaBlock } from '../../crdt/block.ts'
 import { advanceHeads } from '../../crdt/heads.ts'
@@ -13,17 +13,17 @@ import { type KnownBlocks, newlyMissing } from './missing.ts'
 import { type KeyReads, mergedAmong } from './reads.ts'
 import { type ReplicaState, stateOperation } from './state.ts'
 
-/** Delta entries that one batch merges at most, unless a single block has more. */
+/** Maximum number of delta entries per batch, unless a single block has more. */
 const maxBatchEntries = 4000
 
 export interface MergeBatch<T> extends Pick<Effects<T>, 'operations' | 'changes'> {
   /** The state after the batch. */
   readonly state: ReplicaState
-  /** Blocks that are wanted from then on. */
+  /** Blocks that are newly known to be missing. */
   readonly missing: ReadonlyMap<string, CID>
 }
 
-/** The blocks, parents first, in groups that each fit into one batch. */
+/** Splits the blocks, parents first, into groups that each fit into one batch. */
 export function* mergeGroups (blocks: readonly DeltaBlock[]): Generator<readonly DeltaBlock[]> {
   let group: DeltaBlock[] = []
   let entries = 0

@@ -10,10 +10,10 @@ import type { Layout } from './layout.ts'
 import { mergedAmong, type Reads } from './reads.ts'
 import type { ReplicaState } from './state.ts'
 
-/** Known but missing blocks; a DAG that is wider than this is refused. */
+/** Maximum number of blocks known to be missing. A wider DAG is rejected. */
 const maxWanted = 200_000
 
-/** Which blocks a replica has, and which it wants already. */
+/** The blocks that a replica has, and those that it already knows to be missing. */
 export interface KnownBlocks {
   readonly reads: Reads
   readonly layout: Layout
@@ -21,7 +21,7 @@ export interface KnownBlocks {
   readonly wanted: ReadonlyMap<string, CID>
 }
 
-/** Links of these blocks that are neither merged, wanted before, nor among the blocks. */
+/** Returns the links of these blocks that are not merged, not already wanted, and not among the blocks themselves. */
 export async function newlyMissing (
   { reads, layout, state, wanted }: KnownBlocks,
   blocks: readonly DeltaBlock[],
@@ -41,7 +41,7 @@ export async function newlyMissing (
   return links
 }
 
-/** The stored blocks that are damaged, and the missing links of the others. Leaves out what is wanted already. */
+/** Returns the damaged stored blocks and the missing links of the intact ones, except those that are already wanted. */
 export async function missingOrDamaged (
   known: KnownBlocks,
   entries: ReadonlyArray<readonly [key: string, bytes: Uint8Array]>,

@@ -1,17 +1,17 @@
-/** Puts changes into a delta, as many as fit. */
+/** Packs as many changes into a delta as fit. */
 import { DeltaDraft } from '../../crdt/draft.ts'
 import { maxDeltaBytes } from '../../crdt/limits.ts'
 import { type KeyState, liveIdsOf, unknownKey } from '../../crdt/set.ts'
 
 export interface Change<T> {
   readonly key: string
-  /** @default the key is deleted */
+  /** The new value. If omitted, the key is deleted. */
   readonly value?: Uint8Array | undefined
   /** The decoded `value`, if the caller has it. The value is then not decoded again. */
   readonly item?: T | undefined
   /**
-   * Called with the current value of the key when the change is written. False drops the change.
-   * @default written in any case
+   * Called with the key's current value when the change is written. Returning false drops the change. If omitted, the
+   * change is always written.
    */
   readonly when?: ((now: T | undefined) => boolean) | undefined
 }
@@ -19,20 +19,20 @@ export interface Change<T> {
 /** A change for a commit. */
 export interface Operation<T> extends Change<T> {
   /**
-   * For a deletion that was queued: the elements that it removes. They were live when it was asked for.
-   * @default all elements that are live at the commit
+   * For a queued deletion: the elements that were live when it was requested. By default, a deletion removes all
+   * elements that are live at commit time.
    */
   readonly ids?: readonly string[] | undefined
 }
 
 type Read<T> = (key: string, value: Uint8Array) => T | undefined
 
-/** Elements that one new value removes, the winner first. */
+/** Maximum number of elements that one new value removes, starting with the winner. */
 const maxReplaced = 100
 
 /**
- * Makes a delta of at most about 1 MiB from the first operations, and tells how many of them are in it. Where `replaces`
- * says so, a new value also removes the live elements of its key.
+ * Builds a delta of up to about 1 MiB from the leading operations, and returns how many it covers. If `replaces`
+ * returns true for a key, a new value also removes that key's live elements.
  */
 export function draftOf<T> (
   operations: ReadonlyArray<Operation<T>>,
@@ -41,7 +41,7 @@ export function draftOf<T> (
   replaces?: (key: string) => boolean
 ): { readonly draft: DeltaDraft, readonly done: number } {
   const draft = new DeltaDraft()
-  /** By key: what the draft makes of it; undefined where it deletes it. */
+  /** The value of each key in the draft, or undefined if the draft deletes it. */
   const drafted = new Map<string, Uint8Array | undefined>()
   const itemOf = (key: string): T | undefined => {
     const value = drafted.has(key) ? drafted.get(key) : states.get(key)?.winner?.value
@@ -61,9 +61,9 @@ export function draftOf<T> (
     } else {
       const live = liveIdsOf(states.get(key) ?? unknownKey)
       const named = ids === undefined ? live : live.filter((id) => ids.includes(id))
-      const room = Math.max(1, Math.floor((maxDeltaBytes - draft.size) / 160))
-      draft.delete(key, named.slice(0, room))
-      if (named.length > room) break
+      const capacity = Math.max(1, Math.floor((maxDeltaBytes - draft.size) / 160))
+      draft.delete(key, named.slice(0, capacity))
+      if (named.length > capacity) break
     }
     drafted.set(key, value)
     done++

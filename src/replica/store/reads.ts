@@ -1,4 +1,4 @@
-/** Reads from the store what a merge in `crdt/` needs to know. */
+/** Reads the state that the merge functions in `crdt/` need from the store. */
 import type { Tombstone } from '../../crdt/block.ts'
 import type { KeyState, LiveElement } from '../../crdt/set.ts'
 import { unknownKey } from '../../crdt/set.ts'
@@ -10,10 +10,10 @@ import { prefixRange } from '../../store/store.ts'
 import { decodeElement } from './elements.ts'
 import type { Layout } from './layout.ts'
 
-/** What is read from the store before a merge. */
+/** The store methods used to read state before a merge. */
 export type Reads = Pick<Store, 'getMany' | 'hasMany' | 'entries'>
 
-/** Records of the store that cannot be read. */
+/** Thrown if stored records cannot be decoded. */
 export class DamagedRecordsError extends DecodeError {
   readonly keys: readonly string[]
   constructor (keys: readonly string[], options?: ErrorOptions) {
@@ -29,8 +29,8 @@ export interface KeyReads {
 }
 
 /**
- * Records and states of these keys. Keys in `losing` are about to lose elements, so their other live elements are read,
- * too. Throws DamagedRecordsError.
+ * Reads the records and states of these keys. For keys in `losing`, which are about to lose elements, also reads their
+ * other live elements. Throws DamagedRecordsError.
  */
 export async function readKeys (
   store: Reads,
@@ -43,7 +43,7 @@ export async function readKeys (
   return found
 }
 
-/** All in one read. Live losers are only counted. */
+/** Reads all records in one call. Live elements other than the winner are only counted. */
 async function readRecords (store: Reads, layout: Layout, keys: readonly string[]): Promise<KeyReads> {
   const unique = [...new Set(keys)]
   const found = await store.getMany(unique.map(layout.record))
@@ -68,7 +68,7 @@ async function readRecords (store: Reads, layout: Layout, keys: readonly string[
   return { records, states }
 }
 
-/** Adds the live losers of keys that are about to lose elements. */
+/** Adds the non-winning live elements to the states of keys that are about to lose elements. */
 async function readOthers (
   store: Reads,
   layout: Layout,
@@ -105,7 +105,7 @@ export async function earlyTombstones (
   }
 }
 
-/** Those of `ids` whose blocks are merged. The store is asked only for ids that `isKnown` does not know. */
+/** Returns the IDs whose blocks are merged. Queries the store only if `isKnown` returns false. */
 export async function mergedAmong (
   store: Reads,
   layout: Layout,

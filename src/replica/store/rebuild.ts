@@ -1,8 +1,8 @@
 /**
- * Repairs records that do not fit together: removes everything but the blocks, and merges the blocks again.
+ * Repairs inconsistent records by deleting everything except the blocks and merging the blocks again.
  *
- * First the blocks are moved aside, under keys in the order of their places. So only merged blocks are under the
- * blocks' own keys. If this is cut off, the next start begins it again, and nothing is lost.
+ * The blocks are first moved to temporary keys in block order, so that only merged blocks are under the regular keys.
+ * If the rebuild is interrupted, the next start repeats it and nothing is lost.
  */
 import { base16 } from 'multiformats/bases/base16'
 import type { Logger } from '../../component.ts'
@@ -14,12 +14,11 @@ import { prefixRange } from '../../store/store.ts'
 import { placeOf } from './block-order.ts'
 import type { Layout } from './layout.ts'
 
-/** Blocks of one step: their bytes and their merge are in memory together. */
+/** Number of blocks per step. Their bytes and their merge result are in memory together. */
 const stepBlocks = 1000
 
 /**
- * Resolves with the number of blocks moved aside. Broken ones are dropped, and are then missing for those that link to
- * them.
+ * Moves the blocks to temporary keys and returns their count. Damaged blocks are dropped, and later count as missing.
  */
 export async function setAside (store: Store, layout: Layout, logger: Logger): Promise<number> {
   for await (const chunk of store.entries(prefixRange(layout.blocks))) {
@@ -52,7 +51,7 @@ function placeIn (key: string, bytes: Uint8Array, layout: Layout, logger: Logger
   return undefined
 }
 
-/** The blocks that are aside, parents first. The caller must have merged a group before it asks for the next one. */
+/** Yields the moved blocks, parents first. The caller must merge each group before requesting the next. */
 export async function* blocksAside (store: Store, layout: Layout): AsyncGenerator<readonly DeltaBlock[]> {
   for await (const chunk of store.entries(prefixRange(layout.aside))) {
     for (let from = 0; from < chunk.length; from += stepBlocks) {

@@ -1,4 +1,4 @@
-/** Finds damaged records, and makes single ones again from the blocks that change their keys. */
+/** Finds damaged records, and rebuilds individual ones from the blocks that change their keys. */
 import { equals } from 'multiformats/bytes'
 import type { DeltaBlock } from '../../crdt/block.ts'
 import { readBlock } from '../../crdt/block.ts'
@@ -15,7 +15,7 @@ import { applyChange, type Effects, noEffects } from './effects.ts'
 import type { ReplicaStorage } from './format.ts'
 import type { Layout } from './layout.ts'
 
-/** Keys whose record cannot be read, or whose part for listings does not fit its value. */
+/** Returns the keys whose record is unreadable, or whose listing part does not match its value. */
 export async function damagedKeys<T extends object> (
   { store, layout, view }: Pick<ReplicaStorage<T>, 'store' | 'layout' | 'view'>
 ): Promise<ReadonlySet<string>> {
@@ -23,13 +23,13 @@ export async function damagedKeys<T extends object> (
   for await (const chunk of store.entries(prefixRange(layout.records))) {
     for (const [name, bytes] of chunk) {
       const key = layout.keyOf(name)
-      if (!isSound(view, key, bytes)) keys.add(key)
+      if (!isIntact(view, key, bytes)) keys.add(key)
     }
   }
   return keys
 }
 
-function isSound<T extends object> (view: View<T>, key: string, bytes: Uint8Array): boolean {
+function isIntact<T extends object> (view: View<T>, key: string, bytes: Uint8Array): boolean {
   const record = readRecord(bytes)
   if (record === undefined) return false
   const item = view.read(key, record.winner.value)
@@ -40,11 +40,11 @@ function isSound<T extends object> (view: View<T>, key: string, bytes: Uint8Arra
 
 export interface Healed<T> {
   readonly effects: Effects<T>
-  /** Blocks are missing or damaged: something may be left out. */
+  /** True if blocks are missing or damaged, so that the result may be incomplete. */
   readonly incomplete: boolean
 }
 
-/** The new records of these keys, and the changes of the counters. Reads every block. */
+/** Computes new records for these keys, and the resulting counter changes. Reads every block. */
 export async function healKeys<T extends object> (
   { store, layout, view, rules }: ReplicaStorage<T>,
   keys: ReadonlySet<string>
@@ -60,7 +60,7 @@ export async function healKeys<T extends object> (
   const effects = noEffects<T>()
   for (const key of keys) {
     effects.early -= await forget(store, layout, key, effects.operations)
-    // Assumes that the damaged record was counted as an item. Only faulty writers store values that are no items.
+    // Assumes that the damaged record was counted as an item, since only faulty writers store undecodable values.
     if (await store.has(layout.record(key))) effects.items--
     effects.operations.push({ type: 'del', key: layout.record(key) })
     const change = changes.get(key)
@@ -85,7 +85,7 @@ async function among (
   return (_, at) => found[at] === true
 }
 
-/** Blocks that change one of the keys, parents first; of them only these changes. */
+/** Returns the blocks that change any of the keys, parents first, reduced to those changes. */
 async function blocksOf (
   store: Store,
   layout: Layout,
@@ -120,7 +120,7 @@ function blockIn (bytes: Uint8Array): DeltaBlock | undefined {
   }
 }
 
-/** Removes the losers and early tombstones of a key; resolves with the number of the latter. */
+/** Deletes a key's non-winning elements and early tombstones. Returns the number of tombstones. */
 async function forget (store: Store, layout: Layout, key: string, operations: StoreOperation[]): Promise<number> {
   let early = 0
   for (const [prefix, count] of [[layout.elements(key), 0], [layout.tombstone(key, '/'), 1]] as const) {

@@ -1,4 +1,4 @@
-/** Heads and counters of a replica, as its store keeps them. */
+/** The stored heads and counters of a replica. */
 import { CID } from 'multiformats/cid'
 import { errorText } from '../../component.ts'
 import type { Heads } from '../../crdt/heads.ts'
@@ -11,11 +11,11 @@ import type { Layout } from './layout.ts'
 
 export interface ReplicaState {
   readonly heads: Heads
-  /** Listed items in the set. */
+  /** Number of listed items in the set. */
   readonly items: number
-  /** Tombstones whose block is not here. */
+  /** Number of tombstones whose block has not arrived yet. */
   readonly early: number
-  /** Blocks merged. */
+  /** Number of merged blocks. */
   readonly blocks: number
 }
 
@@ -28,7 +28,7 @@ export const stateOperation = (layout: Layout, state: ReplicaState): StoreOperat
   key: layout.state,
   value: json({
     heads: sortedHeads(state.heads).map(({ cid, height }) => [cid.toString(), height]),
-    // The name that the first version gave them.
+    // The field keeps its name from the first version.
     pins: state.items,
     early: state.early,
     blocks: state.blocks,
@@ -36,7 +36,7 @@ export const stateOperation = (layout: Layout, state: ReplicaState): StoreOperat
   })
 })
 
-/** Undefined when there is none. Throws DecodeError. */
+/** Reads the state, or returns undefined if none is stored. Throws DecodeError if it is damaged. */
 export async function readState (store: Store, layout: Layout): Promise<ReplicaState | undefined> {
   const fields = await readJson(store, layout.state)
   if (fields === undefined) return undefined
@@ -57,7 +57,9 @@ export async function readState (store: Store, layout: Layout): Promise<ReplicaS
   }
 }
 
-/** Whether the stored order has all blocks. Versions that do not keep the order do not write `ordered` either. */
+/**
+ * Returns true if the order index covers all blocks. Versions that do not maintain it do not write `ordered` either.
+ */
 export async function isOrdered (store: Store, layout: Layout): Promise<boolean> {
   const fields = await readJson(store, layout.state)
   return fields === undefined || fields['ordered'] === fields['blocks']

@@ -1,6 +1,6 @@
 /**
- * A replica in its store: blocks, set, records, heads and counters. Each merge or commit changes them in one atomic
- * batch. It knows no network.
+ * The storage layer of a replica: blocks, set, records, heads and counters. Each merge or commit updates them in one
+ * atomic batch. Does no networking.
  */
 import type { CID } from 'multiformats/cid'
 import { Mutex } from '../../async/mutex.ts'
@@ -28,29 +28,29 @@ import { blocksAside, setAside } from './rebuild.ts'
 import { damagedKeys, healKeys } from './repair.ts'
 import { emptyState, stateOperation } from './state.ts'
 
-/** Stored blocks that are checked under one lock. Commits can run in between. */
-const lookedAtOnce = 100
+/** Number of stored blocks checked per lock acquisition. Commits can run in between. */
+const scanBatchSize = 100
 
 export interface StoredReplicaOptions<T extends object> {
   /** Decodes the values. */
   readonly view: View<T>
-  /** Begins with a slash. It must not lie below that of another replica: clearing `/c` would remove `/c/ledger`. */
+  /** Must start with a slash, and must not be nested in another replica's: clearing `/c` would remove `/c/ledger`. */
   readonly namespace: string
-  /** Which changes count. @default all */
+  /** Decides which changes are applied. By default, all are. */
   readonly rules?: Rules | undefined
   /**
-   * Whether commits of this peer must survive a power loss. What it merges from others can be fetched again.
+   * Whether local commits must survive a power loss. Blocks merged from other peers can be fetched again.
    * @default false
    */
   readonly sync?: boolean | undefined
   /** Called for each change once it is durable, in order. Without an item, the key was removed. */
   readonly onChange?: ((key: string, item: T | undefined) => void) | undefined
-  /** Told when blocks were merged, after their changes. */
+  /** Called after blocks are merged and their changes are reported. */
   readonly onMerged?: (() => void) | undefined
 }
 
 export interface Commit {
-  /** Operations done, from the first on; the others did not fit into the delta. */
+  /** Number of leading operations that were committed. The rest did not fit into the delta. */
   readonly done: number
   /** Absent when nothing changed. */
   readonly block: DeltaBlock | undefined
@@ -71,7 +71,7 @@ export class StoredReplica<T extends object> {
   readonly #logger: Logger
   readonly #mutex = new Mutex()
   readonly #wanted = new Map<string, CID>()
-  /** Merges read from here: the store, or a Bloom filter in front of it. */
+  /** The source of reads during merges: the store, or a Bloom filter in front of it. */
   #reads: Reads
   #filter: BloomFilter | undefined
   #state = emptyState
@@ -79,7 +79,7 @@ export class StoredReplica<T extends object> {
   /** A batch failed, so the state in memory may be older than the store. */
   #stale = false
   #rebuilding = false
-  /** Damaged records are being looked for. */
+  /** The background repair of damaged records, if one is running. */
   #healing: Promise<void> | undefined
 
   constructor (
@@ -106,15 +106,15 @@ export class StoredReplica<T extends object> {
   get heads (): Heads {
     return this.#state.heads
   }
-  /** Blocks merged. */
+  /** Number of merged blocks. */
   get blocks (): number {
     return this.#state.blocks
   }
-  /** Blocks that merged ones link to and that are not here, by id. */
+  /** Missing blocks that merged ones link to, by ID. */
   get wanted (): ReadonlyMap<string, CID> {
     return this.#wanted
   }
-  /** Something is missing, or may be. */
+  /** True if blocks are or may be missing. */
   get dirty (): boolean {
     return this.#dirty || this.#wanted.size > 0
   }
@@ -123,8 +123,8 @@ export class StoredReplica<T extends object> {
   }
 
   /**
-   * Reads the stored state, and rebuilds it from the blocks when it does not fit together. Throws StoreError when the
-   * namespace is not ours.
+   * Loads the stored state, and rebuilds it from the blocks if it is inconsistent. Throws StoreError if the namespace
+   * was not written by pinswarm.
    */
   async open (): Promise<void> {
     try {
@@ -152,8 +152,8 @@ export class StoredReplica<T extends object> {
   }
 
   /**
-   * Removes what is derived, and merges the stored blocks again. Damaged and missing blocks are fetched afterwards.
-   * Nobody may read or write meanwhile.
+   * Deletes all derived data and merges the stored blocks again. Damaged and missing blocks are fetched afterwards. No
+   * reads or writes may run meanwhile.
    */
   async rebuild (): Promise<void> {
     this.#rebuilding = true
@@ -193,17 +193,17 @@ export class StoredReplica<T extends object> {
     return await this.#store.get(this.#layout.block(multihashKey(cid)))
   }
 
-  /** Places of all merged blocks, parents first, in chunks. */
+  /** Yields the places of all merged blocks in chunks, parents first. */
   order (options: { readonly signal?: AbortSignal | undefined } = {}): AsyncIterable<readonly Place[]> {
     return blockOrder(this.#store, this.#layout, options)
   }
 
-  /** The blocks at these places. */
+  /** Returns the blocks at these places. */
   async blocksAt (places: readonly Place[]): Promise<ReadonlyArray<Uint8Array | undefined>> {
     return await this.#store.getMany(places.map((place) => this.#layout.block(placeId(place))))
   }
 
-  /** Links to blocks that are not merged. */
+  /** Returns the block's links to blocks that are not merged. */
   async missingLinks ({ links }: DeltaBlock): Promise<readonly CID[]> {
     const merged = await mergedAmong(
       this.#reads,
@@ -223,7 +223,7 @@ export class StoredReplica<T extends object> {
     }
   }
 
-  /** Number of blocks that these blocks link to and that are neither merged nor among them. */
+  /** Counts the blocks that these blocks link to and that are neither merged nor among them. */
   async openLinks (blocks: readonly DeltaBlock[]): Promise<number> {
     const own = new Set(blocks.map(({ id }) => id))
     const links = new Set(
@@ -234,7 +234,7 @@ export class StoredReplica<T extends object> {
     return links.size - (await mergedAmong(this.#reads, this.#layout, [...links], () => false)).size
   }
 
-  /** Merges blocks that were fetched, parents first; those merged before are left out. */
+  /** Merges fetched blocks, parents first. Skips those that are already merged. */
   async merge (blocks: readonly DeltaBlock[]): Promise<void> {
     const counted: DeltaBlock[] = []
     for (const block of blocks) {
@@ -245,13 +245,12 @@ export class StoredReplica<T extends object> {
   }
 
   /**
-   * To be called before about this many blocks are merged. Until `expectFew`, a Bloom filter then saves store look-ups
-   * of keys that are surely new.
+   * Prepares for merging about this many blocks. Until `expectFew`, a Bloom filter avoids store lookups for new keys.
    */
   async expectMany (blocks: number): Promise<void> {
     await this.#mutex.run(async () => {
       const has = this.#state.blocks + this.#state.items
-      // To make the filter, all stored keys are read. That pays only for many blocks.
+      // Building the filter reads all stored keys, which only pays off for many blocks.
       if (blocks < 1000 || blocks < this.#state.blocks / 4) return
       this.#filter = await BloomFilter.of(this.#store, this.#layout, has, 2 * blocks)
       this.#reads = this.#filter.reading(this.#store)
@@ -263,9 +262,7 @@ export class StoredReplica<T extends object> {
     this.#reads = this.#store
   }
 
-  /**
-   * Writes one delta of at most about 1 MiB. `take` is called when it is this commit's turn, and gives the operations.
-   */
+  /** Writes one delta of up to about 1 MiB. Calls `take` for the operations once this commit holds the lock. */
   async commit (take: () => ReadonlyArray<Operation<T>>): Promise<Commit> {
     return await this.#mutex.run(async () => {
       await this.#refresh()
@@ -275,7 +272,7 @@ export class StoredReplica<T extends object> {
         if (value !== undefined && item !== undefined) view.remember(value, item)
       }
       const priority = nextPriority(this.#state.heads)
-      // At the limit, a new value cannot win by its priority.
+      // At the maximum priority, a new value cannot win by priority, so it must remove the old elements.
       const replaces = (key: string): boolean => priority === maxPriority && rules.refusal(key) === undefined
       const losing = operations.filter(({ key, value }) => value === undefined || replaces(key)).map(({ key }) => key)
       const reads = await this.#healed(async () =>
@@ -290,7 +287,7 @@ export class StoredReplica<T extends object> {
     })
   }
 
-  /** Ids of the live elements of a key. A deletion that is asked for now removes these. */
+  /** Returns the IDs of a key's live elements, which a deletion requested now would remove. */
   async liveIds (key: string): Promise<readonly string[]> {
     const read = async (): Promise<KeyReads> => await readKeys(this.#reads, this.#layout, [key], [key])
     const { states } = await read().catch(async (error: unknown) => {
@@ -312,16 +309,16 @@ export class StoredReplica<T extends object> {
     })
   }
 
-  /** Looks through every merged block for links to missing ones, which are then wanted. */
+  /** Scans all merged blocks for links to missing ones, and marks those as wanted. */
   async findMissing (options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
     for await (const chunk of this.#store.entries({ ...prefixRange(this.#layout.blocks), signal: options.signal })) {
-      for (let from = 0; from < chunk.length; from += lookedAtOnce) {
-        await this.#wantMissing(chunk.slice(from, from + lookedAtOnce))
+      for (let from = 0; from < chunk.length; from += scanBatchSize) {
+        await this.#wantMissing(chunk.slice(from, from + scanBatchSize))
       }
     }
   }
 
-  /** Removes everything; the replica is empty and open afterwards. */
+  /** Deletes all data. The replica is empty and open afterwards. */
   async clear (): Promise<void> {
     await this.#mutex.run(async () => {
       this.expectFew()
@@ -374,7 +371,7 @@ export class StoredReplica<T extends object> {
     })
   }
 
-  /** Reads; damaged records are made anew first. */
+  /** Runs `read`. If it finds damaged records, rebuilds them and retries. */
   async #healed<T> (read: () => Promise<T>): Promise<T> {
     try {
       return await read()
@@ -431,11 +428,11 @@ export class StoredReplica<T extends object> {
     this.#state = state
     for (const { id } of blocks) this.#wanted.delete(id)
     for (const [id, cid] of missing) this.#wanted.set(id, cid)
-    for (const { key, item } of changes) this.#tell(key, item)
+    for (const { key, item } of changes) this.#notify(key, item)
     this.#options.onMerged?.()
   }
 
-  /** Stores merged blocks again whose stored bytes were damaged. */
+  /** Overwrites the damaged stored bytes of already merged blocks. */
   async #restore (blocks: readonly DeltaBlock[]): Promise<void> {
     if (blocks.length === 0) return
     await this.#batch(
@@ -447,7 +444,7 @@ export class StoredReplica<T extends object> {
     this.#options.onMerged?.()
   }
 
-  #tell (key: string, item: T | undefined): void {
+  #notify (key: string, item: T | undefined): void {
     if (this.#rebuilding) return
     try {
       this.#options.onChange?.(key, item)

@@ -1,9 +1,9 @@
 /**
- * Fetches blocks that others announced, and merges them into the replica. Heads are walked in parallel (sync-jobs.ts).
+ * Fetches announced blocks and merges them into the replica. Heads are walked in parallel (jobs.ts).
  *
- * A block is merged as soon as everything below it is (sync-waiting.ts). If blocks wait too long, or too many wait,
- * they are merged from the top down. The store then remembers what is missing, and it is fetched later, also after a
- * restart. Where much is missing, another pinswarm member may send it in bulk (bulk-sync.ts).
+ * A block is merged as soon as all of its ancestors are (waiting.ts). If blocks wait too long, or too many wait, they
+ * are merged newest first. The store then records which blocks are missing, and they are fetched later, even after a
+ * restart. If many are missing, another pinswarm peer may send them in bulk (../bulk/bulk-sync.ts).
  */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
@@ -23,41 +23,42 @@ import { SyncRetry } from './retry.ts'
 import { WaitingBlocks } from './waiting.ts'
 
 export interface DagSyncOptions {
-  /** Blocks fetched at once. @default 50 */
+  /** Number of blocks fetched concurrently. @default 50 */
   readonly parallelFetches?: number | undefined
   /**
-   * Time for the first attempt to fetch a block, in ms. Each further attempt has twice as long.
+   * Timeout in ms for the first attempt to fetch a block. Doubles with each further attempt.
    * @default 5_000
    */
   readonly fetchTimeout?: number | undefined
   /**
-   * Attempts to fetch a block. A head is then given up until it is announced again, any other block until the next
-   * retry.
+   * Number of attempts to fetch a block. After that, a head is dropped until it is announced again, and any other block
+   * until the next retry.
    * @default 3
    */
   readonly fetchAttempts?: number | undefined
   /**
-   * First pause in ms before missing blocks are tried again. It doubles up to 32 times this. A new member ends it.
+   * Initial backoff in ms before missing blocks are retried. Doubles up to 32 times this value, and ends early when a
+   * peer connects.
    * @default 2_000
    */
   readonly retryPause?: number | undefined
-  /** Blocks that wait in memory for those below them. @default 1000 */
+  /** Maximum number of blocks that wait in memory for their ancestors. @default 1000 */
   readonly maxWaitingBlocks?: number | undefined
 }
 
-/** Pause in ms before a head that nobody has is asked for again; it doubles. */
-const headPause = 1_000
-/** Ms between two lines about blocks that cannot be fetched. */
-const warnPause = 10_000
-/** How often deadlines are looked at, in ms. */
+/** Initial backoff in ms before a head that no peer has is requested again. Doubles with each attempt. */
+const headBackoff = 1_000
+/** Minimum interval in ms between warnings about blocks that cannot be fetched. */
+const warnInterval = 10_000
+/** Interval in ms at which deadlines are checked. */
 const tick = 500
-/** Ms after which waiting blocks are merged from the top down. A crash loses blocks that are not merged yet. */
+/** Milliseconds after which waiting blocks are merged without their ancestors. A crash loses unmerged blocks. */
 const longestWait = 5_000
-/** From this many missing blocks below a head, they are asked for in bulk. Fewer come sooner one by one. */
+/** Number of missing blocks below a head above which bulk sync is used. Fewer arrive sooner one by one. */
 const bulkGap = 32
 /**
- * When to use a filter instead of looking up each new block in the store: from `missing` blocks below a head, and with
- * at most `here` blocks in the store, since all of them are read to make it. `most` limits its size.
+ * Thresholds for using a Bloom filter instead of a store lookup per new block: more than `missing` blocks below a head,
+ * and at most `here` blocks in the store, since building it reads them all. `most` limits the filter's size.
  */
 const manyBlocks = { missing: 1_000, most: 1_000_000, here: 20_000 }
 
@@ -65,14 +66,14 @@ export class DagSync {
   readonly #replica: BlockMerger
   readonly #exchange: BlockExchange
   readonly #bulk: BulkSync | undefined
-  readonly #turn: BulkTurn | undefined
+  readonly #scheduler: BulkTurn | undefined
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #options: Required<{ [K in keyof DagSyncOptions]: number }>
   readonly #jobs: SyncJobs
   readonly #waiting: WaitingBlocks
   readonly #ready: Job[] = []
-  /** Given up until the next retry. */
+  /** IDs of blocks that are not fetched again until the next retry. */
   readonly #givenUp = new Set<string>()
   readonly #retry: SyncRetry
   readonly #running = new Set<Promise<void>>()
@@ -80,7 +81,7 @@ export class DagSync {
   #watching = false
   #expectsMany = false
   #warnedAt = -Infinity
-  #unsaid = 0
+  #unlogged = 0
   #abort = new AbortController()
 
   constructor (
@@ -105,7 +106,7 @@ export class DagSync {
       retryPause: options.retryPause ?? 2_000,
       maxWaitingBlocks: options.maxWaitingBlocks ?? 1000
     }
-    this.#turn = components.bulk === undefined ? undefined : new BulkTurn({ ...components, bulk: components.bulk })
+    this.#scheduler = components.bulk === undefined ? undefined : new BulkTurn({ ...components, bulk: components.bulk })
     this.#retry = new SyncRetry(components.clock, this.#options.retryPause)
     this.#jobs = new SyncJobs(this.#options.parallelFetches)
     this.#waiting = new WaitingBlocks(this.#options.maxWaitingBlocks, (job) => {
@@ -113,14 +114,14 @@ export class DagSync {
     })
   }
 
-  /** Blocks known to be needed and not merged yet. */
+  /** Number of blocks that are known to be needed but not merged yet. */
   get pending (): number {
     let only = 0
     for (const id of this.#jobs.ids) if (!this.#replica.wanted.has(id)) only++
     return Math.max(only + this.#replica.wanted.size, this.#bulk?.expected ?? 0)
   }
 
-  /** Blocks fetched now, or next. */
+  /** Number of blocks being fetched or queued for fetching. */
   get queued (): number {
     return this.#jobs.queued + this.#jobs.fetching.size
   }
@@ -128,9 +129,9 @@ export class DagSync {
   async start (): Promise<void> {
     this.#abort = new AbortController()
     await this.#bulk?.start((peer) => {
-      this.#askIfLacking([peer])
+      this.#syncIfMissing([peer])
     })
-    this.#askIfLacking([])
+    this.#syncIfMissing([])
   }
 
   async stop (): Promise<void> {
@@ -147,7 +148,7 @@ export class DagSync {
     this.#expectFew()
   }
 
-  /** Fetches these heads, which `from` has announced, and what is missing below them. */
+  /** Fetches the heads that `from` announced, and their missing ancestors. */
   announce (heads: readonly CID[], from: PeerId): void {
     const owner = from.toString()
     for (const cid of heads) {
@@ -169,14 +170,14 @@ export class DagSync {
     this.#pump()
   }
 
-  /** A member is ready to be asked for what is missing. It may not have been when it connected. */
+  /** Requests missing blocks from a peer that has become ready. It may not have been ready when it connected. */
   memberCame (peer: PeerId): void {
     this.#bulk?.forgive(peer)
-    this.#askIfLacking([peer])
+    this.#syncIfMissing([peer])
     this.#retry.hurry()
   }
 
-  /** Fetches what is missing. When the store is marked dirty, a full repair first looks through all blocks for it. */
+  /** Fetches missing blocks. If the store is marked dirty, first scans all blocks for missing links. */
   async repair (): Promise<void> {
     if (this.#replica.markedDirty) {
       this.#logger.info('looking through the DAG for missing blocks')
@@ -184,37 +185,37 @@ export class DagSync {
       await this.#replica.setDirty(false)
     }
     this.#retry.relax()
-    this.#goOn()
+    this.#resume()
   }
 
-  #goOn (): void {
+  #resume (): void {
     this.#givenUp.clear()
     if (this.#replica.wanted.size > 0) this.#startBulk([])
     this.#refill()
     this.#pump()
   }
 
-  #askIfLacking (first: readonly PeerId[]): void {
+  #syncIfMissing (first: readonly PeerId[]): void {
     if (this.#replica.blocks === 0 || this.#replica.wanted.size > 0) this.#startBulk(first)
   }
 
-  /** Asks members for all that is missing, if there are any to ask; otherwise nothing changes. */
+  /** Starts a bulk sync of all missing blocks. No-op if there is no peer to sync from. */
   #startBulk (first: readonly PeerId[]): void {
-    const turn = this.#turn
-    if (turn === undefined || this.#abort.signal.aborted || !turn.mayRun(first)) return
-    this.#run(turn.run(first, () => {
-      // At its end, bulk sync has called `expectFew` itself.
-      if (!turn.isRunning) this.#expectsMany = false
-      // Goes on with the queued jobs. Those whose blocks came in bulk find them merged.
+    const scheduler = this.#scheduler
+    if (scheduler === undefined || this.#abort.signal.aborted || !scheduler.mayRun(first)) return
+    this.#run(scheduler.run(first, () => {
+      // Bulk sync calls `expectFew` itself when it ends.
+      if (!scheduler.isRunning) this.#expectsMany = false
+      // Resume the queued jobs. Those whose blocks arrived in bulk will find them merged.
       this.#pump()
     }, this.#abort.signal))
   }
 
   #bulkRuns (): number {
-    return this.#turn?.runs ?? 0
+    return this.#scheduler?.runs ?? 0
   }
 
-  /** Priority of the highest head here. */
+  /** Returns the priority of the highest local head. */
   #height (): number {
     return nextPriority(this.#replica.heads) - 1
   }
@@ -232,7 +233,7 @@ export class DagSync {
       this.#jobs.queued === 0 && this.#jobs.fetching.size === 0 && this.#waiting.size === 0 && this.#ready.length === 0
     ) this.#refill()
     while (!this.#waiting.isOverfull && this.#waiting.size + this.#ready.length < 2 * this.#options.maxWaitingBlocks) {
-      const job = this.#jobs.next(this.#turn?.isQuick === true)
+      const job = this.#jobs.next(this.#scheduler?.isQuick === true)
       if (job === undefined) break
       this.#run(this.#fetch(job))
     }
@@ -268,8 +269,8 @@ export class DagSync {
     const abort = new AbortController()
     job.abort = abort
     job.since = this.#clock.now()
-    // Look-ups are dear: what was missing a moment ago is not looked up again.
-    const mayBeHere = job.isHead || job.attempts > 0 || this.#turn?.isRunning === true
+    // Lookups are expensive, so a block that was just found missing is not looked up again.
+    const mayBeHere = job.isHead || job.attempts > 0 || this.#scheduler?.isRunning === true
       || job.foundIn !== this.#bulkRuns()
     try {
       if (mayBeHere && await this.#replica.isMerged(job.cid)) {
@@ -315,13 +316,13 @@ export class DagSync {
   }
 
   #expectMany (blocks: number): void {
-    if (this.#expectsMany || this.#turn?.isRunning === true || this.#replica.blocks > manyBlocks.here) return
+    if (this.#expectsMany || this.#scheduler?.isRunning === true || this.#replica.blocks > manyBlocks.here) return
     this.#expectsMany = true
     this.#run(this.#replica.expectMany(Math.min(manyBlocks.most, blocks)))
   }
 
   #expectFew (): void {
-    if (this.#expectsMany && this.#turn?.isRunning !== true) this.#replica.expectFew()
+    if (this.#expectsMany && this.#scheduler?.isRunning !== true) this.#replica.expectFew()
     this.#expectsMany = false
   }
 
@@ -363,7 +364,7 @@ export class DagSync {
         throw error
       }
       settle()
-      // A wanted block has come, which other peers cannot provoke. So the pauses begin short again.
+      // A wanted block has arrived, which other peers cannot provoke, so reset the backoff.
       if (wereWanted.length > 0) this.#retry.relax()
       this.#logger.debug('merged blocks', jobs.length, 'missing', wanted.size)
       if (wanted.size > 0) this.#planRetry()
@@ -375,13 +376,13 @@ export class DagSync {
     job.attempts++
     if (this.#waiting.isNeeded(job.id)) this.#waiting.releaseAll()
     const isHead = job.isHead && !this.#replica.wanted.has(job.id)
-    const isNowhere = isNamed(error, 'BlockNotFoundError')
-    // After a DecodeError nobody else is asked: the bytes match the CID, so others have the same ones.
-    // A head may arrive before its block does. The member that connects us with the author still has to fetch it, so
-    // there are two more attempts.
-    const attempts = this.#options.fetchAttempts + (isNowhere ? 2 : 0)
-    if (job.attempts < attempts && !isNamed(error, 'DecodeError') && (isHead || !isNowhere)) {
-      if (isNowhere) this.#run(this.#askLater(job))
+    const isNotFound = isNamed(error, 'BlockNotFoundError')
+    // After a DecodeError, no other peer is tried: the bytes match the CID, so all peers have the same ones. A head may
+    // be announced before its block is available, because the peer between us and the author still has to fetch it, so
+    // that case gets two more attempts.
+    const attempts = this.#options.fetchAttempts + (isNotFound ? 2 : 0)
+    if (job.attempts < attempts && !isNamed(error, 'DecodeError') && (isHead || !isNotFound)) {
+      if (isNotFound) this.#run(this.#retryLater(job))
       else this.#jobs.again(job)
       return
     }
@@ -399,17 +400,17 @@ export class DagSync {
     this.#planRetry()
   }
 
-  /** Logs at most one line in `warnPause` ms, so that other peers cannot fill the log. */
+  /** Logs at most one warning per `warnInterval`, so that other peers cannot flood the log. */
   #warn (message: string, cid: CID, error: unknown): void {
-    this.#unsaid++
-    if (timeSince(this.#clock, this.#warnedAt) < warnPause) return
-    this.#logger.warn(message, cid, errorText(error), 'failures since the last such line:', this.#unsaid)
+    this.#unlogged++
+    if (timeSince(this.#clock, this.#warnedAt) < warnInterval) return
+    this.#logger.warn(message, cid, errorText(error), 'failures since the last such line:', this.#unlogged)
     this.#warnedAt = this.#clock.now()
-    this.#unsaid = 0
+    this.#unlogged = 0
   }
 
-  async #askLater (job: Job): Promise<void> {
-    await this.#clock.sleep(headPause * 2 ** job.attempts, { signal: this.#abort.signal })
+  async #retryLater (job: Job): Promise<void> {
+    await this.#clock.sleep(headBackoff * 2 ** job.attempts, { signal: this.#abort.signal })
     this.#jobs.again(job)
     this.#pump()
   }
@@ -417,7 +418,7 @@ export class DagSync {
   #planRetry (): void {
     this.#run(
       this.#retry.plan(this.#abort.signal).then((isDue) => {
-        if (isDue) this.#goOn()
+        if (isDue) this.#resume()
       })
     )
   }

@@ -1,4 +1,4 @@
-/** Announces heads, and again those that nobody has announced for a while. */
+/** Announces new heads, and rebroadcasts those that no peer has announced for a while. */
 import type { CID } from 'multiformats/cid'
 import { pauseFor } from '../../async/signals.ts'
 import type { Clock, Logger } from '../../component.ts'
@@ -8,32 +8,32 @@ import type { Head } from '../../crdt/heads.ts'
 import { maxLinks } from '../../crdt/limits.ts'
 import type { PubSub } from '../../transport/transport.ts'
 
-/** Heads remembered between two ticks; further ones may be announced once too often. */
+/** Maximum number of heads remembered between rebroadcasts. Any further heads may be rebroadcast redundantly. */
 const maxSeen = 50_000
 const jitter = 0.3
 /**
- * Announcements in a row that make a burst. A Go member handles heads one by one, and drops those that its queue cannot
- * hold.
+ * Number of consecutive announcements that count as a burst. A Go peer handles heads one by one, and drops those that
+ * do not fit into its queue.
  */
 const burst = 8
-/** Ms after the last announcement of a burst at which the heads are announced again. */
+/** Delays in ms after the last announcement of a burst at which the heads are announced again. */
 const afterBurst = [2_000, 6_000, 18_000] as const
 /**
- * Ms to wait after a connection before the heads are announced, so that one message greets several newcomers. Whoever
- * connected less than this long before a message may miss it, so another one follows.
+ * Delay in ms between a new connection and announcing the heads, so that one message reaches several new peers. A peer
+ * that connected less than this long before a message may miss it, so another one follows.
  */
 const greetingDelay = 1_000
 
 /**
- * Ms between announcements of new heads. The newest head leads to everything written meanwhile, so nothing is lost.
- * Go's members drop heads that come too fast.
+ * Minimum interval in ms between announcements of new heads, because Go peers drop heads that arrive too fast. The
+ * newest head leads to everything written meanwhile, so nothing is lost.
  */
 const betweenHeads = 20
 
 interface Components {
   readonly pubsub: Pick<PubSub, 'publish'>
   readonly clock: Clock
-  /** Numbers in [0, 1). */
+  /** Returns a random number in [0, 1). */
   readonly random: () => number
   readonly logger: Logger
   readonly heads: () => readonly Head[]
@@ -44,11 +44,11 @@ export class HeadBroadcaster {
   readonly #topic: string
   readonly #seen = new Set<string>()
   #greeting: Promise<void> | undefined
-  #metAt = -Infinity
+  #connectedAt = -Infinity
   #announcedInARow = 0
   #lastAnnounced = -Infinity
   #publishedAt = -Infinity
-  /** The newest head, where it waits for its turn. */
+  /** The newest head, if its announcement is pending. */
   #newest: CID | undefined
   #turn: Promise<void> = Promise.resolve()
 
@@ -57,14 +57,14 @@ export class HeadBroadcaster {
     this.#topic = topic
   }
 
-  /** Somebody announced this head; we need not. */
+  /** Records that this head was announced, so that this peer need not rebroadcast it. */
   saw (cid: CID): void {
     if (this.#seen.size < maxSeen) this.#seen.add(cid.toString())
   }
 
   /**
-   * Announces a new head, which lies above all that this peer wrote before. Returns at once where another one was
-   * announced a moment ago, and announces it later. Never rejects: heads that nobody heard are announced again.
+   * Announces a new head that supersedes all earlier local writes. If another was just announced, returns immediately
+   * and announces this one later. Never rejects, because missed heads are rebroadcast.
    */
   async announce (cid: CID, signal: AbortSignal): Promise<void> {
     const { clock } = this.#components
@@ -82,7 +82,7 @@ export class HeadBroadcaster {
   }
 
   async #announceLater (ms: number, signal: AbortSignal): Promise<void> {
-    // When the replica stops, it is announced at once.
+    // If the replica stops, the wait ends and the head is announced immediately.
     await pauseFor(this.#components.clock, ms, signal)
     await this.#announceNewest()
   }
@@ -113,11 +113,11 @@ export class HeadBroadcaster {
   }
 
   /**
-   * Announces all heads a moment after somebody connected, so that a newcomer need not wait for the next regular
-   * announcement. Never rejects.
+   * Announces all heads shortly after a peer connects, so that it need not wait for the next rebroadcast. Never
+   * rejects.
    */
   async greet (signal: AbortSignal): Promise<void> {
-    this.#metAt = this.#components.clock.now()
+    this.#connectedAt = this.#components.clock.now()
     this.#greeting ??= this.#greet(signal).finally(() => {
       this.#greeting = undefined
     })
@@ -135,7 +135,7 @@ export class HeadBroadcaster {
       }
       began = clock.now()
       await this.#publish(this.#heads())
-    } while (timeSince(clock, this.#metAt) < greetingDelay + timeSince(clock, began))
+    } while (timeSince(clock, this.#connectedAt) < greetingDelay + timeSince(clock, began))
   }
 
   /** Announces unseen heads every `interval` ms ± 30 % until the signal fires. */
@@ -155,7 +155,7 @@ export class HeadBroadcaster {
     }
   }
 
-  /** After a burst all heads are announced again, some times over, until the signal fires. */
+  /** Re-announces all heads several times after each burst, until the signal fires. */
   async repeatAfterBursts (signal: AbortSignal): Promise<void> {
     const { clock, logger } = this.#components
     let repeated = 0

@@ -1,16 +1,16 @@
 /**
- * Keeps the heads that untrusted peers announced. Once such a peer is trusted they count at once, and it need not
- * announce them again.
+ * Keeps the heads announced by untrusted peers. If such a peer becomes trusted, its heads are fetched immediately,
+ * without another announcement.
  */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { decodeBroadcast } from '../../crdt/broadcast.ts'
 
-/** Peers that are remembered; those that were silent longest go first. */
+/** Maximum number of peers remembered. The least recently heard are evicted first. */
 const maxPeers = 256
-/** Newest heads of each. Every head leads to all that its author knew before. */
+/** Number of newest heads kept per peer. Each head leads to everything that its author knew before. */
 const maxHeads = 16
-/** Bytes of an announcement that is looked into: a hundred heads. */
+/** Maximum size in bytes of an announcement that is decoded, enough for a hundred heads. */
 const maxLength = 4096
 
 interface Announced {

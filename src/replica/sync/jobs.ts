@@ -1,6 +1,6 @@
 /**
- * The blocks that are needed and not here, and which of them is fetched next. Each peer that announces heads owns the
- * blocks below them. Owners take turns, so that many or slow blocks of one owner do not hold up those of another.
+ * Tracks the missing blocks, and decides which to fetch next. The peer that announces a head owns the jobs for its
+ * ancestors. Owners are served round-robin, so that one owner's many or slow blocks do not delay another's.
  */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
@@ -11,51 +11,51 @@ export interface Job {
   readonly cid: CID
   readonly id: string
   from: PeerId[]
-  /** ID of the peer that announced the head that led here. Empty if the block was already known to be missing. */
+  /** ID of the peer whose announced head led to this block. Empty if the block was already known to be missing. */
   owner: string
   /**
-   * True for an announced head, which is given up when nobody has it. Any other block is needed, because a known block
+   * True for an announced head, which is dropped if no peer has it. Any other block is required, because a known block
    * links to it.
    */
   readonly isHead: boolean
-  /** Which run of bulk sync was the last one when it was found to be missing. */
+  /** The number of bulk sync runs that had started when the block was found to be missing. */
   readonly foundIn: number
   attempts: number
-  /** When its fetch began, and the way to end it. */
+  /** The start time of the current fetch, and the controller that aborts it. */
   since: number
   abort: AbortController | undefined
   /** Set once fetched. */
   block: DeltaBlock | undefined
-  /** Ids of unmerged blocks below it that it waits for. */
+  /** IDs of the unmerged ancestors that the block waits for. */
   readonly below: Set<string>
-  /** Its merge is next, or going on. */
+  /** True if the block is queued for merging or being merged. */
   ready: boolean
 }
 
-/** Blocks known to be needed and kept in memory; further ones are found again in the store. */
+/** Maximum number of jobs in memory. Further missing blocks are reloaded from the store later. */
 const maxJobs = 10_000
 /**
- * Most heads of one announcer that are fetched at once. The oldest are dropped first, because newer ones lead to them.
+ * Maximum number of pending heads per announcing peer. The oldest are dropped first, because newer ones lead to them.
  */
 const maxHeadsOfOwner = 2048
 /** Parallel fetches that an owner may have even when the limit for all owners is reached. */
 const sureShare = 4
-/** Fetches of one owner while others wait. */
+/** Maximum number of parallel fetches per owner while other owners are waiting. */
 const fairShare = 16
-/** Part of all parallel fetches that the heads of one owner may use while nobody else waits. */
+/** Fraction of all parallel fetches that one owner's heads may use while no other owner is waiting. */
 const loneShare = 0.8
 
 export class SyncJobs {
   readonly #parallel: number
   readonly #all = new Map<string, Job>()
-  /** Queues by owner, in the order of their turns. An owner whose job was taken goes to the end. */
+  /** Queues by owner, in round-robin order. An owner moves to the end when one of its jobs is taken. */
   readonly #queues = new Map<string, Job[]>()
   readonly #heads = new Tally()
   readonly #fetches = new Tally()
   readonly #fetching = new Set<Job>()
   #queued = 0
 
-  /** `parallel`: fetches at once. */
+  /** @param parallel the number of concurrent fetches */
   constructor (parallel: number) {
     this.#parallel = parallel
   }
@@ -77,7 +77,7 @@ export class SyncJobs {
     return this.#all.get(id)
   }
 
-  /** A new job at the end of its owner's queue; undefined when there are too many. */
+  /** Adds a job to the end of its owner's queue. Returns undefined if there are too many jobs. */
   add (what: Pick<Job, 'cid' | 'from' | 'owner' | 'isHead' | 'foundIn'>): Job | undefined {
     if (this.#all.size >= maxJobs) return undefined
     const job: Job = {
@@ -101,7 +101,7 @@ export class SyncJobs {
   }
 
   /**
-   * Makes room for one more head of this owner. If need be, it drops the oldest one that nobody needs and that is not
+   * Frees capacity for one more head of this owner. If necessary, drops the oldest head that is neither needed nor
    * being fetched.
    */
   makeRoom (owner: string, isNeeded: (id: string) => boolean): boolean {
@@ -115,7 +115,7 @@ export class SyncJobs {
     return true
   }
 
-  /** The next one to fetch, which counts as being fetched until `done`; undefined: none now. */
+  /** Returns the next job, which counts as being fetched until `done`, or undefined if none may start now. */
   next (headsOnly: boolean): Job | undefined {
     const share = Math.max(sureShare, Math.min(fairShare, Math.floor(this.#parallel / this.#queues.size)))
     for (const isAlone of [false, true]) {
@@ -138,13 +138,14 @@ export class SyncJobs {
     return undefined
   }
 
-  /** The fetch is over. */
+  /** Marks the job's fetch as finished. */
   done (job: Job): void {
     if (this.#fetching.delete(job)) this.#fetches.add(job.owner, -1)
   }
 
   /**
-   * Another peer has announced this block, too. The job moves to the queue of that peer if it waits less long there.
+   * Handles another peer's announcement of the same block, by moving the job to that peer's queue if the wait is
+   * shorter.
    */
   adopt (job: Job, owner: string): void {
     const queue = this.#queues.get(job.owner) ?? []
@@ -159,7 +160,7 @@ export class SyncJobs {
     this.#enqueue(job)
   }
 
-  /** To be fetched once more. */
+  /** Queues the job for another attempt. */
   again (job: Job): void {
     if (this.#all.get(job.id) === job) this.#enqueue(job)
   }
@@ -192,7 +193,7 @@ export class SyncJobs {
   }
 }
 
-/** Counts by name. */
+/** A set of counters by name. */
 class Tally {
   readonly #counts = new Map<string, number>()
 

@@ -1,4 +1,6 @@
-/** Decides when missing blocks are tried again: soon, then less and less often, and at once when a member comes. */
+/**
+ * Schedules retries for missing blocks with exponential backoff. A newly connected peer triggers an immediate retry.
+ */
 import { withAnySignal } from '../../async/signals.ts'
 import type { Clock } from '../../component.ts'
 
@@ -10,7 +12,7 @@ export class SyncRetry {
   #factor = 1
   #planned: AbortController | undefined
 
-  /** `pause`: the first one, in ms; it doubles up to 32 times this. */
+  /** @param pause the initial backoff in ms, which doubles up to 32 times this value */
   constructor (clock: Clock, pause: number) {
     this.#clock = clock
     this.#pause = pause
@@ -33,13 +35,13 @@ export class SyncRetry {
     return !signal.aborted
   }
 
-  /** The next attempt is due now, if one is planned; pauses begin small again. */
+  /** Runs the planned retry now, if there is one, and resets the backoff. */
   hurry (): void {
     this.#factor = 1
     this.#planned?.abort(new Error('now'))
   }
 
-  /** Pauses begin small again. */
+  /** Resets the backoff. */
   relax (): void {
     this.#factor = 1
   }

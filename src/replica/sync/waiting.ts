@@ -1,5 +1,6 @@
 /**
- * Fetched blocks that wait for those below them, so that parents are merged before children unless that takes too long.
+ * Holds fetched blocks until their ancestors arrive, so that parents are merged before children unless that takes too
+ * long.
  */
 import type { Job } from './jobs.ts'
 
@@ -11,7 +12,7 @@ export class WaitingBlocks {
   readonly #jobs = new Map<string, Job>()
   /** Waiting jobs by the id of a block that they wait for. */
   readonly #waiters = new Map<string, Set<Job>>()
-  /** Of blocks that wait, or are being merged. */
+  /** Total bytes of the blocks that are waiting or being merged. */
   #bytes = 0
   #since = 0
 
@@ -24,11 +25,11 @@ export class WaitingBlocks {
   get size (): number {
     return this.#jobs.size
   }
-  /** When a block began to wait after there had been none. That block may have been released since. */
+  /** The time at which the set last became non-empty. That first block may have been released since. */
   get since (): number {
     return this.#since
   }
-  /** Nothing more should be fetched. */
+  /** True if no more blocks should be fetched for now. */
   get isOverfull (): boolean {
     return this.#bytes >= 2 * maxBytes
   }
@@ -37,7 +38,7 @@ export class WaitingBlocks {
     return this.#waiters.has(id)
   }
 
-  /** Adds a fetched block with the ids of what is missing below it. */
+  /** Adds a fetched block with the IDs of its missing ancestors. */
   add (job: Job, below: Iterable<string>, now: number): void {
     for (const id of below) {
       job.below.add(id)
@@ -52,7 +53,7 @@ export class WaitingBlocks {
     else if (this.#jobs.size >= this.#maxBlocks || this.#bytes >= maxBytes) this.releaseAll()
   }
 
-  /** The block is merged, so blocks that waited for it can continue. */
+  /** Releases the blocks that were waiting for this block, now that it is merged. */
   release (id: string): void {
     const waiters = this.#waiters.get(id)
     this.#waiters.delete(id)
@@ -62,17 +63,17 @@ export class WaitingBlocks {
     }
   }
 
-  /** Releases all blocks, from the top down, so that none waits any longer. */
+  /** Releases all waiting blocks for merging, newest first. */
   releaseAll (): void {
     for (const job of this.#jobs.values()) this.#makeReady(job)
   }
 
-  /** Nobody can deliver this block. */
+  /** Stops waiting for a block that no peer can deliver. */
   forget (id: string): void {
     this.#waiters.delete(id)
   }
 
-  /** The block of this job is merged. */
+  /** Removes a merged block from the byte count. */
   merged (job: Job): void {
     this.#bytes -= job.block?.bytes.length ?? 0
   }

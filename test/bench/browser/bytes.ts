@@ -1,4 +1,4 @@
-/** Random bytes for content nobody has. */
+/** Returns random bytes, as content that no peer has yet. */
 import { randomBytes } from 'node:crypto'
 
 export const freshBytes = (mebibytes: number): Array<Uint8Array<ArrayBuffer>> =>

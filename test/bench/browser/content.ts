@@ -1,4 +1,7 @@
-/** Content into a tab's IndexedDB: from a Node peer, and from another tab over WebRTC after the peer that introduced them is gone. */
+/**
+ * Measures content transfer into a tab's IndexedDB: from a Node peer, and from another tab over WebRTC after the relay
+ * peer is gone.
+ */
 import type { Page } from 'playwright'
 import { freshBytes } from './bytes.ts'
 import type { Figures } from './figures.ts'
@@ -6,7 +9,7 @@ import { profiled } from './profile.ts'
 import type { Stage } from './tabs.ts'
 import { openTab } from './tabs.ts'
 
-/** Adds to a peer through its API without a pin; the root. */
+/** Adds content through a peer's API without pinning it. Returns the root CID. */
 async function addUnpinned (base: string, mebibytes: number): Promise<string> {
   const form = new FormData()
   form.append('file', new Blob(freshBytes(mebibytes)), 'bench.bin')
@@ -19,7 +22,7 @@ async function addUnpinned (base: string, mebibytes: number): Promise<string> {
   return cid
 }
 
-/** Pins everywhere in this tab, and waits until this tab holds it; in ms. */
+/** Pins a CID everywhere and waits until this tab has it. Returns the elapsed ms. */
 const fetchIntoTab = async (page: Page, cid: string): Promise<number> =>
   await page.evaluate(async (given) => {
     const start = performance.now()
@@ -66,7 +69,7 @@ export async function benchContent (
   }
 }
 
-/** Whether the tab has a direct connection to another peer. */
+/** Waits until the tab is connected to the other peer. */
 const waitForDirect = async (page: Page, other: string): Promise<void> => {
   await page.evaluate(async (id) => {
     for (;;) {

@@ -1,10 +1,10 @@
-/** What the benches of the browser print: a figure, its values over the rounds, and the goal it has. */
+/** Collects the browser benchmark results: each measurement's values across rounds, and its goal. */
 import { median } from '../load.ts'
 
 export class Figures {
   readonly #values = new Map<string, { readonly goal: string, readonly values: number[] }>()
 
-  /** One more value of a figure, said at once on stderr: a bench of minutes should not be silent. */
+  /** Records a value, and prints it to stderr immediately so that a long benchmark shows progress. */
   note (name: string, value: number, goal = ''): void {
     const figure = this.#values.get(name) ?? { goal, values: [] }
     this.#values.set(name, figure)
@@ -12,7 +12,7 @@ export class Figures {
     process.stderr.write(`${name}: ${format(value)}\n`)
   }
 
-  /** One line a figure: median, spread and goal. */
+  /** Returns one line per measurement with its median, range and goal. */
   lines (): readonly string[] {
     const width = Math.max(...[...this.#values.keys()].map((name) => name.length))
     return [...this.#values].map(([name, { goal, values }]) => {

@@ -1,4 +1,4 @@
-/** From navigation to member: cold, in a profile that was never here, and on reload. */
+/** Measures the time from page navigation to joining the cluster, with a fresh profile and on reload. */
 import type { Figures } from './figures.ts'
 import type { Stage } from './tabs.ts'
 import { openTab } from './tabs.ts'

@@ -1,4 +1,7 @@
-/** A pinset, each pin a delta of its own, into a tab from one of our Node peers; and what of it is there after a reload without that peer. */
+/**
+ * Measures syncing a pinset (one delta per pin) from a Node peer into a tab, and listing it after a reload without that
+ * peer.
+ */
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { join } from 'node:path'
@@ -21,7 +24,7 @@ export interface PinsOptions {
   readonly scroll: boolean
 }
 
-/** For each size a peer whose store was filled before it started: new tabs join it. */
+/** For each pinset size, starts a peer with a prefilled store and lets new tabs join it. */
 export async function benchPins (
   stage: Stage,
   figures: Figures,
@@ -30,7 +33,7 @@ export async function benchPins (
 ): Promise<void> {
   for (const { pins, seconds, memory, rounds } of goals) {
     const label = `${pins.toLocaleString('en')} pins`
-    // One copy each, at a member that is away: whether anybody here wants the content is not what is measured.
+    // Allocate each pin to an absent peer, so that fetching content is not part of the measurement.
     const holder = peerIdFromPrivateKey(await generateKeyPair('Ed25519'))
     const peer = await stage.peer({ name: 'pins' }, async (folder) => {
       await fillStore(join(folder, 'leveldb'), pins, 1, holder)

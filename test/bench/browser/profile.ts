@@ -1,8 +1,8 @@
-/** CPU profile of a page while something runs, for `--profile FOLDER`: opens in Chromium's developer tools. */
+/** Records CPU profiles of a page for `--profile FOLDER`. They open in Chromium's developer tools. */
 import { writeFile } from 'node:fs/promises'
 import type { Page } from 'playwright'
 
-/** Runs it, with a profile written to `file` when there is one. */
+/** Runs the function, and writes a CPU profile to `file` if one is given. */
 export async function profiled<T> (page: Page, file: string | undefined, run: () => Promise<T>): Promise<T> {
   if (file === undefined) return await run()
   const session = await page.context().newCDPSession(page)

@@ -1,7 +1,7 @@
 /**
- * Main-thread work per frame while the dashboard's list is scrolled. What is measured: the page's main thread is traced while a script scrolls
- * it by one step a frame, from reading pace to the whole list in four seconds; the length of every task that starts between one frame's begin
- * and the next is added up. Tracing itself costs a little, which is in the figure.
+ * Measures main-thread work per frame while the dashboard's pin list scrolls. A script scrolls one step per frame, at
+ * speeds from reading pace to the whole list in four seconds, while the main thread is traced. The durations of all
+ * tasks that start within a frame are summed. The result includes a small tracing overhead.
  */
 import type { CDPSession, Page } from 'playwright'
 import { quantile } from '../load.ts'
@@ -47,7 +47,7 @@ async function traced (session: CDPSession, run: () => Promise<void>): Promise<r
   return events
 }
 
-/** Milliseconds of tasks in each frame of the busiest main thread of a renderer. */
+/** Returns the task time in ms for each frame of the busiest renderer main thread. */
 export function workPerFrame (events: readonly TraceEvent[]): readonly number[] {
   const threads = new Map<string, { readonly tasks: TraceEvent[], readonly frames: number[] }>()
   for (const { name, pid, tid, args } of events) {
@@ -66,14 +66,14 @@ export function workPerFrame (events: readonly TraceEvent[]): readonly number[] 
   const work = frames.slice(1).map(() => 0)
   let frame = 0
   for (const { ts, dur = 0 } of busiest.tasks.toSorted((a, b) => a.ts - b.ts)) {
-    // A frame's own task began just before its mark.
+    // A frame's own task starts just before the frame's marker.
     while (frame < work.length && (frames[frame + 1] ?? 0) < ts + dur) frame++
     if (frame < work.length && ts + dur >= (frames[0] ?? 0)) work[frame] = (work[frame] ?? 0) + dur / 1000
   }
   return work
 }
 
-/** A frame at a time, at reading pace, fast, and through the whole list. */
+/** Scrolls one step per frame: at reading pace, then fast, then through the whole list. */
 async function scroll (page: Page): Promise<void> {
   await page.getByRole('grid', { name: 'Pins' }).evaluate(async (grid) => {
     const frames = 240

@@ -1,4 +1,4 @@
-/** What a browser downloads, gzipped: the peer as it is in the package, and the dashboard on top of it. */
+/** Measures gzipped download sizes: the packaged browser peer, and the dashboard on top of it. */
 import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -8,7 +8,7 @@ import { oneCopy } from '../../../node/build/bundle-patches.ts'
 
 const root = join(import.meta.dirname, '../../..')
 
-/** Bytes of all scripts and styles below a folder, each gzipped by itself. */
+/** Returns the total size of all scripts and styles in a folder, each gzipped separately. */
 async function gzippedBelow (folder: string): Promise<number> {
   let bytes = 0
   for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {
@@ -24,7 +24,10 @@ export interface Sizes {
   readonly dashboard: number
 }
 
-/** Builds both into a temporary folder; sizes in bytes. `dashboard` is what it adds to the peer that it contains. */
+/**
+ * Builds both bundles in a temporary folder and returns their sizes in bytes. `dashboard` excludes the peer that it
+ * contains.
+ */
 export async function bundleSizes (): Promise<Sizes> {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-sizes-'))
   try {

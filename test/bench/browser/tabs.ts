@@ -1,4 +1,6 @@
-/** Tabs of a real Chromium for the benches: a browser of its own for each measurement, the lab page in it, and the memory it takes. */
+/**
+ * Chromium helpers for benchmarks: launches a fresh browser per measurement, opens the lab page and reads memory use.
+ */
 import { multiaddr } from '@multiformats/multiaddr'
 import { randomBytes } from 'node:crypto'
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
@@ -20,14 +22,14 @@ export interface Stage {
   /** Folder of the built pages. */
   readonly pages: string
   readonly secret: string
-  /** A browser nobody used before. */
+  /** Launches a fresh browser. */
   readonly browser: () => Promise<Browser>
-  /** A member in a process of its own; `beforeStart` may put things into its folder. */
+  /** Starts a peer in a separate process. `beforeStart` may populate its folder. */
   readonly peer: (
     settings: Partial<PeerSettings> & { readonly name: string },
     beforeStart?: (folder: string) => Promise<void>
   ) => Promise<PeerProcess>
-  /** The fragment by which a tab joins through this member. */
+  /** Returns the URL fragment with which a tab joins through this peer. */
   readonly link: (peer: PeerProcess) => Promise<string>
 }
 
@@ -41,7 +43,7 @@ const args = [
   '--disable-sync'
 ]
 
-/** Builds the pages, serves them, and ends what was opened on it afterwards. */
+/** Builds and serves the pages, runs the benchmark, and then closes everything that it opened. */
 export async function onStage (minify: boolean, bench: (stage: Stage) => Promise<void>): Promise<void> {
   const executablePath = needBrowser()
   const pages = await mkdtemp(join(tmpdir(), 'pinswarm-bench-'))
@@ -100,7 +102,7 @@ export async function onStage (minify: boolean, bench: (stage: Stage) => Promise
   }
 }
 
-/** Opens the lab in a profile of its own; with a link it joins by itself (see `lab.times`). */
+/** Opens the lab page in a separate profile. With a join link in the URL, it joins automatically (see `lab.times`). */
 export async function openTab (browser: Browser, url: string): Promise<Page> {
   const context = await browser.newContext()
   const page = await context.newPage()
@@ -112,14 +114,17 @@ export async function openTab (browser: Browser, url: string): Promise<Page> {
 }
 
 export interface Memory {
-  /** Most resident memory the renderer ever had, in MB. */
+  /** Peak resident memory of the renderer, in MB. */
   readonly peak: number
   readonly now: number
-  /** JavaScript objects alone, after a collection, in MB. */
+  /** JavaScript heap after garbage collection, in MB. */
   readonly heap: number
 }
 
-/** Memory of the largest renderer of a browser, which is the tab where only one is open. Resident memory counts Chromium's own code, too. */
+/**
+ * Returns the memory use of the largest renderer, which is the tab if only one is open. Resident memory includes
+ * Chromium's own code.
+ */
 export async function rendererMemory (browser: Browser, page: Page): Promise<Memory> {
   const root = await browser.newBrowserCDPSession()
   const { processInfo } = await root.send('SystemInfo.getProcessInfo')

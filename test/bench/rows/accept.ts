@@ -1,10 +1,10 @@
-/** Pins from many clients at once: how fast they are answered, how fast kubo has them, and what each costs. */
+/** Pins from many concurrent clients, and measures response time, time until kubo has the pins, and CPU per pin. */
 import { pinRun } from '../load.ts'
 import { costText, withCosts } from '../proc.ts'
 import type { Server } from '../server.ts'
 import type { Stage } from './row.ts'
 
-/** Fills the server of the round; one of the pins. */
+/** Fills the round's server with pins, and returns one of their CIDs. */
 export async function accept ({ note, pins, clients, say }: Stage, { base, control, pid }: Server): Promise<string> {
   const parties = { server: pid, 'kubo stand-in': control?.standIn?.pid, client: () => process.pid }
   const { result, seconds } = await withCosts(
@@ -17,7 +17,7 @@ export async function accept ({ note, pins, clients, say }: Stage, { base, contr
   note('p99', result.p99)
   const spent = seconds.get('server')
   if (spent !== undefined) note('processor', spent / pins * 1000)
-  // Says whether the bench measured the server or itself.
+  // Shows whether the server or the benchmark itself was the bottleneck.
   say(`processor, ms a pin: ${costText(seconds, pins)}`)
   return result.sample
 }

@@ -1,4 +1,4 @@
-/** One upload of random bytes to a cluster of two, each with a kubo stand-in; and to ours with its own store. */
+/** Uploads random bytes to a two-peer cluster with mock kubos, and to a pinswarm peer with its embedded store. */
 import { newSecret } from '../../interop/programs.ts'
 import { addRun, call } from '../load.ts'
 import { costText, withCosts } from '../proc.ts'
@@ -14,7 +14,7 @@ async function untilTwo ({ base }: Server): Promise<void> {
   ) await new Promise((resolve) => setTimeout(resolve, 100))
 }
 
-/** One upload, and on stderr what it cost whom. */
+/** Runs one upload, and prints each process's CPU cost to stderr. */
 async function upload (
   { note, say, settings }: Stage,
   figure: 'add' | 'addLocal' | 'addHelia',

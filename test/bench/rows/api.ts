@@ -1,4 +1,7 @@
-/** Many clients at once on a peer of its own: pins, then single pins and their status again and again, then whole listings by everybody. */
+/**
+ * Measures a dedicated peer under many concurrent clients: pinning, then single pin and status reads, then full
+ * listings.
+ */
 import { onConnections } from '../connection.ts'
 import type { FigureName } from '../figures.ts'
 import { call, pinRun, quantile } from '../load.ts'
@@ -6,11 +9,11 @@ import { withServer } from '../server.ts'
 import type { OwnRow } from './row.ts'
 
 const clients = 64
-/** Ms of asking for one thing after another. */
+/** Duration in ms of each run of single reads. */
 const span = 3000
-/** Pins of a listing at most: so many clients read it together. */
+/** Maximum pinset size, kept small because all clients read the full listing at once. */
 const mostPins = 5000
-/** Times that each client reads a listing. */
+/** Number of times that each client reads a listing. */
 const readings = 3
 
 interface Rate {
@@ -23,7 +26,7 @@ const rateOf = (times: readonly number[], begin: number): Rate => ({
   p99: quantile(times, 0.99)
 })
 
-/** Every client asks for one after another of these, for as long as the span. */
+/** Makes all clients request these paths in turn for `span` ms. */
 async function singles (base: string, paths: readonly string[]): Promise<Rate> {
   const times: number[] = []
   let next = 0
@@ -39,7 +42,7 @@ async function singles (base: string, paths: readonly string[]): Promise<Rate> {
   return rateOf(times, begin)
 }
 
-/** Every client reads the listing to its end, so many times. */
+/** Makes each client read the full listing `readings` times. */
 async function listings (base: string, path: string, pins: number): Promise<Rate> {
   const times: number[] = []
   const begin = performance.now()
@@ -59,20 +62,20 @@ export const api: OwnRow = {
   name: 'api',
   measureOwn: async ({ kind, note, say, open, pins: wanted }) => {
     const pins = Math.min(wanted, mostPins)
-    const tell = (rate: FigureName, p99: FigureName, measured: Rate): void => {
+    const record = (rate: FigureName, p99: FigureName, measured: Rate): void => {
       note(rate, measured.perSecond)
       note(p99, measured.p99)
     }
     await withServer(open(kind.controlled ? { role: 'api' } : {}), async ({ base, control }) => {
       const run = await pinRun(base, pins, clients, { standIn: control?.standIn, progress: say })
-      tell('apiPin', 'apiPinP99', { perSecond: run.acceptedPerSecond, p99: run.p99 })
+      record('apiPin', 'apiPinP99', { perSecond: run.acceptedPerSecond, p99: run.p99 })
       const { body } = await call(base, 'GET', '/allocations?filter=all')
       const cids = Array.from(body.matchAll(/"cid":"(\w+)"/g), ([, cid]) => cid ?? '')
       if (cids.length === 0) throw new Error(`${base} lists no CIDs`)
-      tell('apiGet', 'apiGetP99', await singles(base, cids.map((cid) => `/allocations/${cid}`)))
-      tell('apiStatus', 'apiStatusP99', await singles(base, cids.map((cid) => `/pins/${cid}`)))
-      tell('apiList', 'apiListP99', await listings(base, '/allocations?filter=all', pins))
-      tell('apiLocal', 'apiLocalP99', await listings(base, '/pins?local=true', pins))
+      record('apiGet', 'apiGetP99', await singles(base, cids.map((cid) => `/allocations/${cid}`)))
+      record('apiStatus', 'apiStatusP99', await singles(base, cids.map((cid) => `/pins/${cid}`)))
+      record('apiList', 'apiListP99', await listings(base, '/allocations?filter=all', pins))
+      record('apiLocal', 'apiLocalP99', await listings(base, '/pins?local=true', pins))
     })
   }
 }

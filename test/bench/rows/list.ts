@@ -1,4 +1,4 @@
-/** Whole listings, read to their end by one client. */
+/** Measures full listings read by one client. */
 import { call } from '../load.ts'
 import type { ServerRow } from './row.ts'
 

@@ -1,4 +1,4 @@
-/** Resident memory once the load and the listings are over, and the most there ever was. */
+/** Measures resident memory after the load and the listings, and its peak. */
 import { peakMemory, residentMemory } from '../proc.ts'
 import type { ServerRow } from './row.ts'
 

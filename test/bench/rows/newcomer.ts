@@ -1,4 +1,7 @@
-/** A fresh peer joins a server whose pins are deltas of their own: until it has the first, all of them, and until its kubo has all. */
+/**
+ * Joins a fresh peer to a server with one delta per pin. Measures the time until it has the first pin, until it has all
+ * pins, and until its kubo has pinned them.
+ */
 import { newSecret } from '../../interop/programs.ts'
 import { call, pinRun } from '../load.ts'
 import type { Kind, Server } from '../server.ts'
@@ -16,7 +19,10 @@ const pause = async (ms: number): Promise<void> => {
 
 const listed = async (base: string): Promise<number> => (await call(base, 'GET', '/allocations?filter=all')).lines
 
-/** How many pins a newcomer has. Ours counts them, which costs nothing; of others a listing is read, at the cost of a tenth of the time. */
+/**
+ * Returns a function that counts the new peer's pins. Pinswarm reports a count cheaply. Other servers are polled with a
+ * full listing, limited to a tenth of the time.
+ */
 function counter (base: string, ours: boolean): () => Promise<number> {
   let [has, next] = [0, 0]
   return async () => {
@@ -29,7 +35,7 @@ function counter (base: string, ours: boolean): () => Promise<number> {
   }
 }
 
-/** Notes the times; where the limit came first, how far it got. */
+/** Records the sync times, or the progress made if the time limit is reached first. */
 async function watchNewcomer (
   { note, say, settings: { newcomerPins: pins, newcomerLimit } }: Stage,
   { base, control }: Server,
@@ -39,7 +45,7 @@ async function watchNewcomer (
   const [first, all, pinned] = names[ours ? 'ours' : 'go']
   const count = counter(base, ours)
   const elapsed = (): number => (performance.now() - begin) / 1000
-  let [kuboHas, has, told] = [0, 0, 0]
+  let [kuboHas, has, reportedAt] = [0, 0, 0]
   let firstAt: number | undefined, allAt: number | undefined
   while ((allAt === undefined || kuboHas < pins) && elapsed() < newcomerLimit) {
     kuboHas = await control?.standIn?.pins() ?? 0
@@ -48,8 +54,8 @@ async function watchNewcomer (
       if (has >= pins) allAt = elapsed()
     }
     if (has > 0 || kuboHas > 0) firstAt ??= elapsed()
-    if (elapsed() - told > 5) {
-      told = elapsed()
+    if (elapsed() - reportedAt > 5) {
+      reportedAt = elapsed()
       say(`${has} of ${pins} pins, ${kuboHas} pinned`)
     }
     await pause(20)
@@ -65,7 +71,7 @@ async function watchNewcomer (
 
 async function join (stage: Stage, source: Server, secret: string, newcomer: Kind): Promise<void> {
   const address = await source.control?.address() ?? ''
-  // From its start: the time to come up is part of what an operator waits for.
+  // Include startup time, since an operator waits for that too.
   const begin = performance.now()
   await withServer(
     stage.open({ secret, role: `newcomer from ${stage.kind.name}`, join: address }, newcomer),
@@ -75,7 +81,7 @@ async function join (stage: Stage, source: Server, secret: string, newcomer: Kin
   )
 }
 
-/** One newcomer of each kind after another. */
+/** Joins one new peer of each kind, one after another. */
 export async function joinAll (stage: Stage, source: Server, secret: string): Promise<void> {
   for (const each of stage.settings.newcomers) {
     stage.say(`newcomer of ${each.name}`)
@@ -93,7 +99,8 @@ export const newcomer: OwnRow = {
       stage.open(kind.ours ? { secret, role: 'source', unbatched: settings.newcomerPins } : { secret, role: 'source' }),
       async (source) => {
         const standIn = source.control?.standIn
-        // Go makes each pin a delta; ours would group them, so its store was filled before it started, and its kubo has yet to follow.
+        // Go writes one delta per pin. Pinswarm would group them, so its store was prefilled, and its kubo still has to
+        // catch up.
         if (kind.ours) await call(source.base, 'POST', '/pins/recover?local=true')
         else await pinRun(source.base, settings.newcomerPins, clients, { standIn, progress: say })
         while (standIn !== undefined && await standIn.pins() < settings.newcomerPins) await pause(100)

@@ -1,4 +1,4 @@
-/** One allocation, asked for again and again: while nothing else happens, and while somebody reads whole listings. */
+/** Measures repeated reads of one allocation, on an idle server and while another client reads full listings. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
@@ -7,7 +7,7 @@ import { onConnections } from '../connection.ts'
 import { median, quantile } from '../load.ts'
 import type { ServerRow } from './row.ts'
 
-/** Ms of asking: several listings should pass meanwhile, and what is between them. */
+/** Duration of a run in ms. Long enough to cover several listings and the gaps between them. */
 const span = 3000
 
 async function times (base: string, cid: string): Promise<number[]> {
@@ -26,7 +26,7 @@ export const one: ServerRow = {
   name: 'one',
   measure: async ({ note }, { base }, sample) => {
     note('one', median(await times(base, sample)))
-    // In a process of its own: the client that is measured should not wait for itself.
+    // Use a separate process, so that reading the listings does not block the measured client.
     const reader = spawn(process.execPath, [join(import.meta.dirname, '../list-reader.ts'), base, '/pins?local=true'], {
       stdio: ['ignore', 'pipe', 'inherit']
     })

@@ -1,4 +1,7 @@
-/** Stopped as an operator stops it, started on the same folder: until it answers for itself, with its IPFS identity. */
+/**
+ * Stops the server gracefully, restarts it on the same folder, and measures the time until it reports its IPFS
+ * identity.
+ */
 import { call } from '../load.ts'
 import type { ServerRow } from './row.ts'
 

@@ -1,9 +1,9 @@
-/** A row, or a few that are measured together: what it does to a server, and which figures come of it. */
+/** Types for benchmark rows. A row exercises a server and produces one or more measurements. */
 import type { FigureName } from '../figures.ts'
 import type { RowName } from '../options.ts'
 import type { Kind, Opening, Server } from '../server.ts'
 
-/** What a row is given. */
+/** The context passed to a row. */
 export interface Stage {
   readonly kind: Kind
   readonly pins: number
@@ -11,34 +11,37 @@ export interface Stage {
   readonly settings: RowSettings
   readonly note: (figure: FigureName, value: number | string) => void
   readonly say: (text: string) => void
-  /** Opens another server, watched until it is closed; of the same kind unless said otherwise. */
+  /** Opens another server, by default of the same kind, and monitors it until it is closed. */
   readonly open: (opening: Opening, kind?: Kind) => Promise<Server>
 }
 
 export interface RowSettings {
   readonly addMebibytes: number
-  /** Files of a folder. */
+  /** Number of files in the small-files upload. */
   readonly smallFiles: number
-  /** Pins of the source of a newcomer. */
+  /** Number of pins on the peer that a new peer syncs from. */
   readonly newcomerPins: number
-  /** The newcomer joins the server of the round, with the pins as they were accepted, and not one filled for it. */
+  /** If true, the new peer joins the round's server with its accepted pins, instead of a specially prefilled one. */
   readonly joinRound: boolean
-  /** Longest wait for a newcomer, in s. */
+  /** Time limit for a new peer's sync, in seconds. */
   readonly newcomerLimit: number
-  /** A folder for CPU profiles of ours: each row on the server then begins with a restart, and listings are read ten times. */
+  /**
+   * Output folder for pinswarm CPU profiles. If set, the server restarts before each row, and listings are read ten
+   * times.
+   */
   readonly profile?: string | undefined
-  /** The kinds of newcomers. */
+  /** The kinds of server that join as new peers. */
   readonly newcomers: readonly Kind[]
 }
 
-/** Measured on the server of the round, in the order of the table. */
+/** A row that is measured on the round's shared server, in table order. */
 export interface ServerRow {
   readonly name: RowName
-  /** `sample` is one of the pins. */
+  /** `sample` is the CID of one of the server's pins. */
   readonly measure: (stage: Stage, server: Server, sample: string) => Promise<void>
 }
 
-/** Measured on servers of its own, after the one of the round is gone. */
+/** A row that starts its own servers, after the round's shared server has stopped. */
 export interface OwnRow {
   readonly name: RowName
   readonly measureOwn: (stage: Stage) => Promise<void>

@@ -1,11 +1,11 @@
-/** A folder of small files in one upload, through a peer alone: before a kubo, and ours with the embedded store. */
+/** Uploads a folder of small files to a single peer, backed by kubo or by pinswarm's embedded store. */
 import { addSmallRun } from '../load.ts'
 import { costText, withCosts } from '../proc.ts'
 import type { Server } from '../server.ts'
 import { withServer } from '../server.ts'
 import type { OwnRow, Stage } from './row.ts'
 
-/** The first run warms both up. */
+/** Measures one upload, after a smaller run that warms up the peer and its IPFS backend. */
 async function measure (
   { note, say, settings: { smallFiles } }: Stage,
   figure: 'small' | 'smallHelia',

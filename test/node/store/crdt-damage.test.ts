@@ -1,4 +1,4 @@
-/** What a power loss, a failing disk or a torn file leaves of a LevelDB folder, and what the replica makes of it. */
+/** Tests how a replica recovers a LevelDB folder after a power loss, a disk failure or a torn write. */
 import { cp, mkdtemp, readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -38,7 +38,7 @@ interface Ack {
   readonly size: number
 }
 
-/** A folder that was being written to, as it lay on the disk at the end, and where its log ended at each acknowledgement. */
+/** Writes to a store and returns a copy of its folder, with the log file's size at each acknowledgement. */
 async function written (
   count: number,
   writeBufferSize?: number
@@ -63,7 +63,7 @@ async function written (
   return { folder, acks, blocks }
 }
 
-/** Names of the pins that are there after the first `count` changes. */
+/** Returns the names of the pins that exist after the first `count` changes. */
 const namesAfter = (count: number): readonly string[] =>
   Array.from({ length: count }, (_, number) => number).filter((number) => number % 5 !== 2 || number + 2 >= count).map((
     number
@@ -92,8 +92,8 @@ async function withReplica<T> (folder: string, use: (replica: PinReplica, store:
 const namesOf = async (replica: PinReplica): Promise<readonly string[]> =>
   (await collect(replica.pinset.pins())).map(({ name }) => name).toSorted()
 
-/** Nothing by halves: counters, listings, heads and order say the same. */
-async function expectWhole (replica: PinReplica, store: Store, hint: string): Promise<void> {
+/** Asserts that no write is partial: counters, listings, heads and block order are consistent. */
+async function expectIntact (replica: PinReplica, store: Store, hint: string): Promise<void> {
   expect((await collect(replica.pinset.lines())).flat().length, hint).toBe(replica.pinset.count())
   expect((await collect(replica.order())).flat().length, hint).toBe(replica.blocks)
   expect([...await damagedKeys({ store, layout: layoutOf('/c'), view: pinView })], hint).toEqual([])
@@ -112,7 +112,7 @@ async function change (path: string, random: () => number): Promise<void> {
 }
 
 describe('after a power loss', () => {
-  it('everything acknowledged is there, wherever the log was cut behind it', async () => {
+  it('keeps all acknowledged pins wherever the log is truncated after them', async () => {
     const { folder, acks } = await written(80)
     for (let seed = 1; seed <= 15; seed++) {
       const random = seededRandom(seed)
@@ -121,7 +121,7 @@ describe('after a power loss', () => {
       const { log, size } = acks[acknowledged] ?? { log: '', size: 0 }
       const end = (await stat(join(copy, log))).size
       await truncate(join(copy, log), size + below(random, end - size + 1))
-      // What was being written when the power went may be there as anything.
+      // A write in progress during the power loss may leave arbitrary bytes.
       if (random() < 0.5) {
         await writeFile(
           join(copy, log),
@@ -133,7 +133,7 @@ describe('after a power loss', () => {
       }
       await withReplica(copy, async (replica, store) => {
         const hint = `seed ${seed}, pin ${acknowledged}`
-        await expectWhole(replica, store, hint)
+        await expectIntact(replica, store, hint)
         expect(replica.blocks, hint).toBeGreaterThan(acknowledged)
         expect(await namesOf(replica), hint).toEqual(namesAfter(replica.blocks))
         expect([replica.heads.size, replica.wanted.size, [...replica.heads.values()][0]?.height], hint).toEqual([
@@ -145,7 +145,7 @@ describe('after a power loss', () => {
     }
   })
 
-  it('batches that are missing in the middle are noticed, and their blocks are wanted', async () => {
+  it('detects batches missing from the middle of the log, and marks their blocks as wanted', async () => {
     const { folder, blocks } = await written(80)
     const whole = await withReplica(await copyOf(folder), namesOf)
     let missed = 0
@@ -158,11 +158,11 @@ describe('after a power loss', () => {
       bytes[at] = (bytes[at] ?? 0) ^ 0xff
       await writeFile(log, bytes)
       await withReplica(copy, async (replica, store) => {
-        await expectWhole(replica, store, `seed ${seed}`)
+        await expectIntact(replica, store, `seed ${seed}`)
         expect(replica.blocks, `seed ${seed}`).toBeLessThan(blocks.length)
         if (replica.wanted.size > 0) missed++
         await replica.merge(blocks)
-        await expectWhole(replica, store, `seed ${seed}`)
+        await expectIntact(replica, store, `seed ${seed}`)
         expect([await namesOf(replica), replica.blocks, replica.wanted.size], `seed ${seed}`).toEqual([
           whole,
           blocks.length,
@@ -173,7 +173,7 @@ describe('after a power loss', () => {
     expect(missed).toBeGreaterThan(3)
   })
 
-  it('a folder that was open when the machine went down is counted through, one whose process was killed is not', async () => {
+  it('flags a store for checking after a machine crash, but not after a killed process', async () => {
     const { folder } = await written(3)
     const opened = async (mark?: string): Promise<boolean | undefined> => {
       const copy = await copyOf(folder)
@@ -188,7 +188,7 @@ describe('after a power loss', () => {
 })
 
 describe('a damaged folder', () => {
-  it('says what is wrong and how to mend it, and mending keeps all that can be read', async () => {
+  it('reports the damage and how to repair it, and the repair keeps all readable data', async () => {
     const { folder, blocks } = await written(120, 1 << 16)
     expect((await namesIn(folder, /\.ldb$/)).length).toBeGreaterThan(0)
     const whole = await withReplica(await copyOf(folder), namesOf)
@@ -199,7 +199,7 @@ describe('a damaged folder', () => {
       const hint = `seed ${seed}, ${name}`
       if (random() < 0.2) await rm(join(copy, name))
       else if ((await stat(join(copy, name))).size > 0) await change(join(copy, name), random)
-      // LevelDB may end the process over a damaged table: the way is to mend it first.
+      // A damaged table can make LevelDB crash the process, so it must be repaired before opening.
       const refused = name.endsWith('.ldb') ? undefined : await withReplica(copy, async (replica) => {
         await namesOf(replica)
       }).then(() => undefined, (error: unknown) => error)
@@ -210,17 +210,17 @@ describe('a damaged folder', () => {
           message: expect.stringMatching(/is damaged: .*state crdt repair/) as unknown
         })
       }
-      const told: unknown[] = []
+      const reported: unknown[] = []
       const info = await repairState(copy, {
         namespace: '/c',
         logger: silentLogger,
         onDamage: (error) => {
-          told.push(error)
+          reported.push(error)
         }
       })
-      if (refused !== undefined) expect(told.length, hint).toBe(1)
+      if (refused !== undefined) expect(reported.length, hint).toBe(1)
       await withReplica(copy, async (replica, store) => {
-        await expectWhole(replica, store, hint)
+        await expectIntact(replica, store, hint)
         expect([replica.blocks, replica.wanted.size], hint).toEqual([info.blocks, info.missing])
         if (!/ldb|log/.test(name)) expect(await namesOf(replica), hint).toEqual(whole)
         await replica.merge(blocks)

@@ -9,7 +9,7 @@ import { silentLogger } from '../../../src/component.ts'
 import { collect, testCid } from '../../contract/values.ts'
 import { PinReplica } from '../../replica/pin-replica.ts'
 
-it('keeps every acknowledged pin when the process is killed, and nothing by halves', async () => {
+it('keeps every acknowledged pin, with no partial writes, when the process is killed', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-kill-'))
   onTestFinished(() => rm(folder, { recursive: true, force: true }))
   for (let round = 0; round < 3; round++) {

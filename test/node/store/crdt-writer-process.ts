@@ -1,4 +1,4 @@
-/** Pins without end and says which pins are acknowledged, until it is killed. */
+/** Child process that pins continuously and reports each acknowledged pin until it is killed. */
 import { openLevelStore } from '../../../node/store/level-store.ts'
 import { silentLogger, systemClock } from '../../../src/component.ts'
 import { createCrdtConsensus } from '../../../src/consensus/crdt/crdt-consensus.ts'

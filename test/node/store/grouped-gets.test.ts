@@ -4,7 +4,7 @@ import { GroupedGets } from '../../../node/store/grouped-gets.ts'
 
 const numbers = (count: number): readonly number[] => Array.from({ length: count }, (_, index) => index)
 
-/** Says who read each value; reads of many are in `asked`. */
+/** Creates a GroupedGets whose values show how they were read. Batched reads are recorded in `asked`. */
 function setup (onRead: () => void = () => {}) {
   const asked: number[][] = []
   const gets = new GroupedGets<number, string>((key) => {
@@ -17,7 +17,7 @@ function setup (onRead: () => void = () => {}) {
   return { asked, gets, all: async (count: number) => await Promise.all(numbers(count).map((key) => gets.get(key))) }
 }
 
-test('a few look-ups are made at once, many that come together by one thread', async () => {
+test('reads a few keys synchronously, and many concurrent keys in one batch on a worker thread', async () => {
   const { asked, all } = setup()
   expect(await all(3)).toEqual(['0 at once', '1 at once', '2 at once'])
   expect(asked).toEqual([])
@@ -25,7 +25,7 @@ test('a few look-ups are made at once, many that come together by one thread', a
   expect(asked).toEqual([numbers(100).slice(1)])
 })
 
-test('while the disk is slow, threads wait for it', async () => {
+test('moves all reads to worker threads while the disk is slow', async () => {
   vi.useFakeTimers({ toFake: ['performance', 'setTimeout'] })
   onTestFinished(() => {
     vi.useRealTimers()
@@ -42,7 +42,7 @@ test('while the disk is slow, threads wait for it', async () => {
   expect(await all(2)).toEqual(['0 at once', '1 at once'])
 })
 
-test('a failure is that of its group alone', async () => {
+test('a failed read rejects only its own key or batch', async () => {
   const gets = new GroupedGets<number, number>((key) => {
     if (key === 2) throw new Error('no')
     return key

@@ -17,7 +17,7 @@ async function newFolder (): Promise<string> {
 
 storeContract('level', async () => await openLevelStore(await newFolder()))
 
-it('finds everything when it is opened again', async () => {
+it('keeps its data after being reopened', async () => {
   const folder = await newFolder()
   const first = await openLevelStore(folder, { sync: true })
   await first.batch([{ type: 'put', key: '/kept', value: Uint8Array.of(1, 2, 3) }])
@@ -27,7 +27,7 @@ it('finds everything when it is opened again', async () => {
   expect([...await second.get('/kept') ?? []]).toEqual([1, 2, 3])
 })
 
-it('finds what was asked for before it is closed', async () => {
+it('completes pending reads before closing', async () => {
   const store = await openLevelStore(await newFolder(), { sync: true })
   await store.batch([{ type: 'put', key: '/a', value: Uint8Array.of(1) }])
   const found = Promise.all([1, 2, 3].map(() => store.get('/a')))
@@ -35,7 +35,7 @@ it('finds what was asked for before it is closed', async () => {
   expect((await found).map((value) => value?.[0])).toEqual([1, 1, 1])
 })
 
-it('has the drive itself write what is to survive power loss where LevelDB does not: on macOS', async () => {
+it('flushes the drive cache for synced batches on macOS only', async () => {
   const folder = await newFolder()
   const handle = await open(join(folder, 'any'), 'w')
   const sync = vi.spyOn(Object.getPrototypeOf(handle) as FileHandle, 'sync')
@@ -63,7 +63,7 @@ it('has the drive itself write what is to survive power loss where LevelDB does 
   ])
 })
 
-it('says when the folder is in use', async () => {
+it('reports a folder that is already in use', async () => {
   const folder = await newFolder()
   const first = await openLevelStore(folder)
   onTestFinished(() => first.close())
@@ -74,7 +74,7 @@ it('says when the folder is in use', async () => {
   })
 })
 
-it('says when the folder is damaged', async () => {
+it('reports a damaged folder', async () => {
   const folder = await newFolder()
   const first = await openLevelStore(folder)
   await first.batch([{ type: 'put', key: '/a', value: Uint8Array.of(1) }])
@@ -87,13 +87,13 @@ it('says when the folder is damaged', async () => {
   })
 })
 
-it('says when the folder cannot be made', async () => {
+it('reports a folder that cannot be created', async () => {
   const file = join(await newFolder(), 'file')
   await writeFile(file, 'not a folder')
   await expect(openLevelStore(join(file, 'data'))).rejects.toMatchObject({ name: 'StoreError', reason: 'unavailable' })
 })
 
-it('never begins a new store on top of what is left of one', async () => {
+it('refuses to create a new store on top of the remains of an old one', async () => {
   const folder = await newFolder()
   const first = await openLevelStore(folder)
   await first.batch([{ type: 'put', key: '/a', value: Uint8Array.of(1) }])
@@ -108,7 +108,7 @@ it('never begins a new store on top of what is left of one', async () => {
   expect(await readdir(folder)).toEqual(before)
 })
 
-/** A folder on a file system of this size in MiB; undefined where this user may not mount one. */
+/** Returns a folder on a file system of this size in MiB, or undefined if the user may not mount one. */
 async function smallDisk (size: number): Promise<string | undefined> {
   const folder = await newFolder()
   if (!mountSmall(folder, size)) return undefined
@@ -123,7 +123,7 @@ describe('a full disk', () => {
   const put = async (store: Store, key: string, sync: boolean): Promise<unknown> =>
     await store.batch([{ type: 'put', key, value: value() }], { sync }).then(() => undefined, (error: unknown) => error)
 
-  it('refuses what does not fit, serves what is there, goes on when there is room, and loses nothing', async (context) => {
+  it('rejects writes but serves reads on a full disk, then resumes without data loss once space is free', async (context) => {
     for (const sync of [true, false]) {
       const disk = await smallDisk(8)
       if (disk === undefined) context.skip('this user may not mount a small file system')
@@ -154,7 +154,7 @@ describe('a full disk', () => {
       let listed = 0
       for await (const keys of listing) listed += keys.length
       expect(listed).toBeGreaterThanOrEqual(acknowledged.length - 20)
-      // As after a kill: what is on the disk now is all that the next process finds.
+      // Simulates a kill: the next process sees only what is on disk now.
       const copy = await newFolder()
       spawnSync('cp', ['-r', `${folder}/.`, copy])
       await store.close()
@@ -166,7 +166,7 @@ describe('a full disk', () => {
     }
   })
 
-  it('is told when the store is opened', async (context) => {
+  it('reports a full disk when the store is opened', async (context) => {
     const disk = await smallDisk(1)
     if (disk === undefined) context.skip('this user may not mount a small file system')
     await writeFile(join(disk ?? '', 'rest'), new Uint8Array(2 ** 20)).catch(() => {})

@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { openLevelStore } from '../../../node/store/level-store.ts'
 import { readTable } from '../../../node/store/level-table.ts'
 
-/** A table that LevelDB wrote, with compressed blocks and others, and what is in it. */
+/** Returns a table written by LevelDB, with compressed and uncompressed blocks, and its entries. */
 async function written (): Promise<{ readonly table: Uint8Array, readonly entries: ReadonlyMap<string, string> }> {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-table-'))
   onTestFinished(() => rm(folder, { recursive: true, force: true }))
@@ -22,7 +22,7 @@ async function written (): Promise<{ readonly table: Uint8Array, readonly entrie
   const first = await openLevelStore(folder)
   await first.batch([...entries].map(([key, value]) => ({ type: 'put', key, value: Buffer.from(value) })))
   await first.close()
-  // The log becomes a table with the next start.
+  // LevelDB converts the log into a table on the next open.
   await (await openLevelStore(folder)).close()
   const [name = ''] = (await readdir(folder)).filter((file) => file.endsWith('.ldb'))
   return { table: await readFile(join(folder, name)), entries }
@@ -32,7 +32,7 @@ const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString()
 const entriesOf = (table: Uint8Array): ReadonlyMap<string, string> =>
   new Map([...readTable(table).entries()].map(([key, value]) => [textOf(key), textOf(value)]))
 
-it('reads what LevelDB wrote', async () => {
+it('reads a table written by LevelDB', async () => {
   const { table, entries } = await written()
   expect(readTable(table).isWhole).toBe(true)
   const found = new Map(entriesOf(table))
@@ -40,7 +40,7 @@ it('reads what LevelDB wrote', async () => {
   expect(found).toEqual(entries)
 })
 
-it('knows every changed byte, and gives no other values for it', async () => {
+it('detects any corrupted byte in a table, and never returns wrong values', async () => {
   const { table, entries } = await written()
   let kept = 0
   const at = fc.oneof(fc.nat(table.length - 49), fc.nat(4000).map((back) => table.length - 49 - back))

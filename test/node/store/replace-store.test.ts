@@ -15,7 +15,7 @@ async function newFolder (): Promise<string> {
   return folder
 }
 
-/** A closed store of this one value, in several files. */
+/** Writes a store with this value, spread over several files, and closes it. */
 async function write (folder: string, value: string): Promise<void> {
   for (let round = 0; round < 3; round++) {
     const store = await openLevelStore(folder)
@@ -38,7 +38,7 @@ async function read (folder: string): Promise<string[]> {
   }
 }
 
-/** As `read`, of a copy: what was cut off there is still to be ended here. */
+/** Like `read`, but on a copy, so that an interrupted replacement stays unfinished in the original. */
 async function readCopy (folder: string): Promise<string[]> {
   const copy = join(await newFolder(), 'copy')
   await cp(folder, copy, { recursive: true })
@@ -51,7 +51,7 @@ const was = ['old', 'only old']
 const is = ['new', 'only new']
 
 describe('replacing a store', () => {
-  it('puts the new one in the place of the old one, and leaves other files', async () => {
+  it('replaces the old store and keeps unrelated files', async () => {
     const folder = await newFolder()
     await write(folder, 'old')
     await mkdir(join(folder, 'lost'))
@@ -70,7 +70,7 @@ describe('replacing a store', () => {
     expect(await read(folder)).toEqual(was)
   })
 
-  it('makes one where there was none, also behind a link', async () => {
+  it('creates a store in an empty folder, also through a symlink', async () => {
     const folder = await newFolder()
     const link = join(await newFolder(), 'link')
     await symlink(folder, link)
@@ -80,7 +80,7 @@ describe('replacing a store', () => {
     expect(await read(folder)).toEqual(is)
   })
 
-  it('leaves the old one when the new one cannot be made', async () => {
+  it('keeps the old store if writing the new one fails', async () => {
     const folder = await newFolder()
     await write(folder, 'old')
     await expect(replaceStore(folder, async (path) => {
@@ -91,7 +91,7 @@ describe('replacing a store', () => {
     expect(await read(folder)).toEqual(was)
   })
 
-  it('is ended by the next open, wherever it was cut off', async () => {
+  it('finishes or rolls back on the next open after an interruption at any step', async () => {
     const folder = await newFolder()
     await write(folder, 'old')
     await write(join(folder, 'new'), 'new')

@@ -1,4 +1,4 @@
-/** The simulator as one file that opens from a disk. */
+/** Builds the simulator as a single HTML file that can be opened from disk. */
 import { build } from 'esbuild'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -1,4 +1,4 @@
-/** The simulator with buttons. */
+/** The interactive page of the Raft simulator. */
 import { defaultRaftSettings } from '../../../src/consensus/raft/core/settings.ts'
 import { SimulatedCluster } from '../simulator/cluster.ts'
 import type { Member } from '../simulator/member.ts'
@@ -6,7 +6,7 @@ import { properties, type Property, Violation } from '../simulator/safety.ts'
 import { calm, World } from '../simulator/world.ts'
 
 const shownEntries = 16
-/** Ms between two pictures, and between two pins. */
+/** Milliseconds between frames, and between pins. */
 const [frameTime, pinInterval] = [50, 400]
 const [quickDisk, slowDisk] = [3, 3000]
 
@@ -22,7 +22,7 @@ const byId = (id: string): HTMLElement => document.getElementById(id) as HTMLEle
 const add = (parent: HTMLElement, tag: string, className = '', textContent = ''): HTMLElement =>
   parent.appendChild(Object.assign(document.createElement(tag), { className, textContent }))
 
-/** Name, whether it is on, and how to switch it. */
+/** Returns a member's fault toggles, each as a label, a getter and a setter. */
 const faultsOf = (member: Member): ReadonlyArray<readonly [string, () => boolean, (on: boolean) => unknown]> => [
   ['Partition', () => parted.has(member.id), (on) => on ? parted.add(member.id) : parted.delete(member.id)],
   ['Crash', () => !member.isUp, (on) => on ? member.crash() : member.start()],
@@ -30,7 +30,7 @@ const faultsOf = (member: Member): ReadonlyArray<readonly [string, () => boolean
   ['Clock jump', () => member.clockOffset !== 0, (on) => member.clockOffset = on ? 3_600_000 : 0]
 ]
 
-/** Returns what draws it anew. */
+/** Adds a member's row to the page, and returns a function that redraws it. */
 function memberRow (member: Member): () => void {
   const row = add(byId('members'), 'section', 'member')
   const [head, boxes, buttons] = [add(row, 'div'), add(row, 'div', 'log'), add(row, 'div', 'row')]

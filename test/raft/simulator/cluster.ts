@@ -1,4 +1,4 @@
-/** Five simulated machines, of which some are the founders of a cluster. */
+/** Five simulated machines, some of which found a cluster. */
 import { foundingState, joiningState } from '../../../src/consensus/raft/core/messages.ts'
 import { GoFollower } from './go-follower.ts'
 import { Member } from './member.ts'
@@ -7,12 +7,12 @@ import type { World } from './world.ts'
 export const names = ['A', 'B', 'C', 'D', 'E'] as const
 
 export class SimulatedCluster {
-  /** Those that run our core. */
+  /** The machines that run pinswarm's Raft core. */
   readonly members: Member[] = []
   readonly #world: World
   #serial = 0
 
-  /** `go`: the name of the one that behaves like a Go peer. */
+  /** `go` is the name of the machine that behaves like a Go peer, if any. */
   constructor (world: World, founders: number, go?: string) {
     this.#world = world
     for (const [place, id] of names.entries()) {
@@ -24,7 +24,7 @@ export class SimulatedCluster {
     }
   }
 
-  /** Of those who take themselves for the leader, the one with the highest term. */
+  /** The member with the highest term among those that believe they are the leader. */
   get leader (): Member | undefined {
     const termOf = ({ raft }: Member): number => raft?.term ?? 0
     return this.members.filter(({ raft }) => raft?.role === 'leader').sort((one, other) =>
@@ -32,7 +32,7 @@ export class SimulatedCluster {
     )[0]
   }
 
-  /** Gives a pin or an unpin to everybody who takes itself for the leader. */
+  /** Proposes a pin or an unpin on every member that believes it is the leader. */
   write (): void {
     const { random } = this.#world
     for (const member of this.members) {
@@ -46,7 +46,7 @@ export class SimulatedCluster {
     for (const member of this.members) member.read()
   }
 
-  /** These reach each other, and the rest do. */
+  /** Partitions the network into these members and the rest. */
   partition (side: ReadonlySet<string>): void {
     this.#world.isLinked = (from, to) => side.has(from) === side.has(to)
   }

@@ -1,4 +1,4 @@
-/** A voter that answers as a peer of Go's cluster does, where that is not as in the paper. It never leads. */
+/** A voter that mimics a Go peer, including its deviations from the Raft paper. It never becomes the leader. */
 import type {
   AppendRequest,
   Entry,
@@ -41,7 +41,7 @@ export class GoFollower implements Machine {
     this.applied = this.#snapshot.index
     this.#pins = this.#snapshot.pins
     this.#surplus = 0
-    // It forgets its leader only when its own timer finds the silence.
+    // A Go peer forgets its leader only when its own timer detects the missing heartbeats.
     const look = (): void => {
       if (this.#life !== life) return
       if (time.now - this.#heardAt >= heartbeatTimeout) this.#leader = undefined
@@ -82,13 +82,13 @@ export class GoFollower implements Machine {
     if (previous.index > 0 && before?.term !== previous.term) return false
     for (const entry of entries) {
       if (entry.index <= this.#snapshot.index) return false
-      // The same index and term make a duplicate, whatever is in it.
+      // An entry with the same index and term counts as a duplicate, regardless of its content.
       if (this.#entryAt(entry.index)?.term === entry.term) continue
       this.#entries.length = entry.index - this.#snapshot.index - 1
       safety.holds(this.id, entry, this.#last.term)
       this.#entries.push(entry)
     }
-    // It commits up to the end of its own log, not of what it was sent.
+    // A Go peer commits up to the end of its own log, not just up to the last entry received.
     while (this.applied < Math.min(commit, this.#last.index)) {
       const entry = this.#entryAt(++this.applied) as Entry
       safety.keeps(this.id, entry)
@@ -98,7 +98,7 @@ export class GoFollower implements Machine {
     return true
   }
 
-  /** The snapshot is merged into the pins that it has. */
+  /** Installs a snapshot by merging it into the existing pins, as Go does. */
   #install (snapshot: Snapshot, pins: number): boolean {
     if (snapshot.index <= this.#snapshot.index) return true
     const fits = this.#entryAt(snapshot.index)?.term === snapshot.term
@@ -112,7 +112,7 @@ export class GoFollower implements Machine {
 
   #grants (from: string, { kind, term, last, isTransfer }: VoteRequest): boolean {
     const { voters } = this.#entries.findLast((entry) => entry.kind === 'configuration') ?? this.#snapshot.configuration
-    // Without a configuration it votes for anybody.
+    // Without a configuration, a Go peer votes for any candidate.
     if (voters.length > 0 && !voters.includes(from)) return false
     if (((this.#leader ?? from) !== from && !isTransfer) || term < this.#term) return false
     const own = this.#last

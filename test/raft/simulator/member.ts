@@ -1,4 +1,4 @@
-/** The core that peers run, on a simulated disk and clock. */
+/** Runs the production Raft core on a simulated disk and clock. */
 import type { Leader, Read } from '../../../src/consensus/raft/core/leader.ts'
 import type { DurableState, Position } from '../../../src/consensus/raft/core/messages.ts'
 import { type Output, Raft } from '../../../src/consensus/raft/core/raft.ts'
@@ -8,23 +8,23 @@ import type { Machine, Packet, Reply, World } from './world.ts'
 
 export class Member implements Machine {
   readonly id: string
-  /** Undefined while it is down. */
+  /** Undefined while the member is down. */
   raft: Raft<Reply> | undefined
   applied = 0
-  /** Ms that a write takes at most. */
+  /** Maximum duration of a write in ms. */
   diskTime = 3
-  /** Ms by which its clock is off, and how fast it runs. */
+  /** The clock's offset in ms, and its speed relative to simulated time. */
   clockOffset = 0
   clockRate = 1
-  /** Applied entries after which it takes a snapshot. */
+  /** Number of applied entries after which the member takes a snapshot. */
   snapshotThreshold = Infinity
   readonly #world: World
   #disk: DurableState
   #writing: DurableState | undefined
-  /** The pins of each snapshot on the disk, by its index. */
+  /** The pins of each snapshot on disk, by snapshot index. */
   readonly #snapshots = new Map([[0, 0]])
   #pins = 0
-  /** The state is written without a sync: this much of it has reached the disk. */
+  /** The state machine as last persisted. It lags behind, because it is written without fsync. */
   #flushed = { applied: 0, pins: 0 }
   #reads: Array<{ readonly read: Read, readonly commitBefore: number }> = []
   #seen: { last?: Position, commit: number, leading?: Leader | undefined } = { commit: 0 }
@@ -62,7 +62,10 @@ export class Member implements Machine {
     time.after(random() * tickInterval(settings), tick)
   }
 
-  /** The running write has reached the disk, or is torn. A torn one fails its checksum, and is lost as a whole. */
+  /**
+   * Crashes the member. A write in progress either completes or is torn, in which case it fails its checksum and is
+   * lost entirely.
+   */
   crash (): void {
     if (this.#world.random() < 0.5) this.#finishWrite()
     this.raft = this.#writing = undefined
@@ -75,7 +78,7 @@ export class Member implements Machine {
     this.#settle(this.raft)
   }
 
-  /** Does nothing unless this member takes itself for the leader. */
+  /** Calls `act` only if this member believes it is the leader. */
   asLeader (act: (leader: Leader, voters: readonly string[]) => void): void {
     const { raft } = this
     if (raft?.leading?.isOpen !== true) return
@@ -128,7 +131,7 @@ export class Member implements Machine {
     this.#writing = undefined
   }
 
-  /** Shows the safety properties what has changed in this step. */
+  /** Reports this step's changes to the safety checker. */
   #watch ({ log, term, leading }: Raft<Reply>): void {
     const { safety, onMoment } = this.#world
     const seen = this.#seen

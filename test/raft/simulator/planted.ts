@@ -1,4 +1,4 @@
-/** Known mistakes of Raft implementations. Each is put into a build of the simulator, which then has to find it. */
+/** Known bugs of Raft implementations. Each is injected into a build of the simulator, which must then detect it. */
 import { build } from 'esbuild'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -6,7 +6,7 @@ import type { runSeed } from './scenario.ts'
 
 export interface PlantedBug {
   readonly name: string
-  /** A file of the core, a text that stands in it once, and what replaces it. */
+  /** A core file, a string that occurs in it exactly once, and its replacement. */
   readonly change: readonly [file: string, right: string, wrong: string]
 }
 
@@ -69,7 +69,7 @@ async function buildWith ({ name, change: [file, right, wrong] }: PlantedBug): P
   return (await import(url) as { runSeed: typeof runSeed }).runSeed
 }
 
-/** The first seed that shows a broken safety property. A cluster that only stands still does not count. */
+/** Returns the first seed that violates a safety property. Liveness violations do not count. */
 export async function findBug (
   bug: PlantedBug,
   seeds: number

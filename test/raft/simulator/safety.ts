@@ -1,4 +1,4 @@
-/** Watches all members, and throws at the first step that breaks a promise of Raft. */
+/** Observes all members, and throws at the first step that violates a Raft safety property. */
 import { type RaftLog, sameContent } from '../../../src/consensus/raft/core/log.ts'
 import type { Entry, Position } from '../../../src/consensus/raft/core/messages.ts'
 
@@ -20,7 +20,10 @@ export class Violation extends Error {
   }
 }
 
-/** The pinset of the simulation has a bit for each of 30 pins. A command is a pin's number, 1 or 0, and a serial. */
+/**
+ * Applies an entry to the simulated pinset, a bit set of 30 pins. A command is a pin number, 1 (pin) or 0 (unpin), and
+ * a serial number.
+ */
 export function applyTo (pins: number, entry: Entry): number {
   if (entry.kind !== 'command') return pins
   const bit = 1 << (entry.data[0] ?? 0)
@@ -29,13 +32,13 @@ export function applyTo (pins: number, entry: Entry): number {
 
 interface Committed {
   readonly entry: Entry
-  /** The term of the first member that knew it to be committed. */
+  /** The term of the first member that saw the entry committed. */
   readonly inTerm: number
   readonly pins: number
 }
 
 export class Safety {
-  /** How often each was checked. */
+  /** Number of checks per property. */
   readonly checks = Object.fromEntries(Object.keys(properties).map((name) => [name, 0])) as Record<Property, number>
   readonly #leaders = new Map<number, string>()
   readonly #votes = new Map<string, string>()
@@ -60,13 +63,15 @@ export class Safety {
     const before = this.#leaders.get(term) ?? member
     this.#check('election safety', before === member, () => `${before} and ${member} lead term ${term}`)
     this.#leaders.set(term, member)
-    // By log matching, the newest one stands for all before it.
+    // By log matching, having the newest committed entry implies having all earlier ones.
     const needed = this.#committed.findLast(({ inTerm }) => inTerm <= term)?.entry
     const hasIt = needed === undefined || needed.index < log.base.index || log.has(needed)
     this.#check('leader completeness', hasIt, () => `${member} leads term ${term} without entry ${needed?.index}`)
   }
 
-  /** If each entry has one content and one predecessor everywhere, whole logs match by induction. */
+  /**
+   * Checks log matching. If each entry has the same content and predecessor everywhere, whole logs match by induction.
+   */
   holds (member: string, entry: Entry, termBefore: number | undefined): void {
     const key = entry.term * 2 ** 24 + entry.index
     const first = this.#entries.get(key) ?? { entry, termBefore }
@@ -82,13 +87,13 @@ export class Safety {
     this.keeps(member, entry)
   }
 
-  /** The member takes this position for committed. */
+  /** Checks a position that the member considers committed. */
   keeps (member: string, { index, term }: Position): void {
     const isSame = index === 0 || this.#committed[index - 1]?.entry.term === term
     this.#check('state machine safety', isSame, () => `${member} has another committed entry ${index}, or none`)
   }
 
-  /** `surplus`: pins that a Go peer may have kept when it merged a snapshot. */
+  /** Checks a member's applied pins. `surplus` holds pins that a Go peer may have kept when it merged a snapshot. */
   applied (member: string, index: number, pins: number, surplus = 0): void {
     const right = this.#committed[index - 1]?.pins ?? 0
     const isRight = (pins & right) === right && (pins & ~right & ~surplus) === 0

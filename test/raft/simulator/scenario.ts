@@ -1,4 +1,4 @@
-/** One seed: a minute in the life of a cluster. Faults end after 48 seconds, and then all must agree again. */
+/** Simulates one minute of a cluster for one seed. Faults stop after 48 seconds, and all members must then converge. */
 import { defaultRaftSettings } from '../../../src/consensus/raft/core/settings.ts'
 import { seededRandom } from '../../doubles/random.ts'
 import { names, SimulatedCluster } from './cluster.ts'
@@ -17,15 +17,15 @@ export interface Tally {
   readonly reads: number
 }
 
-/** Throws Violation. */
+/** Runs one seed. Throws Violation if a safety or liveness property fails. */
 export const runSeed = (seed: number): Tally => new Scenario(seed).run()
 
-/** Each seed has a mix of its own, since one kind of fault can hide what another would show. */
+/** Each seed gets its own mix of faults, since one kind of fault can mask a bug that another would reveal. */
 class Scenario {
   readonly #random: () => number
   readonly #world: World
   readonly #cluster: SimulatedCluster
-  /** The Go follower never leads, so two others must vote with it. */
+  /** The Go follower never leads, so a cluster with it needs at least two other voters. */
   readonly #fewestVoters: number
   #changes = 0
 
@@ -122,7 +122,7 @@ class Scenario {
     this.#cluster.partition(new Set([name, this.#pick([name, this.#pick(names)])]))
   }
 
-  /** Asks for several changes at once. The leader says how many it takes. */
+  /** Requests several membership changes at once. The leader decides how many it accepts. */
   #changeVoters (): void {
     for (const member of this.#cluster.members) {
       for (const name of new Set([this.#pick(names), this.#pick(names), this.#pick(names)])) {

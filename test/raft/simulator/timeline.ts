@@ -1,11 +1,11 @@
-/** Simulated time: steps that are due later, in a binary heap. */
+/** Simulated time: a binary heap of scheduled steps. */
 interface Step {
   readonly at: number
   readonly run: () => void
 }
 
 export class Timeline {
-  /** In ms. */
+  /** The current time in ms. */
   now = 0
   steps = 0
   readonly #heap: Step[] = []

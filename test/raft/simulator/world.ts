@@ -1,4 +1,4 @@
-/** What simulated members share: time, chance, the network, and who watches them. */
+/** The environment shared by simulated members: time, randomness, the network and the safety checker. */
 import type { Request, Response } from '../../../src/consensus/raft/core/messages.ts'
 import type { RaftSettings } from '../../../src/consensus/raft/core/settings.ts'
 import { Safety } from './safety.ts'
@@ -10,7 +10,7 @@ export interface Packet {
   readonly from: string
   readonly to: string
   readonly request: Request
-  /** The state that comes with a snapshot. */
+  /** The pinset that accompanies a snapshot. */
   readonly pins: number
 }
 
@@ -24,9 +24,9 @@ export interface Machine {
 }
 
 export interface Weather {
-  /** Ms that a message usually takes at most. Each takes a time of its own, so they overtake each other. */
+  /** Usual maximum latency in ms. Each message gets its own random delay, so messages can be reordered. */
   readonly latency: number
-  /** Shares of the messages. */
+  /** Fractions of messages that are lost, duplicated and delayed. */
   readonly lost: number
   readonly doubled: number
   readonly late: number
@@ -34,7 +34,7 @@ export interface Weather {
 
 export const calm: Weather = { latency: 5, lost: 0, doubled: 0, late: 0 }
 
-/** Ms after which a call without an answer has failed. */
+/** Milliseconds after which a call without a response fails. */
 const networkTimeout = 400
 const longestDelay = 4000
 
@@ -45,11 +45,11 @@ export class World {
   readonly random: () => number
   readonly settings: RaftSettings
   weather = calm
-  /** Snapshots that have arrived. */
+  /** Number of snapshots delivered. */
   snapshots = 0
-  /** Whether messages get from one to the other. */
+  /** Returns whether messages can travel from one member to another. */
   isLinked: (from: string, to: string) => boolean = () => true
-  /** Hears of the moments at which a fault hurts most. */
+  /** Called at the moments when a fault is most dangerous. */
   onMoment: (member: string, moment: 'voted' | 'leads' | 'commits' | 'answers') => void = () => {}
 
   constructor (random: () => number, settings: RaftSettings) {
@@ -57,7 +57,7 @@ export class World {
     this.settings = settings
   }
 
-  /** `done` is called at least once. */
+  /** Sends a request over the simulated network. `done` is called at least once. */
   call (packet: Packet, done: Reply): void {
     const { from, to, request } = packet
     let isAnswered = false

@@ -21,7 +21,7 @@ const waitFor = async (check: () => void): Promise<void> => {
   await vi.waitFor(check, { timeout: 15_000 })
 }
 
-/** A chain of deltas of one author, each pinning its own number. */
+/** Returns a chain of deltas by one author, each pinning a different CID. */
 function chain (length: number): DeltaBlock[] {
   const author = new Model()
   return Array.from(
@@ -30,7 +30,7 @@ function chain (length: number): DeltaBlock[] {
   )
 }
 
-/** A store that has these blocks. */
+/** Returns a store that contains these blocks. */
 async function storeOf (blocks: readonly DeltaBlock[]): Promise<MemoryStore> {
   const store = new MemoryStore()
   const replica = new PinReplica({ store, logger: silentLogger.forComponent('crdt') })
@@ -39,7 +39,7 @@ async function storeOf (blocks: readonly DeltaBlock[]): Promise<MemoryStore> {
   return store
 }
 
-/** Members with these blocks each, started but not connected. */
+/** Starts one peer per list of blocks, without connecting them. */
 async function openMembers (
   contents: ReadonlyArray<readonly DeltaBlock[]>,
   options: CrdtClusterOptions = {}
@@ -76,7 +76,7 @@ const state = async ({ consensus }: CrdtMember): Promise<unknown> => ({
 })
 
 describe('bulk sync', () => {
-  it('asks a member that failed again in time although the clock is put back', async () => {
+  it('retries a failed peer on time even if the clock is set back', async () => {
     const clock = new ManualClock()
     const replica = new PinReplica({ store: new MemoryStore(), logger: silentLogger.forComponent('crdt') })
     const streams = {
@@ -100,7 +100,7 @@ describe('bulk sync', () => {
     expect(bulk.candidates()).toEqual([testPeer(2)])
   })
 
-  it('waits for a frame that a slow line takes long to bring, and for no silence', async () => {
+  it('waits for a large frame on a slow link, but times out below the minimum rate or on silence', async () => {
     const large = encodeSyncAnswer({ kind: 'blocks', blocks: [new Uint8Array(400_000)] })
     const sends = async (chunk: number, pause: number): Promise<number> => {
       const clock = new ManualClock()
@@ -141,14 +141,14 @@ describe('bulk sync', () => {
       await run
       return sent
     }
-    // 20 KiB a second: 20 s for this frame
+    // At 20 KiB/s, this frame takes 20 s.
     expect(await sends(20_480, 1000)).toBe(large.length)
-    // 10 KiB a second, and nothing for 11 s
+    // 10 KiB/s is too slow, and so is 11 s without data.
     expect(await sends(10_240, 1000)).toBeLessThan(large.length)
     expect(await sends(200_000, 11_000)).toBe(0)
   })
 
-  it('brings a newcomer everything in one stream, and says how much comes', async () => {
+  it('sends a new peer all blocks in one stream, and reports the expected total', async () => {
     const blocks = chain(3000)
     const { members: [full, fresh], network } = await openMembers([blocks, []], {
       consensus: { bulk: { groupBlocks: 500 } }
@@ -171,14 +171,14 @@ describe('bulk sync', () => {
     expect(seen.map(({ synced }) => synced)).toEqual(
       seen.map(({ synced }) => synced).toSorted((one, other) => one - other)
     )
-    // The newest first, so that own writes build on it; then from below.
+    // The head is merged first, so that local writes build on it. The rest follows oldest first.
     expect(fresh.told.slice(0, 3).map((line) => line.split(' ')[2])).toEqual(['n2999', 'n0', 'n1'])
     await fresh.consensus.log.put(testPin(9000))
     expect(fresh.consensus.stats()).toMatchObject({ height: 3001 })
   }, 30_000)
 
   it.each([1, 2, 3, 4, 5, 6, 7, 8])(
-    'comes to one pinset with histories that differ, and streams that are cut, seed %i',
+    'converges despite different histories and interrupted streams (seed %i)',
     async (seed) => {
       const random = seededRandom(seed)
       const blocks = honestHistory(random, { authors: 4, steps: 500, keys: 60 })
@@ -195,7 +195,7 @@ describe('bulk sync', () => {
         if (random() < 0.3) await behind.restart()
       }
       await cluster.network.connectAll()
-      await full.consensus.log.put(testPin(9999)) // what tells everybody of the heads
+      await full.consensus.log.put(testPin(9999)) // triggers a broadcast of the heads
       await waitFor(() => {
         expect(behind.consensus.stats()).toMatchObject({
           merged: full.consensus.stats().merged,
@@ -208,7 +208,7 @@ describe('bulk sync', () => {
     30_000
   )
 
-  it('goes on after a cut and a restart with what is still missing', async () => {
+  it('resumes with the missing blocks after a disconnect and a restart', async () => {
     const blocks = chain(2000)
     const cluster = await openMembers([blocks, []], {
       network: { window: 20_000 },
@@ -237,10 +237,10 @@ describe('bulk sync', () => {
       expect(fresh.consensus.stats()).toMatchObject({ merged: 2000, missing: 0, dirty: false })
     })
     expect(await state(fresh)).toEqual(await state(full))
-    expect(planned[0]).toBeLessThanOrEqual(2000 + 100) // little is sent twice
+    expect(planned[0]).toBeLessThanOrEqual(2000 + 100) // few blocks are sent twice
   }, 30_000)
 
-  it('leaves small gaps to the exchange of blocks', async () => {
+  it('is not used for small gaps, which are fetched block by block', async () => {
     const blocks = chain(20)
     const cluster = await openMembers([blocks, blocks.slice(0, 5)])
     const [full, behind] = cluster.members as readonly [CrdtMember, CrdtMember]
@@ -253,7 +253,7 @@ describe('bulk sync', () => {
     expect(streams.opened).toBe(0)
   })
 
-  it('asks in bulk when an announced head is far', async () => {
+  it('starts when an announced head is far ahead', async () => {
     const blocks = chain(400)
     const cluster = await openMembers([blocks, blocks.slice(0, 5)])
     const [full, behind] = cluster.members as readonly [CrdtMember, CrdtMember]
@@ -266,7 +266,7 @@ describe('bulk sync', () => {
     expect(streams.opened).toBe(1)
   })
 
-  it('takes nothing in bulk from members that are not trusted', async () => {
+  it('does not sync from untrusted peers', async () => {
     const cluster = await openMembers([chain(200), []], { consensus: { trustedPeers: [testPeer(7)] } })
     const [, fresh] = cluster.members as readonly [CrdtMember, CrdtMember]
     const streams = counted(fresh)
@@ -279,7 +279,7 @@ describe('bulk sync', () => {
     expect(streams.opened).toBe(0)
   })
 
-  it('is not served by a member that lacks blocks itself', async () => {
+  it('is not served by a peer that is missing blocks itself', async () => {
     const blocks = chain(300)
     const cluster = await openMembers([blocks.slice(100), [], blocks])
     const [part, fresh, full] = cluster.members as readonly [CrdtMember, CrdtMember, CrdtMember]
@@ -298,9 +298,9 @@ describe('bulk sync', () => {
   })
 })
 
-describe('a member that sends what it should not', () => {
+describe('bulk sync with a misbehaving sender', () => {
   const far = chain(6000)
-  /** Blocks that belong to nothing, as many as one likes. */
+  /** Returns an orphan block that no other block links to. */
   const stray = (number: number): DeltaBlock =>
     encodeBlock({
       elements: [{ key: keyOf(100_000 + number), value: valueOf(100_000 + number, 'stray') }],
@@ -386,9 +386,9 @@ describe('a member that sends what it should not', () => {
     }]
   ]
 
-  it.each(evil)('%s: is dropped, and another one asked', async (_what, answer) => {
+  it.each(evil)('drops a peer that sends %s, and syncs from another', async (_what, answer) => {
     const honest = far.slice(0, 300)
-    // Long enough for an honest member on a busy machine: one that is late is not asked again here.
+    // The timeout must suffice for an honest peer on a busy machine, because a peer that times out is not retried here.
     const cluster = await openMembers([[], [], honest], {
       consensus: { bulk: { groupBlocks: 200, answerTimeout: 2000, refusalTime: 60_000 } }
     })
@@ -415,7 +415,7 @@ describe('a member that sends what it should not', () => {
     })
     for (const block of honest) expect(await fresh.consensus.blocks.get(block.cid)).toBeDefined()
     expect(fresh.told.filter((line) => line.endsWith('stray'))).toEqual([])
-    expect(closed).toHaveLength(1) // it is left alone
+    expect(closed).toHaveLength(1) // the misbehaving peer is not retried
     expect(streams.opened).toBeLessThanOrEqual(3)
   }, 30_000)
 })

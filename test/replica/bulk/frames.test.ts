@@ -28,7 +28,7 @@ const answers: fc.Arbitrary<SyncAnswer> = fc.oneof(
 )
 const bodyOf = (frame: Uint8Array): Uint8Array => frame.subarray(4)
 
-it('reads the requests and answers that it writes', () => {
+it('round-trips sync requests and responses', () => {
   fc.assert(fc.property(ranges, (list) => {
     expect(decodeSyncRequest(bodyOf(encodeSyncRequest(list)))).toEqual(list)
   }))
@@ -37,7 +37,7 @@ it('reads the requests and answers that it writes', () => {
   }))
 })
 
-it('has room for every honest frame, and bounds on the others', () => {
+it('accepts the largest valid frames, and rejects oversized or malformed ones', () => {
   const most = Array.from({ length: maxRanges }, (_, upTo) => ({ upTo, blocks: 1, hash: new Uint8Array(32) }))
   expect(bodyOf(encodeSyncRequest(most))).toHaveLength(maxSyncRequest)
   expect(() =>

@@ -15,13 +15,13 @@ const chain = (length: number, first = 0): DeltaBlock[] => {
   )
 }
 
-it('does not blame a member for what others announced meanwhile', async () => {
+it('does not blame the sender for missing ancestors of a head that another peer announced', async () => {
   const replica = new PinReplica({ store: new MemoryStore(), logger: silentLogger.forComponent('crdt') })
   await replica.open()
   const [theirs, others] = [chain(3), chain(3, 10)]
   const incoming = new Incoming(replica, 100)
   await incoming.take({ kind: 'plan', blocks: theirs.length })
-  // A head of somebody else, merged while the member's own is waiting for its turn.
+  // Another peer's head is merged while the sender's head is waiting for the lock.
   const merging = replica.merge(others.slice(-1))
   await incoming.take({ kind: 'heads', blocks: theirs.slice(-1).map(({ bytes }) => bytes) })
   await merging

@@ -30,9 +30,9 @@ const chain = (length: number): DeltaBlock[] => {
   )
 }
 
-describe('the order of merged blocks', () => {
+describe('the block order index', () => {
   it.each([1, 2, 3, 4, 5])(
-    'has every block once, by priority, in whatever groups they were merged, seed %i',
+    'lists every block once by priority, regardless of merge grouping (seed %i)',
     async (seed) => {
       const random = seededRandom(seed)
       const blocks = honestHistory(random, { steps: 120 })
@@ -50,7 +50,7 @@ describe('the order of merged blocks', () => {
     }
   )
 
-  it('is made for a store that was written without it, at the next start', async () => {
+  it('is built at startup for a store that was written without it', async () => {
     const store = new MemoryStore()
     const replica = await open(store)
     await replica.merge(chain(2500))
@@ -67,7 +67,7 @@ describe('the order of merged blocks', () => {
     expect(order).toHaveLength(2500)
   })
 
-  it('is gone after a clearing', async () => {
+  it('is empty after the replica is cleared', async () => {
     const replica = await open()
     await replica.merge(chain(3))
     await replica.clear()
@@ -75,11 +75,11 @@ describe('the order of merged blocks', () => {
   })
 })
 
-describe('a summary', () => {
+describe('a block summary', () => {
   const differ = async (ours: PinReplica, theirs: PinReplica): Promise<number> =>
     (await difference(ours.order(), await summarize(theirs.order(), theirs.blocks))).blocks
 
-  it('shows what the other one lacks, and little more', async () => {
+  it('identifies the blocks that the other peer is missing, and few others', async () => {
     const blocks = chain(1500)
     const [full, same, part, none, hole] = [await open(), await open(), await open(), await open(), await open()]
     await full.merge(blocks)

@@ -11,7 +11,7 @@ import { PinReplica } from '../pin-replica.ts'
 
 const layout = layoutOf('/c')
 
-it('never denies what is there, and seldom claims what is not', async () => {
+it('the Bloom filter has no false negatives and few false positives', async () => {
   const store = new MemoryStore()
   const names = Array.from(
     { length: 4000 },
@@ -38,7 +38,7 @@ it('never denies what is there, and seldom claims what is not', async () => {
   expect(asked).toEqual([[here]])
 })
 
-it.each([1, 2, 3, 4])('changes nothing of what merges come to, seed %i', async (seed) => {
+it.each([1, 2, 3, 4])('the Bloom filter does not change the result of merges (seed %i)', async (seed) => {
   const random = seededRandom(seed)
   const blocks = honestHistory(random, { steps: 2500, keys: 300 })
   const replicas = await Promise.all([0, 1].map(async () => {
@@ -48,13 +48,13 @@ it.each([1, 2, 3, 4])('changes nothing of what merges come to, seed %i', async (
     await replica.merge(blocks.slice(0, 100))
     return { store, replica }
   }))
-  const [plain, filterd] = replicas as [typeof replicas[0], typeof replicas[0]]
-  await filterd.replica.expectMany(blocks.length)
+  const [plain, filtered] = replicas as [typeof replicas[0], typeof replicas[0]]
+  await filtered.replica.expectMany(blocks.length)
   const rest = shuffled(random, blocks)
   for (let from = 0; from < rest.length; from += 50) {
-    for (const { replica } of [plain, filterd]) await replica.merge(rest.slice(from, from + 50))
+    for (const { replica } of [plain, filtered]) await replica.merge(rest.slice(from, from + 50))
   }
-  filterd.replica.expectFew()
+  filtered.replica.expectFew()
   const content = async (store: MemoryStore): Promise<string[]> => {
     const rows: string[] = []
     for await (const chunk of store.entries({ gte: '/c/', lt: '/c0' })) {
@@ -62,5 +62,5 @@ it.each([1, 2, 3, 4])('changes nothing of what merges come to, seed %i', async (
     }
     return rows
   }
-  expect(await content(filterd.store)).toEqual(await content(plain.store))
+  expect(await content(filtered.store)).toEqual(await content(plain.store))
 })

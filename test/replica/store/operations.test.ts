@@ -20,13 +20,13 @@ const drafted = (operations: ReadonlyArray<Operation<string>>): readonly string[
   return draft.delta(1).elements.map(({ value }) => decoder.decode(value))
 }
 
-describe('conditional changes of one commit', () => {
-  it('see what the changes before them make of the key', () => {
+describe('conditional changes in one commit', () => {
+  it('see the effect of earlier changes to the same key', () => {
     expect(drafted([put('new'), put('newer', (now) => now === 'new')])).toEqual(['newer'])
     expect(drafted([remove(), put('again', (now) => now === undefined)])).toEqual(['again'])
   })
 
-  it('do not see changes that were dropped', () => {
+  it('do not see earlier changes that were dropped', () => {
     const never = (): boolean => false
     expect(drafted([remove(never), put('new', (now) => now === 'old')])).toEqual(['new'])
     expect(drafted([put('no', never), put('new', (now) => now === 'old')])).toEqual(['new'])

@@ -40,7 +40,7 @@ const putOf = (number: number, name: string, metadata: Record<string, string> = 
   put(testPin(number, { name, metadata }))
 const deleteOf = (number: number): PinOperation => ({ key: keyOf(number) })
 
-/** Values with priorities, and every live element, as the store has them. */
+/** Returns each key's stored value, priority and live element IDs. */
 async function stored (store: Store): Promise<Record<string, string>> {
   const state: Record<string, string> = {}
   for (const [name, bytes] of (await collect(store.entries({ gte: '/c/v/', lt: '/c/v0' }))).flat()) {
@@ -62,9 +62,9 @@ function modelled (model: Model): Record<string, string> {
   )
 }
 
-describe('a replica in its store', () => {
+describe('StoredReplica', () => {
   it.each([['honest', honestHistory], ['wild', wildHistory]] as const)(
-    'comes to what the pure core says, for %s authors, whatever the groups',
+    'reaches the same state as the pure CRDT core for %s authors, regardless of merge grouping',
     async (_name, history) => {
       for (let seed = 1; seed <= 25; seed++) {
         const random = seededRandom(seed)
@@ -98,12 +98,12 @@ describe('a replica in its store', () => {
     }
   )
 
-  it('goes on writing above a block of the highest priority, and others read it', async () => {
+  it('keeps writing on top of a block with the maximum priority, and other replicas merge those writes', async () => {
     const [writer, reader] = [await openReplica(), await openReplica()]
     const hostile = encodeBlock({ elements: [], tombstones: [], priority: maxPriority }, [])
     await writer.merge([hostile])
     const blocks = [hostile]
-    // Of equal priorities, "z" would win against "a".
+    // At equal priority, "z" would win over "a".
     for (const operation of [putOf(1, 'z'), putOf(2, 'gone'), putOf(1, 'a'), deleteOf(2)]) {
       const { block } = await writer.commit(() => [operation])
       if (block !== undefined) blocks.push(decodeBlock(block.cid, block.bytes))
@@ -117,7 +117,7 @@ describe('a replica in its store', () => {
   })
 
   it.each(['null', '{"heads":[],"pins":1e999,"early":0,"blocks":1}', '{"heads":[],"pins":1,"early":0,"blocks":-1}'])(
-    'rebuilds a state that reads %s',
+    'rebuilds the replica if its state record is %s',
     async (text) => {
       const store = new MemoryStore()
       await (await openReplica(store)).commit(() => [putOf(1, 'a')])
@@ -127,7 +127,7 @@ describe('a replica in its store', () => {
     }
   )
 
-  it('remembers what is missing, also over a restart', async () => {
+  it('remembers missing blocks across a restart', async () => {
     const author = new Model()
     const blocks = [1, 2, 3].map((number) => author.commit([[keyOf(number), valueOf(number, 'x')]])) as DeltaBlock[]
     const store = new MemoryStore()
@@ -142,7 +142,7 @@ describe('a replica in its store', () => {
     ]])
   })
 
-  it('counts a tombstone that several blocks bring before their element once', async () => {
+  it('counts an early tombstone once, even if several blocks carry it', async () => {
     const store = new MemoryStore()
     const replica = await openReplica(store)
     const added = encodeBlock(
@@ -161,7 +161,7 @@ describe('a replica in its store', () => {
     expect([await early(), replica.pinset.count()]).toEqual([0, 0])
   })
 
-  it('finds missing blocks that nobody remembered', async () => {
+  it('finds missing blocks that were not recorded as wanted', async () => {
     const author = new Model()
     const blocks = [1, 2, 3].map((number) => author.commit([[keyOf(number), valueOf(number, 'x')]])) as DeltaBlock[]
     const store = new MemoryStore()
@@ -172,7 +172,7 @@ describe('a replica in its store', () => {
     expect([...replica.wanted.keys()]).toEqual([blocks[0]?.id])
   })
 
-  it('changes nothing when the batch fails', async () => {
+  it('leaves its state unchanged when a batch fails', async () => {
     const store = new MemoryStore()
     let broken = false
     const batch = store.batch.bind(store)
@@ -196,7 +196,7 @@ describe('a replica in its store', () => {
     expect([replica.pinset.count(), [...replica.heads.values()].map(({ height }) => height)]).toEqual([2, [2]])
   })
 
-  it('has its own commits synced where that is asked for, and merges never', async () => {
+  it('fsyncs local commits if configured to, and never fsyncs merges', async () => {
     for (const sync of [true, false]) {
       const store = new MemoryStore()
       const replica = await openReplica(store, { sync })
@@ -215,7 +215,7 @@ describe('a replica in its store', () => {
     }
   })
 
-  it('writes one batch per commit, and two entries for a new pin without a name', async () => {
+  it('writes one batch per commit, with one record for each new unnamed pin', async () => {
     const store = new MemoryStore()
     const replica = await openReplica(store)
     const batches: number[] = []
@@ -225,10 +225,10 @@ describe('a replica in its store', () => {
       await batch(operations)
     }
     await replica.commit(() => [putOf(1, ''), putOf(2, ''), putOf(3, '')])
-    expect(batches).toEqual([3 + 3]) // three records, the block, its place in the order, heads and counters
+    expect(batches).toEqual([3 + 3]) // three records, plus the block, its order entry and the state
   })
 
-  it('splits what exceeds 1 MiB into several deltas', async () => {
+  it('splits more than 1 MiB of changes into several deltas', async () => {
     const replica = await openReplica()
     const operations = Array.from({ length: 30 }, (_, number) => putOf(number, 'x', { long: 'y'.repeat(100_000) }))
     let commits = 0
@@ -259,7 +259,7 @@ describe('a replica in its store', () => {
     expect([replica.pinset.count(), (await replica.liveIds(key)).length]).toEqual([0, 0])
   }, 30_000)
 
-  it('keeps, but does not list, what is no pin', async () => {
+  it('stores but does not list values that are not pins', async () => {
     const replica = await openReplica()
     const bad = encodeBlock({
       elements: [{ key: keyOf(1), value: Uint8Array.of(0xff) }, { key: '/ABC', value: valueOf(2, 'no cid') }],
@@ -275,7 +275,7 @@ describe('a replica in its store', () => {
     expect([replica.pinset.count(), await replica.pinset.has(testCid(1))]).toEqual([0, false])
   })
 
-  it('tells of the survivor when the winner is deleted, and not of an unpin', async () => {
+  it('reports the surviving value instead of an unpin when the winning element is deleted', async () => {
     const told: string[] = []
     const replica = await openReplica(new MemoryStore(), {
       onChange: (_key, pin) => {
@@ -301,7 +301,7 @@ describe('a replica in its store', () => {
     expect(told).toEqual(['pinned one', 'pinned two', 'pinned one', 'unpinned', 'pinned gone at once'])
   })
 
-  it('goes on when a hook fails', async () => {
+  it('continues when a change hook throws', async () => {
     let told = 0
     const replica = await openReplica(new MemoryStore(), {
       onChange: () => {
@@ -313,7 +313,7 @@ describe('a replica in its store', () => {
     expect([told, replica.pinset.count()]).toEqual([2, 2])
   })
 
-  it('links no more heads than others accept, and keeps the others', async () => {
+  it('links at most as many heads as other peers accept, and keeps the rest as heads', async () => {
     const replica = await openReplica()
     await replica.merge(
       Array.from(
@@ -327,11 +327,11 @@ describe('a replica in its store', () => {
   }, 30_000)
 })
 
-describe('the format of the store', () => {
+describe('the store format', () => {
   const text = (bytes: Uint8Array | undefined): string => new TextDecoder().decode(bytes)
   const json = (value: unknown): Uint8Array => new TextEncoder().encode(JSON.stringify(value))
 
-  it('rebuilds a view of another version', async () => {
+  it('rebuilds listing data that was written by another view version', async () => {
     const store = new MemoryStore()
     const replica = await openReplica(store)
     await replica.commit(
@@ -355,7 +355,7 @@ describe('the format of the store', () => {
     expect(again.pinset.count()).toBe(2)
   })
 
-  it('refuses the store of a Go peer, and one of a later format', async () => {
+  it("refuses a Go peer's store and a store with a newer format", async () => {
     const refuse = async (key: string, value: Uint8Array): Promise<unknown> => {
       const store = new MemoryStore()
       await store.batch([{ type: 'put', key, value }])
@@ -371,7 +371,7 @@ describe('the format of the store', () => {
     })
   })
 
-  it('ends a clearing that was cut off, and leaves other namespaces alone', async () => {
+  it('finishes an interrupted clear without touching other namespaces', async () => {
     const store = new MemoryStore()
     const replica = await openReplica(store)
     await replica.commit(() => [putOf(1, 'one'), putOf(2, 'two')])
@@ -386,7 +386,7 @@ describe('the format of the store', () => {
     expect(text(await store.get(layout.format))).toBe('{"store":1,"view":2}')
   })
 
-  it('keeps two namespaces apart', async () => {
+  it('keeps two namespaces separate', async () => {
     const store = new MemoryStore()
     const [one, two] = [
       await openReplica(store, { namespace: '/one' }),
@@ -398,7 +398,7 @@ describe('the format of the store', () => {
     expect([one.pinset.count(), (await collect(two.pinset.pins())).length]).toEqual([0, 2])
   })
 
-  it('reads records and elements back, and never does worse than a DecodeError', () => {
+  it('round-trips records and elements, and throws only DecodeError for arbitrary bytes', () => {
     const bytes = fc.uint8Array({ maxLength: 40 })
     const record = fc.record({
       winner: fc.oneof(
@@ -434,14 +434,14 @@ describe('the format of the store', () => {
   })
 })
 
-describe('the state of a peer that does not run', () => {
+describe('offline CRDT state', () => {
   async function* pins (count: number): AsyncGenerator<Pin> {
     for (let number = 0; number < count; number++) {
       yield testPin(number, { name: `n${number}`, metadata: { long: 'x'.repeat(1000) } })
     }
   }
 
-  it('takes an import in deltas of about 1 MiB, and exports it as lines', async () => {
+  it('imports pins in deltas of about 1 MiB, and exports them as lines', async () => {
     const store = new MemoryStore()
     const offline = await openOfflineCrdtState({ store })
     expect(await offline.importPins(pins(3000))).toBe(3000)
@@ -459,7 +459,7 @@ describe('the state of a peer that does not run', () => {
     expect([offline.pinset.count(), (await collect(store.keys({}))).flat()]).toEqual([0, [layout.format]])
   })
 
-  it('holds no more of an import than the next delta needs', async () => {
+  it('buffers no more of an import than the next delta needs', async () => {
     const asked: number[] = []
     class WatchedStore extends MemoryStore {
       override async getMany (...args: Parameters<MemoryStore['getMany']>): ReturnType<MemoryStore['getMany']> {
@@ -476,7 +476,7 @@ describe('the state of a peer that does not run', () => {
     expect(Math.max(...asked)).toBeLessThan(1.1 * (asked[0] ?? 0))
   })
 
-  it('refuses a pin that fits into no delta, and ends with the signal', async () => {
+  it('rejects an imported pin that is too large for a delta, and aborts on the signal', async () => {
     const offline = await openOfflineCrdtState({ store: new MemoryStore() })
     async function* huge (): AsyncGenerator<Pin> {
       yield testPin(1, { metadata: { long: 'x'.repeat(maxDeltaBytes) } })

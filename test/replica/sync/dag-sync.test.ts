@@ -12,7 +12,7 @@ import { Model } from '../../crdt/model.ts'
 import { keyOf, valueOf } from '../../crdt/random-dag.ts'
 import { type LonePeer, openLonePeer } from '../lone-peer.ts'
 
-/** A chain of deltas of one author, each pinning its own number. */
+/** Returns a chain of deltas by one author, each pinning a different CID. */
 function chain (length: number, first = 1): readonly [DeltaBlock, ...DeltaBlock[]] {
   const author = new Model()
   return Array.from(
@@ -28,8 +28,8 @@ const synced = async (peer: LonePeer, pins: number): Promise<void> => {
   }, { timeout: 10_000 })
 }
 
-describe('bringing in what others announce', () => {
-  it('fetches everything below a head, and makes it the head', async () => {
+describe('fetching announced heads', () => {
+  it('fetches all ancestors of an announced head, and adopts that head', async () => {
     const peer = await openLonePeer()
     const blocks = chain(10)
     peer.has(...blocks)
@@ -43,7 +43,7 @@ describe('bringing in what others announce', () => {
     expect(peer.fetched.length).toBe(10)
   })
 
-  it('does not let a head that nobody has delay another one', async () => {
+  it('does not let an unavailable head delay another one', async () => {
     const peer = await openLonePeer()
     const [first] = chain(1)
     peer.has(first)
@@ -57,13 +57,13 @@ describe('bringing in what others announce', () => {
     expect(peer.consensus.stats()).toMatchObject({ missing: 0, dirty: false })
     expect(peer.fetched.filter((cid) => cid === bogus(1).toString())).toHaveLength(3)
     await peer.clock.advance(7_200_000)
-    expect(peer.fetched.length).toBe(7) // given up until it is announced again
+    expect(peer.fetched.length).toBe(7) // not retried until it is announced again
     peer.hear([bogus(1)])
     await settle()
     expect(peer.fetched.length).toBe(8)
   })
 
-  it('tries again in time although the clock is put back', async () => {
+  it('retries a fetch on time even if the clock is set back', async () => {
     const peer = await openLonePeer()
     const [first, second] = chain(2)
     peer.has(second as DeltaBlock)
@@ -78,7 +78,7 @@ describe('bringing in what others announce', () => {
     expect(peer.consensus.stats()).toMatchObject({ merged: 2, missing: 0 })
   })
 
-  it('leaves room for others when one peer announces nonsense', async () => {
+  it('keeps fetch capacity for other peers when one announces many nonexistent heads', async () => {
     const peer = await openLonePeer()
     const blocks = chain(3)
     peer.has(...blocks)
@@ -93,7 +93,7 @@ describe('bringing in what others announce', () => {
     expect(peer.consensus.stats().missing).toBeLessThanOrEqual(2048)
   })
 
-  it('follows the newest head of one who announces faster than blocks come', async () => {
+  it('keeps up with the newest head of a peer that announces faster than blocks arrive', async () => {
     const peer = await openLonePeer()
     const blocks = chain(2500)
     peer.has(...blocks)
@@ -104,7 +104,7 @@ describe('bringing in what others announce', () => {
     expect(peer.consensus.stats()).toMatchObject({ missing: 0, height: 2500 })
   }, 30_000)
 
-  it('merges the newest first when much is missing, with bounded memory', async () => {
+  it('merges the newest blocks first when many are missing, with bounded memory', async () => {
     const peer = await openLonePeer({ fetching: { maxWaitingBlocks: 50 } })
     const blocks = chain(1200)
     peer.has(...blocks)
@@ -112,10 +112,10 @@ describe('bringing in what others announce', () => {
     await synced(peer, 1200)
     expect(peer.consensus.stats()).toMatchObject({ height: 1200, merged: 1200, dirty: false })
     expect(peer.consensus.stats().heads).toHaveLength(1)
-    expect(peer.told[0]).toBe('pinned n1200') // the head at once, so that own writes build on it
+    expect(peer.told[0]).toBe('pinned n1200') // the head is merged first, so that local writes build on it
   })
 
-  it('fetches wide histories in parallel, but not too much at once', async () => {
+  it('fetches wide histories in parallel, up to the concurrency limit', async () => {
     const peer = await openLonePeer()
     const first = chain(1)[0]
     const wide = Array.from(
@@ -135,7 +135,7 @@ describe('bringing in what others announce', () => {
     expect(peer.consensus.stats().heads.map(({ cid }) => cid.toString())).toEqual([head.cid.toString()])
   })
 
-  it('takes what it has when something below is missing, and gets the rest later', async () => {
+  it('merges the available blocks when an ancestor is missing, and fetches the rest later', async () => {
     const peer = await openLonePeer()
     await peer.consensus.log.put(testPin(500))
     const blocks = chain(5)
@@ -158,7 +158,7 @@ describe('bringing in what others announce', () => {
     expect(peer.consensus.stats().heads).toHaveLength(2)
   })
 
-  it('goes on after a restart with what was missing, unasked', async () => {
+  it('resumes fetching missing blocks after a restart, without a new announcement', async () => {
     const store = new MemoryStore()
     const peer = await openLonePeer({ store })
     const blocks = chain(40)
@@ -195,7 +195,7 @@ describe('bringing in what others announce', () => {
     expect(peer.consensus.stats()).toMatchObject({ missing: 0, merged: 0, dirty: false })
   })
 
-  it('listens to trusted signers only', async () => {
+  it('accepts heads only from trusted signers', async () => {
     const peer = await openLonePeer({ trustedPeers: [testPeer(2)] })
     const [one] = chain(1)
     const [two] = chain(1, 2)
@@ -208,7 +208,7 @@ describe('bringing in what others announce', () => {
     await synced(peer, 2)
   })
 
-  it('builds on a head that it just heard of when it has none', async () => {
+  it('builds local writes on a just-announced head if it has no heads yet', async () => {
     const peer = await openLonePeer()
     const blocks = chain(5)
     peer.has(...blocks.slice(4))
@@ -221,7 +221,7 @@ describe('bringing in what others announce', () => {
     expect(peer.consensus.stats().heads).toHaveLength(1)
   })
 
-  it('looks through the DAG when it is marked dirty', async () => {
+  it('scans the DAG for missing blocks when marked dirty', async () => {
     const store = new MemoryStore()
     const peer = await openLonePeer({ store, repairInterval: 1000 })
     const blocks = chain(6)
@@ -243,15 +243,15 @@ describe('bringing in what others announce', () => {
   })
 })
 
-describe('announcing heads again', () => {
-  it('sends heads that nobody announced since the last time, with some jitter', async () => {
+describe('broadcasting heads', () => {
+  it('rebroadcasts heads that no peer announced since the last interval, with jitter', async () => {
     let random = 0
     const peer = await openLonePeer({ random: () => random, rebroadcastInterval: 60_000 })
     await peer.consensus.log.put(testPin(1))
     const [head] = peer.sent[0] ?? []
     expect(peer.sent).toEqual([[head]])
     random = 1
-    await peer.clock.advance(42_001) // 60 s - 30 %: its own announcement counts as seen
+    await peer.clock.advance(42_001) // 60 s - 30 %: the peer's own announcement counts as seen
     expect(peer.sent).toHaveLength(1)
     await peer.clock.advance(77_000) // 60 s + 30 %
     expect(peer.sent).toHaveLength(1)
@@ -259,13 +259,13 @@ describe('announcing heads again', () => {
     expect(peer.sent).toEqual([[head], [head]])
     random = 0.5
     peer.hear([CID.parse(head ?? '')])
-    await peer.clock.advance(78_001) // somebody else announced it, and so did it
+    await peer.clock.advance(78_001) // the head was seen: both this peer and another announced it
     expect(peer.sent).toHaveLength(2)
     await peer.clock.advance(60_001)
     expect(peer.sent).toHaveLength(3)
   })
 
-  it('sends nothing without heads, and all of several in one message', async () => {
+  it('rebroadcasts nothing without heads, and several heads in one message', async () => {
     const store = new MemoryStore()
     const peer = await openLonePeer({ store, rebroadcastInterval: 1000 })
     await peer.clock.advance(10_000)
@@ -281,7 +281,7 @@ describe('announcing heads again', () => {
     expect(again.sent.map((heads) => heads.toSorted())).toEqual([[one.cid, two.cid].map(String).toSorted()])
   })
 
-  it('announces what is written in a moment by its newest head alone', async () => {
+  it('announces a quick series of writes with only the newest head', async () => {
     const peer = await openLonePeer({ rebroadcastInterval: 3_600_000 })
     for (let number = 1; number < 6; number++) await peer.consensus.log.put(testPin(number))
     expect(peer.sent).toHaveLength(1)
@@ -291,7 +291,7 @@ describe('announcing heads again', () => {
     expect(peer.sent).toHaveLength(2)
   })
 
-  it('announces the newest head when it stops', async () => {
+  it('announces the newest head on stop', async () => {
     const peer = await openLonePeer({ rebroadcastInterval: 3_600_000 })
     await peer.consensus.log.put(testPin(1))
     await peer.consensus.log.put(testPin(2))
@@ -300,7 +300,7 @@ describe('announcing heads again', () => {
     expect(peer.sent.slice(1)).toEqual([heads])
   })
 
-  it('announces its heads again after a burst, and not after single pins', async () => {
+  it('re-announces its heads after a burst of pins, but not after single pins', async () => {
     const peer = await openLonePeer({ rebroadcastInterval: 3_600_000 })
     await peer.consensus.log.put(testPin(1))
     await peer.clock.advance(60_000)
@@ -318,7 +318,7 @@ describe('announcing heads again', () => {
     expect(peer.sent).toHaveLength(25)
   })
 
-  it('does so although the clock is put back', async () => {
+  it('re-announces its heads after a burst even if the clock is set back', async () => {
     const peer = await openLonePeer({ rebroadcastInterval: 36_000_000 })
     for (let number = 1; number < 20; number++) {
       await peer.consensus.log.put(testPin(number))
@@ -330,7 +330,7 @@ describe('announcing heads again', () => {
     expect(peer.sent.slice(19)).toHaveLength(3)
   })
 
-  it('greets who connects shortly before a greeting with one of his own: he may not hear that one yet', async () => {
+  it('announces heads again for a peer that connects just before an announcement and may miss it', async () => {
     const peer = await openLonePeer({ rebroadcastInterval: 3_600_000 })
     await peer.consensus.log.put(testPin(1))
     peer.meet()
@@ -342,7 +342,7 @@ describe('announcing heads again', () => {
     expect(peer.sent).toHaveLength(3)
   })
 
-  it('greets who comes while a greeting is on its way', async () => {
+  it('announces heads again for a peer that connects while an announcement is being published', async () => {
     let time = 0
     const peer = await openLonePeer({
       rebroadcastInterval: 3_600_000,
@@ -361,7 +361,7 @@ describe('announcing heads again', () => {
     expect(peer.sent).toHaveLength(3)
   })
 
-  it('greets connections with all heads, once for many, and not after a stop', async () => {
+  it('announces all heads once for several new connections, and not after stop', async () => {
     const peer = await openLonePeer({ rebroadcastInterval: 3_600_000 })
     peer.meet()
     await peer.clock.advance(2000)

@@ -5,7 +5,7 @@ import { testCid, testPeer } from '../../contract/values.ts'
 
 const everybody = (): boolean => true
 
-it('keeps the newest heads of a peer, each once, until they count', () => {
+it("keeps an untrusted peer's newest heads, without duplicates, until it becomes trusted", () => {
   const ignored = new IgnoredHeads()
   for (let number = 1; number <= 20; number++) ignored.note(testPeer(1), encodeBroadcast([testCid(number)]))
   ignored.note(testPeer(1), encodeBroadcast([testCid(15), testCid(21)]))
@@ -19,7 +19,7 @@ it('keeps the newest heads of a peer, each once, until they count', () => {
   expect(ignored.take(everybody)).toEqual([])
 })
 
-it('keeps little of very many, and nothing of what is too long or no announcement', () => {
+it('limits the number of remembered peers, and drops oversized or malformed announcements', () => {
   const ignored = new IgnoredHeads()
   ignored.note(testPeer(1), encodeBroadcast(Array.from({ length: 200 }, (_, number) => testCid(number))))
   ignored.note(testPeer(2), new Uint8Array(100).fill(255))

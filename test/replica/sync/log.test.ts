@@ -31,7 +31,7 @@ function watched () {
   return { clock, lines, state }
 }
 
-it('tells of a long sync every few seconds, and once that it is done', async () => {
+it('logs the progress of a long sync every few seconds, and its completion once', async () => {
   const { clock, lines, state } = watched()
   await clock.advance(20_000)
   state.known = 5010
@@ -49,7 +49,7 @@ it('tells of a long sync every few seconds, and once that it is done', async () 
   ])
 })
 
-it('is silent while few blocks are under way, and tells of a standstill once a minute', async () => {
+it('logs nothing while few blocks are in transit, and logs a stall once a minute', async () => {
   const { clock, lines, state } = watched()
   for (let look = 0; look < 20; look++) {
     state.synced += 5

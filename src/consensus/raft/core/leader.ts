@@ -1,9 +1,11 @@
-/** What a member does in a term that it leads: append, commit, confirm reads, change the voters, and hand over. */
+/**
+ * The leader role for one term: appends and commits entries, confirms reads, changes voters and transfers leadership.
+ */
 import type { Call, EntryContent, Position, Response } from './messages.ts'
 import { majorityOf } from './messages.ts'
 import { type LeaderContext, Replication } from './replication.ts'
 
-/** A read may be answered once it is confirmed, from a state that has come to its position. */
+/** A pending read. It may be served once it is confirmed and the state machine has reached its position. */
 export interface Read extends Position {
   readonly number: number
 }
@@ -14,7 +16,7 @@ export class Leader {
   /** Index of the first entry of this term. */
   readonly #first: number
   #reads = 0
-  /** A voter that was removed is sent the log for a little longer, so that it learns of it. */
+  /** A removed voter that keeps receiving the log for a short time, so that it learns of its removal. */
   #parting: { readonly voter: string, readonly until: number } | undefined
   #transfer: { readonly until: number, isAsked: boolean } | undefined
 
@@ -30,18 +32,21 @@ export class Leader {
     return this.#followers
   }
 
-  /** False while it hands over. Nothing may be proposed then. */
+  /** False during a leadership transfer, when nothing may be proposed. */
   get isOpen (): boolean {
     return this.#transfer === undefined
   }
 
-  /** One change at a time, and none before an entry of this term is committed: two majorities must always overlap. */
+  /**
+   * Allows one membership change at a time, and none before an entry of this term is committed, so that old and new
+   * majorities always overlap.
+   */
   get mayChangeVoters (): boolean {
     const { log } = this.#context
     return this.isOpen && log.configuration.index <= log.commit && this.#first <= log.commit
   }
 
-  /** The majority has been silent for a whole lease, or this member's own removal is committed. */
+  /** True if no majority has responded within the lease timeout, or this member's own removal is committed. */
   get mustStepDown (): boolean {
     const { self, log, settings, now } = this.#context
     const { index, voters } = log.configuration
@@ -53,14 +58,14 @@ export class Leader {
     return this.#append({ kind: 'command', data })
   }
 
-  /** Only while `mayChangeVoters`, and for one that is no voter. */
+  /** Adds a voter. Requires `mayChangeVoters`, and the peer must not be a voter yet. */
   addVoter (voter: string): Position {
     const position = this.#setVoters([...this.#context.log.configuration.voters, voter])
     this.#followers.set(voter, new Replication(this.#context, voter))
     return position
   }
 
-  /** Only while `mayChangeVoters`, and not for the last one. */
+  /** Removes a voter. Requires `mayChangeVoters`, and it must not be the last voter. */
   removeVoter (voter: string): Position {
     const { log, settings, now } = this.#context
     const position = this.#setVoters(log.configuration.voters.filter((each) => each !== voter))
@@ -68,7 +73,7 @@ export class Leader {
     return position
   }
 
-  /** Begins a round of heartbeats. No clock has a part in the confirmation. */
+  /** Starts a read, which the next round of heartbeats confirms. The confirmation does not depend on clocks. */
   read (): Read {
     const { log, term } = this.#context
     return { number: ++this.#reads, index: Math.max(log.commit, this.#first), term }
@@ -78,7 +83,9 @@ export class Leader {
     return index <= this.#context.log.commit && this.#ofMajority(number, ({ confirmed }) => confirmed) >= number
   }
 
-  /** Has the first follower with the whole log begin an election. If none wins in time, this leader goes on. */
+  /**
+   * Asks the first follower that has the whole log to start an election. If none wins in time, this leader continues.
+   */
   transfer (): void {
     const { now, settings } = this.#context
     this.#transfer ??= { until: now() + settings.electionTimeout, isAsked: false }
@@ -89,7 +96,7 @@ export class Leader {
     this.commit()
   }
 
-  /** A follower accepts more of a long request. That renews the lease, which no read relies on. */
+  /** Renews the lease when a follower accepts more of a long request. Reads do not rely on the lease. */
   sending (voter: string): void {
     const follower = this.#followers.get(voter)
     if (follower !== undefined) follower.heardAt = this.#context.now()
@@ -99,11 +106,11 @@ export class Leader {
     const { log } = this.#context
     if (log.commit === log.last.index) return
     const index = this.#ofMajority(log.durable, ({ match }) => match)
-    // An entry of an earlier term can still be replaced, however many have it.
+    // An entry of an earlier term can still be overwritten, no matter how many voters have it.
     if (index >= this.#first) log.commitTo(index)
   }
 
-  /** Sends what is due. */
+  /** Sends the heartbeats and entries that are due. */
   send (): void {
     if (this.#parting !== undefined && this.#context.now() > this.#parting.until) this.#endParting()
     for (const follower of this.#followers.values()) follower.send(this.#reads)
@@ -139,7 +146,7 @@ export class Leader {
     return entry
   }
 
-  /** The highest value that a majority of the voters has reached. */
+  /** Returns the highest value that a majority of the voters has reached. */
   #ofMajority (own: number, of: (follower: Replication) => number): number {
     const { voters } = this.#context.log.configuration
     const values = voters.map((voter) => {

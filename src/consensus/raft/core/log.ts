@@ -1,12 +1,12 @@
-/** The log of one member in memory: its entries, how far they are committed, and how far they are on the disk. */
+/** A member's in-memory Raft log: its entries, the commit index and the last persisted index. */
 import { equals } from 'multiformats/bytes'
 import type { Configuration, Entry, LogState, Position, Snapshot } from './messages.ts'
 import { sameVoters } from './messages.ts'
 
-/** About what an entry takes in memory. */
+/** Estimates the memory use of an entry in bytes. */
 export const weightOf = (entry: Entry): number => 200 + (entry.kind === 'command' ? entry.data.length : 0)
 
-/** Weight of the entries that are kept behind a snapshot, at most. */
+/** Maximum total weight of the trailing entries kept after compaction. */
 const maxTrailingWeight = 64 << 20
 
 export function sameContent (one: Entry, other: Entry): boolean {
@@ -19,12 +19,12 @@ export class RaftLog {
   #snapshot: Snapshot
   #base: Position
   #entries: Entry[] = []
-  /** Those that came after the snapshot. */
+  /** Configurations appended after the snapshot. */
   #configurations: Configuration[] = []
   #commit: number
-  /** The last index that is on the disk. */
+  /** The last index that is on disk. */
   #durable: number
-  /** The last index that is on the disk once the running write has ended. */
+  /** The last index that will be on disk when the write in progress completes. */
   #handedOut: number
   #isChanged: boolean
 
@@ -54,14 +54,14 @@ export class RaftLog {
   get durable (): number {
     return this.#durable
   }
-  /** How far entries may be applied. A state that was ahead of its own log would not fit it after a crash. */
+  /** The highest index that may be applied. A state ahead of the persisted log would not match it after a crash. */
   get applicable (): number {
     return Math.min(this.#commit, this.#durable)
   }
   get isChanged (): boolean {
     return this.#isChanged
   }
-  /** The newest one, committed or not. */
+  /** The latest configuration, whether committed or not. */
   get configuration (): Configuration {
     return this.#configurations.at(-1) ?? this.#snapshot.configuration
   }
@@ -88,7 +88,7 @@ export class RaftLog {
     return this.termAt(index) === term
   }
 
-  /** Entries from one index to another, both included. It ends early with the one that reaches `maxWeight`. */
+  /** Returns the entries from `from` to `to`, inclusive. Stops early after the entry that reaches `maxWeight`. */
   slice (from: number, to: number, maxWeight = Infinity): readonly Entry[] {
     const entries: Entry[] = []
     for (let index = from, weight = 0; index <= to && weight < maxWeight; index++) {
@@ -108,7 +108,10 @@ export class RaftLog {
     this.#isChanged = true
   }
 
-  /** Takes the entries of a leader. Returns the index at which they contradict what cannot change, if they do. */
+  /**
+   * Merges a leader's entries into the log. Returns the index of the first entry that conflicts with immutable history,
+   * if any.
+   */
   merge (entries: readonly Entry[]): number | undefined {
     for (const entry of entries) {
       if (entry.index === this.#base.index && entry.term !== this.#base.term) return entry.index
@@ -129,9 +132,9 @@ export class RaftLog {
     this.#commit = Math.max(this.#commit, index)
   }
 
-  /** Takes the snapshot of a leader. */
+  /** Installs a snapshot from the leader. */
   install (snapshot: Snapshot): void {
-    // Entries after it may have been acknowledged, so a log that has come as far stays.
+    // Keep a log that already reaches the snapshot, because later entries may have been acknowledged.
     if (snapshot.index > this.#commit && !this.has(snapshot)) {
       this.#truncateAfter(this.#commit)
       this.#entries = []
@@ -141,14 +144,14 @@ export class RaftLog {
     this.commitTo(snapshot.index)
   }
 
-  /** What a snapshot of the state at this applied index stands for. Undefined where there is one as new. */
+  /** Returns the metadata for a snapshot at `index`, or undefined if the current snapshot already covers it. */
   snapshotAt (index: number): Snapshot | undefined {
     const term = this.termAt(index)
     if (term === undefined || index <= this.#snapshot.index) return undefined
     return { index, term, configuration: this.configurationAt(index) }
   }
 
-  /** Takes a snapshot of this member's own state, and drops the entries up to `unneeded`. */
+  /** Records a snapshot of this member's own state, and drops the entries up to `unneeded`. */
   compact (snapshot: Snapshot, unneeded: number): void {
     if (snapshot.index <= this.#snapshot.index) return
     let base = this.entryAt(snapshot.index)
@@ -165,7 +168,7 @@ export class RaftLog {
     this.#isChanged = true
   }
 
-  /** What the disk lacks. `written` must follow before the next call. */
+  /** Returns the changes that are not yet on disk. `written` must be called before the next call. */
   takeChanges (): LogState {
     const lastIndex = this.last.index
     const entries = this.slice(Math.max(this.#handedOut, this.#base.index) + 1, lastIndex)

@@ -1,4 +1,4 @@
-/** What the members of a Raft cluster say to each other, and what they keep. A member is named by its peer ID as text. */
+/** The messages and persistent state of Raft. Members are identified by their peer ID string. */
 
 export interface Position {
   readonly index: number
@@ -12,13 +12,15 @@ export type EntryContent =
 
 export type Entry = Position & EntryContent
 
-/** Who votes, and the index of the entry that says so. It holds from the moment when that entry is appended. */
+/** The set of voters and the index of the entry that defines it. Takes effect as soon as that entry is appended. */
 export interface Configuration {
   readonly index: number
   readonly voters: readonly string[]
 }
 
-/** Stands for all entries up to its position. The state itself is kept outside the algorithm. */
+/**
+ * Snapshot metadata, which replaces all entries up to its position. The state itself is stored outside the algorithm.
+ */
 export interface Snapshot extends Position {
   readonly configuration: Configuration
 }
@@ -35,7 +37,7 @@ export interface VoteRequest {
   readonly kind: 'vote' | 'pre-vote'
   readonly term: number
   readonly last: Position
-  /** The leader has asked for this election. */
+  /** True if the leader requested this election to transfer leadership. */
   readonly isTransfer: boolean
 }
 
@@ -49,43 +51,43 @@ export type Request = AppendRequest | VoteRequest | SnapshotRequest | { readonly
 
 export interface Response {
   readonly term: number
-  /** The entries or the snapshot were taken, or the vote was granted. */
+  /** True if the entries or the snapshot were accepted, or the vote was granted. */
   readonly success: boolean
-  /** Where the log of the one who answers ends. Only answers to an append carry it. */
+  /** The last index of the responder's log. Only set in responses to an append. */
   readonly lastIndex: number
-  /** The term of that entry. Only responses to a probe carry it, and not those of Go or of pinswarm 0.2.0. */
+  /** The term of the last entry. Only set in responses to a probe, and not by Go peers or pinswarm 0.2.0. */
   readonly lastTerm?: number | undefined
 }
 
-/** A request on its way out. Its outcome is reported with this very object. */
+/** An outgoing request. Its outcome must be reported with this same object. */
 export interface Call {
   readonly to: string
   readonly request: Request
-  /** Of a heartbeat: the newest read that its answer confirms. */
+  /** For heartbeats: the latest read that the response confirms. */
   readonly read?: number
 }
 
-/** What a member must not forget, besides its log. */
+/** The state that a member must persist in addition to its log. */
 export interface HardState {
   readonly term: number
   readonly votedFor: string | undefined
   /**
-   * It has not reached the end of a leader's log yet. Until then its configuration is one of the past, which may name it
-   * from an earlier membership, even as the only voter. So it begins no election.
+   * True until the member has caught up with a leader's log. Until then it starts no elections, because its
+   * configuration is outdated and may list it from an earlier membership, even as the only voter.
    */
   readonly isJoining: boolean
 }
 
-/** The log holds the entries after `base`, up to `lastIndex`. It may reach back behind the snapshot. */
+/** The log holds the entries after `base`, up to `lastIndex`. It may start before the snapshot. */
 export interface LogState {
   readonly snapshot: Snapshot
   readonly base: Position
   readonly lastIndex: number
-  /** All of them when the state is loaded. In a write, those that are new or replace others. */
+  /** All entries when the state is loaded. In a write, only the new or overwritten ones. */
   readonly entries: readonly Entry[]
 }
 
-/** Written whole or not at all. */
+/** The persistent state of a member, written atomically. */
 export type DurableState = HardState & LogState
 
 export const origin: Position = { index: 0, term: 0 }
@@ -96,7 +98,7 @@ export const importPosition: Position = { index: 2, term: 1 }
 export const isImport = ({ index, term }: Position): boolean =>
   index === importPosition.index && term === importPosition.term
 
-/** The state of a member that waits to be added to a cluster. */
+/** The initial state of a member that is waiting to be added to a cluster. */
 export const joiningState: DurableState = {
   term: 0,
   votedFor: undefined,
@@ -107,7 +109,7 @@ export const joiningState: DurableState = {
   entries: []
 }
 
-/** The state with which each founder of a cluster begins. */
+/** Returns the initial state of each founding member of a cluster. */
 export const foundingState = (voters: readonly string[]): DurableState => ({
   ...joiningState,
   term: 1,
@@ -121,6 +123,8 @@ export const isHeartbeat = (request: Request): boolean =>
 
 export const majorityOf = (voters: readonly string[]): number => Math.floor(voters.length / 2) + 1
 
-/** Each founder writes the first configuration by itself, in an order of its own. */
+/**
+ * Compares voters regardless of order, because each founding member writes the first configuration in its own order.
+ */
 export const sameVoters = (one: readonly string[], other: readonly string[]): boolean =>
   one.length === other.length && one.every((voter) => other.includes(voter))

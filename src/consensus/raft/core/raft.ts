@@ -1,6 +1,6 @@
 /**
- * One member of a Raft cluster, as a state machine without I/O or timers. Its host tells it the time, what arrives, and
- * what has been written. After that the host takes from `drain` what is to be sent and written.
+ * One member of a Raft cluster, as a state machine without I/O or timers. The host feeds it the time, incoming messages
+ * and completed writes, then calls `drain` to get the messages to send and the state to write.
  */
 import { Leader } from './leader.ts'
 import { RaftLog } from './log.ts'
@@ -19,32 +19,34 @@ import type {
 import { isHeartbeat, isImport, majorityOf } from './messages.ts'
 import { heartbeatInterval, type RaftSettings } from './settings.ts'
 
-/** A leader steps down when one write takes so many heartbeat timeouts, since it can apply nothing meanwhile. */
+/** A leader steps down if one write takes this many heartbeat timeouts, since it cannot apply anything meanwhile. */
 const stalledDisk = 10
-/** Heartbeat timeouts in which the known voters would have elected a leader. */
+/** Number of heartbeat timeouts within which the known voters would have elected a leader. */
 const strangersWait = 3
 
 export type Role = 'follower' | 'candidate' | 'leader'
 
-/** `Token` is whatever the host needs to find the caller again. */
+/** An action for the host to perform. `Token` is an opaque value that identifies the caller to the host. */
 export type Output<Token> =
-  /** The host reports each with `answered`, also when it fails or takes too long. */
+  /** The host must report the outcome with `answered`, even if the call fails or times out. */
   | { readonly kind: 'call', readonly call: Call }
-  /** No response: the caller leads another cluster, and gets an error. */
+  /** `response` is undefined if the caller leads another cluster. The caller then gets an error. */
   | { readonly kind: 'reply', readonly token: Token, readonly response: Response | undefined }
-  /** The host reports it with `written` once it is on the disk itself. If that fails, it begins anew from the disk. */
+  /**
+   * The host calls `written` once the state is fsynced. If the write fails, the host restarts from the state on disk.
+   */
   | { readonly kind: 'write', readonly state: DurableState }
   | { readonly kind: 'warning', readonly message: string }
-  /** The log of this leader has another history than ours. The host must stop. */
+  /** The leader's log has a different history than the local one. The host must stop. */
   | { readonly kind: 'conflict', readonly leader: string, readonly index: number }
 
 export interface RaftComponents {
   readonly self: string
   readonly state: DurableState
-  /** How far the host has applied the log. */
+  /** The last index that the host has applied. */
   readonly applied: number
   readonly settings: RaftSettings
-  /** In [0, 1). */
+  /** Returns a random number in [0, 1). */
   readonly random: () => number
 }
 
@@ -66,13 +68,13 @@ export class Raft<Token> {
   #leaderCommit = 0
   #isFoundingCompared = false
   #isImportCompared = false
-  /** Ms since the start. It never goes back, and never jumps. */
+  /** Milliseconds since the start. Monotonic, and never jumps. */
   #now = 0
   #clock: number | undefined
   #heardAt = 0
   #electionAt = 0
   #outputs: Array<Output<Token>> = []
-  /** What waits for the next write, and for the one that runs. */
+  /** Callbacks waiting for the next write, and for the write in progress. */
   #afterNextWrite: Array<() => void> = []
   #writing: { readonly since: number, readonly after: Array<() => void> } | undefined
 
@@ -98,11 +100,11 @@ export class Raft<Token> {
   get leader (): string | undefined {
     return this.#leader
   }
-  /** What only a leader can do. It is another object in each term. */
+  /** The leader role, if this member is the leader. A new object is created for each term. */
   get leading (): Leader | undefined {
     return this.#leading
   }
-  /** The highest commit that a leader has told of. It may be beyond this log. */
+  /** The highest commit index received from a leader. May be beyond the end of the local log. */
   get leaderCommit (): number {
     return this.#leaderCommit
   }
@@ -110,7 +112,10 @@ export class Raft<Token> {
     return this.#now
   }
 
-  /** `clock` is in ms. A jump counts as one heartbeat: a process that stood still has not heard what waits for it. */
+  /**
+   * Advances time to `clock` (in ms). A jump counts as one heartbeat interval, because a suspended process has not yet
+   * read its pending messages.
+   */
   tick (clock: number): void {
     const settings = this.#settings
     this.#now += Math.min(Math.max(0, clock - (this.#clock ?? clock)), heartbeatInterval(settings))
@@ -124,7 +129,7 @@ export class Raft<Token> {
     if (this.#now >= this.#electionAt && this.#writing === undefined) this.#campaign('pre-vote')
   }
 
-  /** The host hands over a snapshot's request only when the snapshot itself is on the disk. */
+  /** Handles a request. The host passes a snapshot request only after the snapshot data is on disk. */
   receive (from: string, request: Request, token: Token): void {
     if (request.kind === 'timeout-now') {
       if (from === this.#leader) this.#campaign('vote', true)
@@ -137,21 +142,25 @@ export class Raft<Token> {
     const reply = (): void => {
       this.#outputs.push({ kind: 'reply', token, response })
     }
-    // These two promise nothing, so a slow disk need not cost the leader its lease.
+    // Heartbeat and pre-vote replies promise nothing, so they skip the disk wait, which could cost the leader its
+    // lease.
     if (isHeartbeat(request) || request.kind === 'pre-vote') reply()
     else this.#whenDurable(reply)
   }
 
-  /** Part of a long request has arrived. From the leader it counts as a heartbeat, since those may be queued behind it. */
+  /**
+   * Reports that part of a long request has arrived. From the leader, this counts as a heartbeat, since real heartbeats
+   * may be queued behind the request.
+   */
   receiving (from: string): void {
     if (from === this.#leader) this.#follow(this.term, from)
   }
 
-  /** No response: the call has failed. */
+  /** Handles the outcome of a call. `response` is undefined if the call failed. */
   answered (call: Call, response: Response | undefined): void {
     const { to, request } = call
     if (request.kind === 'timeout-now') return
-    // The answer to a pre-vote may repeat the term that was asked for, which nobody has begun.
+    // A pre-vote response may echo the proposed term, which has not actually started.
     const isEcho = request.kind === 'pre-vote' && response?.term === request.term
     if (response !== undefined && response.term > this.term && !isEcho) this.#follow(response.term, undefined)
     else if (request.kind === 'append' || request.kind === 'snapshot') {
@@ -167,21 +176,21 @@ export class Raft<Token> {
     for (const step of after) step()
   }
 
-  /** A leader has said in another way than by an append that this position is committed. */
+  /** Commits up to a position that the leader reported as committed outside of an append. */
   learnCommit (position: Position): void {
     if (this.log.has(position)) this.log.commitTo(position.index)
   }
 
   /**
-   * The host has this snapshot of its state on the disk. A leader keeps what a follower still lacks: a Go peer merges a
-   * snapshot into what it has, and so misses removals.
+   * Compacts the log after the host has persisted this snapshot. A leader keeps the entries that a follower still
+   * lacks, because a Go peer merges a snapshot into its existing state and would miss removals.
    */
   compact (snapshot: Snapshot): void {
     const matches = Array.from(this.#leading?.followers.values() ?? [], ({ match }) => match)
     this.log.compact(snapshot, Math.min(snapshot.index - this.#settings.trailingLogs, ...matches))
   }
 
-  /** All that came since the last call shares one write, and one append for each follower. */
+  /** Returns the pending outputs. All changes since the last call share one write, and one append per follower. */
   drain (): ReadonlyArray<Output<Token>> {
     if (this.#writing === undefined && this.#isChanged) {
       this.#writing = { since: this.#now, after: this.#afterNextWrite }
@@ -205,8 +214,9 @@ export class Raft<Token> {
   }
 
   /**
-   * Who is no voter may belong to another cluster. But it may also have joined while this member was away, and be the
-   * only one who can lead. So it is heard once there has been no leader for a while. Nobody joins a sole voter unseen.
+   * Returns true if messages from this peer must be refused. A non-voter may belong to another cluster. It may also
+   * have joined while this member was offline and be the only possible leader, so it is accepted after a period without
+   * a leader. A sole voter never accepts one, since no peer can join without its knowledge.
    */
   #isStranger (member: string): boolean {
     if (this.isJoining || member === this.#leader || this.log.configuration.voters.includes(member)) return false
@@ -228,9 +238,10 @@ export class Raft<Token> {
     const { log } = this
     this.#leaderCommit = Math.max(this.#leaderCommit, commit)
     if (previous.index >= log.base.index && !log.has(previous)) return false
-    // Founders with different voters have different first entries at one position. A rejection brings the leader's.
+    // Founders with different voter lists have different first entries. Rejecting makes the leader send its own for
+    // comparison.
     if (previous.index === 1 && log.last.index === 1 && log.commit === 0 && !this.#isFoundingCompared) return false
-    // All imports have the same position. A rejection brings the leader's snapshot, which the host compares.
+    // All imports have the same position. Rejecting makes the leader send its snapshot, which the host compares.
     if (isImport(previous) && isImport(log.last) && !this.#isImportCompared) return false
     this.#isFoundingCompared = true
     const index = log.merge(entries)
@@ -261,17 +272,17 @@ export class Raft<Token> {
 
   #campaign (kind: VoteRequest['kind'], isTransfer = false): void {
     const { log } = this
-    // A pre-vote disturbs nobody, so it is repeated soon. Go's followers refuse it for up to three timeouts.
+    // A pre-vote is not disruptive, so it is retried soon. Go followers refuse it for up to three timeouts.
     this.#postponeElection(this.#settings.electionTimeout / (kind === 'vote' ? 1 : 5))
-    // A member whose removal is not committed may be the only one who can commit it.
-    // The change before the newest is committed, also where a restart has made this member forget that.
+    // A member whose removal is not committed may be the only one that can commit it. The second-latest configuration
+    // is always committed, even if a restart has reset this member's commit index.
     const committed = log.configurationAt(Math.max(log.commit, log.configuration.index - 1))
     const isVoter = [log.configuration, committed].some(({ voters }) => voters.includes(this.#self))
     if (this.isJoining || !isVoter) return
     const request = { kind, term: this.term + 1, last: { index: log.last.index, term: log.last.term }, isTransfer }
     this.#leader = undefined
     if (kind === 'vote') this.#keep({ term: request.term, votedFor: this.#self })
-    // Late answers to the same pre-vote still count, or a slow network would never have an election.
+    // Late responses to the same pre-vote still count, or a slow network would never reach an election.
     if (kind === 'vote' || this.#election?.request.kind !== kind) this.#election = { request, granted: new Set() }
     const asked = this.#election.request
     this.#whenDurable(() => {
@@ -306,7 +317,7 @@ export class Raft<Token> {
 
   #follow (term: number, leader: string | undefined): void {
     if (term > this.term) this.#keep({ term, votedFor: undefined })
-    // A new term alone is no sign of a leader. Otherwise a stranger would be given the vote, and then be refused.
+    // A new term alone does not count as leader contact. Otherwise a non-voter would get the vote and then be refused.
     if (leader !== undefined || this.#leading !== undefined) this.#heardAt = this.#now
     this.#leading = this.#election = undefined
     this.#leader = leader
@@ -322,7 +333,7 @@ export class Raft<Token> {
     this.#isHardChanged = true
   }
 
-  /** Runs the step once all that this member knows now is on the disk. */
+  /** Runs `step` once the member's current state is on disk. */
   #whenDurable (step: () => void): void {
     if (this.#isChanged) this.#afterNextWrite.push(step)
     else if (this.#writing === undefined) step()

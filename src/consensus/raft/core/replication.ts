@@ -1,18 +1,18 @@
-/** How a leader brings its log to one follower. */
+/** Replicates the leader's log to one follower. */
 import { backoffTime } from '../../../async/backoff.ts'
 import type { RaftLog } from './log.ts'
 import type { Call, Request, Response } from './messages.ts'
 import { origin } from './messages.ts'
 import { heartbeatInterval, type RaftSettings } from './settings.ts'
 
-/** Appends that may be unanswered once the follower's log is known to fit. */
+/** Maximum number of appends in flight once the follower's log is known to match. */
 const pipelineDepth = 16
-/** Weight of the entries from which on an append takes no more. */
+/** An append takes no more entries once their total weight reaches this. */
 const maxAppendWeight = 512 << 10
-/** Ms after the first failure. */
+/** Backoff in ms after the first failure. */
 const firstBackoff = 10
 
-/** What the parts of a leader share. */
+/** State shared by the leader and its replications. */
 export interface LeaderContext {
   readonly self: string
   readonly term: number
@@ -25,7 +25,7 @@ export interface LeaderContext {
 
 interface Flight {
   readonly call: Call
-  /** `next` and `match` at the time when it was sent. */
+  /** The values of `next` and `match` when the call was sent. */
   readonly next: number
   readonly match: number
 }
@@ -34,13 +34,13 @@ export class Replication {
   /** The last index that the follower is known to have. */
   match = 0
   heardAt: number
-  /** The newest read that it has confirmed. */
+  /** The latest read that the follower has confirmed. */
   confirmed = 0
   readonly #context: LeaderContext
   readonly #to: string
   #next: number
   #flights: Flight[] = []
-  /** It is not known where the logs agree, so one append is tried at a time. */
+  /** True while the point at which the logs match is unknown. Only one append is in flight then. */
   #isProbing = true
   #rejections = 0
   #failures = 0
@@ -57,7 +57,7 @@ export class Replication {
     this.heardAt = context.now()
   }
 
-  /** Sends what is due. `read` is the newest read that waits for a heartbeat. */
+  /** Sends the heartbeat and entries that are due. `read` is the latest read waiting for a heartbeat. */
   send (read: number): void {
     const { log, settings, term, send } = this.#context
     const now = this.#context.now()
@@ -71,12 +71,12 @@ export class Replication {
     while (this.#next <= log.last.index && this.#flights.length < (this.#isProbing ? 1 : pipelineDepth)) {
       this.#sendNext()
     }
-    // Heartbeats say nothing of the commit, and a follower that has restarted has forgotten it.
+    // Heartbeats carry no commit index, and a restarted follower has forgotten it, so send an empty append.
     const pause = this.#toldCommit < log.commit ? settings.commitTimeout : settings.heartbeatTimeout / 4
     if (this.#flights.length === 0 && now - this.#appendedAt >= pause) this.#sendNext()
   }
 
-  /** No response: the call has failed. */
+  /** Handles the outcome of a call. `response` is undefined if the call failed. */
   answered (call: Call, response: Response | undefined): void {
     if (response !== undefined) {
       this.heardAt = this.#context.now()
@@ -110,7 +110,7 @@ export class Replication {
     const previousTerm = log.termAt(index)
     if (previousTerm === undefined) return { kind: 'snapshot', term, snapshot: log.snapshot }
     const entries = log.slice(index + 1, index + settings.maxAppendEntries, maxAppendWeight)
-    // A Go follower commits up to this index whatever it has there, also entries that it was never sent in this term.
+    // A Go follower commits whatever it holds up to this index, even entries that were not sent to it in this term.
     const commit = Math.min(log.commit, index + entries.length)
     return { kind: 'append', term, previous: { index, term: previousTerm }, entries, commit }
   }
@@ -129,10 +129,10 @@ export class Replication {
       this.match = 0
     }
     const step = 2 ** this.#rejections++
-    // A Go follower knows the position of its snapshot only as long as no entry follows it.
+    // A Go follower recognizes its snapshot's position only while no entry follows it.
     if (step === 1 && next === match + 1 && lastIndex > match) this.#probeAt(Math.min(lastIndex, log.last.index) + 1)
     else {
-      // The steps double. The beginning of the log is tried before the snapshot is.
+      // Step back exponentially. Try the start of the log before sending the snapshot.
       const floor = Math.min(next - 1, Math.max(log.base.index, this.match) + 1)
       this.#probeAt(Math.max(1, Math.min(lastIndex + 1, Math.max(floor, next - step))))
     }
@@ -145,7 +145,7 @@ export class Replication {
   }
 }
 
-/** The last index that a follower has once it has taken this. */
+/** Returns the follower's last index once it has accepted this request. */
 function endOf (request: Request): number {
   if (request.kind === 'append') return request.previous.index + request.entries.length
   return request.kind === 'snapshot' ? request.snapshot.index : 0

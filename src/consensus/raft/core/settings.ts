@@ -1,15 +1,17 @@
-/** The keys of `consensus.raft` that the algorithm itself needs. Times in ms. */
+/** The `consensus.raft` settings that the core algorithm uses. Times are in ms. */
 export interface RaftSettings {
-  /** Silence of the leader after which a follower looks for another one. Heartbeats go ten times as often. */
+  /**
+   * Time without leader contact after which a follower starts an election. Heartbeats are sent ten times per timeout.
+   */
   readonly heartbeatTimeout: number
-  /** The least time that an election has before the next one begins. */
+  /** Minimum time that an election may take before the next one starts. */
   readonly electionTimeout: number
-  /** Silence of the majority after which a leader steps down. */
+  /** Time without contact to a majority after which a leader steps down. */
   readonly leaderLeaseTimeout: number
-  /** How long the news of a commit waits for entries that would take it along. */
+  /** How long a new commit index waits to be sent along with new entries before it is sent on its own. */
   readonly commitTimeout: number
   readonly maxAppendEntries: number
-  /** Entries that are kept behind a snapshot. */
+  /** Number of already snapshotted entries that are kept in the log. */
   readonly trailingLogs: number
 }
 
@@ -22,9 +24,9 @@ export const defaultRaftSettings: RaftSettings = {
   trailingLogs: 10_240
 }
 
-/** A lease has room for five heartbeats, however short it is. */
+/** Returns the heartbeat interval. At least five heartbeats fit into a lease, however short it is. */
 export const heartbeatInterval = ({ heartbeatTimeout, leaderLeaseTimeout }: RaftSettings): number =>
   Math.min(heartbeatTimeout / 10, leaderLeaseTimeout / 5)
 
-/** How often the algorithm wants to be told the time. */
+/** Returns the interval at which the host should call `tick`. */
 export const tickInterval = (settings: RaftSettings): number => heartbeatInterval(settings) / 4

@@ -1,4 +1,4 @@
-/** Sends the frames of Raft to other members. */
+/** Sends Raft requests to other members. */
 import { onAbort } from '../../../async/signals.ts'
 import type { AbortOptions, Clock } from '../../../component.ts'
 import { decode, encode } from '../../../encoding/msgpack/msgpack.ts'
@@ -16,7 +16,7 @@ export class RaftClient {
   readonly #self: string
   readonly #clock: Clock
   readonly #timeout: number
-  readonly #lanes = new Map<string, Lane>()
+  readonly #pipelines = new Map<string, Lane>()
 
   constructor (transport: Transport, clock: Clock, networkTimeout: number) {
     this.#transport = transport
@@ -25,20 +25,20 @@ export class RaftClient {
     this.#timeout = networkTimeout
   }
 
-  /** Each kind of request has a stream of its own, so that no heartbeat waits for a disk or a snapshot. */
+  /** Sends a request. Each kind has its own stream, so that heartbeats never wait behind a disk write or a snapshot. */
   async call (to: string, request: Exclude<Request, SnapshotRequest>, onProgress?: () => void): Promise<Response> {
-    const lane = this.#lane(to, isHeartbeat(request) ? 'heartbeat' : request.kind, raftProtocol)
-    return decodeResponse(await lane.call([encodeRequest(this.#self, request)], onProgress))
+    const pipeline = this.#pipeline(to, isHeartbeat(request) ? 'heartbeat' : request.kind, raftProtocol)
+    return decodeResponse(await pipeline.call([encodeRequest(this.#self, request)], onProgress))
   }
 
   /**
-   * Term and last index of a member. Go's and ours tell them when they reject an append of term 0. A Go peer that is in
-   * term 0 itself would take the sender for its leader, so a pre-vote asks for the term first.
+   * Returns a member's term and last index, which both Go and pinswarm report when they reject an append with term 0. A
+   * Go peer that is itself in term 0 would accept the sender as its leader, so a pre-vote queries the term first.
    */
   async probe (to: string): Promise<Response> {
     const ask = async (frame: Frame): Promise<Response> =>
       decodeResponse(
-        await this.#lane(to, 'probe', raftProtocol).call([encodeRequest(this.#self, frame)])
+        await this.#pipeline(to, 'probe', raftProtocol).call([encodeRequest(this.#self, frame)])
       )
     const first = await ask({ kind: 'pre-vote', term: 0, last: origin, isTransfer: false })
     return first.term === 0 ? first : await ask({ kind: 'append', term: 0, previous: origin, entries: [], commit: 0 })
@@ -56,35 +56,35 @@ export class RaftClient {
       yield frame
       yield* chunks
     }
-    const lane = this.#open(to, raftProtocol)
-    const leave = onAbort(options.signal, (reason) => lane.end(reason))
+    const pipeline = this.#open(to, raftProtocol)
+    const removeListener = onAbort(options.signal, (reason) => pipeline.end(reason))
     try {
-      return decodeResponse(await lane.call(parts(), onProgress))
+      return decodeResponse(await pipeline.call(parts(), onProgress))
     } finally {
-      leave()
-      lane.close()
+      removeListener()
+      pipeline.close()
     }
   }
 
   async forward (to: string, changes: readonly Change[]): Promise<Position | undefined> {
-    const lane = this.#lane(to, 'forward', forwardProtocol)
-    return decode(outcomeSchema, await lane.call([encode(changesSchema, changes)]))
+    const pipeline = this.#pipeline(to, 'forward', forwardProtocol)
+    return decode(outcomeSchema, await pipeline.call([encode(changesSchema, changes)]))
   }
 
-  /** Ends all calls. */
+  /** Aborts all calls. */
   reset (): void {
-    for (const lane of this.#lanes.values()) lane.end(new Error('the peer stops'))
-    this.#lanes.clear()
+    for (const pipeline of this.#pipelines.values()) pipeline.end(new Error('the peer stops'))
+    this.#pipelines.clear()
   }
 
-  #lane (to: string, purpose: string, protocol: string): Lane {
+  #pipeline (to: string, purpose: string, protocol: string): Lane {
     const name = `${to} ${purpose}`
-    const open = this.#lanes.get(name)
+    const open = this.#pipelines.get(name)
     if (open?.hasEnded === false) return open
-    for (const [key, { hasEnded }] of this.#lanes) if (hasEnded) this.#lanes.delete(key)
-    const lane = this.#open(to, protocol)
-    this.#lanes.set(name, lane)
-    return lane
+    for (const [key, { hasEnded }] of this.#pipelines) if (hasEnded) this.#pipelines.delete(key)
+    const pipeline = this.#open(to, protocol)
+    this.#pipelines.set(name, pipeline)
+    return pipeline
   }
 
   #open (to: string, protocol: string): Lane {
@@ -96,6 +96,6 @@ export class RaftClient {
   }
 }
 
-/** Whether a call has failed because the other peer does not speak its protocol. */
+/** Returns true if a call failed because the remote peer does not support the protocol. */
 export const isUnspoken = (error: unknown): boolean =>
   error instanceof Error && error.cause instanceof Error && error.cause.name === 'UnsupportedProtocolError'

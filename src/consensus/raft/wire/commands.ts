@@ -1,4 +1,4 @@
-/** Pins and unpins as the entries of Go's log, and the pinset as Go's snapshot. */
+/** Encodes pins and unpins as log entries, and the pinset as a snapshot, in the Go implementation's formats. */
 import { errorText } from '../../../component.ts'
 import type { Field, Schema } from '../../../encoding/msgpack/msgpack.ts'
 import { bytes, decode, encode, int, mapped, str, struct } from '../../../encoding/msgpack/msgpack.ts'
@@ -13,9 +13,9 @@ import { pin as pinSchema, pinFields } from '../../../rpc/types.ts'
 export interface Command {
   readonly pin: Pin
   readonly key: string
-  /** What the pinset keeps of the pin. Undefined: it is removed. */
+  /** The pin as stored in the pinset. Undefined for an unpin. */
   readonly value: Uint8Array | undefined
-  /** The entry's bytes. */
+  /** The encoded log entry. */
   readonly data: Uint8Array
 }
 
@@ -23,8 +23,8 @@ const [pinning, unpinning] = [1, 2]
 const fields = Object.entries(pinFields) as unknown as ReadonlyArray<readonly [keyof Pin, Field<unknown>]>
 
 /**
- * Go decodes every entry into the struct of the one before. A key that is left out keeps its value, so all are written.
- * A map keeps its entries unless it is set to nil, so metadata is written twice: as nil, and then as it is.
+ * Go decodes each entry into the struct of the previous one. An omitted field keeps its old value, so all fields are
+ * written. A map keeps its entries unless it is set to nil, so metadata is written twice: first as nil, then in full.
  */
 const wholePin: Schema<Pin> = {
   ...pinSchema,
@@ -48,10 +48,13 @@ const logOp = struct<{ readonly pin: Pin, readonly type: number }>('LogOp', {
   type: ['p', int]
 })
 
-/** Commands by their bytes, so that a leader need not decode what it has made. */
+/** Caches commands by their bytes, so that a leader need not decode the entries that it encoded. */
 const unapplied = new WeakMap<Uint8Array, Command>()
 
-/** Throws PinRefusedError where the pin is too large. The limit is the CRDT's, so that a pinset can move there. */
+/**
+ * Builds a command. Throws PinRefusedError if the pin exceeds the CRDT's size limit, which keeps pinsets portable to
+ * CRDT.
+ */
 export function makeCommand (pin: Pin, action: 'pin' | 'unpin'): Command {
   const value = action === 'pin' ? encodePin(pin) : undefined
   if (value !== undefined && value.length > maxValueBytes) {
@@ -68,7 +71,7 @@ export function remember (command: Command): Command {
   return command
 }
 
-/** Throws DecodeError. */
+/** Decodes a command. Throws DecodeError if it is malformed. */
 export function readCommand (data: Uint8Array): Command {
   const known = unapplied.get(data)
   if (known !== undefined) {
@@ -111,7 +114,7 @@ export async function* encodeSnapshot (groups: AsyncIterable<readonly SnapshotIt
   for await (const items of groups) yield encode(itemRun, items)
 }
 
-/** The items in groups, as they arrive. Throws DecodeError. */
+/** Yields the snapshot's items in batches as they arrive. Throws DecodeError if they are malformed. */
 export async function* decodeSnapshot (chunks: AsyncIterable<Uint8Array>): AsyncGenerator<readonly SnapshotItem[]> {
   const reader = new ValueReader(chunks)
   for (;;) {

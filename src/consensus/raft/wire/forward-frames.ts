@@ -1,4 +1,4 @@
-/** What a follower of ours asks of a leader of ours: many changes at once, or the position for a confirmed read. */
+/** Requests from a pinswarm follower to a pinswarm leader: a batch of changes, or the position for a confirmed read. */
 import { bytes, list, mapped, optional, type Schema, struct, uint } from '../../../encoding/msgpack/msgpack.ts'
 import type { Position } from '../core/messages.ts'
 import { type Command, readCommand, remember } from './commands.ts'
@@ -8,7 +8,7 @@ export const maxForwarded = 256
 
 export interface Change {
   readonly command: Command
-  /** Nothing is done unless the pin still has this value. */
+  /** If set, the change is skipped unless the pin still has this value. */
   readonly ifStill: Uint8Array | undefined
 }
 
@@ -18,13 +18,15 @@ const command: Schema<Command> = mapped(
   ({ data }) => data
 )
 
-/** An empty list asks for a read. */
+/** A forwarded request. An empty list requests a read. */
 export const changesSchema: Schema<readonly Change[]> = list(
   struct<Change>('Change', { command: ['c', command], ifStill: ['s', optional(bytes)] }),
   maxForwarded
 )
 
-/** A committed position that includes what was asked for. Nil: this member does not lead, and has done nothing. */
+/**
+ * The response: a committed position that includes the request, or nil if the member is not the leader and did nothing.
+ */
 export const outcomeSchema: Schema<Position | undefined> = optional(
   struct<Position>('Position', { index: ['i', uint], term: ['t', uint] })
 )

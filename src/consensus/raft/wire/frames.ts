@@ -1,4 +1,7 @@
-/** Requests and answers in the frames of hashicorp/raft: docs/protocol.md. Keys are sorted, and none is left out. */
+/**
+ * Encodes requests and responses in the hashicorp/raft wire format (docs/protocol.md). Keys are sorted and never
+ * omitted.
+ */
 import { nilList } from '../../../encoding/go/nil.ts'
 import type { Fields, Schema } from '../../../encoding/msgpack/msgpack.ts'
 import {
@@ -23,11 +26,11 @@ export const raftProtocol = '/raft/1.0.0/rpc'
 export const maxFrameBytes = 128 << 20
 export const maxVoters = 1000
 
-/** By the byte that a frame begins with. */
+/** Request kinds, indexed by the first byte of a frame. */
 const kinds = ['append', 'vote', 'snapshot', 'timeout-now', 'pre-vote'] as const
 const entryKinds = ['command', 'noop', undefined, undefined, 'barrier', 'configuration'] as const
 const protocolVersion = 3
-/** Go's zero time. The time of an entry feeds nothing but a figure of Go's. */
+/** Go's zero time. The Go implementation uses an entry's timestamp only for a metric. */
 const noTime = Uint8Array.of(1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 255, 255)
 
 function goStruct<T extends object> (title: string, fields: { readonly [K in keyof T]: Schema<T[K]> }): Schema<T> {
@@ -58,7 +61,7 @@ function voterOf ({ ID, Suffrage }: { readonly ID: string, readonly Suffrage: nu
   }
 }
 
-/** An entry in Go's terms. */
+/** A log entry with the field names of the Go implementation. */
 export interface LogFields {
   readonly Index: number
   readonly Term: number
@@ -115,7 +118,7 @@ const install = goStruct('InstallSnapshot', {
 })
 const timeoutNow = goStruct('TimeoutNow', header)
 
-/** `size` bytes of a snapshot follow its request. */
+/** A request on the wire. A snapshot request is followed by `size` bytes of snapshot data. */
 export type Frame = Exclude<Request, SnapshotRequest> | (SnapshotRequest & { readonly size: number })
 
 export function encodeRequest (self: string, frame: Frame): Uint8Array {
@@ -159,7 +162,10 @@ export function kindOf (type: number | undefined): Request['kind'] {
   return kind
 }
 
-/** The sender that a frame names is not read: the connection proves who it is. Throws DecodeError. */
+/**
+ * Decodes a request, or throws DecodeError. Ignores the sender named in the frame, since the connection authenticates
+ * it.
+ */
 export function decodeRequest (kind: Request['kind'], body: Uint8Array): Frame {
   if (kind === 'timeout-now') return { kind }
   if (kind === 'append') return decodeAppend(body)
@@ -188,18 +194,18 @@ function decodeAppend (body: Uint8Array): AppendRequest {
   return { kind: 'append', term, previous, entries, commit }
 }
 
-const appendAnswer = { ...header, LastLog: uint, NoRetryBackoff: bool, Success: bool, Term: uint }
-const answers = {
-  append: goStruct('answer', appendAnswer),
+const appendResponse = { ...header, LastLog: uint, NoRetryBackoff: bool, Success: bool, Term: uint }
+const responses = {
+  append: goStruct('answer', appendResponse),
   vote: goStruct('answer', { ...header, Granted: bool, Peers: nilable, Term: uint }),
   'pre-vote': goStruct('answer', { ...header, Granted: bool, Term: uint }),
   snapshot: goStruct('answer', { ...header, Success: bool, Term: uint }),
   'timeout-now': timeoutNow
 }
-const probeAnswer = goStruct('answer', { ...appendAnswer, LastLogTerm: uint })
-const anyAnswer = goStruct('answer', { LastLog: uint, LastLogTerm: uint, Granted: bool, Success: bool, Term: uint })
+const probeResponse = goStruct('answer', { ...appendResponse, LastLogTerm: uint })
+const anyResponse = goStruct('answer', { LastLog: uint, LastLogTerm: uint, Granted: bool, Success: bool, Term: uint })
 
-/** The body of an answer. */
+/** Encodes the body of a response. */
 export function encodeResponse (
   self: string,
   kind: Request['kind'],
@@ -218,12 +224,12 @@ export function encodeResponse (
     NoRetryBackoff: !success,
     Peers: undefined
   }
-  const schema = kind === 'append' && lastTerm !== undefined ? probeAnswer : answers[kind]
+  const schema = kind === 'append' && lastTerm !== undefined ? probeResponse : responses[kind]
   return encode<typeof fields>(schema as never, fields)
 }
 
 export function decodeResponse (body: Uint8Array): Response {
-  const { Term, Success, Granted, LastLog, LastLogTerm } = decode(anyAnswer, body)
+  const { Term, Success, Granted, LastLog, LastLogTerm } = decode(anyResponse, body)
   const response = { term: Term, success: Success || Granted, lastIndex: LastLog }
   return LastLogTerm === 0 ? response : { ...response, lastTerm: LastLogTerm }
 }

@@ -1,4 +1,7 @@
-/** Calls over one stream that stays open. Answers come in the order of the calls: an error's text, and then a body. */
+/**
+ * Pipelines calls over one long-lived stream. Responses arrive in call order, each as an error string followed by a
+ * body.
+ */
 import { Mutex } from '../../../async/mutex.ts'
 import { alarm, onAbort, TimeoutError, withTimeout } from '../../../async/signals.ts'
 import type { AbortOptions, Clock } from '../../../component.ts'
@@ -10,8 +13,8 @@ import { RpcError } from '../../../errors.ts'
 import type { ByteStream } from '../../../transport/transport.ts'
 import { NotTakenError } from '../errors.ts'
 
-const maxAnswerBytes = 64 << 10
-/** Calls of one stream that are worked on at a time. Further ones are not read. */
+const maxResponseBytes = 64 << 10
+/** Maximum number of calls handled concurrently per stream. Further calls are not read until one finishes. */
 const maxUnanswered = 64
 const [noError, noBody] = [encode(str, ''), Uint8Array.of(0xc0)]
 
@@ -19,7 +22,7 @@ const [noError, noBody] = [encode(str, ''), Uint8Array.of(0xc0)]
 const sliceBytes = 32 << 10
 /** Bytes that a link must carry within one timeout, as in Go. */
 const timeoutScale = 256 << 10
-/** The most written bytes that are assumed to wait in buffers while a write is blocked. */
+/** Maximum number of written bytes assumed to be in buffers while a write is blocked. */
 const maxBuffered = 2 << 20
 
 interface PendingCall extends PromiseWithResolvers<Uint8Array> {
@@ -28,8 +31,8 @@ interface PendingCall extends PromiseWithResolvers<Uint8Array> {
 }
 
 /**
- * One failure ends the lane, and all calls that wait. Only the oldest call can time out, and only while it makes no
- * progress: a slow link may take any time.
+ * The client side of a pipeline. One failure ends it and rejects all pending calls. Only the oldest call can time out,
+ * and only while it makes no progress, so a slow link may take arbitrarily long.
  */
 export class Lane {
   readonly #clock: Clock
@@ -52,8 +55,9 @@ export class Lane {
   }
 
   /**
-   * The body of the answer. NotTakenError: nothing was sent. RpcError: the other side has answered with an error.
-   * `onProgress` is called for each slice of a long request, and ends the lane if it throws.
+   * Sends a request and returns the response body. Throws NotAcceptedError if nothing was sent, and RpcError if the
+   * peer responded with an error. `onProgress` is called for each slice of a long request, and ends the pipeline if it
+   * throws.
    */
   async call (parts: Iterable<Uint8Array> | AsyncIterable<Uint8Array>, onProgress?: () => void): Promise<Uint8Array> {
     let stream: ByteStream
@@ -84,7 +88,7 @@ export class Lane {
     return await call.promise
   }
 
-  /** Once all is answered. Go logs an error for a stream that is reset instead. */
+  /** Closes the stream gracefully after the last response. Go logs an error if the stream is reset instead. */
   close (): void {
     this.#stream.then(async (stream) => await stream.closeWrite()).catch((error: unknown) => this.end(error))
   }
@@ -95,7 +99,10 @@ export class Lane {
     this.#stopTimer?.()
   }
 
-  /** Written bytes may still be on their way, and Go restores a snapshot before it responds. Both extend the time. */
+  /**
+   * Restarts the timeout, scaled by the request size: written bytes may still be in transit, and Go restores a snapshot
+   * before it responds.
+   */
   #restartTimer (): void {
     this.#stopTimer?.()
     const [oldest] = this.#waiting
@@ -110,7 +117,7 @@ export class Lane {
     onAbort(this.#ended.signal, (reason) => stream.abort(new Error(errorText(reason))))
     const reader = new ValueReader(stream.source)
     for (;;) {
-      const [error, body] = [await reader.next(maxAnswerBytes), await reader.next(maxAnswerBytes)]
+      const [error, body] = [await reader.next(maxResponseBytes), await reader.next(maxResponseBytes)]
       if (error === undefined || body === undefined) throw new Error('the member has closed the stream')
       const text = decode(str, error)
       const waiting = this.#waiting.shift()
@@ -122,10 +129,10 @@ export class Lane {
   }
 }
 
-/** Reads one call and begins to work on it. Undefined at the end of the stream. */
+/** Reads one call and starts handling it. Returns undefined at the end of the stream. */
 export type CallReader = (reader: ValueReader) => Promise<{ readonly answer: Promise<Uint8Array> } | undefined>
 
-/** The other end. It reads on while answers are pending, so that many appends share one write to the disk. */
+/** Serves a pipeline. Keeps reading while responses are pending, so that many appends share one disk write. */
 export async function serveLane (stream: ByteStream, reader: ValueReader, next: CallReader): Promise<void> {
   const reset = (error: unknown): void => stream.abort(new Error(errorText(error)))
   const writes = new Mutex()

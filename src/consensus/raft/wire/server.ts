@@ -1,4 +1,4 @@
-/** Takes the frames of Raft from other members. */
+/** Receives Raft requests from other members. */
 import type { Startable } from '../../../component.ts'
 import { decode, encode } from '../../../encoding/msgpack/msgpack.ts'
 import { ValueReader } from '../../../encoding/msgpack/value-reader.ts'
@@ -11,7 +11,7 @@ import { type CallReader, serveLane } from './pipeline.ts'
 
 export interface RaftHandlers {
   readonly request: (from: string, request: Request) => Promise<Response>
-  /** Reads all chunks, or rejects. The request itself follows. */
+  /** Must consume all chunks of the snapshot, or reject. `request` is called afterwards. */
   readonly snapshot: (from: string, request: SnapshotRequest, chunks: AsyncIterable<Uint8Array>) => Promise<void>
   /** Called when another part of a long append or a snapshot has arrived. */
   readonly progress: (from: string) => void
