@@ -98,8 +98,7 @@ const masked = (shown: string): string =>
       'freespace: N |'
     )
 /** Removes Go log lines from stderr. */
-const withoutLogs = (stderr: string): string =>
-  stderr.split('\n').filter((line) => !/^\d{4}-\d\d-\d\dT/.test(line)).join('\n')
+const noLogs = (raw: string): string => raw.split('\n').filter((line) => !/^\d{4}-\d\d-\d\dT/.test(line)).join('\n')
 
 const present = has('go', 'kubo')
 
@@ -154,11 +153,11 @@ describe.skipIf(!present)(
         text(child.stderr),
         once(child, 'close') as Promise<[number | null]>
       ])
-      return [code, masked(stdout), withoutLogs(stderr)]
+      return [code, masked(stdout), noLogs(stderr)]
     }
     const ourRun = async (args: readonly string[]): Promise<readonly [number | null, string, string]> => {
       const { code, stdout, stderr } = await run('ipfs-cluster-ctl', args, { cwd })
-      return [code, masked(stdout.toString()), withoutLogs(stderr)]
+      return [code, masked(stdout.toString()), noLogs(stderr)]
     }
 
     test.each(['ours', 'go'] as const)('print the same output against the "%s" peer', async (server) => {

@@ -51,33 +51,29 @@ const leaves = (value: Json, path: readonly string[] = []): ReadonlyArray<readon
     ? Object.entries(value).flatMap(([key, inner]) => leaves(inner as Json, [...path, key]))
     : [[path.join('.'), value]]
 
-test.skipIf(program === undefined)(
-  `the Go implementation handles empty environment variables as the table specifies${needs('go')}`,
-  {
-    timeout: 120_000
-  },
-  async () => {
-    const folder = await folderWith(unusual)
-    for (const variable of [...refused, 'CLUSTER_ID', 'CLUSTER_PRIVATEKEY']) {
-      const output = await outputUntil(
-        folder,
-        ['state', 'export', '-f', join(folder, 'pins.json')],
-        [variable],
-        () => false
-      )
-      expect(output, variable).toContain('error loading configurations: ')
-    }
-    const complete = /\tConfiguration:\n(\{\n[^]*?\n\})\n/
-    const log = await outputUntil(
+test.skipIf(program === undefined)(`Go handles empty environment variables as expected${needs('go')}`, {
+  timeout: 120_000
+}, async () => {
+  const folder = await folderWith(unusual)
+  for (const variable of [...refused, 'CLUSTER_ID', 'CLUSTER_PRIVATEKEY']) {
+    const output = await outputUntil(
       folder,
-      ['--debug', 'daemon'],
-      [...kept, ...Object.keys(emptied)],
-      (text) => complete.test(text)
+      ['state', 'export', '-f', join(folder, 'pins.json')],
+      [variable],
+      () => false
     )
-    const output = new Map(leaves(JSON.parse(complete.exec(log)?.[1] ?? 'null') as Json))
-    const expected = new Map([...leaves(unusual), ...Object.values(emptied)])
-    for (const [key, value] of expected) {
-      if (output.get(key) !== 'XXX_hidden_XXX') expect([key, output.get(key)]).toEqual([key, value])
-    }
+    expect(output, variable).toContain('error loading configurations: ')
   }
-)
+  const complete = /\tConfiguration:\n(\{\n[^]*?\n\})\n/
+  const log = await outputUntil(
+    folder,
+    ['--debug', 'daemon'],
+    [...kept, ...Object.keys(emptied)],
+    (text) => complete.test(text)
+  )
+  const output = new Map(leaves(JSON.parse(complete.exec(log)?.[1] ?? 'null') as Json))
+  const expected = new Map([...leaves(unusual), ...Object.values(emptied)])
+  for (const [key, value] of expected) {
+    if (output.get(key) !== 'XXX_hidden_XXX') expect([key, output.get(key)]).toEqual([key, value])
+  }
+})

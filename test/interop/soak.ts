@@ -31,7 +31,7 @@ const settleTimeout = 150_000
 /** Set on interruption, after which no peer is restarted. */
 let ending = false
 
-const print = (text: string): void => {
+const out = (text: string): void => {
   process.stdout.write(`${new Date().toISOString().slice(11, 19)} ${text}\n`)
 }
 const sleep = async (ms: number): Promise<void> => {
@@ -62,9 +62,7 @@ async function restart (
     if (ending) return
     const begin = performance.now()
     await member.start()
-    print(
-      `${member.name} is back, ${((performance.now() - begin) / 1000).toFixed(1)} s after it was started (${signal})`
-    )
+    out(`${member.name} is back, ${((performance.now() - begin) / 1000).toFixed(1)} s after it was started (${signal})`)
     writer.resume()
   }))
 }
@@ -75,9 +73,9 @@ async function report (minute: number, writers: readonly SoakWriter[]): Promise<
     return { name: member.name, ...writer.take(), pins: await sizeAt(member), rss: await residentMib(member.pid()) }
   }))
   for (const { name } of rows.filter(({ rss }) => rss === 0)) {
-    print(`${name} is not running, and was not stopped from here`)
+    out(`${name} is not running, and was not stopped from here`)
   }
-  print(
+  out(
     `minute ${minute}: ${rows.reduce((sum, row) => sum + row.acknowledged, 0)} acknowledged | `
       + rows.map(({ name, acknowledged, failed, p99, pins, rss }) =>
         `${name}: ${acknowledged} ops, ${failed} unanswered, p99 ${Math.round(p99)} ms, ${pins} pins, ${rss} MiB`
@@ -107,7 +105,7 @@ async function settle (members: readonly Member[]): Promise<Settled> {
     }
     if (now - reportedAt > 15_000) {
       reportedAt = now
-      print(`not yet equal: ${members.map(({ name }, i) => `${name} ${lists[i]?.length ?? 0}`).join(', ')}`)
+      out(`not yet equal: ${members.map(({ name }, i) => `${name} ${lists[i]?.length ?? 0}`).join(', ')}`)
     }
   }
 }
@@ -139,7 +137,7 @@ async function repairGo (members: readonly Member[], { pinsets }: Settled, ledge
     if (member.side !== 'go') continue
     const alone = [...pinset].filter((one) => !right.has(one) && ledger.isDoubtful(one))
     if (alone.length > 0) {
-      print(`${member.name} alone has ${alone.length} pins that it had not acknowledged when it was killed: unpinned`)
+      out(`${member.name} alone has ${alone.length} pins that it had not acknowledged when it was killed: unpinned`)
     }
     for (const one of alone) await member.ctl('pin', 'rm', '--no-status', one)
     const count = differences(right, pinset) - alone.length
@@ -149,7 +147,7 @@ async function repairGo (members: readonly Member[], { pinsets }: Settled, ledge
     await member.service('state', 'crdt', 'mark-dirty')
     const marked = (await member.service('state', 'crdt', 'info')).includes('Dirty: true')
     if (!marked) await member.service('state', 'cleanup', '-f')
-    print(
+    out(
       `${member.name} differs in ${count} pins after its kills and does nothing about it: ${
         marked ? 'marked dirty' : 'its state is removed'
       }, started again`
@@ -202,7 +200,7 @@ async function soak ({ members }: MixedCluster, minutes: number, rate: number): 
     rate
   )
   const ours = await settle(members.filter(({ side }) => side === 'ours'))
-  print(
+  out(
     ours.equal
       ? `the pinsets of ours are equal ${ours.after.toFixed(1)} s after the load, ${
         (sinceRestart + ours.after).toFixed(1)
@@ -211,7 +209,7 @@ async function soak ({ members }: MixedCluster, minutes: number, rate: number): 
   )
   let all = await settle(members)
   if (all.equal) {
-    print(
+    out(
       `all four pinsets are equal: ${all.pinsets[0]?.size ?? 0} pins, ${
         (ours.after + all.after).toFixed(1)
       } s after the load, ${(sinceRestart + ours.after + all.after).toFixed(1)} s after the last restart`
@@ -219,7 +217,7 @@ async function soak ({ members }: MixedCluster, minutes: number, rate: number): 
   } else {
     await repairGo(members, all, ledger)
     all = await settle(members)
-    print(
+    out(
       all.equal
         ? `all four pinsets are equal: ${all.pinsets[0]?.size ?? 0} pins, ${all.after.toFixed(1)} s later`
         : `the pinsets did not become equal: ${all.pinsets.map(({ size }) => size).join(', ')}`
@@ -228,12 +226,12 @@ async function soak ({ members }: MixedCluster, minutes: number, rate: number): 
   let good = ours.equal && all.equal
   for (const [i, pinset] of all.pinsets.entries()) {
     const { lost, lostByGo, unknown } = ledger.judge(pinset)
-    print(
+    out(
       `${
         members[i]?.name ?? ''
       }: ${lost.length} acknowledged operations lost, ${lostByGo} that a killed Go peer had acknowledged just before, ${unknown.length} pins nobody asked for`
     )
-    for (const text of [...lost, ...unknown].slice(0, 20)) print(`  ${text}`)
+    for (const text of [...lost, ...unknown].slice(0, 20)) out(`  ${text}`)
     if (lost.length + unknown.length > 0) good = false
   }
   return good
@@ -244,7 +242,7 @@ async function keepLogs (members: readonly Member[]): Promise<void> {
   const folder = join(import.meta.dirname, '../../test-results/soak')
   await mkdir(folder, { recursive: true })
   for (const { name, log } of members) await writeFile(join(folder, `${name}.log`), log())
-  print(`logs: ${folder}`)
+  out(`logs: ${folder}`)
 }
 
 async function main (): Promise<number> {
@@ -273,11 +271,11 @@ async function main (): Promise<number> {
   try {
     const verdict = await Promise.race([soak(cluster, minutes, rate), interrupted])
     if (verdict === 'interrupted') {
-      print('interrupted: the members are stopped')
+      out('interrupted: the members are stopped')
       return 130
     }
     if (!verdict) await keepLogs(cluster.members)
-    print(verdict ? 'passed' : 'FAILED')
+    out(verdict ? 'passed' : 'FAILED')
     return verdict ? 0 : 1
   } finally {
     await cluster.close()

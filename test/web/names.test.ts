@@ -7,7 +7,7 @@ import { createWebPeer } from '../../web/index.ts'
 const member = '12D3KooWPjceQrSwdWXPyLLeABRXmuqt69Rg3sBYbU1Nft9HyQ6X'
 
 /** Returns the hosts that a tab queries while looking for a peer known only by a /dnsaddr name. */
-async function queriedHosts (options: WebPeerOptions): Promise<readonly string[]> {
+async function lookups (options: WebPeerOptions): Promise<readonly string[]> {
   const hosts: string[] = []
   const answer = JSON.stringify({
     Status: 0,
@@ -49,10 +49,8 @@ async function queriedHosts (options: WebPeerOptions): Promise<readonly string[]
 }
 
 it('queries no DNS resolver by default', async () => {
-  expect(await queriedHosts({})).toEqual([])
+  expect(await lookups({})).toEqual([])
 })
 it('queries only the configured DNS resolver', async () => {
-  expect(new Set(await queriedHosts({ dnsResolver: 'https://dns.my.example/query' }))).toEqual(
-    new Set(['dns.my.example'])
-  )
+  expect(new Set(await lookups({ dnsResolver: 'https://dns.my.example/query' }))).toEqual(new Set(['dns.my.example']))
 })

@@ -292,15 +292,13 @@ class IdbBlocks implements IdbBlockStorage {
     let failure: unknown
     const transaction = this.#database.transaction([blockStore, countStore], 'readwrite')
     const blocks = transaction.objectStore(blockStore)
-    const existing = new Map(
-      changes.map(({ key }) => [key, blocks.getKey(stored(key)) as IDBRequest<string | undefined>])
-    )
+    const prior = new Map(changes.map(({ key }) => [key, blocks.getKey(stored(key)) as IDBRequest<string | undefined>]))
     const count = transaction.objectStore(countStore).get(usedKey) as IDBRequest<number | undefined>
     this.#database.inTurn(transaction, () => {
       try {
         const plan = new WritePlan(
           blocks,
-          new Map([...existing].map(([key, { result }]) => [key, result])),
+          new Map([...prior].map(([key, { result }]) => [key, result])),
           count.result ?? this.#used,
           limit
         )

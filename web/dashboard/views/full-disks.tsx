@@ -13,7 +13,7 @@ const pollInterval = 30_000
 /** Delay in ms before refreshing after a pin change, because changes tend to come in bursts. */
 const refreshDelay = 3_000
 
-async function loadDisks (session: Session, signal: AbortSignal): Promise<readonly FullDisk[]> {
+async function get (session: Session, signal: AbortSignal): Promise<readonly FullDisk[]> {
   const members = membersOf(session)
   await Promise.all([members.known(), members.selfKnown()])
   const [metrics, storage] = await Promise.all([
@@ -25,9 +25,7 @@ async function loadDisks (session: Session, signal: AbortSignal): Promise<readon
 }
 
 export function FullDisks ({ session }: { readonly session: Session }): JSX.Element | null {
-  const [disks, reload] = useLoaded(session, 'disks', async (signal) => await loadDisks(session, signal), [
-    'member:changed'
-  ])
+  const [disks, reload] = useLoaded(session, 'disks', async (signal) => await get(session, signal), ['member:changed'])
   useEffect(() => {
     const timer = setInterval(() => {
       if (document.visibilityState === 'visible') reload()

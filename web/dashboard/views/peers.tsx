@@ -206,15 +206,10 @@ export function PeersView ({ session }: { readonly session: Session }): JSX.Elem
   const members = useMembers(session)
   const raft = useRaft(session)
   const [infos, setInfos] = useState<readonly PeerInfo[]>([])
-  const [responses, readPeers] = useLoaded(
-    session,
-    'peers',
-    async (signal) =>
-      await loadInfos(session, signal, (some) => {
-        setInfos((last) => some.length > last.length ? some : last)
-      }),
-    ['member:changed']
-  )
+  const [peers, readPeers] = useLoaded(session, 'peers', async (signal) =>
+    await loadInfos(session, signal, (some) => {
+      setInfos((last) => some.length > last.length ? some : last)
+    }), ['member:changed'])
   const [metrics, readMetrics] = useLoaded(session, 'metrics', async (signal) => await loadMetrics(session, signal), [
     'member:changed'
   ])
@@ -237,11 +232,11 @@ export function PeersView ({ session }: { readonly session: Session }): JSX.Elem
       clearInterval(timer)
     }
   }, [reload])
-  if (responses.kind === 'failed') {
+  if (peers.kind === 'failed') {
     return (
       <div class="view">
         <ViewHead title="Peers" />
-        <ErrorState title="The peers could not be listed" error={responses.error} onRetry={reload} />
+        <ErrorState title="The peers could not be listed" error={peers.error} onRetry={reload} />
       </div>
     )
   }
@@ -257,7 +252,7 @@ export function PeersView ({ session }: { readonly session: Session }): JSX.Elem
   const rows = rowsOf({
     self: members.self,
     members: members.all,
-    infos: responses.kind === 'loaded' ? responses.value : infos,
+    infos: peers.kind === 'loaded' ? peers.value : infos,
     metrics: metrics.kind === 'loaded' ? metrics.value : { freespace: [], pinqueue: [] },
     graph
   })

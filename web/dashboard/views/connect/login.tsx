@@ -19,7 +19,7 @@ export function LoginPage ({ url, onOpen, onCancel }: Props): JSX.Element {
   const [keep, setKeep] = useState(false)
   const [busy, setBusy] = useState(false)
   const [error, setError] = useState<string>()
-  const isUnencrypted = url.startsWith('http:') && !['127.0.0.1', 'localhost', '[::1]'].includes(new URL(url).hostname)
+  const isHttp = url.startsWith('http:') && !['127.0.0.1', 'localhost', '[::1]'].includes(new URL(url).hostname)
   const login = async (): Promise<void> => {
     setBusy(true)
     setError(undefined)
@@ -46,9 +46,7 @@ export function LoginPage ({ url, onOpen, onCancel }: Props): JSX.Element {
           void login()
         }}
       >
-        {isUnencrypted && (
-          <Notice tone="warning">This address is not encrypted: the password can be read on the way.</Notice>
-        )}
+        {isHttp && <Notice tone="warning">This address is not encrypted: the password can be read on the way.</Notice>}
         <Field label="User" value={user} onInput={setUser} autocomplete="username" autofocus required />
         <Field
           label="Password"
