@@ -98,7 +98,7 @@ export async function decideStart ({ link, problem }: TakenLink, signal: AbortSi
   const place: Place | undefined = rememberedPlace()
   if (place?.mode === 'tab') return { kind: 'resume', name: place.name, keepSecret: place.keepSecret }
   const own = servedBy(location)
-  // A manually chosen peer still takes priority if it does not respond, because it may come back.
+  // If a manually chosen peer does not respond, reports that instead of falling back to the API that served the page.
   if (place?.mode === 'remote' && place.url !== own) {
     return await remoteStart(place.url, signal) ?? { kind: 'connect', problem: `${place.url} does not answer` }
   }
