@@ -1,6 +1,6 @@
 import { defineConfig } from '@playwright/test'
 
-// One place says where a browser is: CHROMIUM_PATH, else what Playwright itself knows.
+// CHROMIUM_PATH selects the browser. Without it, Playwright uses its own installation.
 const executablePath = process.env['CHROMIUM_PATH']
 
 const crowds = ['tab-and-tab.spec.ts', 'tab-and-go.spec.ts']
@@ -8,7 +8,8 @@ const crowds = ['tab-and-tab.spec.ts', 'tab-and-go.spec.ts']
 export default defineConfig({
   testDir: 'test/e2e',
   testMatch: '*.spec.ts',
-  // Most tests wait for the network or a person's pace. Crowds need the whole machine, so `npm test` runs them by themselves.
+  // Most tests wait for the network or for simulated user input. The tests with many tabs need the whole machine, so
+  // `npm test` runs them separately.
   workers: 2,
   projects: [{ name: 'pages', testIgnore: crowds }, { name: 'crowds', testMatch: crowds, workers: 1 }],
   timeout: 120_000,
@@ -20,7 +21,7 @@ export default defineConfig({
     actionTimeout: 20_000,
     launchOptions: {
       ...executablePath === undefined ? {} : { executablePath },
-      // In the locale C, Chromium calls a download "download" unless its name is ASCII.
+      // In the C locale, Chromium names a download "download" unless its file name is ASCII.
       env: { ...process.env, LC_ALL: 'C.UTF-8' },
       args: [
         '--no-sandbox',

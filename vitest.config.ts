@@ -2,7 +2,7 @@ import { playwright } from '@vitest/browser-playwright'
 import { availableParallelism } from 'node:os'
 import { defineConfig } from 'vitest/config'
 
-// One place says where a browser is: CHROMIUM_PATH, else what Playwright itself knows.
+// CHROMIUM_PATH selects the browser. Without it, Playwright uses its own installation.
 const executablePath = process.env['CHROMIUM_PATH']
 const launchOptions = {
   ...(executablePath === undefined ? {} : { executablePath }),
@@ -29,8 +29,8 @@ const runtimeOnly = [
 ]
 
 /**
- * What asks nothing of the platform: whole clusters on a clock of their own, readers and writers of formats, and the longest of the others. That is two thirds of the
- * core's time, and the same lines in both. Browsers get them when asked to; real tabs are in test/e2e.
+ * Tests that do not depend on the platform, such as simulated clusters and codecs. They take two thirds of the core's
+ * test time, so they run in Chromium only with ALL_IN_CHROMIUM=1. Tests with real tabs are in test/e2e.
  */
 const portable = process.env['ALL_IN_CHROMIUM'] === '1' ? [] : [
   'allocator/**',
@@ -62,10 +62,10 @@ const portable = process.env['ALL_IN_CHROMIUM'] === '1' ? [] : [
 
 export default defineConfig({
   test: {
-    // Tests wait for peers more than they compute; the default is one file at a time where there are two cores.
+    // Tests mostly wait for peers. On two cores, the default would run only one file at a time.
     maxWorkers: Math.max(2, availableParallelism()),
     projects: [
-      // Nothing is kept in modules: files share them, which spares each of them half a second and more.
+      // Modules hold no state, so test files can share them. That saves at least half a second per file.
       {
         test: {
           name: 'core in node',
@@ -105,7 +105,8 @@ export default defineConfig({
         }
       },
       {
-        // All that the core imports is found before the first test: a dependency found later would reload the page in the middle of one.
+        // Discover all dependencies before the first test. A dependency found later would reload the page during a
+        // test.
         optimizeDeps: {
           entries: [
             'src/**/*.ts',

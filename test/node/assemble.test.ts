@@ -1,4 +1,4 @@
-/** What the configuration does to the components that are made of it. */
+/** Tests that configuration settings reach the assembled components. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

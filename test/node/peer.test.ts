@@ -1,4 +1,4 @@
-/** The ready-made peer as a library: `createNodePeer`. */
+/** Tests `createNodePeer`, the library entry point for Node.js. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { CID } from 'multiformats/cid'
 import { once } from 'node:events'
@@ -81,7 +81,7 @@ async function names (peer: NodePeer): Promise<string[]> {
   return found
 }
 
-test('two peers share what one adds, and find it after a restart', async () => {
+test('two peers replicate added content and still have it after a restart', async () => {
   const alpha = await start('alpha')
   const [address] = alpha.addresses()
   if (address === undefined) throw new Error('alpha has no address')
@@ -114,7 +114,7 @@ test('two peers share what one adds, and find it after a restart', async () => {
   }, patience)
 })
 
-test('a pin that is asked for by its CID, and its options', async () => {
+test('pins a CID with options, and rejects the unpin of an unknown CID', async () => {
   const peer = await start('alpha')
   const cid = await addText(peer, 'x')
   expect(await peer.pin(cid, { name: 'other', metadata: { a: '1' } })).toMatchObject({
@@ -125,7 +125,7 @@ test('a pin that is asked for by its CID, and its options', async () => {
   await expect(peer.unpin(CID.parse('bafkqaaa'))).rejects.toThrow('pin is not part of the pinset')
 })
 
-test('start and stop may be called twice; before the start there is no cluster', async () => {
+test('start and stop are idempotent, and the cluster is unavailable before start', async () => {
   const peer = await open('alpha')
   expect(() => peer.cluster).toThrow('call start first')
   expect(peer.addresses()).toEqual([])
@@ -144,7 +144,7 @@ test('a peer that is stopped while it starts does not run afterwards', async () 
   expect(await readdir(join(home, 'alpha'))).not.toContain('cluster.lock')
 })
 
-test('a failed start undoes what it began', async () => {
+test('a failed start releases the lock and the port', async () => {
   const port = await freePort()
   const alpha = await start('alpha', { port })
   const beta = await open('beta', { port })
@@ -155,12 +155,12 @@ test('a failed start undoes what it began', async () => {
   expect(again.addresses().map(String)).toEqual([`/ip4/127.0.0.1/tcp/${port}/p2p/${again.peerId.toString()}`])
 })
 
-test('a second peer of one folder is refused', async () => {
+test('refuses to start a second peer in the same folder', async () => {
   await start('alpha')
   await expect((await open('alpha')).start()).rejects.toMatchObject({ name: 'FolderLockedError' })
 })
 
-test('the REST API and the Pinning Service API when they are wanted', async () => {
+test('serves the REST API and the Pinning Service API when they are enabled', async () => {
   const [port, pinsvc] = [await freePort(), await freePort()]
   const peer = await open('alpha', {
     restApi: true,
@@ -184,7 +184,7 @@ test('the REST API and the Pinning Service API when they are wanted', async () =
   expect((await fetch(`http://127.0.0.1:${port}/version`)).status).toBe(200)
   expect(peer.pinsvcAddresses()).toEqual([`/ip4/127.0.0.1/tcp/${pinsvc}`])
   expect(await (await fetch(`http://127.0.0.1:${pinsvc}/pins`)).json()).toEqual({ count: 0, results: [] })
-  // Neither waits for the requests of the other when they stop.
+  // During shutdown, neither API waits for the open requests of the other.
   const held = connect(pinsvc, '127.0.0.1').on('error', () => {})
   await once(held, 'ready')
   held.write('POST /pins HTTP/1.1\r\nHost: x\r\nContent-Length: 100\r\n\r\n{')

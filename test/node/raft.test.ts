@@ -1,4 +1,4 @@
-/** Raft as operators meet it: programs, folders and real disks. */
+/** Tests Raft with real processes, folders and disks. */
 import { mkdir, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -19,8 +19,8 @@ import { checkHistory } from '../raft/history.ts'
 import { raftOf, startReady } from '../raft/processes.ts'
 import { expectEverywhere, openProcesses, pinAt, pinOnce, shortLog } from '../raft/under-test.ts'
 
-describe('processes', { timeout: 300_000 }, () => {
-  it('keep the pinset linearizable while they are killed, paused and cut off', async () => {
+describe('Raft peer processes', { timeout: 300_000 }, () => {
+  it('keep the pinset linearizable while they are killed, paused and partitioned', async () => {
     const cluster = openProcesses(shortLog)
     await cluster.found(['ours', 'ours', 'ours'], { canPart: true })
     const verdict = await checkHistory(cluster, {
@@ -34,7 +34,7 @@ describe('processes', { timeout: 300_000 }, () => {
     expect(verdict.reads).toBeGreaterThan(300)
   })
 
-  it('join by an invitation, recover from a lost quorum, and hand the pinset to the CRDT and back', async () => {
+  it('join by invitation, recover from a lost quorum, and migrate the pinset to CRDT and back', async () => {
     const cluster = openProcesses()
     const first = await cluster.create('ours')
     await startReady(first)
@@ -108,7 +108,7 @@ describe('processes', { timeout: 300_000 }, () => {
     expect(cleanup.stderr).toContain('This peer has 1 pin. To keep a copy, run `state export')
   })
 
-  it('refuse pins on a full disk, and go on when there is room', async ({ skip }) => {
+  it('refuse pins on a full disk, and accept them again when space is freed', async ({ skip }) => {
     const disk = await mountSmallDisk() ?? skip('this user may not mount')
     onTestFinished(disk.remove)
     const peer = await openProcesses().create('ours', { CLUSTER_RAFT_DATAFOLDER: join(disk.folder, 'raft') })
@@ -126,7 +126,7 @@ describe('processes', { timeout: 300_000 }, () => {
   })
 })
 
-describe('the folder', () => {
+describe('the Raft folder', () => {
   const log = silentLogger.forComponent('')
 
   async function newFolder (): Promise<RaftFolder> {
@@ -135,8 +135,8 @@ describe('the folder', () => {
     return new RaftFolder(folderAt(path), { ...defaultsOf(raftSchema), backupsRotate: 2 }, log)
   }
 
-  /** Writes two entries, harms the file that has them, and opens it twice. */
-  async function afterHarm (harm: (bytes: Buffer) => Buffer): Promise<LoadedLog> {
+  /** Writes two entries, corrupts the log file, and opens the store twice. */
+  async function afterCorruption (corrupt: (bytes: Buffer) => Buffer): Promise<LoadedLog> {
     const folder = await newFolder()
     const [{ logStore, close }] = await openStoredRaft(folder, log)
     await logStore.write(foundingState([]))
@@ -147,26 +147,26 @@ describe('the folder', () => {
       'log',
       (await readdir(join(folder.path, 'log'))).find((name) => name.endsWith('.log')) ?? ''
     )
-    await writeFile(file, harm(await readFile(file)))
+    await writeFile(file, corrupt(await readFile(file)))
     await (await folder.open()).close()
     const [again, loaded] = await openStoredRaft(folder, log)
     await again.close()
     return loaded
   }
 
-  it('drops a write that was torn, which nobody was told of', async () => {
-    expect(await afterHarm((bytes) => bytes.subarray(0, -20))).toMatchObject({
+  it('discards a torn write that was never acknowledged', async () => {
+    expect(await afterCorruption((bytes) => bytes.subarray(0, -20))).toMatchObject({
       damage: undefined,
       state: { lastIndex: 1 }
     })
   })
 
-  it('remembers that a whole write was damaged', async () => {
-    const { damage } = await afterHarm((bytes) => bytes.fill(1, bytes.length - 20))
+  it('still reports a corrupt complete write after being reopened', async () => {
+    const { damage } = await afterCorruption((bytes) => bytes.fill(1, bytes.length - 20))
     expect(damage).toBe('a write cannot be read any more')
   })
 
-  it('gives out no damaged snapshot', async () => {
+  it('refuses to read a corrupt snapshot', async () => {
     const { snapshots, path } = await newFolder()
     const position = { index: 9, term: 2 }
     await snapshots.prepare()
@@ -176,7 +176,7 @@ describe('the folder', () => {
     await expect(snapshots.read(position, async () => {})).rejects.toThrow('fails its checksum')
   })
 
-  it('keeps as many backups as it is told', async () => {
+  it('keeps the configured number of backups', async () => {
     const folder = await newFolder()
     for (const name of ['first', 'second', 'third']) {
       await mkdir(join(folder.path, name), { recursive: true })

@@ -1,4 +1,4 @@
-/** What watches a daemon: readiness over HTTP and for systemd, and a log that tells no secrets. */
+/** Tests readiness over HTTP and for systemd, and that the log contains no secrets. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { spawn, spawnSync } from 'node:child_process'
 import { chmod, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
@@ -23,7 +23,7 @@ async function temporary (): Promise<string> {
   return folder
 }
 
-/** A `systemd-notify` that writes down how it was called; `PATH` with it, and where it writes. */
+/** Creates a mock `systemd-notify`. Returns a `PATH` that includes it, and a function that reads its calls. */
 async function fakeNotify (): Promise<{ readonly path: string, readonly calls: () => Promise<string> }> {
   const folder = await temporary()
   const record = join(folder, 'calls')
@@ -36,7 +36,7 @@ async function fakeNotify (): Promise<{ readonly path: string, readonly calls: (
   }
 }
 
-test('systemd is told through its own program, and only where it waits', async () => {
+test('calls systemd-notify only if NOTIFY_SOCKET is set', async () => {
   const { path, calls } = await fakeNotify()
   await notifyReady({ PATH: path }, silentLogger.forComponent('service'))
   expect(await calls()).toBe('')
@@ -55,7 +55,7 @@ test('systemd is told through its own program, and only where it waits', async (
   expect(warnings).toEqual([expect.stringContaining('systemd-notify did not tell how far the service is')])
 })
 
-test('an IPFS that does not answer holds up no start: systemd hears what the peer waits for, and when it has come', async () => {
+test('an unreachable IPFS does not block startup, and the systemd status shows the wait and its end', async () => {
   const { path, calls } = await fakeNotify()
   const environment = { PATH: path, NOTIFY_SOCKET: '/run/x' }
   const ready = Promise.withResolvers<void>()
@@ -157,7 +157,7 @@ test.skipIf(!canNotify)(
   }
 )
 
-test('a peer whose IPFS does not answer is alive and not ready', async () => {
+test('a peer whose IPFS is unreachable is healthy but not ready', async () => {
   const folder = await temporary()
   const [ipfs, port, rest] = [await freePort(), await freePort(), await freePort()]
   await setUpFolder(folderAt(folder), {
@@ -191,7 +191,7 @@ test('a peer whose IPFS does not answer is alive and not ready', async () => {
   }, patience)
 })
 
-test('a daemon in JSON: every line is an object, systemd hears of it, and no secret is told to anybody', async () => {
+test('a daemon with JSON logging writes one object per line, notifies systemd, and logs no secrets', async () => {
   const { path, calls } = await fakeNotify()
   const secret = '5ec2e7'.repeat(10) + '5ec2'
   const password = 'pass-w0rd-of-ana'

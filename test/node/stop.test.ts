@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 
-test('a stopped peer leaves no timer and no connection behind: a program with nothing else to do ends', async () => {
+test('a stopped peer leaves no timer or connection open, so the process exits', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-stop-'))
   onTestFinished(async () => {
     await rm(folder, { recursive: true, force: true })

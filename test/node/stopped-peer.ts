@@ -1,4 +1,4 @@
-/** A program that runs a peer of everything that can be configured, stops it and has nothing else to do: it says what still lives, and when it ended. */
+/** Starts a peer with every listener enabled, stops it, and prints the resources that are still active. */
 import { createNodePeer } from '../../node/peer.ts'
 
 const loopback = '/ip4/127.0.0.1/tcp/0'
@@ -20,7 +20,7 @@ for await (const { name } of peer.add([{ kind: 'file', path: 'hello.txt', conten
   process.stdout.write(`${name}\n`)
 }
 await peer.stop()
-// Output, and what ends in this moment, keeps nobody waiting.
+// Standard streams and callbacks that are about to finish do not keep the process alive.
 setImmediate(() => {
   process.stdout.write(
     `left: ${

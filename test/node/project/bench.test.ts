@@ -1,4 +1,4 @@
-/** The bench itself: what it says of a goal is right, its report is whole, and a small run measures every row that it names. */
+/** Tests the benchmark: its verdicts on goals, its report, and a small run of every row. */
 import { describe, expect, test } from 'vitest'
 import type { FigureName } from '../../bench/figures.ts'
 import { figures } from '../../bench/figures.ts'
@@ -60,7 +60,7 @@ describe('table', () => {
     expect(verdictOf(figure, [ours], [other])).toBe(verdict)
   })
 
-  test('shows medians; what was reached where most rounds did not end; nothing where there is nothing', () => {
+  test('shows medians, partial results if most rounds timed out, and no row without data', () => {
     const lines = tableText(
       tableOf(resultsOf({ ours: { restart: [3, 1, 2], newcomer: [9, '71 in 60', '72 in 60'] }, other: {} }), options)
     ).join('\n')
@@ -70,7 +70,7 @@ describe('table', () => {
   })
 })
 
-test('the report holds the table and a line for each process, broken where there was none', () => {
+test('the report contains the table and a memory graph with gaps for missing samples', () => {
   const options = serverBenchOptions(raw())
   const track = {
     title: 'a <b>',
@@ -84,14 +84,14 @@ test('the report holds the table and a line for each process, broken where there
   expect(html).toContain('<title>restart: 2.0 s</title>')
 })
 
-test('options that are wrong are named', () => {
+test('names the invalid option in the error', () => {
   expect(() => serverBenchOptions(raw({ pins: 'many' }))).toThrow('--pins')
   expect(() => serverBenchOptions(raw({ only: 'accept,lists' }))).toThrow('--only')
   expect(() => serverBenchOptions(raw({ url: ['http://host'] }))).toThrow('name=value')
   expect(() => serverBenchOptions(raw({ 'only-urls': true }))).toThrow('--url')
 })
 
-test('a profile is added up by area, built-ins for who calls them', () => {
+test('sums a CPU profile by area and attributes built-ins to their caller', () => {
   const frame = (functionName: string, url = ''): { readonly functionName: string, readonly url: string } => ({
     functionName,
     url
@@ -113,7 +113,7 @@ test('a profile is added up by area, built-ins for who calls them', () => {
   ])
 })
 
-test('a small run of ours has every figure of its rows', async () => {
+test('a small run of pinswarm produces every measurement of the selected rows', async () => {
   const options = serverBenchOptions(
     raw({ pins: '300', rounds: '1', only: 'accept,list,memory,restart,newcomer,small,api', small: '300' })
   )

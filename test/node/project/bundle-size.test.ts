@@ -1,4 +1,4 @@
-/** What a browser downloads has a budget. */
+/** Enforces the size budget of the browser bundles. */
 import { readFile } from 'node:fs/promises'
 import { expect, it } from 'vitest'
 import { scoreCalls } from '../../../node/build/bundle-patches.ts'
@@ -15,7 +15,7 @@ it('the peer takes at most 360 kB gzipped, the dashboard at most 150 kB more', a
   expect(dashboard).toBeLessThanOrEqual(150_000)
 })
 
-it('what is left out of gossipsub has all methods that are called', async () => {
+it("the replacement for gossipsub's peer scoring has every method that gossipsub calls", async () => {
   const code = await readFile(
     new URL('../../../node_modules/@libp2p/gossipsub/dist/src/gossipsub.js', import.meta.url),
     'utf8'

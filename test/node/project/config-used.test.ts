@@ -6,7 +6,7 @@ import { sections } from '../../../src/config/sections.ts'
 
 const root = join(import.meta.dirname, '../../..')
 
-/** Properties that do something; those without effect are declared so, and warned about. */
+/** Returns the properties that have an effect. The others are marked `unused` and cause a warning. */
 const active = ({ fields }: Schema<Fields>): string[] =>
   Object.entries(fields).flatMap(([property, field]) =>
     'fields' in field ? active(field) : field.unused === undefined ? [property] : []
@@ -14,8 +14,8 @@ const active = ({ fields }: Schema<Fields>): string[] =>
 
 test('every key of the configuration is used, or says that it has no effect', async () => {
   let code = ''
-  for (const room of ['src', 'node']) {
-    for (const entry of await readdir(join(root, room), { recursive: true, withFileTypes: true })) {
+  for (const folder of ['src', 'node']) {
+    for (const entry of await readdir(join(root, folder), { recursive: true, withFileTypes: true })) {
       if (entry.isFile() && entry.name.endsWith('.ts') && !entry.parentPath.includes('src/config')) {
         code += await readFile(join(entry.parentPath, entry.name), 'utf8')
       }

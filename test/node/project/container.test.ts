@@ -1,4 +1,4 @@
-/** What the container and the service unit run, without either: the start script, the health check, the unit's text. */
+/** Tests the container's entrypoint and health check and the systemd unit, without Docker or a running systemd. */
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { access, chmod, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
@@ -26,7 +26,7 @@ async function runs (program: string, args: readonly string[], env: NodeJS.Proce
   return { code: code as number | null, stdout, stderr }
 }
 
-test('a first start makes a configuration, the next one finds it; arguments go to the program', async () => {
+test('the entrypoint creates a configuration once and passes its arguments to the program', async () => {
   const bin = join(home, 'bin')
   await mkdir(bin)
   await writeFile(
@@ -60,7 +60,7 @@ test('a first start makes a configuration, the next one finds it; arguments go t
   expect(await readFile(join(folder, 'service.json'), 'utf8')).toBe(made)
 })
 
-test('the health check ends with 0 while content can be added, with credentials too, and else with 1', async () => {
+test('the health check exits with 0 for a running peer that requires credentials, and with 1 for a stopped one', async () => {
   const peer = await createPeerProcess({
     name: 'healthy',
     secret: 'ab'.repeat(32),
@@ -82,7 +82,7 @@ test('the health check ends with 0 while content can be added, with credentials 
   }
 })
 
-test('the health check names an IPFS that does not answer, and takes a peer that still fetches the pinset for healthy', async () => {
+test('the health check fails if IPFS is unreachable, and passes while the pinset is syncing', async () => {
   let missing = ['sync']
   const server = createServer((_, answer) => {
     answer.writeHead(missing.length === 0 ? 200 : 503).end(JSON.stringify({ ready: missing.length === 0, missing }))
@@ -103,7 +103,7 @@ test('the health check names an IPFS that does not answer, and takes a peer that
   })
 })
 
-/** The members of the compose file on loopback addresses of one network, where their names lead to them; then how many members the first one sees. */
+/** Starts the peers of the compose file on loopback addresses, and prints how many peers the first one sees. */
 const together = `
 set -e
 cd "$HOME"
@@ -133,7 +133,7 @@ wait
 `
 
 test.skipIf(!canBeAlone).each(['crdt', 'raft'])(
-  'the members of the compose file are one %s cluster after one start [skipped where absent: unshare, ip]',
+  'the peers of the compose file form one %s cluster on the first start [skipped where absent: unshare, ip]',
   async (consensus) => {
     const compose = await readFile(join(root, 'docker/compose.yaml'), 'utf8')
     const valuesOf = (key: string): readonly string[] =>
@@ -158,7 +158,7 @@ test.skipIf(!canBeAlone).each(['crdt', 'raft'])(
   120_000
 )
 
-test('all that the Dockerfile copies is there, and it runs as nobody in particular', async () => {
+test('every file that the Dockerfile copies exists, and the image runs as an unprivileged user', async () => {
   const dockerfile = await readFile(join(root, 'Dockerfile'), 'utf8')
   const copied = [...dockerfile.matchAll(/^COPY (?!--from)(.+)$/gm)].flatMap(([, words = '']) =>
     words.split(' ').filter((word) => !word.startsWith('--')).slice(0, -1)
@@ -172,7 +172,7 @@ test('all that the Dockerfile copies is there, and it runs as nobody in particul
 const systemd = spawnSync('systemd-analyze', ['--version']).status === 0
 
 test.skipIf(!systemd)(
-  'systemd understands the unit and calls it safe [skipped where absent: systemd-analyze]',
+  'systemd-analyze accepts the unit and rates its exposure as low [skipped where absent: systemd-analyze]',
   async () => {
     const unit = await readFile(join(root, 'docs/ipfs-cluster.service'), 'utf8')
     const path = join(home, 'ipfs-cluster.service')

@@ -1,7 +1,8 @@
 /**
- * The shell blocks of the README and of the pages under docs/ run, one after the other, in a home and a network of their own.
+ * Runs the shell blocks of the README and docs/ in order, in a temporary home folder and a network namespace.
  *
- * A comment before a block says why it does not: `<!-- not run: needs Docker -->`. Where that names a test, the test exists.
+ * A comment before a block excludes it and gives the reason: `<!-- not run: needs Docker -->`. A test named in such a
+ * comment must exist.
  */
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
@@ -17,8 +18,9 @@ import { programs as own } from '../../processes.ts'
 const root = join(import.meta.dirname, '../../..')
 
 /**
- * Programs as an installation has them, and what readers do besides: they start a peer before they ask it, stop it where a page says so, and give the API a login before they make tokens.
- * A peer is started when it tells systemd that it is ready. What a command prints is kept under the name of the command.
+ * Wrappers for the installed programs that also do the steps which the docs leave to the reader: start a peer before a
+ * request, stop it when a page says so, and set API credentials before creating tokens. A peer counts as started when
+ * it notifies systemd. Each command's output is saved under the command's name.
  */
 const programs: Readonly<Record<string, string>> = {
   'ipfs-cluster-service': `case $1 in
@@ -38,7 +40,7 @@ esac
 *) [ -e ~/peers ] || pinswarm ;;
 esac
 "$NODE" "$PROGRAMS/pinswarm$KIND" "$@" | tee ~/"$1.txt"`,
-  // The clone is installed already, and the tests of the dashboard build that.
+  // The clone is already installed, and the dashboard tests cover its build.
   npm: `case "$1 $2 $3" in
 'ci  ') ;;
 start*) shift; [ "$1" = -- ] && shift; exec run-peer pinswarm "$@" ;;
@@ -57,17 +59,17 @@ while kill -0 $(cat ~/peers) 2> /dev/null; do sleep 0.1; done
 rm ~/peers`
 }
 
-/** What readers put in themselves. */
+/** Values for the placeholders that a reader would fill in. */
 const filledIn: ReadonlyArray<readonly [RegExp, string]> = [
   [/\bCID\b/g, '$(cut -d " " -f 2 ~/add.txt)'],
   [/^(?:ipfs-cluster-service|pinswarm) join eyJ2Ijox…/gm, 'IPFS_CLUSTER_PATH=$(mktemp -d -p ~) $&'],
   [/eyJ2Ijox…/g, '$(grep -om 1 "eyJ[^ ]*" ~/invite.txt)'],
-  // Readers answer its question.
+  // A reader would confirm the prompt.
   [/\bstate (?:import|cleanup)\b(?! -)/g, '$& --force'],
   [/5f0c…/g, '$(grep -Eom 1 "^[0-9a-f]{8,}" ~/token.txt)']
 ]
 
-/** Blocks that other tests run, or that are tests. */
+/** Blocks that are run by other tests, or that start the test suite itself. */
 const elsewhere: ReadonlyArray<readonly [page: RegExp, begin: RegExp]> = [
   // test/interop/from-go.test.ts
   [/from-go/, /^/],
@@ -97,7 +99,7 @@ const names = [
 const blocks = (await Promise.all(names.map(async (name) => blocksOf(name, await readFile(join(root, name), 'utf8')))))
   .flat()
 
-test('what is said to be tried elsewhere is', () => {
+test('the tests that the docs name for skipped shell blocks exist', () => {
   const named = blocks.flatMap(({ reason }) => /\btest\/\S+\.test\.ts/.exec(reason ?? '') ?? [])
   expect(named.length).toBeGreaterThan(0)
   expect(named.filter((path) => !existsSync(join(root, path)))).toEqual([])
@@ -111,7 +113,7 @@ test.skipIf(!canRun)(
       .filter(({ at, commands, reason }) =>
         reason === undefined && !elsewhere.some(([page, begin]) => page.test(at) && begin.test(commands))
       )
-      // Bash goes on after a failure before &&.
+      // `bash -e` ignores a failure on the left of &&, so each command gets its own line.
       .map(({ at, commands }) =>
         `at=${at}\n${
           filledIn.reduce((before, [from, to]) => before.replaceAll(from, to), commands).replaceAll(' && ', '\n')
@@ -149,11 +151,11 @@ test.skipIf(!canRun)(
         NODE_COMPILE_CACHE: join(home, 'compiled')
       }
     })
-    // Where it is given up, the peers that it started end, too.
+    // If the test times out, also kill the peers that the script started.
     onTestFinished(() => {
       if (child.pid !== undefined && child.exitCode === null) process.kill(-child.pid, 'SIGKILL')
     })
-    // For those that ask: a cluster secret.
+    // Input for the commands that prompt for a cluster secret.
     child.stdin.on('error', () => {}).end(`${'5e'.repeat(32)}\n`)
     const [stdout, stderr, [code]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')])
     expect(code, `${stdout.slice(-2000)}\n${stderr.slice(-4000)}`).toBe(0)

@@ -1,4 +1,4 @@
-/** Hundreds of broken inputs for every decoder of ours, the same ones each time. `npm run fuzz` gives millions, guided by coverage. */
+/** Feeds every decoder hundreds of seeded malformed inputs. `npm run fuzz` runs millions, guided by coverage. */
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { DecodeError } from '../../../src/errors.ts'
 import { faultOf, findingText } from '../../fuzz/decoder.ts'
@@ -10,7 +10,7 @@ import { Mutator, randomOf } from '../../fuzz/mutate.ts'
 const inputs = 500
 const { stackTraceLimit } = Error
 
-// Most inputs end in an error, whose trace takes longer than the rest.
+// Most inputs cause an error, and capturing its stack trace would dominate the run time.
 beforeAll(() => {
   Error.stackTraceLimit = 0
 })
@@ -18,7 +18,7 @@ afterAll(() => {
   Error.stackTraceLimit = stackTraceLimit
 })
 
-it('tells what a decoder does wrong', async () => {
+it('the fuzzer reports unexpected exceptions and failed round trips', async () => {
   const decoder = { name: 'x', seeds: () => [], errors: ['DecodeError'] }
   const fault = async (decode: (bytes: Uint8Array) => unknown, encode?: (value: Uint8Array) => Uint8Array) =>
     await faultOf({ ...decoder, decode, ...encode === undefined ? {} : { encode } }, Uint8Array.of(1, 2))

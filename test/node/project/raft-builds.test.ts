@@ -1,4 +1,4 @@
-/** Other builds of the Raft simulator: with planted bugs, and as a page. */
+/** Tests the Raft simulator with injected bugs, and its build as a web page. */
 import { readFile } from 'node:fs/promises'
 import { expect, it } from 'vitest'
 import { buildPage, pagePath } from '../../raft/page/build.ts'
@@ -8,6 +8,6 @@ it.each(plantedBugs)('the simulator finds that $name', { timeout: 300_000 }, asy
   expect(await findBug(bug, 1000)).toBeDefined()
 })
 
-it('the page in docs/ runs the core of today', async () => {
+it('docs/raft-simulator.html is built from the current Raft core', async () => {
   expect(await readFile(pagePath, 'utf8') === await buildPage(), 'npm run raft:page writes it anew').toBe(true)
 })

@@ -1,4 +1,4 @@
-/** README and docs say what works: examples run, commands exist, links lead somewhere. */
+/** Checks the README and docs: examples run, commands exist, and links resolve. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
@@ -27,7 +27,7 @@ const commands = blocks('sh').flatMap((block) => block.split('\n')).flatMap((lin
   line.replace(/\s+#.*$/, '').split(' && ')
 ).map((line) => line.trim()).filter((line) => line !== '')
 
-test('the example of the library runs', async () => {
+test('the library example in the docs runs', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-readme-'))
   onTestFinished(async () => {
     await rm(folder, { recursive: true, force: true })
@@ -49,7 +49,7 @@ test('the example of the library runs', async () => {
   expect([code, out]).toEqual([0, expect.stringMatching(/^hello\.txt Qm\w{44}\nQm\w{44} \n$/)])
 })
 
-test('its scripts exist', () => {
+test('every npm script in the docs exists', () => {
   const scripts = commands.flatMap((command) => /^npm (?:run (?:-s )?)?([a-z:]+)/.exec(command)?.[1] ?? []).filter((
     script
   ) => !['ci', 'install'].includes(script))
@@ -57,7 +57,7 @@ test('its scripts exist', () => {
   for (const script of scripts) expect(Object.keys(manifest.scripts)).toContain(script)
 })
 
-test('its commands of the service exist', async () => {
+test('every ipfs-cluster-service command in the docs exists', async () => {
   const lines = commands.flatMap((command) =>
     /^(?:ipfs-cluster-service|npm run -s service --) (.+)$/.exec(command)?.[1] ?? []
   )
@@ -71,7 +71,7 @@ test('its commands of the service exist', async () => {
   }
 })
 
-test('it lists every key that is accepted and changes nothing', () => {
+test('docs/configuration.md lists every key that is accepted but has no effect', () => {
   const unused = (section: Schema<Fields>): readonly string[] =>
     Object.entries(section.fields).flatMap(([property, field]) =>
       'fields' in field ? unused(field) : field.unused === undefined ? [] : [keyOf(property)]
@@ -81,7 +81,7 @@ test('it lists every key that is accepted and changes nothing', () => {
   for (const key of keys) expect(pages.get('docs/configuration.md')).toContain(key)
 })
 
-test('its links lead to a file, and to a heading in it', () => {
+test('every link in the docs points to an existing file and heading', () => {
   const anchors = (page: string): readonly string[] =>
     [...page.matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) =>
       heading.toLowerCase().replaceAll(/[^\p{L}\p{N} -]/gu, '').replaceAll(' ', '-')

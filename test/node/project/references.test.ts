@@ -1,4 +1,4 @@
-/** What comments name in the documentation exists, and what the documentation says of the code is so. */
+/** Checks the references between the code and the documentation. */
 import { existsSync } from 'node:fs'
 import { readdir, readFile } from 'node:fs/promises'
 import { join, matchesGlob } from 'node:path'
@@ -25,12 +25,12 @@ const pages = new Map(
   )
 )
 
-test('every page that the code names is there, by its path in the repository', async () => {
+test('every documentation page that the code cites exists', async () => {
   const missing: string[] = []
   let named = 0
   for (const file of code.filter((path) => !path.startsWith('test/'))) {
     const text = await readFile(join(root, file), 'utf8')
-    // Not within the address of something else, as in `Qm…/docs/readme.md`.
+    // Ignore names inside a longer path, such as `Qm…/docs/readme.md`.
     for (const [page] of text.matchAll(/(?<![\w…/.-])[\w.-]+(?:\/[\w.-]+)*\.md\b/g)) {
       named++
       if (!existsSync(join(root, page))) missing.push(`${file}: ${page}`)
@@ -40,7 +40,7 @@ test('every page that the code names is there, by its path in the repository', a
   expect(named).toBeGreaterThan(0)
 })
 
-test('every source file that a page names is there', () => {
+test('every source file that the docs cite exists', () => {
   const missing = [...pages].flatMap(([page, text]) =>
     [...text.matchAll(/`([\w./*{},-]+\.tsx?)`/g)].map(([, name = '']) => name)
       .filter((name) => !code.some((file) => matchesGlob(file, name) || matchesGlob(file, `**/${name}`)))
@@ -49,18 +49,18 @@ test('every source file that a page names is there', () => {
   expect(missing).toEqual([])
 })
 
-test('docs/protocol.md has every protocol, status and method, with who may call it', () => {
+test('docs/protocol.md lists every protocol, status and RPC method with its access rule', () => {
   const page = pages.get('docs/protocol.md') ?? ''
   for (const protocol of [contentProtocol, bitswapProtocols[0]]) expect(page).toContain(`\`${protocol}\``)
   for (const [name, bit] of Object.entries(trackerStatusBits)) {
     if (bit !== 0) expect(page).toContain(`${bit} \`${name}\``)
   }
   const rows = [...page.matchAll(/^\| (`\w+\.\w+`.*?) \| (unary|stream) \|.*\| (open|trusted) \|$/gm)]
-  const told = rows.flatMap(([, names = '', kind, who]) =>
+  const documented = rows.flatMap(([, names = '', kind, who]) =>
     [...names.matchAll(/`(\w+\.\w+)`/g)].map(([, name = '']) => `${name} ${kind} ${who}`)
   )
   const methods = Object.entries(methodSchemas).map(([name, { kind, inParts }]) =>
     `${name} ${inParts === undefined ? kind : 'unary'} ${rpcPolicy[name as keyof typeof rpcPolicy]}`
   )
-  expect(told.toSorted()).toEqual(methods.toSorted())
+  expect(documented.toSorted()).toEqual(methods.toSorted())
 })
