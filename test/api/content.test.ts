@@ -106,7 +106,8 @@ describe('formats', () => {
   test('a CAR with a missing block fails instead of ending early', async () => {
     const { send, cidOf, absent } = await served()
     absent.add(cidOf('d/sub/x').toString())
-    await expect(bytesOf(await send('?format=car'))).rejects.toThrow('was not found')
+    // Chromium's `arrayBuffer()` would replace the error of the stream with its own.
+    await expect((await send('?format=car')).body?.pipeTo(new WritableStream())).rejects.toThrow('was not found')
   })
 
   test('rejects unsupported formats, and returns the file for ordinary Accept headers', async () => {

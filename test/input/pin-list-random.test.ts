@@ -97,7 +97,7 @@ const parts = fc.array(
   { minLength: 1, maxLength: 4 }
 )
 
-it('takes or reports each CID, and takes no other, in random combinations of shapes', () => {
+it.each([24, 25, 26, 27])('takes or reports each CID, and no other, in random mixes of shapes (seed %d)', (seed) => {
   fc.assert(
     fc.property(parts, fc.constantFrom('add' as const, 'remove' as const), (drawn, purpose) => {
       const wanted: string[] = []
@@ -125,7 +125,7 @@ it('takes or reports each CID, and takes no other, in random combinations of sha
       // A cut can remove the word that marks a decoy.
       if (drawn.every(({ cut }) => cut === 0)) expect(taken.filter((cid) => !wanted.includes(cid)), text).toEqual([])
     }),
-    { seed: 24, numRuns: 2000 }
+    { seed, numRuns: 500 }
   )
 })
 
