@@ -11,7 +11,7 @@ import type { AbortOptions, ComponentLogger, Logger, Startable } from '../src/co
 import { silentLogger } from '../src/component.ts'
 import type { Config, Environment } from '../src/config/config.ts'
 import type { TakenOver } from '../src/config/take-over.ts'
-import { takeOver } from '../src/config/take-over.ts'
+import { reloadConfig } from '../src/config/take-over.ts'
 import type { ContentNode } from '../src/ipfs/dag/content-reader.ts'
 import type { GlobalPinInfo } from '../src/pin/pin-info.ts'
 import type { Pin, PinOptions } from '../src/pin/pin.ts'
@@ -194,7 +194,7 @@ class FullPeer implements NodePeer {
   }
 
   reconfigure (next: Config): Pick<TakenOver, 'taken' | 'waiting'> {
-    const { config, ...keys } = takeOver(this.config, this.#components.options.configure?.(next) ?? next)
+    const { config, ...keys } = reloadConfig(this.config, this.#components.options.configure?.(next) ?? next)
     this.#config = config
     this.#running?.peer.consensus.trust.configure(config.consensus.crdt.trustedPeers)
     return keys

@@ -22,7 +22,7 @@ import { FolderLockedError, lockFolder } from './folder/lock.ts'
 import { readTokens } from './folder/tokens.ts'
 import { listen, listenOptions } from './http/listen.ts'
 import { RaftFolder } from './raft/raft-folder.ts'
-import { codeOf, readIfThere } from './system/files.ts'
+import { codeOf, readIfExists } from './system/files.ts'
 
 const clusterKey = 'cluster.listen_multiaddress'
 
@@ -91,11 +91,11 @@ async function inspectApi (section: 'restapi' | 'pinsvcapi', api: HttpApiConfig,
 
 async function inspectStore (folder: Folder, config: Config): Promise<void> {
   const { raft } = config.consensus
-  if (raft !== undefined) return await new RaftFolder(folder, raft, silentLogger.forComponent('raft')).refuseGos()
+  if (raft !== undefined) return await new RaftFolder(folder, raft, silentLogger.forComponent('raft')).refuseGoData()
   await refuseForeign(folder, config)
   // Opening the store would be conclusive but would modify it, so inspect its log files instead.
   const place = folder.at(config.datastore.leveldb.folder)
-  const logs = await Promise.all(['LOG', 'LOG.old'].map(async (name) => await readIfThere(`${place}/${name}`)))
+  const logs = await Promise.all(['LOG', 'LOG.old'].map(async (name) => await readIfExists(`${place}/${name}`)))
   if (logs.some((text) => text?.includes('log@legend') === true)) {
     throw new InvalidConfigError(
       'datastore.leveldb',

@@ -14,7 +14,7 @@ import { newMeasures } from '../src/observations/measures.ts'
 import type { Rewards } from '../src/rewards/rewards.ts'
 import type { Libp2pTransport } from '../src/transport/libp2p/libp2p.ts'
 import type { ApiHost } from './apis/http-api.ts'
-import { invitationByNames } from './apis/invitation.ts'
+import { resolvedInvitation } from './apis/invitation.ts'
 import { openIpfsProxy } from './apis/ipfs-proxy.ts'
 import { openPinsvcApi } from './apis/pinsvc-api.ts'
 import { openRestApi } from './apis/rest-api.ts'
@@ -127,8 +127,8 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     })
     for (const api of Object.values(apis)) await api?.start()
     if (raft !== undefined && apis.rest !== undefined) {
-      const { serveToMembers } = await import('./http/libp2p-http.ts')
-      await run(serveToMembers(transport, apis.rest.accept))
+      const { serveToPeers } = await import('./http/libp2p-http.ts')
+      await run(serveToPeers(transport, apis.rest.accept))
     }
     if (config.observations.metrics.enableStats) {
       // Import lazily, so that the Prometheus client is only loaded if needed.
@@ -204,7 +204,7 @@ async function openApis (
       peer,
       restapi,
       host,
-      async () => await invitationByNames(config(), peer.peerId, transport.addresses()),
+      async () => await resolvedInvitation(config(), peer.peerId, transport.addresses()),
       [...raftRoutes(peer.consensus), ...rewardsRoutes(rewards)]
     ),
     pinsvc: pinsvcapi && await openPinsvcApi(peer, pinsvcapi, host),

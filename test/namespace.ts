@@ -9,11 +9,11 @@ const unshare = process.getuid?.() === 0 ? ['unshare', '-nm'] : ['unshare', '-rn
 const script = 'ip link set lo up && exec "$@"'
 
 /** Returns the program and arguments that run a command in an isolated namespace. */
-export const alone = (command: readonly string[]): readonly [program: string, ...args: string[]] => {
+export const inNamespace = (command: readonly string[]): readonly [program: string, ...args: string[]] => {
   const [program = '', ...args] = unshare
   return [program, ...args, 'sh', '-c', script, 'sh', ...command]
 }
 
-const [program, ...args] = alone(['true'])
+const [program, ...args] = inNamespace(['true'])
 /** Whether this machine can create the namespaces. */
-export const canBeAlone = spawnSync(program, args).status === 0
+export const hasNamespaces = spawnSync(program, args).status === 0

@@ -8,7 +8,7 @@ import { pathToFileURL } from 'node:url'
 const root = join(import.meta.dirname, '..')
 
 /** The package's entry points. */
-export const doors = ['pinswarm', 'pinswarm/node', 'pinswarm/client', 'pinswarm/web'] as const
+export const entryPoints = ['pinswarm', 'pinswarm/node', 'pinswarm/client', 'pinswarm/web'] as const
 export const programs = ['ipfs-cluster-service', 'ipfs-cluster-ctl', 'ipfs-cluster-follow'] as const
 
 /** Runs a command to completion and returns its stdout. Throws if it fails. */
@@ -96,7 +96,7 @@ export function tryOut (consumer: string): void {
       command(process.execPath, [join(consumer, 'node_modules/.bin', program), '--version'], consumer)
     )
   }
-  for (const entryPoint of doors) {
+  for (const entryPoint of entryPoints) {
     command(process.execPath, ['--input-type=module', '-e', `await import('${entryPoint}')`], consumer)
   }
 }

@@ -10,7 +10,7 @@ import type { AbortOptions, Logger } from '../src/component.ts'
 import { errorText, silentLogger, systemClock } from '../src/component.ts'
 import type { JoinLink } from '../src/join/join-link.ts'
 import { asDenied, checkPage, LeftError, OtherClusterError, SleepingTabError } from './errors.ts'
-import { Unshared } from './ipfs/local-only.ts'
+import { LocalOnlyContent } from './ipfs/local-only.ts'
 import type { Profile } from './profile/profile.ts'
 import { firstStore, forget, openProfile } from './profile/select-profile.ts'
 import type { RunningPeer } from './running-peer.ts'
@@ -18,7 +18,7 @@ import { runPeer } from './running-peer.ts'
 import { askPersist } from './store/quota.ts'
 import { tabChannel } from './tabs/channel.ts'
 import { Election } from './tabs/election.ts'
-import { lasting } from './tabs/lasting.ts'
+import { resumable } from './tabs/lasting.ts'
 import { TabSession } from './tabs/session.ts'
 import type { WebPeer, WebPeerEvents, WebPeerOptions, WebPeerRole } from './web-peer.ts'
 
@@ -78,7 +78,7 @@ class TabPeer implements WebPeer {
   readonly #profile: Profile
   readonly #log: Logger
   readonly #events = new EventTarget()
-  readonly #localOnly: Unshared
+  readonly #localOnly: LocalOnlyContent
   #role: WebPeerRole = 'electing'
   #session: Session | undefined
   #hasLeft = false
@@ -92,13 +92,13 @@ class TabPeer implements WebPeer {
     this.joined = joined
     this.client = new ClusterClient({
       url: base,
-      transport: lasting({
+      transport: resumable({
         send: async (request) => await this.#current().transport(request),
         isHere: () => this.#role === 'leader',
         isOver: () => this.#role === 'stopped'
       })
     })
-    this.#localOnly = new Unshared(this.client, options.askBeforeClose ?? true)
+    this.#localOnly = new LocalOnlyContent(this.client, options.askBeforeClose ?? true)
   }
 
   get role (): WebPeerRole {

@@ -4,7 +4,7 @@
  */
 import type { Startable } from '../src/component.ts'
 
-export interface LifeListener {
+export interface LifecycleListener {
   /** Called when the page becomes visible, resumes or goes online, which is a good time to reconnect to peers. */
   readonly woken: () => void
   /**
@@ -22,7 +22,7 @@ const stall = 15_000
 /** A page that still runs this many ms after it was hidden is not closing. */
 const hiddenDelay = 1_500
 
-export function watchLife (listener: LifeListener): Startable {
+export function watchLifecycle (listener: LifecycleListener): Startable {
   const abort = new AbortController()
   const isHidden = (): boolean => typeof document !== 'undefined' && document.visibilityState === 'hidden'
   let timer: ReturnType<typeof setInterval> | undefined

@@ -15,19 +15,19 @@ import { resolverOf } from '../src/transport/dial/dns-addresses.ts'
 import type { Libp2pTransport } from '../src/transport/libp2p/libp2p.ts'
 import { createLibp2pTransport } from '../src/transport/libp2p/libp2p.ts'
 import { version } from '../src/version.ts'
-import { Copies } from './ipfs/copies.ts'
-import { Copying } from './ipfs/idle-replication.ts'
+import { ReplicaEvictor } from './ipfs/copies.ts'
+import { IdleReplication } from './ipfs/idle-replication.ts'
 import { kuboNetwork } from './ipfs/kubo-network.ts'
 import { TabConnector } from './ipfs/tab-connector.ts'
-import { watchLife } from './page-lifecycle.ts'
+import { watchLifecycle } from './page-lifecycle.ts'
 import { keepAddresses, knownAddresses } from './profile/known-addresses.ts'
 import type { Profile } from './profile/profile.ts'
 import { databaseNames } from './profile/profile.ts'
 import { openIdbBlocks } from './store/idb-blocks.ts'
 import { openIdbStore } from './store/idb-store.ts'
-import { storageRoom } from './store/quota.ts'
+import { estimateQuota } from './store/quota.ts'
 import type { Turn } from './tabs/election.ts'
-import { pageNames } from './transport/names.ts'
+import { browserDns } from './transport/names.ts'
 import { webListen, webTransports } from './transport/web-transports.ts'
 import type { WebPeerOptions } from './web-peer.ts'
 
@@ -79,26 +79,26 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
       await database.close()
     })
   try {
-    const copies = new Copies()
+    const copies = new ReplicaEvictor()
     const blocks = openIdbBlocks(names.blocks, {
       ...lost,
       storageMax,
       logger,
-      makeRoom: async (isFirst) => await copies.makeWayForBlock(isFirst)
+      makeRoom: async (isFirst) => await copies.evictForBlock(isFirst)
     }).then(keepOpen)
     const freeReserve = async (): Promise<boolean> => await (await blocks).freeReserve()
     const [state, pins, storage] = await Promise.all([
       // If the pinset runs out of space, replicated content is evicted.
       openIdbStore(names.state, {
         ...lost,
-        makeRoom: async () => await freeReserve() || await copies.makeWay()
+        makeRoom: async () => await freeReserve() || await copies.evict()
       }).then(keepOpen),
       openIdbStore(names.pins, { ...lost, makeRoom: freeReserve }).then(keepOpen),
       blocks
     ])
     await turn.confirm()
     const self = peerIdFromPrivateKey(privateKey)
-    const dns = pageNames(dnsResolver)
+    const dns = browserDns(dnsResolver)
     const transport = await createLibp2pTransport(
       { privateKey, logger, dns, ...webTransports({ iceServers }) },
       {
@@ -111,7 +111,7 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
       }
     )
     const members = memberNetwork({ transport, logger })
-    const copying = new Copying(async () => await storage.size(), options.copyMax)
+    const copying = new IdleReplication(async () => await storage.size(), options.copyMax)
     /** True while the browser throttles this page's timers. */
     let isThrottled = false
     const connector = new TabConnector({
@@ -140,7 +140,7 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
           connector,
           bootstrap,
           logger,
-          contentStore: { kind: 'tab', persisted: async () => (await storageRoom())?.persisted === true },
+          contentStore: { kind: 'tab', persisted: async () => (await estimateQuota())?.persisted === true },
           informers: [...link.allowLightPeers ? [informers.disk()] : [], informers.pinqueue()]
         },
         { crdt: { clusterName: link.clusterName, trustedPeers: link.trustedPeers } }
@@ -177,7 +177,7 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
         logger.forComponent('tab').debug('could not announce itself: %s', errorText(error))
       })
     }
-    const life = watchLife({
+    const life = watchLifecycle({
       woken: () => {
         transport.forgetPauses()
         bootstrap.lookNow()
@@ -206,9 +206,9 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
     const api: Api = {
       ...served,
       fetch: async (request) => {
-        copying.asked()
+        copying.noteRequest()
         return await served.fetch(request).finally(() => {
-          copying.asked()
+          copying.noteRequest()
         })
       }
     }

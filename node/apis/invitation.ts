@@ -7,7 +7,7 @@ import { systemClock } from '../../src/component.ts'
 import type { Config } from '../../src/config/config.ts'
 import { browserAddresses } from '../../src/join/browser-addresses.ts'
 import type { NameResolver } from '../../src/transport/dial/dns-addresses.ts'
-import { isName, resolveNames } from '../../src/transport/dial/dns-addresses.ts'
+import { isDnsaddr, resolveNames } from '../../src/transport/dial/dns-addresses.ts'
 
 /** Builds an invitation. A joining peer trusts this peer and every peer that this peer trusts. */
 export function invitationOf (
@@ -36,14 +36,14 @@ const dnsTimeout = 5_000
  * Like `invitationOf`, but resolves `/dnsaddr` addresses first, because a browser cannot query DNS. `resolve` defaults
  * to the system resolver.
  */
-export async function invitationByNames (
+export async function resolvedInvitation (
   config: Config,
   self: PeerId,
   addresses: readonly Multiaddr[],
   resolve?: NameResolver
 ): Promise<Invitation> {
   const { announceMultiaddress: announced } = config.cluster
-  if (![...addresses, ...announced].some(isName)) return invitationOf(config, self, addresses)
+  if (![...addresses, ...announced].some(isDnsaddr)) return invitationOf(config, self, addresses)
   const [here, sent] = await withTimeout(
     systemClock,
     dnsTimeout,

@@ -10,7 +10,7 @@ import { stopAll } from '../../src/component.ts'
 import type { IpfsProxyConfig } from '../../src/config/sections/ipfs-proxy.ts'
 import { InvalidConfigError } from '../../src/errors.ts'
 import type { IpfsConnector } from '../../src/ipfs/ipfs.ts'
-import { kuboLogin } from '../../src/ipfs/kubo/auth.ts'
+import { kuboAuthHeader } from '../../src/ipfs/kubo/auth.ts'
 import type { Forwarder, Upstream } from '../http/forward.ts'
 import { createForwarder } from '../http/forward.ts'
 import type { HttpServer } from '../http/server.ts'
@@ -65,7 +65,7 @@ export function openIpfsProxy (
     {
       forward: kubo === undefined
         ? embeddedIpfs(cluster, connector)
-        : withAuth(kubo.forward, kuboLogin(config.nodeAuthorization)),
+        : withAuth(kubo.forward, kuboAuthHeader(config.nodeAuthorization)),
       resolve: async (path, options) => await connector.resolve(path, options)
     },
     {

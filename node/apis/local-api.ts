@@ -10,7 +10,7 @@ import { errorText } from '../../src/component.ts'
 import type { Config } from '../../src/config/config.ts'
 import type { Folder } from '../folder/folder.ts'
 import type { HttpServer } from '../http/server.ts'
-import { readIfThere } from '../system/files.ts'
+import { readIfExists } from '../system/files.ts'
 
 const pathIn = (folder: Folder): string => folder.at('api')
 
@@ -53,7 +53,7 @@ export interface LocalApi {
 
 /** Returns undefined if no peer with a REST API runs in the folder. */
 export async function localApi (folder: Folder, { restapi }: Config['api']): Promise<LocalApi | undefined> {
-  const lines = (await readIfThere(pathIn(folder)))?.split('\n') ?? []
+  const lines = (await readIfExists(pathIn(folder)))?.split('\n') ?? []
   const host = lines.filter((line) => line.startsWith('/')).join(',')
   const [credentials] = Object.entries(restapi?.basicAuthCredentials ?? {}).map(([user, password]) => ({
     user,

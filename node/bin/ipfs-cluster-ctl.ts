@@ -1,10 +1,10 @@
 #!/usr/bin/env node
 /** Entry point of the cluster's command-line client. See ../commands/ctl. */
-import { keepCode } from './kept-code.ts'
+import { enableCompileCache } from './kept-code.ts'
 import { checkNode } from './node-version.ts'
 
 checkNode()
-keepCode()
+enableCompileCache()
 const { runCtl } = await import('../commands/ctl/program.ts')
 const { finish, processStreams } = await import('./streams.ts')
 finish(await runCtl(process.argv.slice(2), processStreams))

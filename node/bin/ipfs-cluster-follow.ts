@@ -1,12 +1,12 @@
 #!/usr/bin/env node
 /** Entry point of the program that runs follower peers. See ../commands/follow. */
-import { keepCode } from './kept-code.ts'
+import { enableCompileCache } from './kept-code.ts'
 import { leanHeap } from './lean-heap.ts'
 import { checkNode } from './node-version.ts'
 
 checkNode()
 if (process.argv.includes('run')) leanHeap()
-keepCode()
+enableCompileCache()
 const { runFollow } = await import('../commands/follow/program.ts')
 const { finish, processStreams } = await import('./streams.ts')
 finish(await runFollow(process.argv.slice(2), processStreams))

@@ -1,13 +1,13 @@
 #!/usr/bin/env node
 /** Entry point of the program that runs a peer. See ../commands/service. */
-import { keepCode } from './kept-code.ts'
+import { enableCompileCache } from './kept-code.ts'
 import { leanHeap } from './lean-heap.ts'
 import { checkNode } from './node-version.ts'
 
 checkNode()
 if (process.argv.includes('daemon')) leanHeap()
 else if (process.argv.includes('state')) leanHeap(25) // batch job on millions of pins: save memory
-keepCode()
+enableCompileCache()
 const { runService } = await import('../commands/service/program.ts')
 const { finish, processStreams } = await import('./streams.ts')
 finish(await runService(process.argv.slice(2), processStreams))

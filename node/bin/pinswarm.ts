@@ -5,7 +5,7 @@
  */
 import { extname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { keepCode } from './kept-code.ts'
+import { enableCompileCache } from './kept-code.ts'
 import { leanHeap } from './lean-heap.ts'
 import { checkNode } from './node-version.ts'
 
@@ -21,7 +21,7 @@ if (['ctl', 'service', 'follow'].includes(name)) {
   const { isClientCommand, runClient } = await import('../commands/client.ts')
   const isClient = isClientCommand(args)
   if (!isClient) leanHeap()
-  keepCode()
+  enableCompileCache()
   const run = isClient ? runClient : (await import('../commands/service/start.ts')).runStart
   const { finish, processStreams } = await import('./streams.ts')
   finish(await run(args, processStreams))

@@ -11,7 +11,7 @@ import { chmod, cp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { Plugin as VitePlugin } from 'vite'
 import { build as buildForBrowsers } from 'vite'
-import { oneCopy } from './bundle-patches.ts'
+import { shrinkBundle } from './bundle-patches.ts'
 import { notice } from './licenses.ts'
 import { isPackageCurrent, lastBuilt } from './up-to-date.ts'
 
@@ -93,7 +93,7 @@ async function buildWebEntry (): Promise<void> {
     root,
     configFile: false,
     logLevel: 'warn',
-    plugins: [oneCopy(), bundledForBrowsers],
+    plugins: [shrinkBundle(), bundledForBrowsers],
     build: {
       outDir: dist,
       emptyOutDir: false,

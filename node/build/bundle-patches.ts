@@ -98,7 +98,7 @@ const fieldReaders = /^( +)\}, function\* \(reader, length, prefix, opts = \{\}\
 /** Trace-level log statements of libp2p, which no option of pinswarm enables. */
 const traceLogs = /^ +(?:\w+\.)*log\??\.trace\(.*\);$/gm
 
-export function oneCopy (): Plugin {
+export function shrinkBundle (): Plugin {
   const versions = new Map<string, Promise<string>>()
   /** Maps `name@version` to the folder of the one copy that is bundled. */
   const chosen = new Map<string, string>()

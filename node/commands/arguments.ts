@@ -20,7 +20,7 @@ const flagsOf = (command: Command): ReadonlyArray<readonly [name: string, isSwit
  * Rewrites Go-style flags for commander: `-name value` to `--name value`, `-c=value` to `-c value`, and `--switch=true`
  * to `--switch`. Drops `--switch=false`. Throws InvalidValueError if a boolean flag has any other value.
  */
-export function plainFlags (args: readonly string[], command: Command): readonly string[] {
+export function normalizeFlags (args: readonly string[], command: Command): readonly string[] {
   const flags = [['help', true] as const, ...flagsOf(command)]
   const end = args.indexOf('--')
   return args.flatMap((arg, index) => {
@@ -42,11 +42,11 @@ export function plainFlags (args: readonly string[], command: Command): readonly
  * Makes a command and its subcommands write to `streams` and throw instead of exiting. Excess arguments are rejected,
  * whereas the Go implementation ignores them.
  */
-export function quiet (
+export function configureCommand (
   command: Command,
   streams: { readonly out: (text: string) => void, readonly tell: (text: string) => void }
 ): void {
   command.exitOverride().configureOutput({ writeOut: streams.out, writeErr: streams.tell })
   if (command.registeredArguments.length > 0) command.allowExcessArguments(false)
-  for (const inner of command.commands) quiet(inner, streams)
+  for (const inner of command.commands) configureCommand(inner, streams)
 }

@@ -23,6 +23,6 @@ function installed (): Record<'pinswarm' | 'start' | 'ctl' | 'service', string> 
 }
 
 /** Command prefixes for use in messages. In a clone, the programs run through npm scripts. */
-export const called = import.meta.url.endsWith('.ts')
+export const invocation = import.meta.url.endsWith('.ts')
   ? { pinswarm: 'npm start -s --', start: 'npm start --', ctl: 'npm run -s ctl --', service: 'npm run -s service --' }
   : installed()

@@ -33,7 +33,7 @@ export function isClientCommand (args: readonly string[]): boolean {
  * default folder has no configuration. The peer may then be a system service or a container.
  */
 async function findApi (path: string, environment: Environment): Promise<LocalApi | undefined> {
-  const [{ readConfig }, { localApi }, { exists }, { defaultFolder, folderAt, readDocument }, { called }] =
+  const [{ readConfig }, { localApi }, { exists }, { defaultFolder, folderAt, readDocument }, { invocation }] =
     await Promise
       .all([
         import('../../src/config/decode.ts'),
@@ -48,7 +48,7 @@ async function findApi (path: string, environment: Environment): Promise<LocalAp
   const api = await localApi(folder, readConfig(await readDocument(folder), environment, { peername: '' }).config.api)
   if (api !== undefined) return api
   throw new UsageError(
-    `error : no peer with a REST API is running in ${folder.path}. Start it with \`${called.start}\`, or select another peer with --config or --host`
+    `error : no peer with a REST API is running in ${folder.path}. Start it with \`${invocation.start}\`, or select another peer with --config or --host`
   )
 }
 

@@ -14,7 +14,7 @@ import { fetchSource, parseDocument, sourceOf } from '../../src/config/source.ts
 import { isObject, lowerFields } from '../../src/encoding/object-fields.ts'
 import { InvalidConfigError } from '../../src/errors.ts'
 import { proxiedFetch } from '../http/proxied-fetch.ts'
-import { codeOf, writeWhole } from '../system/files.ts'
+import { codeOf, writeAtomic } from '../system/files.ts'
 import type { Identity } from './identity.ts'
 import { decodeIdentity, loadIdentity, saveIdentity } from './identity.ts'
 
@@ -181,5 +181,5 @@ export function withoutLegacyIdentity (
 
 /** Writes `service.json`, readable only by its owner. Preserves unknown keys from `original`. */
 export const saveConfig = async (folder: Folder, config: Config, original?: JsonObject): Promise<void> => {
-  await writeWhole(folder.config, configText(encodeConfig(config, original)), 0o600)
+  await writeAtomic(folder.config, configText(encodeConfig(config, original)), 0o600)
 }

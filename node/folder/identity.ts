@@ -7,7 +7,7 @@ import type { Environment } from '../../src/config/config.ts'
 import { parseDocument } from '../../src/config/source.ts'
 import { lowerFields } from '../../src/encoding/object-fields.ts'
 import { InvalidConfigError } from '../../src/errors.ts'
-import { bytesIfThere, writeWhole } from '../system/files.ts'
+import { bytesIfExists, writeAtomic } from '../system/files.ts'
 
 export interface Identity {
   readonly peerId: PeerId
@@ -46,7 +46,7 @@ export function decodeIdentity (
 
 /** Loads the identity from a file. Environment variables override its values. Returns undefined if neither exists. */
 export async function loadIdentity (path: string, environment: Environment): Promise<Identity | undefined> {
-  const bytes = await bytesIfThere(path)
+  const bytes = await bytesIfExists(path)
   const stored = bytes === undefined ? {} : lowerFields(parseDocument(bytes, 'identity.json'))
   const value = (key: 'id' | 'private_key', variable: string): string | undefined => {
     const given = environment[variable]
@@ -81,5 +81,5 @@ export const identityText = ({ peerId, privateKey }: Identity): string =>
 
 /** Writes the identity file, readable only by its owner. */
 export const saveIdentity = async (path: string, identity: Identity): Promise<void> => {
-  await writeWhole(path, identityText(identity), 0o600)
+  await writeAtomic(path, identityText(identity), 0o600)
 }

@@ -6,7 +6,7 @@ import { createHash, timingSafeEqual } from 'node:crypto'
 import type { TokenGate } from '../../src/api/auth/token-gate.ts'
 import type { Grant } from '../../src/api/auth/tokens.ts'
 import { newToken } from '../../src/api/auth/tokens.ts'
-import { readIfThere, writeWhole } from '../system/files.ts'
+import { readIfExists, writeAtomic } from '../system/files.ts'
 import type { Folder } from './folder.ts'
 
 const grant: Grant = { owner: 'invite', scopes: ['invite'] }
@@ -19,10 +19,10 @@ const digest = (text: string): Buffer => createHash('sha256').update(text).diges
  */
 export async function inviteToken (folder: Folder): Promise<string> {
   const path = folder.at('invite.token')
-  const known = (await readIfThere(path))?.trim() ?? ''
+  const known = (await readIfExists(path))?.trim() ?? ''
   if (tokenPattern.test(known)) return known
   const { token } = await newToken(grant, Date.now())
-  await writeWhole(path, `${token}\n`, 0o600)
+  await writeAtomic(path, `${token}\n`, 0o600)
   return token
 }
 

@@ -18,8 +18,8 @@ import { link, readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { bootId } from '../system/boot-id.ts'
-import { handOver } from '../system/chown.ts'
-import { codeOf, readIfThere } from '../system/files.ts'
+import { chownToFolder } from '../system/chown.ts'
+import { codeOf, readIfExists } from '../system/files.ts'
 import { processStart } from '../system/process-start.ts'
 
 /** The folder is in use by another process. */
@@ -138,7 +138,7 @@ export async function lockFile (path: string): Promise<FolderLock> {
   if (held.has(path)) throw new FolderLockedError(path, 'someone else has the lock')
   try {
     await writeFile(mine, content, { flag: 'wx', mode: 0o600 })
-    await handOver(dirname(mine), [basename(mine)])
+    await chownToFolder(dirname(mine), [basename(mine)])
     for (let attempt = 0;; attempt++) {
       try {
         await linkOrWrite(mine, path, content)
@@ -146,7 +146,7 @@ export async function lockFile (path: string): Promise<FolderLock> {
       } catch (error) {
         if (codeOf(error) !== 'EEXIST' || attempt === 10) throw error
       }
-      const text = await readIfThere(path)
+      const text = await readIfExists(path)
       if (text === undefined) continue
       if (attempt === 0 && ownerOf(text) === undefined) {
         await sleep(writingTime)
@@ -169,7 +169,7 @@ export async function lockFile (path: string): Promise<FolderLock> {
       if (released) return
       released = true
       held.delete(path)
-      if (await readIfThere(path) === content) await rm(path, { force: true })
+      if (await readIfExists(path) === content) await rm(path, { force: true })
     }
   }
 }
@@ -194,7 +194,7 @@ async function removeStale (path: string, text: string, aside: string): Promise<
     if (codeOf(error) === 'ENOENT') return
     throw error
   }
-  const found = await readIfThere(aside)
+  const found = await readIfExists(aside)
   if (found !== undefined && found !== text) await linkOrWrite(aside, path, found).catch(() => {})
   await rm(aside, { force: true })
 }

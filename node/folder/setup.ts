@@ -13,7 +13,7 @@ import { defaultsOf } from '../../src/config/schema/schema.ts'
 import { raftSchema } from '../../src/config/sections/raft.ts'
 import { peerIdOfText } from '../../src/encoding/parse-address.ts'
 import { InvalidConfigError } from '../../src/errors.ts'
-import { writeWhole } from '../system/files.ts'
+import { writeAtomic } from '../system/files.ts'
 import type { Folder } from './folder.ts'
 import { createFolder, defaultPeerName } from './folder.ts'
 import type { Identity } from './identity.ts'
@@ -131,8 +131,8 @@ async function writeFolder (folder: Folder, document: JsonObject, options: Setup
   if (stored === undefined) await saveIdentity(folder.identity, identity)
   const peers = options.peers ?? []
   // Overwrite the peerstore, as the Go implementation does: the previous cluster's peers do not belong to the new one.
-  await writeWhole(folder.at('peerstore'), peers.map((peer) => `${peer.toString()}\n`).join(''), 0o644)
-  await writeWhole(folder.config, configText(document), 0o600)
+  await writeAtomic(folder.at('peerstore'), peers.map((peer) => `${peer.toString()}\n`).join(''), 0o644)
+  await writeAtomic(folder.config, configText(document), 0o600)
   return { identity, newIdentity: stored === undefined, peers: peers.length }
 }
 

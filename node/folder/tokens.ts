@@ -4,7 +4,7 @@ import type { TokenRecord, TokenSource } from '../../src/api/auth/tokens.ts'
 import { decodeTokens, encodeTokens } from '../../src/api/auth/tokens.ts'
 import type { Logger } from '../../src/component.ts'
 import { decodeText, parseJsonText } from '../../src/input/text.ts'
-import { bytesIfThere, codeOf, fileVersion, writeWhole } from '../system/files.ts'
+import { bytesIfExists, codeOf, fileVersion, writeAtomic } from '../system/files.ts'
 import type { Folder } from './folder.ts'
 import type { FolderLock } from './lock.ts'
 import { FolderLockedError, lockFile } from './lock.ts'
@@ -13,7 +13,7 @@ const pathOf = (folder: Folder): string => folder.at('tokens.json')
 
 /** Reads all tokens, including expired ones. Throws if the file is unreadable. */
 export async function readTokens (folder: Folder): Promise<readonly TokenRecord[]> {
-  const bytes = await bytesIfThere(pathOf(folder))
+  const bytes = await bytesIfExists(pathOf(folder))
   if (bytes === undefined) return []
   const text = decodeText(bytes, 'tokens.json')
   try {
@@ -50,7 +50,7 @@ export async function changeTokens (
     const text = encodeTokens(change(await readTokens(folder)))
     // Validate before writing: a file that exceeds the limits could not be read back, which would disable every token.
     decodeTokens(text)
-    await writeWhole(pathOf(folder), text, 0o600)
+    await writeAtomic(pathOf(folder), text, 0o600)
   } finally {
     await lock.release()
   }

@@ -28,7 +28,7 @@ const printable = (text: string): string =>
 const maxLoggedUrl = 8192
 
 /** Redacts a request URL for logging, because the `ipfs` CLI puts the `--api-auth` secret in the query string. */
-export const shownUrl = (url = ''): string =>
+export const redactUrl = (url = ''): string =>
   url.replaceAll(
     /([?&][^=&]*)=[^&]*/g,
     (pair, name: string) => /^.api(?:-|%2d)auth$/i.test(name) ? `${name}=hidden` : pair
@@ -43,5 +43,5 @@ export const accessLine = (
   remote: string
 ): string =>
   `${remote} - ${userOf(incoming.headers.authorization)} [${timestamp(new Date(now))}] "${
-    printable(`${incoming.method} ${shownUrl(incoming.url)} HTTP/${incoming.httpVersion}`)
+    printable(`${incoming.method} ${redactUrl(incoming.url)} HTTP/${incoming.httpVersion}`)
   }" ${outgoing.statusCode} ${bytes}`

@@ -4,7 +4,7 @@
  */
 import { setImmediate as turn, setTimeout as sleep } from 'node:timers/promises'
 import type { ApiResponse, Body } from '../../src/api/http/response.ts'
-import { UploadAnswer, withBody } from '../../src/api/http/upload-response.ts'
+import { UploadResponse, withBody } from '../../src/api/http/upload-response.ts'
 import { Spool } from './spool.ts'
 import type { Upload } from './upload.ts'
 
@@ -96,7 +96,7 @@ const isStream = (body: Body | undefined): body is AsyncIterable<Uint8Array> =>
  */
 export async function whenUploaded (response: ApiResponse, upload: Upload | null): Promise<ApiResponse> {
   const { body } = response
-  const { isEarly, instead } = response instanceof UploadAnswer ? response : { isEarly: false, instead: undefined }
+  const { isEarly, instead } = response instanceof UploadResponse ? response : { isEarly: false, instead: undefined }
   if (upload === null || !isStream(body)) return response
   // An upload that arrived together with its headers is complete after one turn of the event loop.
   if (upload.isUnderWay) await turn()

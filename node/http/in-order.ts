@@ -10,7 +10,7 @@ interface Queue {
   waiting: number
 }
 
-export class InOrder {
+export class PipelineQueue {
   readonly #queues = new WeakMap<Duplex, Queue>()
 
   /**

@@ -91,7 +91,7 @@ export async function openLibp2pHttp (
 }
 
 /** Serves the API inside the cluster's private network, as Go peers do when they use Raft. */
-export const serveToMembers = (transport: Transport, onSocket: (socket: Duplex) => void): Startable => ({
+export const serveToPeers = (transport: Transport, onSocket: (socket: Duplex) => void): Startable => ({
   start: async () => {
     await transport.handle(protocol, (stream) => onSocket(new StreamSocket(stream)), { maxInboundStreams: maxStreams })
   },

@@ -4,7 +4,7 @@ import type { Writable } from 'node:stream'
 import { setImmediate as turn } from 'node:timers/promises'
 import type { ApiRequest, ApiResponse, HeaderList } from '../../src/api/http/response.ts'
 import { hasStatusLine } from '../../src/api/http/stream.ts'
-import type { Turns } from './turns.ts'
+import type { ResponseScheduler } from './turns.ts'
 import { Upload } from './upload.ts'
 
 /** Converts raw headers or trailers to pairs. Node decodes the values as Latin-1, so they are re-decoded as UTF-8. */
@@ -111,7 +111,11 @@ const yieldBytes = 16_384
 /** After this many bytes, a streamed response also waits for requests that need more than one event loop turn. */
 const waitBytes = 49_152
 
-async function sendBody (outgoing: ServerResponse, body: AsyncIterable<Uint8Array>, turns: Turns): Promise<number> {
+async function sendBody (
+  outgoing: ServerResponse,
+  body: AsyncIterable<Uint8Array>,
+  turns: ResponseScheduler
+): Promise<number> {
   const batch = new Batch(outgoing)
   let [sent, turned, waited] = [0, 0, 0]
   for await (const chunk of body) {
@@ -141,7 +145,7 @@ async function sendBody (outgoing: ServerResponse, body: AsyncIterable<Uint8Arra
 export async function send (
   outgoing: ServerResponse,
   response: ApiResponse,
-  turns: Turns,
+  turns: ResponseScheduler,
   beforeEnd: () => Promise<void>
 ): Promise<number> {
   const grouped = new Map<string, string | string[]>()

@@ -9,15 +9,15 @@ import type { Problem } from '../../src/api/http/problem.ts'
 import type { ApiRequest, ApiResponse } from '../../src/api/http/response.ts'
 import type { ComponentLogger, Logger, Startable } from '../../src/component.ts'
 import { errorText, longestTimer } from '../../src/component.ts'
-import { accessLine, shownUrl } from './access-log.ts'
+import { accessLine, redactUrl } from './access-log.ts'
 import { HeadLimits } from './head-limits.ts'
 import { whenUploaded } from './held-answer.ts'
-import { InOrder } from './in-order.ts'
+import { PipelineQueue } from './in-order.ts'
 import { addressOf, listen, listenOptions } from './listen.ts'
 import { NodeRequest, send } from './request.ts'
 import type { TurnsOptions } from './turns.ts'
-import { Turns } from './turns.ts'
-import { restOfUpload } from './upload.ts'
+import { ResponseScheduler } from './turns.ts'
+import { drainUpload } from './upload.ts'
 
 /** A PEM-encoded certificate and private key. */
 export interface Certificate {
@@ -101,9 +101,9 @@ class ApiHttpServer implements HttpServer {
   /** In-flight requests, keyed by the controller that aborts them. */
   readonly #running = new Map<AbortController, Promise<void>>()
   #stopping = false
-  readonly #turns: Turns
+  readonly #turns: ResponseScheduler
   readonly #limits: HeadLimits
-  readonly #pipeline = new InOrder()
+  readonly #pipeline = new PipelineQueue()
 
   constructor (components: { readonly api: Api, readonly logger: ComponentLogger }, options: HttpServerOptions) {
     this.#api = components.api
@@ -111,7 +111,7 @@ class ApiHttpServer implements HttpServer {
     this.#log = components.logger.forComponent(facility)
     this.#options = options
     this.#limits = new HeadLimits(options.maxHeaderBytes, options.problem)
-    this.#turns = new Turns(options.turns)
+    this.#turns = new ResponseScheduler(options.turns)
     const log = components.logger.forComponent(`${facility}log`)
     this.#accessLog = options.accessLog ?? ((line) => {
       log.info(line)
@@ -240,7 +240,7 @@ class ApiHttpServer implements HttpServer {
       })
     })
     outgoing.on('error', (error) => {
-      this.#log.debug('answering %s %s: %s', incoming.method, shownUrl(incoming.url), error.message)
+      this.#log.debug('answering %s %s: %s', incoming.method, redactUrl(incoming.url), error.message)
     })
     incoming.on('error', () => {})
     let length = 0
@@ -253,11 +253,11 @@ class ApiHttpServer implements HttpServer {
       // The client may send the upload nevertheless, or its next request. The server cannot tell which.
       if (request.body?.isUnwanted === true) outgoing.setHeader('Connection', 'close')
       length = await send(outgoing, response, this.#turns, async () => {
-        if (!incoming.complete && !incoming.destroyed) await restOfUpload(incoming, outgoing)
+        if (!incoming.complete && !incoming.destroyed) await drainUpload(incoming, outgoing)
       })
     } catch (error) {
       if (!abort.signal.aborted) {
-        this.#log.warn('answering %s %s: %s', incoming.method, shownUrl(incoming.url), errorText(error))
+        this.#log.warn('answering %s %s: %s', incoming.method, redactUrl(incoming.url), errorText(error))
       }
       abortResponse(incoming, outgoing)
     }

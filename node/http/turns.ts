@@ -12,7 +12,7 @@ export interface TurnsOptions {
 const chunksPerTurn = 4
 
 /** Tracks pending requests and delays streamed responses in their favor. */
-export class Turns {
+export class ResponseScheduler {
   readonly #patience: number
   readonly #short: number
   readonly #waiting = new Set<() => void>()

@@ -64,7 +64,7 @@ const maxDrain = 16 * 2 ** 20
 const maxDrainTime = 5000
 
 /** Drains the upload for a limited time if the response is ready first. Closing immediately would lose the response. */
-export async function restOfUpload (incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
+export async function drainUpload (incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
   const { promise: enough, resolve } = Promise.withResolvers<void>()
   let read = 0
   incoming.on('data', (data: Uint8Array) => {

@@ -15,9 +15,9 @@ import type { ContentNetwork } from '../../src/ipfs/embedded/remote-blocks.ts'
 import type { ContentLink } from '../../src/ipfs/embedded/source-network.ts'
 import { SourceNetwork } from '../../src/ipfs/embedded/source-network.ts'
 import type { NameResolver } from '../../src/transport/dial/dns-addresses.ts'
-import { isName, resolveNames } from '../../src/transport/dial/dns-addresses.ts'
+import { isDnsaddr, resolveNames } from '../../src/transport/dial/dns-addresses.ts'
 import { leftoverTimers } from '../../src/transport/libp2p/patches/leftover-timers.ts'
-import { standInForAddon } from '../transport/webrtc-addon.ts'
+import { stubMissingAddon } from '../transport/webrtc-addon.ts'
 import { HeliaBlockstore } from './helia-blockstore.ts'
 
 export interface ContentNodeComponents {
@@ -41,7 +41,7 @@ const maxConnections = 1000
 const isDialable = (address: Multiaddr): boolean => {
   const names = address.getComponents().map(({ name }) => name)
   if (names.includes('p2p-circuit')) return false
-  return isName(address) || (names.includes('tcp') && (!names.includes('tls') || names.includes('ws')))
+  return isDnsaddr(address) || (names.includes('tcp') && (!names.includes('tls') || names.includes('ws')))
 }
 
 /** Resolves `/dnsaddr` names before each dial, because libp2p fails the whole dial if one of them does not resolve. */
@@ -52,7 +52,7 @@ const withNames = (link: ContentLink, resolve: NameResolver | undefined): Conten
       if (targets.length === 0) throw new Error(`no TCP or WebSocket address found for ${addresses.join(', ')}`)
       await link.dial(targets, { signal })
     }
-    const [names, direct] = [addresses.filter(isName), addresses.filter((address) => !isName(address))]
+    const [names, direct] = [addresses.filter(isDnsaddr), addresses.filter((address) => !isDnsaddr(address))]
     if (names.length === 0) return await dial(direct)
     // A slow DNS server must not delay the other addresses.
     const resolving = resolveNames(names, resolve, { signal })
@@ -90,7 +90,7 @@ export function contentNode (
 }
 
 async function openPublic ({ key, storage }: ContentNodeComponents): Promise<ContentLink> {
-  const hasWebRtc = await standInForAddon()
+  const hasWebRtc = await stubMissingAddon()
   const { publicHelia } = await import('./helia-nodes.ts')
   const node = await publicHelia(key, new HeliaBlockstore(storage), { hasWebRtc }).start()
   const endTimers = leftoverTimers(node.libp2p)

@@ -4,21 +4,21 @@ import type { PrivateKey } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { base64pad } from 'multiformats/bases/base64'
 import { InvalidValueError } from '../../src/errors.ts'
-import { readIfThere, writeWhole } from '../system/files.ts'
+import { readIfExists, writeAtomic } from '../system/files.ts'
 
 /**
  * Reads the private key from an identity file in the kubo and IPFS Cluster format (`id`, base64 `private_key`).
  * Generates the key and the file if the file is missing.
  */
 export async function ipfsIdentity (path: string): Promise<PrivateKey> {
-  const text = await readIfThere(path)
+  const text = await readIfExists(path)
   if (text !== undefined) return decode(path, text)
   const key = await generateKeyPair('Ed25519')
   const file = {
     id: peerIdFromPrivateKey(key).toString(),
     private_key: base64pad.baseEncode(privateKeyToProtobuf(key))
   }
-  await writeWhole(path, `${JSON.stringify(file, undefined, 2)}\n`, 0o600)
+  await writeAtomic(path, `${JSON.stringify(file, undefined, 2)}\n`, 0o600)
   return key
 }
 

@@ -7,11 +7,11 @@ import { Pool } from 'undici'
 import { onAbort } from '../../src/async/signals.ts'
 import { asError } from '../../src/component.ts'
 import { concat } from '../../src/encoding/bytes.ts'
-import type { KuboAsk, KuboShortAnswer } from '../../src/ipfs/kubo/http.ts'
+import type { KuboPostAll, KuboReply } from '../../src/ipfs/kubo/http.ts'
 import { headersOf, unixProtocol } from '../../src/ipfs/kubo/http.ts'
 
-export interface KuboAsker {
-  readonly ask: KuboAsk
+export interface KuboPipeline {
+  readonly ask: KuboPostAll
   /** Closes the connections and fails pending requests. */
   readonly close: () => void
 }
@@ -22,7 +22,7 @@ const closing = new Set(['ECONNRESET', 'EPIPE', 'UND_ERR_SOCKET'])
 /** Maximum response size in bytes. */
 const maxBodySize = 64 * 1024
 
-export function nodeKuboAsk (): KuboAsker {
+export function nodeKuboPipeline (): KuboPipeline {
   const pools = new Map<string, Pool>()
   let closed = false
   const poolOf = ({ protocol, host, origin }: URL): Pool => {
@@ -69,10 +69,10 @@ async function dispatchAll (
   pool: Pool,
   requests: readonly Dispatcher.DispatchOptions[],
   signal: AbortSignal
-): Promise<readonly KuboShortAnswer[]> {
+): Promise<readonly KuboReply[]> {
   signal.throwIfAborted()
-  const { promise, resolve, reject } = Promise.withResolvers<readonly KuboShortAnswer[]>()
-  const responses: KuboShortAnswer[] = []
+  const { promise, resolve, reject } = Promise.withResolvers<readonly KuboReply[]>()
+  const responses: KuboReply[] = []
   const running = new Set<Dispatcher.DispatchController>()
   let missing = requests.length
   let failure: Error | undefined

@@ -5,13 +5,13 @@
 import type { IncomingMessage } from 'node:http'
 import { Agent, request as httpRequest } from 'node:http'
 import { Agent as SecureAgent, request as httpsRequest } from 'node:https'
-import type { KuboAsk, KuboPost, KuboRequest } from '../../src/ipfs/kubo/http.ts'
+import type { KuboPost, KuboPostAll, KuboRequest } from '../../src/ipfs/kubo/http.ts'
 import { headersOf, unixProtocol } from '../../src/ipfs/kubo/http.ts'
-import type { KuboAsker } from './kubo-ask.ts'
+import type { KuboPipeline } from './kubo-ask.ts'
 
 export interface KuboPoster {
   readonly post: KuboPost
-  readonly ask: KuboAsk
+  readonly ask: KuboPostAll
   /** Closes idle connections. */
   readonly close: () => void
 }
@@ -20,7 +20,7 @@ export function nodeKuboPost (): KuboPoster {
   const settings = { keepAlive: true, timeout: 0 }
   const agent = new Agent(settings)
   const secureAgent = new SecureAgent(settings)
-  let pipeline: Promise<KuboAsker> | undefined
+  let pipeline: Promise<KuboPipeline> | undefined
   const attempt = async (url: string, init: KuboRequest, retry: boolean): Promise<IncomingMessage> => {
     const { body = [], signal } = init
     const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>()
@@ -64,7 +64,7 @@ export function nodeKuboPost (): KuboPoster {
     },
     ask: async (urls, request) => {
       // Imported lazily, because undici is slow to load.
-      pipeline ??= import('./kubo-ask.ts').then(({ nodeKuboAsk }) => nodeKuboAsk())
+      pipeline ??= import('./kubo-ask.ts').then(({ nodeKuboPipeline }) => nodeKuboPipeline())
       return await (await pipeline).ask(urls, request)
     },
     close: () => {

@@ -15,7 +15,7 @@ import type { Folder } from '../folder/folder.ts'
 import { hasDropped, namesIn } from '../store/level-folder.ts'
 import { openLevelStore } from '../store/level-store.ts'
 import { makeFolder } from '../system/chown.ts'
-import { readIfThere, writeWhole } from '../system/files.ts'
+import { readIfExists, writeAtomic } from '../system/files.ts'
 import { syncFolder } from '../system/fsync-directory.ts'
 import { SnapshotFolder } from './snapshot-files.ts'
 
@@ -50,13 +50,13 @@ export class RaftFolder implements RaftStorage {
    * Detects Raft data of the Go implementation: a single log file, or one folder per snapshot (its import writes no
    * log).
    */
-  async isGos (): Promise<boolean> {
+  async hasGoData (): Promise<boolean> {
     return (await namesIn(this.path)).includes('raft.db')
       || (await namesIn(join(this.path, 'snapshots'))).some((name) => /^\d+-\d+-\d+$/.test(name))
   }
 
-  async refuseGos (): Promise<void> {
-    if (!await this.isGos()) return
+  async refuseGoData (): Promise<void> {
+    if (!await this.hasGoData()) return
     throw new StoreError(
       'unavailable',
       `${this.path} holds the Raft data of a Go peer, which this program cannot read. Save its pins first with \`state export\` of the Go program. While the other members run, \`daemon --bootstrap <address of a member>\` sets it aside and joins anew. To move a stopped cluster, use \`state export\` of the Go program and \`state import\` of this one`
@@ -64,13 +64,13 @@ export class RaftFolder implements RaftStorage {
   }
 
   async open (): Promise<RaftStores> {
-    await this.refuseGos()
+    await this.refuseGoData()
     await this.snapshots.prepare()
     const [logPath, pinsetPath] = [join(this.path, 'log'), join(this.path, 'pinset')]
     // A small cache is enough, because the log is read only once, at startup.
     const log = await unlessDamaged(openLevelStore(logPath, { cacheSize: 1 << 20 }))
     try {
-      if (log === undefined || await hasDropped(logPath)) await writeWhole(join(this.path, lostName), '', 0o600)
+      if (log === undefined || await hasDropped(logPath)) await writeAtomic(join(this.path, lostName), '', 0o600)
       await syncFolder(this.path)
       await syncFolder(dirname(this.path))
       const hasLostWrites = (await namesIn(this.path)).includes(lostName)
@@ -130,12 +130,12 @@ export class RaftFolder implements RaftStorage {
   }
 
   async standing (): Promise<Standing> {
-    const text = (await readIfThere(this.#folder.at(standingName)))?.trim() ?? 'new'
+    const text = (await readIfExists(this.#folder.at(standingName)))?.trim() ?? 'new'
     return text === 'new' || text === 'invited' ? text : 'voter'
   }
 
   async setStanding (standing: Standing): Promise<void> {
-    if (await this.standing() !== standing) await writeWhole(this.#folder.at(standingName), `${standing}\n`, 0o644)
+    if (await this.standing() !== standing) await writeAtomic(this.#folder.at(standingName), `${standing}\n`, 0o644)
   }
 
   async #replaceDamaged (path: string): Promise<Store> {

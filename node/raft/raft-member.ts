@@ -38,11 +38,11 @@ export async function prepareRaft (
     knownAddresses: [...cluster.peerAddresses, ...knownAddresses].filter(isRemote)
   }
   const storage = new RaftFolder(folder, raft, logger.forComponent('raft'))
-  if (options.joinThrough.length > 0 && await storage.isGos()) {
+  if (options.joinThrough.length > 0 && await storage.hasGoData()) {
     await storage.setStanding('voter')
     await storage.backUp()
   }
-  await storage.refuseGos()
+  await storage.refuseGoData()
   return (components, addressBook) => {
     const { transport, tracing } = components
     const parts = { transport, addressBook, storage, logger, clock: systemClock, tracer: tracing?.tracer }

@@ -7,7 +7,7 @@ import type { Position } from '../../src/consensus/raft/core/messages.ts'
 import type { SnapshotData, SnapshotFiles } from '../../src/consensus/raft/storage.ts'
 import { StoreError } from '../../src/store/errors.ts'
 import { namesIn } from '../store/level-folder.ts'
-import { handOver, makeFolder } from '../system/chown.ts'
+import { chownToFolder, makeFolder } from '../system/chown.ts'
 import { codeOf } from '../system/files.ts'
 import { syncFolder } from '../system/fsync-directory.ts'
 
@@ -46,7 +46,7 @@ export class SnapshotFolder implements SnapshotFiles {
       await rm(temporary, { force: true })
       throw error
     }
-    await handOver(this.#path, [nameOf(position)])
+    await chownToFolder(this.#path, [nameOf(position)])
     await syncFolder(this.#path)
   }
 

@@ -7,14 +7,14 @@ import { RewardsError } from '../../src/rewards/errors.ts'
 import { readTerms } from '../../src/rewards/policy.ts'
 import type { Folder } from '../folder/folder.ts'
 import { exists } from '../folder/setup.ts'
-import { bytesIfThere, writeWhole } from '../system/files.ts'
+import { bytesIfExists, writeAtomic } from '../system/files.ts'
 
 export const termsName = 'rewards.json'
 
 export const payerFiles = (folder: Folder, payer: string): PayerFiles => ({
   termsName,
   readTerms: async () => {
-    const bytes = await bytesIfThere(folder.at(termsName))
+    const bytes = await bytesIfExists(folder.at(termsName))
     if (bytes === undefined) throw new RewardsError('the file is missing. `ipfs-cluster-service rewards init` makes it')
     return readTerms(parseJsonText(decodeText(bytes, termsName), termsName), payer)
   },
@@ -24,7 +24,7 @@ export const payerFiles = (folder: Folder, payer: string): PayerFiles => ({
     // Write to a temporary folder and rename it, so that a payment script sees all files of an epoch or none.
     const draft = folder.at(join('rewards', `.${epoch}`))
     await mkdir(draft, { recursive: true })
-    for (const { name, text } of await make()) await writeWhole(join(draft, name), text, 0o644)
+    for (const { name, text } of await make()) await writeAtomic(join(draft, name), text, 0o644)
     await rename(draft, place)
   }
 })

@@ -10,10 +10,10 @@ import { readdir, rm, stat, statfs } from 'node:fs/promises'
 import { uptime } from 'node:os'
 import { join } from 'node:path'
 import { bootId } from '../system/boot-id.ts'
-import { codeOf, readIfThere, writeWhole } from '../system/files.ts'
+import { codeOf, readIfExists, writeAtomic } from '../system/files.ts'
 import { syncFolder } from '../system/fsync-directory.ts'
 import { damagedError, fullError } from './level-errors.ts'
-import { cutManifest } from './level-manifest.ts'
+import { manifestDamage } from './level-manifest.ts'
 
 /** Marker file that exists while the store is open. LevelDB ignores it. */
 const markName = 'RUNNING'
@@ -42,7 +42,7 @@ export async function checkFolder (folder: string): Promise<void> {
   if (!names.includes('CURRENT') && names.some((name) => /^MANIFEST-|\.(ldb|sst|log)$/.test(name))) {
     throw damagedError(folder, 'the file CURRENT is missing')
   }
-  const cut = await cutManifest(folder, names)
+  const cut = await manifestDamage(folder, names)
   if (cut !== undefined) throw damagedError(folder, cut)
 }
 
@@ -50,18 +50,18 @@ export async function checkFolder (folder: string): Promise<void> {
  * Returns true if the data must be checked: the machine (not just the process) crashed while the store was open, or
  * batches were lost and no check has run since.
  */
-export async function isInDoubt (folder: string): Promise<boolean> {
-  const text = await readIfThere(join(folder, markName))
+export async function needsCheck (folder: string): Promise<boolean> {
+  const text = await readIfExists(join(folder, markName))
   return text !== undefined && text !== await thisBoot()
 }
 
 /** Returns true if LevelDB dropped records during its most recent recovery. */
 export async function hasDropped (folder: string): Promise<boolean> {
-  return / dropping \d+ bytes/.test(await readIfThere(join(folder, 'LOG')) ?? '')
+  return / dropping \d+ bytes/.test(await readIfExists(join(folder, 'LOG')) ?? '')
 }
 
 export async function markOpen (folder: string, mayHaveGaps: boolean): Promise<void> {
-  await writeWhole(join(folder, markName), mayHaveGaps ? gapsMarker : await thisBoot(), 0o600)
+  await writeAtomic(join(folder, markName), mayHaveGaps ? gapsMarker : await thisBoot(), 0o600)
   await syncFolder(folder)
 }
 
@@ -70,7 +70,7 @@ export async function markClosed (folder: string): Promise<void> {
 }
 
 /** Throws StoreError if there is not enough free space to reopen the store, which rewrites the contents of its logs. */
-export async function checkRoom (folder: string): Promise<void> {
+export async function checkFreeSpace (folder: string): Promise<void> {
   const { bavail, bsize } = await statfs(folder)
   let needed = spareBytes
   for (const name of await namesIn(folder)) if (name.endsWith('.log')) needed += (await stat(join(folder, name))).size

@@ -8,7 +8,7 @@
 import { varint } from 'multiformats'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { readIfThere } from '../system/files.ts'
+import { readIfExists } from '../system/files.ts'
 
 const blockLength = 32_768
 const headerLength = 7
@@ -49,7 +49,7 @@ const logTag = 2
 const tableTag = 7
 
 /** Summary of the edits in a manifest. */
-export interface Named {
+export interface ManifestSummary {
   /** Number of the current log. */
   log: number
   /** Number of tables ever added. */
@@ -57,7 +57,7 @@ export interface Named {
 }
 
 /** Adds one manifest edit to the summary. Throws RangeError if the edit is malformed. */
-function addEdit (named: Named, edit: Uint8Array): void {
+function addEdit (named: ManifestSummary, edit: Uint8Array): void {
   let at = 0
   const number = (): number => {
     const [value, length] = varint.decode(edit, at)
@@ -78,8 +78,8 @@ function addEdit (named: Named, edit: Uint8Array): void {
 }
 
 /** Summarizes a manifest. Throws RangeError if the file is not a manifest. */
-export function readManifest (file: Uint8Array): Named {
-  const named: Named = { log: 0, tables: 0 }
+export function readManifest (file: Uint8Array): ManifestSummary {
+  const named: ManifestSummary = { log: 0, tables: 0 }
   for (const record of recordsIn(file)) addEdit(named, record)
   return named
 }
@@ -88,10 +88,10 @@ export function readManifest (file: Uint8Array): Named {
  * Describes the damage if the folder's manifest is truncated or its current log is missing, and returns undefined
  * otherwise. LevelDB itself detects all other damage.
  */
-export async function cutManifest (folder: string, names: readonly string[]): Promise<string | undefined> {
-  const current = (await readIfThere(join(folder, 'CURRENT')))?.trim() ?? ''
+export async function manifestDamage (folder: string, names: readonly string[]): Promise<string | undefined> {
+  const current = (await readIfExists(join(folder, 'CURRENT')))?.trim() ?? ''
   if (!names.includes(current)) return undefined
-  let named: Named
+  let named: ManifestSummary
   try {
     named = readManifest(await readFile(join(folder, current)))
   } catch (error) {

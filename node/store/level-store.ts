@@ -3,12 +3,12 @@ import { ClassicLevel } from 'classic-level'
 import { setImmediate as turn } from 'node:timers/promises'
 import type { AbortOptions } from '../../src/component.ts'
 import type { BatchOptions, Store, StoreOperation, StoreRange } from '../../src/store/store.ts'
-import { rangeBehind } from '../../src/store/store.ts'
-import { handOver, makeFolder } from '../system/chown.ts'
+import { rangeAfter } from '../../src/store/store.ts'
+import { chownToFolder, makeFolder } from '../system/chown.ts'
 import { flushDrive } from './disk-flush.ts'
 import { GroupedGets } from './grouped-gets.ts'
 import { openError, useError } from './level-errors.ts'
-import { checkFolder, checkRoom, hasDropped, isInDoubt, markClosed, markOpen, namesIn } from './level-folder.ts'
+import { checkFolder, checkFreeSpace, hasDropped, markClosed, markOpen, namesIn, needsCheck } from './level-folder.ts'
 import { finishReplacing, isStoreFile } from './replace-store.ts'
 import { type Chunked, ShortLived } from './short-lived.ts'
 
@@ -39,7 +39,7 @@ export async function openLevelStore (folder: string, options: LevelStoreOptions
   try {
     await finishReplacing(folder)
     await checkFolder(folder)
-    inDoubt = await isInDoubt(folder)
+    inDoubt = await needsCheck(folder)
     await makeFolder(folder)
   } catch (error) {
     throw openError(folder, error)
@@ -65,7 +65,7 @@ export async function openLevelStore (folder: string, options: LevelStoreOptions
 
 /** Sets the owner of the store's files. LevelDB creates new files on every open, and more while it runs. */
 const handOverStore = async (folder: string): Promise<void> => {
-  await handOver(folder, (await namesIn(folder)).filter(isStoreFile))
+  await chownToFolder(folder, (await namesIn(folder)).filter(isStoreFile))
 }
 
 class LevelStore implements Store {
@@ -148,7 +148,7 @@ class LevelStore implements Store {
 
   async #reopen (): Promise<void> {
     try {
-      await checkRoom(this.#folder)
+      await checkFreeSpace(this.#folder)
       await turn() // lets reads that are already queued run first
       await this.#database.close()
       await this.#database.open()
@@ -205,7 +205,7 @@ class LevelStore implements Store {
           yield items
           left -= items.length
           if (left <= 0) return
-          rest = rangeBehind(rest, keyOf(last))
+          rest = rangeAfter(rest, keyOf(last))
         }
       } finally {
         await iterator.close()

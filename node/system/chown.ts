@@ -14,7 +14,7 @@ export const ownerOf = async (path: string): Promise<Stats | undefined> =>
   process.getuid?.() === 0 ? await stat(path).catch(() => undefined) : undefined
 
 /** Transfers the named root-owned files to the owner of their folder, if the file system supports it. */
-export async function handOver (folder: string, names: readonly string[]): Promise<void> {
+export async function chownToFolder (folder: string, names: readonly string[]): Promise<void> {
   const owner = await ownerOf(folder)
   if (owner === undefined || owner.uid === 0) return
   for (const path of names.map((name) => join(folder, name))) {

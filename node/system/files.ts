@@ -9,7 +9,7 @@ export const codeOf = (error: unknown): string | undefined =>
   error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : undefined
 
 /** Reads a file, or returns undefined if it does not exist. */
-export async function bytesIfThere (path: string): Promise<Buffer | undefined> {
+export async function bytesIfExists (path: string): Promise<Buffer | undefined> {
   try {
     return await readFile(path)
   } catch (error) {
@@ -19,7 +19,7 @@ export async function bytesIfThere (path: string): Promise<Buffer | undefined> {
 }
 
 /** Reads a program-generated UTF-8 file, or returns undefined if it does not exist. */
-export const readIfThere = async (path: string): Promise<string | undefined> => (await bytesIfThere(path))?.toString()
+export const readIfExists = async (path: string): Promise<string | undefined> => (await bytesIfExists(path))?.toString()
 
 /**
  * Returns a string that changes whenever a file or its permissions change. A missing or unreadable file also has a
@@ -38,7 +38,7 @@ export async function fileVersion (path: string): Promise<string> {
  * Replaces a file atomically: readers see either the old or the new text, even after a crash. If run as root, an
  * existing file keeps its owner, and a new file gets the owner of `like` (or root, if `like` is missing).
  */
-export async function writeWhole (path: string, text: string, mode: number, like = dirname(path)): Promise<void> {
+export async function writeAtomic (path: string, text: string, mode: number, like = dirname(path)): Promise<void> {
   const owner = await ownerOf(path) ?? await ownerOf(like)
   const temporary = `${path}.${randomBytes(4).toString('hex')}.tmp`
   try {

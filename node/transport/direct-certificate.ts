@@ -7,16 +7,16 @@ import { create } from 'multiformats/hashes/digest'
 import type { KeyObject } from 'node:crypto'
 import { createHash, createPrivateKey, generateKeyPairSync, randomBytes, sign, X509Certificate } from 'node:crypto'
 import type { DirectCertificate } from '../../src/transport/webrtc/webrtc.ts'
-import { readIfThere, writeWhole } from '../system/files.ts'
+import { readIfExists, writeAtomic } from '../system/files.ts'
 
 /** Loads the certificate from `path`, creating it if the file does not exist. */
 export async function directCertificate (path: string): Promise<DirectCertificate> {
-  const stored = await readIfThere(path)
+  const stored = await readIfExists(path)
   if (stored !== undefined) return decode(stored, path)
   const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
   const pem = pemOf('CERTIFICATE', selfSigned(privateKey, publicKey))
   const text = `${pem}${privateKey.export({ type: 'pkcs8', format: 'pem' }).toString()}`
-  await writeWhole(path, text, 0o600)
+  await writeAtomic(path, text, 0o600)
   return decode(text, path)
 }
 

@@ -6,7 +6,7 @@ import { errorText } from '../../src/component.ts'
 import { decodeText } from '../../src/input/text.ts'
 import { isNamed, isRelayed, peerOf } from '../../src/transport/addresses.ts'
 import type { KnownPeer } from '../../src/transport/transport.ts'
-import { bytesIfThere, writeWhole } from '../system/files.ts'
+import { bytesIfExists, writeAtomic } from '../system/files.ts'
 
 /** Maximum number of bytes to parse from the file. */
 const limit = 16_777_216
@@ -29,7 +29,7 @@ function textOf (bytes: Uint8Array, path: string, log: Logger): string {
  * Invalid addresses are logged and skipped.
  */
 export async function readPeerstore (path: string, log: Logger): Promise<readonly Multiaddr[]> {
-  const bytes = await bytesIfThere(path) ?? new Uint8Array()
+  const bytes = await bytesIfExists(path) ?? new Uint8Array()
   if (bytes.length > limit) log.error('%s has more than %d bytes: what is behind them is not read', path, limit)
   const text = textOf(bytes.subarray(0, limit), path, log)
   const addresses: Multiaddr[] = []
@@ -54,5 +54,5 @@ export async function writePeerstore (path: string, peers: readonly KnownPeer[])
     const named = direct.filter(isNamed)
     return (named.length > 0 ? named : direct).map(String)
   })
-  await writeWhole(path, [...new Set(lines)].toSorted().map((line) => `${line}\n`).join(''), 0o644)
+  await writeAtomic(path, [...new Set(lines)].toSorted().map((line) => `${line}\n`).join(''), 0o644)
 }

@@ -19,7 +19,7 @@ let isStubbed = false
 /**
  * If the addon is missing, replaces it with stub classes that throw when used. Resolves with true if it is available.
  */
-export async function standInForAddon (): Promise<boolean> {
+export async function stubMissingAddon (): Promise<boolean> {
   const failure = await addonFailure()
   if (failure === undefined || isStubbed) return failure === undefined
   isStubbed = true

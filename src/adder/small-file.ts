@@ -7,7 +7,7 @@ import type { FileImport } from './file-import.ts'
 import { encodeFile } from './pb-node.ts'
 
 /** Returns the bytes of `source` if there are at most `limit`, otherwise a new stream with the same content. */
-export async function wholeWithin (
+export async function bufferUpTo (
   limit: number,
   source: AsyncIterable<Uint8Array>
 ): Promise<Uint8Array | AsyncIterable<Uint8Array>> {

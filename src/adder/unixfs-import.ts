@@ -15,7 +15,7 @@ import type { FileImport } from './file-import.ts'
 import { importFile, importLink } from './file-import.ts'
 import { balanced, trickle } from './layouts.ts'
 import { MfsBlocks } from './mfs-blocks.ts'
-import { importSmall, smallBlock, wholeWithin } from './small-file.ts'
+import { bufferUpTo, importSmall, smallBlock } from './small-file.ts'
 import { DirectoryTree, segmentsOf } from './tree.ts'
 
 /**
@@ -159,7 +159,7 @@ export class UnixFsImport {
     const into = { put: this.#put, cidOf: this.#cidOf, ...this.#layout }
     if (entry.kind === 'symlink') return await importLink(entry.target, into)
     const counted = this.#options.progress === true ? this.#counted(entry.content, segments) : entry.content
-    const content = this.#smallSize === undefined ? counted : await wholeWithin(this.#smallSize, counted)
+    const content = this.#smallSize === undefined ? counted : await bufferUpTo(this.#smallSize, counted)
     if (content instanceof Uint8Array) return await importSmall(content, into)
     return isDefaultHash(this.#options) ? await this.#importByHelia(content) : await importFile(content, into)
   }

@@ -6,7 +6,7 @@ import type { Added, AddEntries, Adder, AddOptions } from './adder.ts'
 import { CarImport } from './car-import.ts'
 import type { AdderComponents } from './components.ts'
 import type { PutBlock } from './directory.ts'
-import type { LooseParts } from './sinks/shard-sink.ts'
+import type { PendingParts } from './sinks/shard-sink.ts'
 import { ShardSink } from './sinks/shard-sink.ts'
 import { SingleSink } from './sinks/single-sink.ts'
 import type { BlockSink } from './sinks/sink.ts'
@@ -19,7 +19,7 @@ const outputLimit = 64
 
 /** Adds UnixFS content and CARs. */
 export const createAdder = (components: AdderComponents): Adder => {
-  const loose: LooseParts = new Map()
+  const loose: PendingParts = new Map()
   return { add: (entries, options) => new AddOperation(components, options, loose).run(entries) }
 }
 
@@ -30,12 +30,12 @@ class AddOperation {
   readonly #abort = new AbortController()
   readonly #sink: BlockSink
 
-  constructor (components: AdderComponents, options: AddOptions, loose: LooseParts) {
+  constructor (components: AdderComponents, options: AddOptions, loose: PendingParts) {
     this.#options = options
     this.#sink = this.#sinkFor(components, options, loose)
   }
 
-  #sinkFor (components: AdderComponents, options: AddOptions, loose: LooseParts): BlockSink {
+  #sinkFor (components: AdderComponents, options: AddOptions, loose: PendingParts): BlockSink {
     if (options.onlyHash === true) return noSink
     if (options.shard !== true) return new SingleSink(components, options, this.#abort.signal)
     return new ShardSink(components, options, loose, this.#abort.signal, async (added) => {

@@ -8,7 +8,7 @@ interface Ready<T> {
 interface Buffered<T> {
   items: T[]
   size: number
-  owed: boolean
+  pending: boolean
   ended: boolean
   failure: { readonly error: unknown } | undefined
 }
@@ -22,16 +22,16 @@ export async function* batches<T> (
   limit: number
 ): AsyncGenerator<readonly T[]> {
   const iterator = source[Symbol.asyncIterator]()
-  const state: Buffered<T> = { items: [], size: 0, owed: false, ended: false, failure: undefined }
+  const state: Buffered<T> = { items: [], size: 0, pending: false, ended: false, failure: undefined }
   let arrived = Promise.withResolvers<void>()
   let taken = Promise.withResolvers<void>()
   let stopped = false
   const pump = async (): Promise<void> => {
     try {
       while (!stopped) {
-        state.owed = true
+        state.pending = true
         const next = await iterator.next()
-        state.owed = false
+        state.pending = false
         if (next.done === true) break
         for (
           let item: T | undefined = next.value;
@@ -69,7 +69,7 @@ export async function* batches<T> (
     taken.resolve()
     const closing = state.ended ? pumping : iterator.return?.()
     // Do not await `return()` while a `next()` call is pending, because that call may never settle.
-    if (state.owed && !state.ended) closing?.catch(() => {})
+    if (state.pending && !state.ended) closing?.catch(() => {})
     else await closing
   }
 }

@@ -2,7 +2,7 @@
 const batchSize = 16
 
 /** Maps the inputs in concurrent batches, and yields the results in input order. */
-export async function* inOrder<I, O> (
+export async function* mapInBatches<I, O> (
   inputs: AsyncIterable<I> | Iterable<I>,
   map: (input: I) => Promise<O>
 ): AsyncGenerator<O> {

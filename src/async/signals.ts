@@ -47,7 +47,7 @@ export const abortWith = (controller: AbortController, signal: AbortSignal | und
   })
 
 /** Calls `callback` after `ms`. Returns a function that cancels the timer. */
-export function alarm (clock: Clock, ms: number, callback: () => void): () => void {
+export function startTimer (clock: Clock, ms: number, callback: () => void): () => void {
   const stopped = new AbortController()
   void clock.sleep(ms, { signal: stopped.signal }).then(() => {
     if (!stopped.signal.aborted) callback()
@@ -87,7 +87,7 @@ export async function withTimeout<T> (
 ): Promise<T> {
   const limit = new AbortController()
   const unlink = abortWith(limit, outer)
-  const stop = alarm(clock, ms, () => {
+  const stop = startTimer(clock, ms, () => {
     limit.abort(new TimeoutError())
   })
   try {

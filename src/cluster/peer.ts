@@ -249,8 +249,8 @@ class ClusterPeer implements Peer {
     const { dirty, synced, known } = consensus.progress()
     const lacks: Readonly<Record<Lacking, boolean>> = {
       // With Raft, `dirty` means that there is no leader.
-      consensus: !background.isAgreeing || (consensus.name === 'raft' && dirty),
-      ipfs: !metrics.ipfsAnswers || (background.isAgreeing && !background.isReady),
+      consensus: !background.isConsensusReady || (consensus.name === 'raft' && dirty),
+      ipfs: !metrics.ipfsAnswers || (background.isConsensusReady && !background.isReady),
       sync: dirty || synced < known
     }
     return (['consensus', 'ipfs', 'sync'] as const).filter((part) => lacks[part])

@@ -17,7 +17,7 @@ import type { RpcClient } from '../rpc/rpc.ts'
 const maxRemembered = 10_000
 
 /** Links a pinset change to the IPFS request that a worker later makes for it. */
-export class ChangePlaces {
+export class ChangeContexts {
   readonly #tracer: Tracer
   readonly #contexts = new LruMap<string, TracePlace>(maxRemembered)
 
@@ -53,7 +53,7 @@ export interface PeerTracing {
 }
 
 export function peerTracing (tracer: Tracer): PeerTracing {
-  const places = new ChangePlaces(tracer)
+  const places = new ChangeContexts(tracer)
   return {
     tracer,
     changed: (cid) => {
@@ -93,7 +93,7 @@ function tracedRpc (rpc: RpcClient, tracer: Tracer): RpcClient {
 }
 
 /** Traces pins, unpins and block puts. Frequent polling requests are not traced. */
-export function tracedConnector (connector: IpfsConnector, tracer: Tracer, places: ChangePlaces): IpfsConnector {
+export function tracedConnector (connector: IpfsConnector, tracer: Tracer, places: ChangeContexts): IpfsConnector {
   const { pinLocal } = connector
   return replacing(connector, {
     pin: async (pin, progress) => {

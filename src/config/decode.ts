@@ -12,7 +12,7 @@ import { readSection } from './schema/read-section.ts'
 import type { Fields, Values } from './schema/schema.ts'
 import { defaultsOf, keyOf, typeName } from './schema/schema.ts'
 import type { GroupName, GroupValues, Section } from './sections.ts'
-import { allGroups, groups, later, schemaOf } from './sections.ts'
+import { allGroups, groups, schemaOf, unsupported } from './sections.ts'
 import type { ClusterConfig } from './sections/cluster.ts'
 import { clusterSchema } from './sections/cluster.ts'
 import { foreignEngines, leveldbSchema, replacedEngine } from './sections/datastore.ts'
@@ -203,7 +203,7 @@ function warnOfUnknown (document: JsonObject, findings: Findings): void {
       if (schemaOf(group, component) !== undefined) continue
       findings.warn(
         `${key}.${component}`,
-        later[key]?.includes(component) === true
+        unsupported[key]?.includes(component) === true
           ? ' does not run here yet: the section is kept'
           : ' is not a known component: ignored, and kept in the file'
       )

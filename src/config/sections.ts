@@ -64,7 +64,7 @@ export const groups = {
 } as const satisfies Readonly<Record<string, Readonly<Record<string, Section>>>>
 
 /** Components of the Go implementation that are not supported yet, by group key. Their sections are preserved. */
-export const later: Readonly<Record<string, readonly string[]>> = { informer: ['numpin'] }
+export const unsupported: Readonly<Record<string, readonly string[]>> = { informer: ['numpin'] }
 
 export type GroupName = keyof typeof groups
 

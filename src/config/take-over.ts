@@ -40,7 +40,7 @@ const withCredentials = <T extends HttpApiConfig | undefined>(
  * Applies the reloadable settings: `consensus.crdt.trusted_peers`, and `basic_auth_credentials` of APIs that have
  * credentials both before and after the change.
  */
-export function takeOver (running: Config, next: Config): TakenOver {
+export function reloadConfig (running: Config, next: Config): TakenOver {
   const config: Config = {
     ...running,
     consensus: {

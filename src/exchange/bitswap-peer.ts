@@ -108,7 +108,7 @@ export class BitswapPeer {
   }
 
   /** Clears all state and closes the stream after the peer disconnects. */
-  leave (): void {
+  close (): void {
     this.#gone = true
     this.#outgoing.clear()
     this.#ledger.clear()
@@ -129,7 +129,7 @@ export class BitswapPeer {
       })
       .finally(() => {
         this.#sending = undefined
-        if (this.#gone) this.leave()
+        if (this.#gone) this.close()
         if (this.#outgoing.size > 0 || this.#due.size > 0) this.#wake()
       })
   }

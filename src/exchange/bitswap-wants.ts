@@ -87,7 +87,7 @@ export class BitswapWants {
     this.#options = options
   }
 
-  join (peer: BitswapPeer): void {
+  addPeer (peer: BitswapPeer): void {
     this.#peers.set(peer.peerId.toString(), {
       peer,
       asked: new Set(),
@@ -99,7 +99,7 @@ export class BitswapWants {
     for (const want of this.#wants.values()) if (!this.#isAsked(want)) this.#request(want)
   }
 
-  part (peerId: PeerId): void {
+  removePeer (peerId: PeerId): void {
     const name = peerId.toString()
     const state = this.#peers.get(name)
     this.#peers.delete(name)

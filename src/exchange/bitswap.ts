@@ -85,13 +85,13 @@ class Bitswap implements BitswapExchange {
   async start (): Promise<void> {
     this.#listening = [
       this.#transport.onConnect((peer) => {
-        this.#wants.join(this.#peer(peer))
+        this.#wants.addPeer(this.#peer(peer))
       }),
       this.#transport.onDisconnect((peer) => {
         this.#forget(peer)
       })
     ]
-    for (const peer of this.#transport.connectedPeers()) this.#wants.join(this.#peer(peer))
+    for (const peer of this.#transport.connectedPeers()) this.#wants.addPeer(this.#peer(peer))
     for (const protocol of bitswapProtocols) {
       await this.#transport.handle(protocol, (stream) => {
         this.#accept(stream)
@@ -104,7 +104,7 @@ class Bitswap implements BitswapExchange {
     for (const unsubscribe of this.#listening) unsubscribe()
     for (const protocol of bitswapProtocols) await this.#transport.unhandle(protocol)
     this.#wants.stop()
-    for (const peer of this.#peers.values()) peer.leave()
+    for (const peer of this.#peers.values()) peer.close()
     await Promise.all([...this.#peers.values()].map(async (peer) => {
       await peer.idle()
     }))
@@ -143,8 +143,8 @@ class Bitswap implements BitswapExchange {
   }
 
   #forget (peerId: PeerId): void {
-    this.#wants.part(peerId)
-    this.#peers.get(peerId.toString())?.leave()
+    this.#wants.removePeer(peerId)
+    this.#peers.get(peerId.toString())?.close()
     this.#peers.delete(peerId.toString())
   }
 

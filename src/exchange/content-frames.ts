@@ -15,21 +15,24 @@ export interface ContentRequest {
   readonly cids: readonly CID[]
 }
 /** The response for one CID. `bytes` is undefined in a positive response to a `have` request. */
-export type ContentAnswer = { readonly here: false } | { readonly here: true, readonly bytes?: Uint8Array | undefined }
+export type ContentResponse = { readonly here: false } | {
+  readonly here: true,
+  readonly bytes?: Uint8Array | undefined
+}
 
 const wants: readonly Want[] = ['block', 'have']
 /** Maximum number of CIDs in one request. */
 export const maxCids = 128
 const maxCidLength = 255
 export const maxRequestLength = 1 + maxCids * (1 + maxCidLength)
-export const maxAnswerLength = 1 + maxBlockSize
+export const maxResponseLength = 1 + maxBlockSize
 
 /** Encodes a request. Each CID must fit in 255 bytes, which `isRequestable` checks. */
 export const encodeRequest = ({ want, cids }: ContentRequest): Uint8Array =>
   frame([Uint8Array.of(wants.indexOf(want)), ...cids.flatMap(({ bytes }) => [Uint8Array.of(bytes.length), bytes])])
 
 /** Returns true if the CID fits in a request and its block can be verified. */
-export function isAskable ({ bytes, multihash: { code, digest } }: CID): boolean {
+export function isRequestable ({ bytes, multihash: { code, digest } }: CID): boolean {
   const hash = hashOf(code)
   return bytes.length <= maxCidLength && (code === 0 || (hash !== undefined && hasLength(hash, digest.length)))
 }
@@ -60,10 +63,10 @@ const absent = Uint8Array.of(0)
 const present = Uint8Array.of(1)
 const blockFollows = Uint8Array.of(2)
 
-export const encodeAnswer = (answer: ContentAnswer): Uint8Array =>
+export const encodeResponse = (answer: ContentResponse): Uint8Array =>
   answer.here ? frame(answer.bytes === undefined ? [present] : [blockFollows, answer.bytes]) : frame([absent])
 
-export function decodeAnswer (body: Uint8Array): ContentAnswer {
+export function decodeResponse (body: Uint8Array): ContentResponse {
   if (body[0] === blockFollows[0]) return { here: true, bytes: body.subarray(1) }
   if (body.length !== 1 || (body[0] !== present[0] && body[0] !== absent[0])) {
     throw new DecodeError('content answer: unknown kind')

@@ -2,7 +2,7 @@
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { Semaphore } from '../async/semaphore.ts'
-import { alarm, onAbort } from '../async/signals.ts'
+import { onAbort, startTimer } from '../async/signals.ts'
 import type { Clock, Logger } from '../component.ts'
 import { asError } from '../component.ts'
 import { framesOf } from '../encoding/frames.ts'
@@ -10,8 +10,8 @@ import { DecodeError } from '../errors.ts'
 import type { LocalBlocks } from '../ipfs/block-exchange.ts'
 import { maxBlockSize } from '../ipfs/block.ts'
 import type { ByteStream } from '../transport/transport.ts'
-import type { ContentAnswer, ContentRequest, Want } from './content-frames.ts'
-import { decodeRequest, encodeAnswer, maxRequestLength } from './content-frames.ts'
+import type { ContentRequest, ContentResponse, Want } from './content-frames.ts'
+import { decodeRequest, encodeResponse, maxRequestLength } from './content-frames.ts'
 
 /** Number of blocks to read ahead of the one being sent. */
 const readAhead = 4
@@ -23,12 +23,12 @@ const sendTimeout = 60_000
 const partSize = 65_536
 
 /** Limits the number of blocks being sent, per peer and in total. */
-export class Rooms {
+export class SendSlots {
   readonly #all = new Semaphore(blocksAtOnce)
   readonly #peers = new Map<string, Semaphore>()
 
   /** Waits for a slot and returns a function that releases it, or undefined if the signal aborts first. */
-  async enter (peer: PeerId, signal: AbortSignal): Promise<(() => void) | undefined> {
+  async acquire (peer: PeerId, signal: AbortSignal): Promise<(() => void) | undefined> {
     const name = peer.toString()
     const own = this.#peers.get(name) ?? new Semaphore(blocksPerPeer)
     this.#peers.set(name, own)
@@ -50,7 +50,7 @@ export class Rooms {
 
 export interface ServeComponents {
   readonly blocks: LocalBlocks
-  readonly rooms: Rooms
+  readonly slots: SendSlots
   readonly clock: Clock
   readonly log: Logger
   readonly signal: AbortSignal
@@ -111,8 +111,8 @@ async function answer (stream: ByteStream, { want, cids }: ContentRequest, compo
   }
 }
 
-async function send (stream: ByteStream, answer: ContentAnswer, { clock }: ServeComponents): Promise<void> {
-  const bytes = encodeAnswer(answer)
+async function send (stream: ByteStream, answer: ContentResponse, { clock }: ServeComponents): Promise<void> {
+  const bytes = encodeResponse(answer)
   for (let start = 0; start < bytes.length; start += partSize) {
     await sendPart(stream, bytes.subarray(start, start + partSize), clock)
   }
@@ -120,7 +120,7 @@ async function send (stream: ByteStream, answer: ContentAnswer, { clock }: Serve
 
 async function sendPart (stream: ByteStream, bytes: Uint8Array, clock: Clock): Promise<void> {
   let late = false
-  const stop = alarm(clock, sendTimeout, () => {
+  const stop = startTimer(clock, sendTimeout, () => {
     late = true
     stream.abort(tooSlow)
   })
@@ -134,7 +134,7 @@ async function sendPart (stream: ByteStream, bytes: Uint8Array, clock: Clock): P
 }
 
 interface PendingResponse {
-  readonly answer: ContentAnswer
+  readonly answer: ContentResponse
   readonly leave: () => void
 }
 
@@ -143,10 +143,10 @@ async function read (
   stream: ByteStream,
   cid: CID,
   want: Want,
-  { blocks, rooms, log }: ServeComponents
+  { blocks, slots: rooms, log }: ServeComponents
 ): Promise<PendingResponse> {
   const signal = stream.closed
-  const leave = await rooms.enter(stream.remotePeer, signal)
+  const leave = await rooms.acquire(stream.remotePeer, signal)
   const absent: PendingResponse = { answer: { here: false }, leave: leave ?? (() => {}) }
   if (leave === undefined) return absent
   try {

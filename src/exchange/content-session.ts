@@ -11,13 +11,13 @@ import type { FetchOptions } from '../ipfs/block-exchange.ts'
 import { matchesCid } from '../ipfs/block.ts'
 import { BlockMismatchError } from '../ipfs/errors.ts'
 import type { ByteStream, Transport } from '../transport/transport.ts'
-import type { ContentAnswer, Want } from './content-frames.ts'
-import { contentProtocol, decodeAnswer, encodeRequest, maxAnswerLength, maxCids } from './content-frames.ts'
+import type { ContentResponse, Want } from './content-frames.ts'
+import { contentProtocol, decodeResponse, encodeRequest, maxCids, maxResponseLength } from './content-frames.ts'
 
 interface PendingRequest {
   readonly cid: CID
   readonly want: Want
-  readonly answered: PromiseWithResolvers<ContentAnswer>
+  readonly answered: PromiseWithResolvers<ContentResponse>
   readonly onBytes: FetchOptions['onBytes']
   abandoned: boolean
 }
@@ -75,17 +75,17 @@ export class ContentSession {
    * Sends a request and returns the response. Rejects with BlockMismatchError if the block is corrupt, and with another
    * error if the peer is unreachable, closes the stream or sends too many corrupt blocks.
    */
-  async ask (
+  async request (
     cid: CID,
     want: Want,
     { signal, onBytes }: Pick<FetchOptions, 'signal' | 'onBytes'> = {}
-  ): Promise<ContentAnswer> {
+  ): Promise<ContentResponse> {
     signal?.throwIfAborted()
     if (this.#damaged.isWaiting(cid.toString())) return { here: false }
     const request: PendingRequest = {
       cid,
       want,
-      answered: Promise.withResolvers<ContentAnswer>(),
+      answered: Promise.withResolvers<ContentResponse>(),
       onBytes,
       abandoned: false
     }
@@ -122,7 +122,7 @@ export class ContentSession {
       )
       this.#stream = stream
       this.#send()
-      for await (const body of framesOf(this.#watched(stream.source), maxAnswerLength)) await this.#take(body)
+      for await (const body of framesOf(this.#watched(stream.source), maxResponseLength)) await this.#take(body)
     } catch (error) {
       reason = asError(error)
     }
@@ -170,7 +170,7 @@ export class ContentSession {
     const request = this.#outstanding.shift()
     if (request === undefined) throw new Error('the member answered what was not asked')
     try {
-      const response = decodeAnswer(body)
+      const response = decodeResponse(body)
       const isValid = !response.here || request.want === 'have'
         || (response.bytes !== undefined && await matchesCid(request.cid, response.bytes))
       if (isValid) request.answered.resolve(response)

@@ -11,9 +11,9 @@ import { systemClock, timeSince } from '../component.ts'
 import type { BlockExchange, FetchOptions, LocalBlocks } from '../ipfs/block-exchange.ts'
 import { BlockMismatchError } from '../ipfs/errors.ts'
 import type { Transport } from '../transport/transport.ts'
-import type { ContentAnswer, Want } from './content-frames.ts'
-import { contentProtocol, isAskable } from './content-frames.ts'
-import { Rooms, serveContent } from './content-server.ts'
+import type { ContentResponse, Want } from './content-frames.ts'
+import { contentProtocol, isRequestable } from './content-frames.ts'
+import { SendSlots, serveContent } from './content-server.ts'
 import { ContentSession } from './content-session.ts'
 
 export interface ContentComponents {
@@ -54,7 +54,7 @@ export class ContentExchange implements BlockExchange {
   /** Peers that have delivered a block, ordered from least to most recent. */
   readonly #providers = new Map<string, PeerId>()
   readonly #serving = new Set<Promise<void>>()
-  readonly #slots = new Rooms()
+  readonly #slots = new SendSlots()
   #stopped = new AbortController()
   #unsubscribe: Array<() => void> = []
 
@@ -85,7 +85,7 @@ export class ContentExchange implements BlockExchange {
     await this.#transport.handle(contentProtocol, (stream) => {
       const serving = serveContent(stream, {
         blocks: this.#blocks,
-        rooms: this.#slots,
+        slots: this.#slots,
         clock: this.#clock,
         log: this.#log,
         signal: this.#stopped.signal,
@@ -126,7 +126,7 @@ export class ContentExchange implements BlockExchange {
 
   /** Queries each peer once. Returns undefined if no peer has the block. */
   async fetchNow (cid: CID, { from = [], ...options }: FetchOptions = {}): Promise<Uint8Array | undefined> {
-    if (!isAskable(cid)) return undefined
+    if (!isRequestable(cid)) return undefined
     const candidates = this.#candidates(from)
     const preferred = candidates.filter(({ rank }) => rank > 0).slice(0, directRequests).map(({ peer }) => peer)
     for (const peer of preferred) {
@@ -190,12 +190,12 @@ export class ContentExchange implements BlockExchange {
    * peer is skipped for a while or until it reconnects, because a starting peer connects shortly before it registers
    * the protocol.
    */
-  async #request (peer: PeerId, cid: CID, want: Want, options: FetchOptions): Promise<ContentAnswer | undefined> {
+  async #request (peer: PeerId, cid: CID, want: Want, options: FetchOptions): Promise<ContentResponse | undefined> {
     const name = peer.toString()
     const session = this.#sessions.get(name) ?? new ContentSession(this.#transport, peer, this.#clock, this.#options)
     this.#sessions.set(name, session)
     try {
-      return await session.ask(cid, want, options)
+      return await session.request(cid, want, options)
     } catch (error) {
       options.signal?.throwIfAborted()
       if (error instanceof BlockMismatchError) {

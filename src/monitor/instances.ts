@@ -21,7 +21,7 @@ const silence = 300_000
 export class Instances {
   readonly #heard = new LruMap<string, { readonly peer: PeerId, readonly spans: LruMap<string, Span> }>(maxPeers)
 
-  heard (peer: PeerId, instance: string, now: number): void {
+  record (peer: PeerId, instance: string, now: number): void {
     const key = peer.toString()
     const { spans } = this.#heard.get(key) ?? { spans: new LruMap<string, Span>(maxInstances) }
     spans.set(instance, { first: spans.get(instance)?.first ?? now, last: now })

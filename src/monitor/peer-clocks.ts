@@ -44,7 +44,7 @@ export class PeerClocks {
     this.#since = now
   }
 
-  heard ({ peer, expire }: Pick<Metric, 'peer' | 'expire'>, now: number): void {
+  record ({ peer, expire }: Pick<Metric, 'peer' | 'expire'>, now: number): void {
     const key = peer.toString()
     const before = this.#heard.get(key)?.samples ?? []
     this.#heard.set(key, {

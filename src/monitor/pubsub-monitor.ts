@@ -202,7 +202,7 @@ class PubsubMonitor implements Monitor {
     if (
       metric.name === 'ping' && !metric.peer.equals(this.#transport.peerId)
       && this.#parsePing(metric)?.life === undefined
-    ) this.#clocks.heard(metric, now)
+    ) this.#clocks.record(metric, now)
     if (isExpired(metric, now)) {
       this.#warnLate(metric, now)
       return
@@ -219,11 +219,11 @@ class PubsubMonitor implements Monitor {
   #noteInstance (peer: PeerId, now: number): void {
     const { instance, ipfsId } = this.latestPing(peer) ?? {}
     const name = instance ?? ipfsId?.toString()
-    if (name !== undefined) this.#instances.heard(peer, name, now)
+    if (name !== undefined) this.#instances.record(peer, name, now)
   }
 
   met (peer: PeerId, instance: string): void {
-    if (instance.length <= maxInstance) this.#instances.heard(peer, instance, this.#wake())
+    if (instance.length <= maxInstance) this.#instances.record(peer, instance, this.#wake())
   }
 
   #warnLate ({ name, peer, expire }: Metric, now: number): void {

@@ -19,7 +19,7 @@ export interface View<T extends object> {
 }
 
 /** A view that caches the item of each value and the part of each item. */
-export class RememberingView<T extends object> implements View<T> {
+export class CachingView<T extends object> implements View<T> {
   readonly version: number
   readonly entries: View<T>['entries']
   readonly #view: View<T>

@@ -156,7 +156,7 @@ export class Replica<T extends object> implements Startable {
     await this.#sync.start()
     const stopGreeting = onConnect?.((peer) => {
       greeting = this.#broadcaster.greet(abort.signal)
-      this.#sync.memberCame(peer)
+      this.#sync.onPeerReady(peer)
     }, this.topic)
     this.#running = {
       abort,
@@ -261,7 +261,7 @@ export class Replica<T extends object> implements Startable {
    * Fetches the heads that newly trusted peers announced earlier. Call this when the set of trusted peers may have
    * grown.
    */
-  hearIgnored (): void {
+  fetchIgnored (): void {
     if (this.#running === undefined) return
     for (const { heads, from } of this.#ignored.take(this.#components.isTrusted)) this.#sync.announce(heads, from)
   }

@@ -20,7 +20,7 @@ export interface Rules {
 export const anyChange: Rules = { refusal: () => undefined }
 
 /** Returns the block without the changes that the rules refuse. Returns a promise only if the rules do. */
-export function counting (rules: Rules, block: DeltaBlock): DeltaBlock | Promise<DeltaBlock> {
+export function applyRules (rules: Rules, block: DeltaBlock): DeltaBlock | Promise<DeltaBlock> {
   const { elements, tombstones } = block.delta
   const answers = [
     ...elements.map(({ key, value }) => rules.refusal(key, value)),

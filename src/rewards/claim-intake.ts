@@ -23,7 +23,7 @@ import { adapters } from './settle/payout.ts'
  */
 export const claimsPerDay = 500
 
-export class Desk {
+export class ClaimIntake {
   readonly #context: RewardsContext
   readonly #mutex = new Mutex()
   readonly #claimedAt = new LruMap<string, number>(2 * maxAdmitted)

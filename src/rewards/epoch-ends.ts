@@ -36,7 +36,7 @@ export class EpochEnds {
   }
 
   /** Finalizes recent epochs. A failure in one epoch does not block the others. */
-  async look (newest: Policy): Promise<void> {
+  async tick (newest: Policy): Promise<void> {
     const { self, ledger, auditor, clock } = this.#components
     if (
       !ledger.writers.includes(self) || timeSince(clock, this.#startedAt) < Math.min(catchUpTime, newest.closeAfterMs)

@@ -3,7 +3,7 @@ import { Backoff } from '../async/backoff.ts'
 import { trackerStatusBits } from '../pin/status.ts'
 import type { Auditor } from './audit/auditor.ts'
 import { troubledBits } from './audit/provers.ts'
-import type { Desk } from './claim-intake.ts'
+import type { ClaimIntake } from './claim-intake.ts'
 import type { RewardsContext } from './context.ts'
 import { RewardsError } from './errors.ts'
 import { cidsInFrame, type Handlers } from './protocol.ts'
@@ -14,7 +14,7 @@ const auditPause = 10_000
 
 export interface HandlerComponents extends RewardsContext {
   readonly auditor: Auditor
-  readonly desk: Desk
+  readonly desk: ClaimIntake
   readonly trees: TreeStore
   readonly isReady: () => boolean
 }

@@ -146,7 +146,7 @@ export class Ledger implements Startable {
       const roster = await reading
       if (roster !== this.#roster) {
         this.#roster = roster
-        this.#replica.hearIgnored()
+        this.#replica.fetchIgnored()
       }
       return roster
     } catch (error) {

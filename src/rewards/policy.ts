@@ -5,7 +5,7 @@ import * as v from 'valibot'
 import { decodeCid } from '../encoding/content-name.ts'
 import { isObject } from '../encoding/object-fields.ts'
 import { DecodeError } from '../errors.ts'
-import { cidText, listOf, peerText, shaped, whole } from './shapes.ts'
+import { cidText, listOf, peerText, validated, whole } from './shapes.ts'
 import { adapterNames } from './views.ts'
 
 export const maxAuditors = 64
@@ -38,7 +38,7 @@ export type Terms = v.InferOutput<typeof termsSchema>
 export const policySchema = v.strictObject({ ...termsSchema.entries, version: whole(1), fromEpoch: whole() })
 export type Policy = v.InferOutput<typeof policySchema>
 
-export const usualTerms = {
+export const defaultTerms = {
   adapter: 'csv',
   auditorsPerOperator: 3,
   unpaid: [],
@@ -57,7 +57,7 @@ export const usualTerms = {
 /** Parses the payer's terms file and fills in defaults for missing fields. Throws DecodeError. */
 export function readTerms (file: unknown, payer: string): Terms {
   if (!isObject(file)) throw new DecodeError('expected an object')
-  const given = shaped(termsSchema, { ...usualTerms, auditors: [payer], closes: 1, ...file })
+  const given = validated(termsSchema, { ...defaultTerms, auditors: [payer], closes: 1, ...file })
   const auditors = [...new Set(given.auditors)]
   const terms = { ...given, auditors, closes: 'closes' in file ? given.closes : Math.min(2, auditors.length) }
   const signers = new Set([payer, ...auditors]).size

@@ -13,12 +13,12 @@ import {
   asSentence,
   bytesOf,
   cidText,
-  decodeShaped,
+  decodeValidated,
   hashText,
   listOf,
   peerText,
   sentence,
-  shaped,
+  validated,
   whole
 } from './shapes.ts'
 import { verdicts } from './views.ts'
@@ -69,15 +69,15 @@ const requestSchema = v.object({ method: v.picklist(Object.keys(methods) as Meth
 const responseSchema = v.union([v.object({ error: sentence }), v.object({ value: v.unknown() })])
 
 export function decodeRequest (bytes: Uint8Array): { readonly method: Method, readonly argument: unknown } {
-  const { method, argument } = decodeShaped(requestSchema, bytes)
-  return { method, argument: shaped(methods[method][0], argument) }
+  const { method, argument } = decodeValidated(requestSchema, bytes)
+  return { method, argument: validated(methods[method][0], argument) }
 }
 
 /** Decodes a response. Throws RewardsError if it is an error response. */
 export function decodeAnswer<M extends Method> (method: M, bytes: Uint8Array): Answer<M> {
-  const answer = decodeShaped(responseSchema, bytes)
+  const answer = decodeValidated(responseSchema, bytes)
   if ('error' in answer) throw new RewardsError(answer.error)
-  return shaped(methods[method][1], answer.value)
+  return validated(methods[method][1], answer.value)
 }
 
 const frameOf = (value: object): Uint8Array => frame([dagCbor.encode(value)])

@@ -11,7 +11,7 @@ import type { BlockExchange } from '../ipfs/block-exchange.ts'
 import type { Store } from '../store/store.ts'
 import { Auditor } from './audit/auditor.ts'
 import { type OpenLink, Provers } from './audit/provers.ts'
-import { Desk } from './claim-intake.ts'
+import { ClaimIntake } from './claim-intake.ts'
 import { callTimeout, type RewardsContext, secureRandom } from './context.ts'
 import { EpochEnds, type PayerFiles } from './epoch-ends.ts'
 import { RewardsError } from './errors.ts'
@@ -58,7 +58,7 @@ export class Rewards implements Startable {
   readonly #components: RewardsComponents
   readonly #options: RewardsOptions
   readonly #auditor: Auditor
-  readonly #intake: Desk
+  readonly #intake: ClaimIntake
   readonly #slicer: Slicer
   readonly #ends: EpochEnds
   readonly #parts: readonly Startable[]
@@ -98,7 +98,7 @@ export class Rewards implements Startable {
     }
     const trees = new TreeStore(store, { get: async (cid, abort) => await connector.blockGetLocal(cid, abort) })
     const auditor = this.#auditor = new Auditor(context, new Provers(context, components.openLink))
-    const desk = this.#intake = new Desk(context)
+    const desk = this.#intake = new ClaimIntake(context)
     const isSigner = (): boolean => ledger.writers.includes(self) || options.trustedPeers().includes(self)
     this.#components = components
     this.#options = options
@@ -126,8 +126,8 @@ export class Rewards implements Startable {
     }
     this.#repeat('reaching the payer', () => Math.min(slot(), 60_000), async () => await this.#reachWriters())
     this.#repeat('the claim of this peer', interval, withPolicy(async () => await this.#sendClaim()))
-    this.#repeat('auditing', interval, withPolicy((policy) => this.#auditor.look(policy, this.#stopped)))
-    this.#repeat('closing epochs', interval, withPolicy(async (policy) => await this.#ends.look(policy)))
+    this.#repeat('auditing', interval, withPolicy((policy) => this.#auditor.tick(policy, this.#stopped)))
+    this.#repeat('closing epochs', interval, withPolicy(async (policy) => await this.#ends.tick(policy)))
     this.#repeat('slicing pins', slot, withPolicy(async (policy) => await this.#slicer.round(policy, this.#stopped)))
   }
 

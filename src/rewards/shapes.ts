@@ -28,7 +28,7 @@ export const asSentence = (error: unknown): string =>
   errorText(error).replaceAll(/\p{Cc}/gu, ' ').slice(0, 500).toWellFormed()
 
 /** Validates a value against a schema. Throws a DecodeError that names the invalid key. */
-export function shaped<T extends v.GenericSchema> (schema: T, value: unknown): v.InferOutput<T> {
+export function validated<T extends v.GenericSchema> (schema: T, value: unknown): v.InferOutput<T> {
   const { success, output, issues } = v.safeParse(schema, value, { abortEarly: true })
   if (success) return output
   const [issue] = issues
@@ -38,9 +38,9 @@ export function shaped<T extends v.GenericSchema> (schema: T, value: unknown): v
   throw new DecodeError(asSentence(path === null ? reason : `${path}: ${reason}`))
 }
 
-export function decodeShaped<T extends v.GenericSchema> (schema: T, bytes: Uint8Array): v.InferOutput<T> {
+export function decodeValidated<T extends v.GenericSchema> (schema: T, bytes: Uint8Array): v.InferOutput<T> {
   try {
-    return shaped(schema, dagCbor.decode(bytes))
+    return validated(schema, dagCbor.decode(bytes))
   } catch (cause) {
     throw cause instanceof DecodeError ? cause : new DecodeError(asSentence(cause), { cause })
   }

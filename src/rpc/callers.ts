@@ -1,7 +1,7 @@
 /** Limits concurrent RPC calls per caller. Excess calls are queued, and are refused once the queue is full. */
 import type { PeerId } from '@libp2p/interface'
 import { Semaphore } from '../async/semaphore.ts'
-import { alarm } from '../async/signals.ts'
+import { startTimer } from '../async/signals.ts'
 import type { Clock } from '../component.ts'
 import { HeldBytes } from '../encoding/receive-budget.ts'
 import type { RpcMethodName } from './methods.ts'
@@ -46,7 +46,7 @@ const heavyMethods: ReadonlySet<RpcMethodName> = new Set<RpcMethodName>([
 const lendAfter = 10_000
 
 /** A semaphore permit that other calls may use while its owner waits for the caller. */
-export class Place {
+export class Permit {
   readonly #semaphore: Semaphore
   readonly #clock: Clock
   readonly #signal: AbortSignal
@@ -59,12 +59,12 @@ export class Place {
   }
 
   /** Acquires the permit. Returns false if the call was aborted first. */
-  async take (): Promise<boolean> {
+  async acquire (): Promise<boolean> {
     this.#isTaken = await this.#semaphore.acquire(this.#signal)
     return this.#isTaken
   }
 
-  leave (): void {
+  release (): void {
     if (!this.#isTaken) return
     this.#isTaken = false
     this.#semaphore.release()
@@ -74,14 +74,14 @@ export class Place {
    * Runs `wait`, releasing the permit if it takes too long and reacquiring it afterwards. Must not run concurrently.
    */
   async lend<T> (wait: () => Promise<T>): Promise<T> {
-    const stop = alarm(this.#clock, lendAfter, () => {
-      this.leave()
+    const stop = startTimer(this.#clock, lendAfter, () => {
+      this.release()
     })
     try {
       return await wait()
     } finally {
       stop()
-      if (!this.#isTaken) await this.take()
+      if (!this.#isTaken) await this.acquire()
     }
   }
 }
@@ -91,8 +91,8 @@ export class Place {
  * (`sending`).
  */
 export interface Lent {
-  readonly receiving?: Place
-  readonly sending?: Place
+  readonly receiving?: Permit
+  readonly sending?: Permit
 }
 
 /** The semaphores of one caller. */
@@ -127,17 +127,17 @@ export class Callers {
   async run (
     peer: PeerId,
     signal: AbortSignal,
-    work: (caller: Caller, permit: Place) => Promise<void>
+    work: (caller: Caller, permit: Permit) => Promise<void>
   ): Promise<boolean> {
     const name = peer.toString()
     const caller = this.#callers.get(name) ?? new Caller(this.#limits)
     if (caller.calls.waiting >= this.#limits.waiting) return false
     this.#callers.set(name, caller)
-    const permit = new Place(caller.calls, this.#clock, signal)
+    const permit = new Permit(caller.calls, this.#clock, signal)
     try {
-      if (await permit.take()) await work(caller, permit)
+      if (await permit.acquire()) await work(caller, permit)
     } finally {
-      permit.leave()
+      permit.release()
       if (caller.calls.isIdle && this.#callers.get(name) === caller) this.#callers.delete(name)
     }
     return true
@@ -149,7 +149,7 @@ export class Callers {
    */
   async runMethod (
     caller: Caller,
-    permit: Place,
+    permit: Permit,
     method: RpcMethodName,
     signal: AbortSignal,
     work: (lent: Lent) => Promise<void>
@@ -158,12 +158,12 @@ export class Callers {
       await work({ receiving: permit })
       return
     }
-    const heavy = new Place(caller.heavy, this.#clock, signal)
-    if (!await heavy.take()) return
+    const heavy = new Permit(caller.heavy, this.#clock, signal)
+    if (!await heavy.acquire()) return
     try {
       await work({ sending: heavy })
     } finally {
-      heavy.leave()
+      heavy.release()
     }
   }
 

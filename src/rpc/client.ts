@@ -12,7 +12,7 @@ import { callHeader, type InParts, type MethodSchema, methodSchemas } from './me
 import type { RpcCallName, RpcMethodName, RpcMethods, RpcStreamName, RpcUnaryName } from './methods.ts'
 import type { RpcClient, RpcHandlers, StreamHandler, UnaryHandler } from './rpc.ts'
 import { rpcProtocol } from './rpc.ts'
-import { type Arguments, Sending, unlessSilent } from './sending.ts'
+import { type Arguments, ArgumentSender, readWithTimeout } from './sending.ts'
 import { response } from './types.ts'
 
 const maxHeader = 256 * 1024
@@ -165,8 +165,8 @@ class Client implements RpcClient {
     }
     const stream = await this.#transport.openStream(peer, rpcProtocol, { signal })
     const unsubscribe = resetWith(stream, signal)
-    const sending = new Sending(stream, this.#clock, method, args, signal)
-    const reader = new ValueReader(unlessSilent(stream, this.#clock, sending.outcome))
+    const sending = new ArgumentSender(stream, this.#clock, method, args, signal)
+    const reader = new ValueReader(readWithTimeout(stream, this.#clock, sending.outcome))
     let complete = false
     try {
       while (await readHeader(reader)) {

@@ -1,5 +1,5 @@
 /** Ends an RPC call by closing the stream, with a timeout for the remote side. */
-import { alarm } from '../async/signals.ts'
+import { startTimer } from '../async/signals.ts'
 import type { Clock } from '../component.ts'
 import { asError } from '../component.ts'
 import type { ValueReader } from '../encoding/msgpack/value-reader.ts'
@@ -9,7 +9,7 @@ import type { ByteStream } from '../transport/transport.ts'
  * Runs `work` and resets the stream if it makes no progress for `ms`. Each `onProgress` call restarts the timer. With
  * `deferTimer`, the timer starts at the first such call.
  */
-export async function orReset<T> (
+export async function resetOnStall<T> (
   clock: Clock,
   ms: number,
   stream: ByteStream,
@@ -19,7 +19,7 @@ export async function orReset<T> (
   let stop = (): void => {}
   const onProgress = (): void => {
     stop()
-    stop = alarm(clock, ms, () => {
+    stop = startTimer(clock, ms, () => {
       stream.abort(new Error(`rpc: no progress for ${ms} ms`))
     })
   }
@@ -34,7 +34,7 @@ export async function orReset<T> (
 /** Closes the write side and drains the read side. Errors only abort the stream and are not thrown. */
 export async function finish (clock: Clock, ms: number, stream: ByteStream, reader: ValueReader): Promise<void> {
   try {
-    await orReset(clock, ms, stream, async () => {
+    await resetOnStall(clock, ms, stream, async () => {
       await stream.closeWrite()
       await reader.drain()
     })

@@ -6,7 +6,7 @@ import type { RpcCallName, RpcMethodName, RpcMethods, RpcStreamName, RpcUnaryNam
 export const rpcProtocol = '/ipfscluster/1.0/rpc'
 
 /** How long a peer has to respond to a broadcast call, in ms. */
-export const answerTimeout = 15_000
+export const responseTimeout = 15_000
 
 /** Calls RPC methods on peers. Calls to the local peer bypass the network. Throws RpcError or transport errors. */
 export interface RpcClient {

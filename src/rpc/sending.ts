@@ -3,7 +3,7 @@ import { asError, type Clock } from '../component.ts'
 import { encodeParts } from '../encoding/msgpack/msgpack.ts'
 import type { ByteStream } from '../transport/transport.ts'
 import { BatchWriter } from './batch-writer.ts'
-import { orReset } from './finish.ts'
+import { resetOnStall } from './finish.ts'
 import { callHeader, type MethodSchema, methodSchemas } from './method-schemas.ts'
 import type { RpcMethods, RpcStreamName } from './methods.ts'
 
@@ -21,7 +21,7 @@ const bytesIn = (parts: readonly Uint8Array[], from: number): number =>
   parts.slice(from).reduce((sum, { length }) => sum + length, 0)
 
 /** Sends the arguments of a streaming call concurrently with receiving the replies. */
-export class Sending<M extends RpcStreamName> {
+export class ArgumentSender<M extends RpcStreamName> {
   readonly #stream: ByteStream
   readonly #clock: Clock
   readonly #writer: BatchWriter
@@ -95,7 +95,7 @@ export class Sending<M extends RpcStreamName> {
 
   /** Runs a write, and resets the stream if the peer does not read within `idleTimeout`. */
   async #timedWrite (write: () => Promise<void>): Promise<void> {
-    await orReset(this.#clock, idleTimeout, this.#stream, write)
+    await resetOnStall(this.#clock, idleTimeout, this.#stream, write)
   }
 
   /** Resolves when all arguments are sent, and rejects if sending fails. */
@@ -127,7 +127,7 @@ export class Sending<M extends RpcStreamName> {
  * Yields the data received on the stream, and resets the stream if the peer is silent for too long. The timeout starts
  * only after `sent` resolves, because an upload may take hours.
  */
-export async function* unlessSilent (
+export async function* readWithTimeout (
   stream: ByteStream,
   clock: Clock,
   sent: Promise<unknown>
@@ -153,7 +153,7 @@ export async function* unlessSilent (
           })
         })
       }
-      const next = await orReset(clock, idleTimeout, stream, async () => await reading)
+      const next = await resetOnStall(clock, idleTimeout, stream, async () => await reading)
       if (next.done === true) return
       yield next.value
     }

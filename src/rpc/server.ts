@@ -12,8 +12,8 @@ import type { SpanOptions, Tracer } from '../observations/tracer.ts'
 import { traced, tracedEach } from '../observations/tracer.ts'
 import type { ByteStream, Transport } from '../transport/transport.ts'
 import { BatchWriter } from './batch-writer.ts'
-import { type Caller, type CallerLimits, Callers, type Lent, type Place } from './callers.ts'
-import { finish, orReset } from './finish.ts'
+import { type Caller, type CallerLimits, Callers, type Lent, type Permit } from './callers.ts'
+import { finish, resetOnStall } from './finish.ts'
 import { isRpcMethod, isStream, isUnary, type MethodSchema, methodSchemas } from './method-schemas.ts'
 import {
   type Access,
@@ -180,7 +180,7 @@ class Server {
   }
 
   /** Serves one call. Never throws: errors are sent to the caller if it is still connected. */
-  async #serve (call: Call, caller: Caller, permit: Place): Promise<void> {
+  async #serve (call: Call, caller: Caller, permit: Permit): Promise<void> {
     try {
       const request = await this.#request(call, caller, permit)
       if (request !== undefined) await request()
@@ -206,7 +206,7 @@ class Server {
   }
 
   /** Reads and authorizes the call header. Returns a function that runs the call, or undefined if the stream ended. */
-  async #request (call: Call, caller: Caller, permit: Place): Promise<(() => Promise<void>) | undefined> {
+  async #request (call: Call, caller: Caller, permit: Permit): Promise<(() => Promise<void>) | undefined> {
     const bytes = await this.#read(call, maxServiceId)
     if (bytes === undefined) return undefined
     call.service = decoded(() => decode(serviceId, bytes))
@@ -221,7 +221,7 @@ class Server {
 
   /** Reads the next value. With `deferTimer`, the timeout starts only when its first bytes arrive. */
   async #read ({ reader, stream }: Call, maxBytes: number, deferTimer = false): Promise<Uint8Array | undefined> {
-    return await orReset(
+    return await resetOnStall(
       this.#clock,
       argumentTimeout,
       stream,
@@ -292,7 +292,7 @@ class Server {
   async *#arguments<M extends RpcStreamName> (
     call: Call,
     schema: MethodSchema<M>,
-    permit: Place | undefined
+    permit: Permit | undefined
   ): AsyncGenerator<RpcMethods[M]['argument'], void> {
     const next = async (): Promise<Uint8Array | undefined> => await this.#read(call, schema.maxArgument, true)
     for (;;) {

@@ -2,7 +2,7 @@
 import type { AbortOptions } from '../component.ts'
 import { StoreError } from './errors.ts'
 import type { BatchOptions, Store, StoreOperation, StoreRange } from './store.ts'
-import { rangeBehind } from './store.ts'
+import { rangeAfter } from './store.ts'
 
 type Entry = readonly [key: string, value: Uint8Array]
 
@@ -54,7 +54,7 @@ export class MemoryStore implements Store {
       if (last === undefined) return
       yield chunk
       left -= chunk.length
-      rest = rangeBehind(rest, last[0])
+      rest = rangeAfter(rest, last[0])
     }
   }
 

@@ -53,7 +53,7 @@ export interface Store {
 }
 
 /** Returns the remainder of a range after the last key that was read. */
-export const rangeBehind = ({ gte, gt, lt, reverse }: StoreRange, last: string): StoreRange =>
+export const rangeAfter = ({ gte, gt, lt, reverse }: StoreRange, last: string): StoreRange =>
   reverse === true ? { gte, gt, lt: last, reverse } : { gt: last, lt }
 
 /** Returns the range of all keys that start with `prefix`. */

@@ -11,7 +11,7 @@ import { isAllocatedTo } from '../pin/pin.ts'
 import type { TrackerStatus } from '../pin/status.ts'
 import type { PinsetReader } from '../pinset/pinset.ts'
 import type { Store } from '../store/store.ts'
-import type { RoomMaker } from './space-reclaimer.ts'
+import type { SpaceReclaimer } from './space-reclaimer.ts'
 import type { PinProgress } from './tracker.ts'
 
 /** `remote` means that other peers store the pin, so any local copy is unpinned. */
@@ -64,7 +64,7 @@ export interface KeeperComponents {
   /** Persists the set of stored pins. If omitted, it is not persisted. */
   readonly store?: Store | undefined
   /** Shared with the tracker, which pins into the same store. */
-  readonly roomMaker: RoomMaker
+  readonly roomMaker: SpaceReclaimer
   readonly clock: Clock
   readonly log: Logger
   /** Queues a task in the tracker. */

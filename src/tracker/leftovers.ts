@@ -36,7 +36,7 @@ export class Leftovers {
   }
 
   /** Records a newly queued operation. Its CID counts as held, because it may have been pinned after the listing. */
-  came (cid: CID): void {
+  add (cid: CID): void {
     this.#added++
     this.#held?.add(cidKey(cid), 'recursive')
   }

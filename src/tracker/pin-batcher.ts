@@ -10,7 +10,7 @@ import type { Pin } from '../pin/pin.ts'
 import type { Operation } from './operation.ts'
 import type { Operations } from './operations.ts'
 
-export interface JointPinsComponents {
+export interface PinBatcherComponents {
   readonly operations: Operations
   readonly pinLocal: (cids: readonly CID[], options: AbortOptions) => Promise<void>
   /** Returns the operation's current pin, or undefined if it is no longer wanted. */
@@ -30,16 +30,16 @@ export const gather = async (): Promise<void> => {
   })
 }
 
-export class JointPins {
-  readonly #components: JointPinsComponents
+export class PinBatcher {
+  readonly #components: PinBatcherComponents
   readonly #size = new BatchSize()
 
-  constructor (components: JointPinsComponents) {
+  constructor (components: PinBatcherComponents) {
     this.#components = components
   }
 
   /** Takes more operations to batch with this one, if enough are queued. */
-  company (operation: Operation): readonly Operation[] {
+  takeBatch (operation: Operation): readonly Operation[] {
     const { operations } = this.#components
     const size = fits(operation) ? this.#size.next(operations.waiting('pin')) : 1
     return size < 2 ? [] : operations.takeMore('pin', size - 1)

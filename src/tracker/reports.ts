@@ -37,7 +37,7 @@ export class Reports {
     this.#components = components
   }
 
-  get isHeard (): boolean {
+  get hasListeners (): boolean {
     return this.#listeners.size > 0
   }
 
@@ -80,19 +80,19 @@ export class Reports {
 
   /** Emits a pin's new status. The report is only built if there are listeners. */
   announce (pin: Pin, status: TrackerStatus, progress?: PinProgress): void {
-    if (this.isHeard) this.#emit(this.settled(pin, { status, timestamp: this.#components.clock.now() }), progress)
+    if (this.hasListeners) this.#emit(this.settled(pin, { status, timestamp: this.#components.clock.now() }), progress)
   }
 
   /** Reports that a pin failed outside an operation. */
   announceError (pin: Pin, error: string): void {
-    if (this.isHeard) {
+    if (this.hasListeners) {
       this.#emit(this.settled(pin, { status: 'pin_error', error, timestamp: this.#components.clock.now() }))
     }
   }
 
   /** Emits an operation's new state. The report is only built if there are listeners. */
   announceOperation (pin: Pin, state: OperationState, progress?: PinProgress): void {
-    if (this.isHeard) this.#emit(this.ofOperation(pin, state), progress)
+    if (this.hasListeners) this.#emit(this.ofOperation(pin, state), progress)
   }
 
   #shortOf (state: OperationState): PinInfoShort {

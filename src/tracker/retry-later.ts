@@ -58,7 +58,7 @@ export class RetryLater {
   /**
    * Retries pins that lacked space sooner: immediately after one failure, and a minute later for each further failure.
    */
-  roomWasMade (): void {
+  spaceFreed (): void {
     for (const [key, failed] of this.#failed) {
       const at = this.#clock.now() + firstDelay * (failed.attempts - 1)
       if (failed.lacksRoom && at < failed.at) this.#failed.set(key, { ...failed, at })
@@ -66,7 +66,7 @@ export class RetryLater {
   }
 
   /** Resets all backoffs and makes every pin due, because the cause of the failures has gone. */
-  forgive (): void {
+  resetBackoff (): void {
     for (const [key, failed] of this.#failed) this.#failed.set(key, { ...failed, attempts: 0, at: this.#clock.now() })
   }
 

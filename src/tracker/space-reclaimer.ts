@@ -6,18 +6,18 @@ import { Mutex } from '../async/mutex.ts'
 import { Wakeable } from '../async/wakeable-sleep.ts'
 import type { Clock, Logger } from '../component.ts'
 import { errorText } from '../component.ts'
-import { tidy } from '../ipfs/embedded/evict.ts'
+import { evictUnpinned } from '../ipfs/embedded/evict.ts'
 import { isStorageFull } from '../ipfs/errors.ts'
 import type { IpfsConnector } from '../ipfs/ipfs.ts'
 
-export interface RoomMakerComponents {
+export interface SpaceReclaimerComponents {
   readonly connector: Pick<IpfsConnector, 'repoGc'>
   readonly clock: Clock
   readonly log: Logger
 }
 
-export class RoomMaker {
-  readonly #components: RoomMakerComponents
+export class SpaceReclaimer {
+  readonly #components: SpaceReclaimerComponents
   readonly #pause: number
   readonly #waiting: Wakeable
   /** CID strings of the pins that failed for lack of space. */
@@ -35,7 +35,7 @@ export class RoomMaker {
    * because the disk may be cleaned up, and because browsers keep refusing writes for half a minute after space is
    * freed.
    */
-  constructor (components: RoomMakerComponents, pause = 60_000) {
+  constructor (components: SpaceReclaimerComponents, pause = 60_000) {
     this.#components = components
     this.#pause = pause
     this.#waiting = new Wakeable(components.clock)
@@ -98,7 +98,7 @@ export class RoomMaker {
   /** Collects garbage, and returns the number of removed blocks. Never rejects. */
   async #tidy (signal: AbortSignal): Promise<number> {
     try {
-      return await tidy(this.#components.connector, { signal })
+      return await evictUnpinned(this.#components.connector, { signal })
     } catch (error) {
       if (!signal.aborted) this.#components.log.warn('could not make room: %s', errorText(error))
       return 0

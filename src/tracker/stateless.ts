@@ -28,7 +28,7 @@ import { Operations } from './operations.ts'
 import type { StatusListener } from './reports.ts'
 import { Reports } from './reports.ts'
 import { Retention } from './retention.ts'
-import { RoomMaker } from './space-reclaimer.ts'
+import { SpaceReclaimer } from './space-reclaimer.ts'
 import type { PinTracker, RecoverOptions, RetainedCopy } from './tracker.ts'
 import { Workers } from './workers.ts'
 
@@ -107,7 +107,7 @@ class StatelessTracker implements PinTracker {
   readonly #reports: Reports
   readonly #listing: StatusListing
   readonly #keeper: Keeper
-  readonly #reclaimer: RoomMaker
+  readonly #reclaimer: SpaceReclaimer
   readonly #retention: Retention
   readonly #workers: Workers
   #abort: AbortController | undefined
@@ -140,7 +140,7 @@ class StatelessTracker implements PinTracker {
         this.#reports.announceOperation(pin, state)
       }
     })
-    this.#reclaimer = new RoomMaker(
+    this.#reclaimer = new SpaceReclaimer(
       { connector: components.connector, clock: this.#clock, log: this.#log },
       light?.fullPause
     )
@@ -170,12 +170,12 @@ class StatelessTracker implements PinTracker {
         keeper: this.#keeper,
         operations: this.#operations,
         reports: this.#reports,
-        room: this.#reclaimer,
+        reclaimer: this.#reclaimer,
         retention: this.#retention,
         onEnded: (operation, result) => {
           this.#listing.ended(operation, result)
         },
-        onRoom: async (cid, options) => {
+        onSpace: async (cid, options) => {
           await this.recover(cid, options)
         }
       },

@@ -15,10 +15,10 @@ import type { Keeper } from './keeper.ts'
 import { Leftovers } from './leftovers.ts'
 import type { Operation, OperationState, OperationType } from './operation.ts'
 import type { Operations } from './operations.ts'
-import { gather, JointPins } from './pin-batcher.ts'
+import { gather, PinBatcher } from './pin-batcher.ts'
 import type { Reports } from './reports.ts'
 import { RetainedError, type Retention } from './retention.ts'
-import type { RoomMaker } from './space-reclaimer.ts'
+import type { SpaceReclaimer } from './space-reclaimer.ts'
 
 export interface WorkersComponents {
   readonly peerId: PeerId
@@ -27,12 +27,12 @@ export interface WorkersComponents {
   readonly keeper: Keeper
   readonly operations: Operations
   readonly reports: Reports
-  readonly room: RoomMaker
+  readonly reclaimer: SpaceReclaimer
   readonly retention: Retention
   /** Called when a pin or unpin has completed. */
   readonly onEnded: (operation: Operation, result: 'pinned' | 'unpinned') => void
   /** Called when space may be available again for a pin that the cluster relies on. */
-  readonly onRoom: (cid: CID, options: AbortOptions) => Promise<void>
+  readonly onSpace: (cid: CID, options: AbortOptions) => Promise<void>
   readonly clock: Clock
   readonly log: Logger
 }
@@ -53,7 +53,7 @@ export class Workers {
   readonly #options: WorkersOptions
   readonly #leftovers: Leftovers
   /** Only set if the connector can pin several CIDs in one call. */
-  readonly #batcher: JointPins | undefined
+  readonly #batcher: PinBatcher | undefined
 
   constructor (components: WorkersComponents, options: WorkersOptions) {
     this.#components = components
@@ -62,7 +62,7 @@ export class Workers {
     this.#leftovers = new Leftovers({ connector, clock, log })
     const pinLocal = connector.pinLocal?.bind(connector)
     if (pinLocal !== undefined) {
-      this.#batcher = new JointPins({
+      this.#batcher = new PinBatcher({
         pinLocal,
         operations,
         clock,
@@ -89,7 +89,7 @@ export class Workers {
   enqueue (type: OperationType, pin: Pin): OperationState | undefined {
     const now = this.#components.clock.now()
     const { priorityPinMaxAge, priorityPinMaxRetries } = this.#options
-    if (type === 'remote') this.#leftovers.came(pin.cid)
+    if (type === 'remote') this.#leftovers.add(pin.cid)
     else this.#components.retention.forget(pin.cid)
     return this.#components.operations.enqueue(type, pin, {
       now,
@@ -108,7 +108,7 @@ export class Workers {
 
   /** Unpins a retained copy without checking its replicas. */
   async release (cid: CID, options?: AbortOptions): Promise<void> {
-    const { connector, operations, pinset, retention, room } = this.#components
+    const { connector, operations, pinset, retention, reclaimer: room } = this.#components
     await connector.unpin(cid, options)
     retention.forget(cid)
     room.freed(cid.toString())
@@ -133,7 +133,7 @@ export class Workers {
     for (;;) {
       const operation = await this.#components.operations.take(type, signal, batcher && gather)
       if (operation === undefined) return
-      const others = batcher?.company(operation) ?? []
+      const others = batcher?.takeBatch(operation) ?? []
       if (others.length > 0) {
         await batcher?.run([operation, ...others])
         continue
@@ -187,8 +187,8 @@ export class Workers {
     if (this.#components.operations.finish(operation) && done !== undefined) this.#emitDone(operation, done)
     if (done === undefined) return
     this.#components.keeper.ended?.(operation.cid, done)
-    if (done === 'unpinned') this.#components.room.freed(operation.key)
-    else this.#components.room.fitted()
+    if (done === 'unpinned') this.#components.reclaimer.freed(operation.key)
+    else this.#components.reclaimer.fitted()
   }
 
   /** Returns the operation's current pin, or undefined if this peer should no longer pin it. */
@@ -207,7 +207,7 @@ export class Workers {
       if (pin === undefined) throw new TypeError('a pin that is not known cannot be pinned')
       const { keeper } = this.#components
       if (keeper.refusal !== undefined && !keeper.has(operation.key)) throw new Error(keeper.refusal(pin.cid))
-      await this.#components.room.fit(operation.key, async () => {
+      await this.#components.reclaimer.fit(operation.key, async () => {
         await this.#components.connector.pin(pin, {
           signal,
           onProgress: (blocks, bytes) => {
@@ -244,10 +244,10 @@ export class Workers {
 
   /** Reclaims space in the embedded store, and then retries the pin if the cluster relies on this peer. */
   #handleFull (operation: Operation, signal: AbortSignal): void {
-    this.#components.room.full(signal)
+    this.#components.reclaimer.full(signal)
     if (!this.#components.keeper.isCountedOn) return
-    void this.#components.room.ready().then(async () => {
-      if (!signal.aborted) await this.#components.onRoom(operation.cid, { signal })
+    void this.#components.reclaimer.ready().then(async () => {
+      if (!signal.aborted) await this.#components.onSpace(operation.cid, { signal })
     }).catch((error: unknown) => {
       if (!signal.aborted) this.#components.log.warn('%s is not tried again: %s', operation.cid, errorText(error))
     })
@@ -257,7 +257,7 @@ export class Workers {
     const { cid, cancelled, pin, progressShownAt } = operation
     const { clock, operations, reports } = this.#components
     if (
-      cancelled || pin === undefined || !reports.isHeard || timeSince(clock, progressShownAt) < progressInterval
+      cancelled || pin === undefined || !reports.hasListeners || timeSince(clock, progressShownAt) < progressInterval
       || operations.get(cid) !== operation
     ) return
     operation.progressShownAt = clock.now()

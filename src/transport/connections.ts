@@ -56,7 +56,7 @@ export class Connections {
   }
 
   /** Starts using a relayed connection because no better one was found. */
-  settleFor (connection: Connection): void {
+  useRelayed (connection: Connection): void {
     this.#add(connection)
   }
 

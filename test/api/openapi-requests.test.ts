@@ -8,15 +8,15 @@ import { describe, expect, test } from 'vitest'
 import { createApi, endpoints } from '../../src/api/api.ts'
 import { openApiOf } from '../../src/api/openapi/document.ts'
 import { encodeJson } from '../../src/encoding/go/json.ts'
-import { askInProcess } from '../contract/ask-in-process.ts'
+import { requestInProcess } from '../contract/ask-in-process.ts'
 import type { OpenApi } from '../contract/described-answers.ts'
-import { DescribedAnswers } from '../contract/described-answers.ts'
+import { ResponseValidator } from '../contract/described-answers.ts'
 import { operationsOf, requestsTo } from '../contract/openapi-requests.ts'
 import { cid, invitation } from '../contract/rest-api-cases.ts'
 import { MemoryCluster } from './memory-cluster.ts'
 
 const description = JSON.parse(encodeJson(openApiOf(endpoints, { isSecured: false }))) as OpenApi
-const described = new DescribedAnswers(description)
+const described = new ResponseValidator(description)
 
 /** The documented server errors, as the mock cluster words them. */
 const named = [
@@ -39,7 +39,7 @@ describe('requests generated from the OpenAPI document', () => {
         if (template === '/pins/recover') cluster.statusOfPins = 'pin_error'
         cluster.contents.set(cid, { kind: 'file', bytes: new TextEncoder().encode('0123456789') })
         const before = JSON.stringify([...cluster.pinset.keys()])
-        const answer = await askInProcess(
+        const answer = await requestInProcess(
           createApi(cluster, { describe: openApiOf, invitation: invitation('ab'.repeat(32)) }),
           request
         )

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { withPulse } from '../../src/api/http/keep-alive.ts'
+import { withKeepAlive } from '../../src/api/http/keep-alive.ts'
 import type { GcPart } from '../../src/api/json/repo-gc.ts'
 import { repoGcText } from '../../src/api/json/repo-gc.ts'
 import { encodeJson } from '../../src/encoding/go/json.ts'
@@ -32,7 +32,7 @@ it.each(['', '    '])('streams the same JSON as encoding the whole GC report, wi
 it('sends keep-alive newlines during a slow response without changing its JSON value', async () => {
   const clock = new ManualClock()
   const { promise: freed, resolve } = Promise.withResolvers<void>()
-  const bytes = withPulse(
+  const bytes = withKeepAlive(
     (async function* () {
       yield '{"a":'
       await freed

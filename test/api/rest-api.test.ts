@@ -1,9 +1,9 @@
-import { askInProcess } from '../contract/ask-in-process.ts'
+import { requestInProcess } from '../contract/ask-in-process.ts'
 import { restApiContract } from '../contract/rest-api.ts'
 
 restApiContract('in process', async (api) => ({
   stop: async () => {
     api.close()
   },
-  ask: async (question) => await askInProcess(api, question)
+  ask: async (question) => await requestInProcess(api, question)
 }))

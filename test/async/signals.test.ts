@@ -1,5 +1,13 @@
 import { describe, expect, it } from 'vitest'
-import { alarm, onAbort, pauseFor, raceSignal, TimeoutError, withAnySignal, within } from '../../src/async/signals.ts'
+import {
+  onAbort,
+  pauseFor,
+  raceSignal,
+  startTimer,
+  TimeoutError,
+  withAnySignal,
+  within
+} from '../../src/async/signals.ts'
 import { ManualClock, settle } from '../contract/values.ts'
 
 /** Creates an abort controller whose signal counts its listeners. */
@@ -111,8 +119,8 @@ it('onAbort calls the listener once, and immediately if the signal is already ab
 it('a timer calls its callback after the delay unless it is cancelled', async () => {
   const clock = new ManualClock()
   const fired: string[] = []
-  alarm(clock, 10, () => fired.push('first'))
-  const stop = alarm(clock, 10, () => fired.push('second'))
+  startTimer(clock, 10, () => fired.push('first'))
+  const stop = startTimer(clock, 10, () => fired.push('second'))
   await clock.advance(9)
   stop()
   expect(fired).toEqual([])

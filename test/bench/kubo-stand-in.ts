@@ -3,9 +3,9 @@
  * `node test/bench/kubo-stand-in.ts PORT` prints its port once it is listening (0 picks any port).
  */
 import type { AddressInfo } from 'node:net'
-import { kuboStandIn } from '../kubo/stand-in.ts'
+import { mockKubo } from '../kubo/stand-in.ts'
 
-const { server } = kuboStandIn()
+const { server } = mockKubo()
 server.listen(Number(process.argv[2] ?? 0), '127.0.0.1', () => {
   console.log((server.address() as AddressInfo).port)
 })

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { Config } from '../../src/config/config.ts'
 import { defaultConfig } from '../../src/config/config.ts'
-import { takeOver } from '../../src/config/take-over.ts'
+import { reloadConfig } from '../../src/config/take-over.ts'
 import { testPeer } from '../contract/values.ts'
 
 const running = defaultConfig({ peername: 'alpha', secret: 'ab'.repeat(32), ipfs: 'helia' })
@@ -29,26 +29,26 @@ test('reloading applies trusted peers and credentials, and lists the keys that n
     },
     consensus: { crdt: { ...before.consensus.crdt, trustedPeers: [testPeer(1)], clusterName: 'zoo' } }
   }, 'new')
-  const { config, taken, waiting } = takeOver(before, changed)
+  const { config, taken, waiting } = reloadConfig(before, changed)
   expect(taken).toEqual(['consensus.crdt.trusted_peers', 'api.restapi.basic_auth_credentials'])
   expect(waiting).toEqual(['cluster.secret', 'cluster.connection_manager.high_water', 'consensus.crdt.cluster_name'])
   expect([config.consensus.crdt.trustedPeers, config.api.restapi?.basicAuthCredentials, config.cluster.secret]).toEqual(
     [[testPeer(1)], { ana: 'new' }, before.cluster.secret]
   )
   // Keys that need a restart are reported again by the next reload.
-  expect(takeOver(config, changed)).toEqual({ config, taken: [], waiting })
-  expect(takeOver(before, before)).toEqual({ config: before, taken: [], waiting: [] })
+  expect(reloadConfig(config, changed)).toEqual({ config, taken: [], waiting })
+  expect(reloadConfig(before, before)).toEqual({ config: before, taken: [], waiting: [] })
 })
 
 test('reloading never enables or disables authentication, and never removes an API', () => {
   const [open, closed] = [withLogins(running, null), withLogins(running, 'old')]
   for (const [before, after] of [[open, closed], [closed, open]] as const) {
-    expect(takeOver(before, after)).toEqual({
+    expect(reloadConfig(before, after)).toEqual({
       config: before,
       taken: [],
       waiting: ['api.restapi.basic_auth_credentials']
     })
   }
   const { pinsvcapi: _gone, ...api } = closed.api
-  expect(takeOver(closed, { ...closed, api })).toEqual({ config: closed, taken: [], waiting: ['api.pinsvcapi'] })
+  expect(reloadConfig(closed, { ...closed, api })).toEqual({ config: closed, taken: [], waiting: ['api.pinsvcapi'] })
 })

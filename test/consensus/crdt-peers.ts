@@ -91,7 +91,7 @@ function createMember (
     peerId: transport.peerId,
     transport,
     store,
-    told,
+    hookCalls: told,
     metrics,
     get consensus () {
       return current

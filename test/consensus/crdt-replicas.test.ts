@@ -28,7 +28,7 @@ async function digest ({ consensus }: CrdtMember): Promise<string> {
 }
 
 /** Replays a peer's hook calls, and returns the resulting pin names by CID. */
-function followed ({ told }: CrdtMember): Map<string, string> {
+function followed ({ hookCalls: told }: CrdtMember): Map<string, string> {
   const pins = new Map<string, string>()
   for (const line of told) {
     const [what, cid = '', name = ''] = line.split(' ')

@@ -1,18 +1,18 @@
 /** Sends requests to an API in process, without a network. */
 import type { Api } from '../../src/api/api.ts'
-import type { Answered } from './described-answers.ts'
-import type { Question } from './rest-api-cases.ts'
+import type { TestResponse } from './described-answers.ts'
+import type { TestRequest } from './rest-api-cases.ts'
 
 const encoder = new TextEncoder()
-const bodyOf = (body: Question['body']): AsyncIterable<Uint8Array> | null =>
+const bodyOf = (body: TestRequest['body']): AsyncIterable<Uint8Array> | null =>
   body === undefined || body === '' ? null : (async function* () {
     yield typeof body === 'string' ? encoder.encode(body) : body
   })()
 
-export async function askInProcess (
+export async function requestInProcess (
   api: Api,
-  { method, path, headers = {}, body, isEndless = false }: Question
-): Promise<Answered> {
+  { method, path, headers = {}, body, isEndless = false }: TestRequest
+): Promise<TestResponse> {
   const gone = new AbortController()
   const { status, headers: list, response, trailers } = await api.fetch({
     method,

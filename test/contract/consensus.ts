@@ -15,7 +15,7 @@ export interface ConsensusMember {
   readonly peerId: PeerId
   readonly consensus: Consensus
   /** The recorded hook calls: `pinned <cid> <name>` and `unpinned <cid>`. */
-  readonly told: string[]
+  readonly hookCalls: string[]
   /** The metrics that the peer's monitor reports. */
   readonly metrics: Metric[]
   /** Stops the consensus and starts a new one on the same store. */
@@ -54,7 +54,7 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
 
   describe(`consensus: ${name}`, () => {
     it('stores a pin and calls the pin hook', async () => {
-      const { consensus, told } = await openOne()
+      const { consensus, hookCalls: told } = await openOne()
       const pin = testPin(1, {
         name: 'first',
         metadata: { a: '1' },
@@ -86,7 +86,7 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
     })
 
     it('replaces and removes a pin, and ignores removal of an unknown CID', async () => {
-      const { consensus, told } = await openOne()
+      const { consensus, hookCalls: told } = await openOne()
       const { log } = consensus
       await log.delete(testCid(1))
       await log.put(testPin(1, { name: 'one' }))
@@ -135,7 +135,7 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
     })
 
     it('completes many concurrent writes', async () => {
-      const { consensus, told } = await openOne()
+      const { consensus, hookCalls: told } = await openOne()
       const numbers = Array.from({ length: 200 }, (_, index) => index)
       await Promise.all(numbers.map((number) => consensus.log.put(testPin(number, { name: `n${number}` }))))
       expect(consensus.log.pinset.count()).toBe(200)
@@ -211,7 +211,7 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
       await member.consensus.log.put(testPin(1, { name: 'kept', expireAt: 1_800_000_000_000 }))
       await member.consensus.log.put(testPin(2, { name: 'gone' }))
       await member.consensus.log.delete(testCid(2))
-      const told = [...member.told]
+      const told = [...member.hookCalls]
       const again = await member.restart()
       onTestFinished(() => again.stop())
       await again.ready()
@@ -219,7 +219,7 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
       expect(await collect(again.log.pinset.expired(1_900_000_000_000))).toHaveLength(1)
       await again.log.put(testPin(3, { name: 'new' }))
       expect((await namesOf(again)).sort()).toEqual(['kept', 'new'])
-      expect(member.told).toEqual([...told, `pinned ${testCid(3)} new`])
+      expect(member.hookCalls).toEqual([...told, `pinned ${testCid(3)} new`])
     })
 
     it('replicates every change to every peer', async () => {
@@ -237,7 +237,7 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
       })
       const [first, ...others] = await Promise.all(members.map(({ consensus }) => linesOf(consensus)))
       for (const lines of others) expect(lines).toEqual(first)
-      for (const { told } of members) expect(told).toContain(`unpinned ${testCid(2)}`)
+      for (const { hookCalls: told } of members) expect(told).toContain(`unpinned ${testCid(2)}`)
     })
 
     it('rejects `ready`, `put` and `delete` if the signal is aborted', async () => {

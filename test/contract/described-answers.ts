@@ -36,7 +36,7 @@ export interface OpenApi {
 }
 
 /** A raw HTTP response. */
-export interface Answered {
+export interface TestResponse {
   readonly status: number
   /** Header names are in lowercase. */
   readonly headers: ReadonlyArray<readonly [string, string]>
@@ -64,7 +64,7 @@ const patternOf = (template: string): RegExp =>
     }$`
   )
 
-export class DescribedAnswers {
+export class ResponseValidator {
   readonly #description: OpenApi
   readonly #ajv = new Ajv2020({ strict: false, allErrors: true })
   readonly #validators = new Map<string, ValidateFunction>()
@@ -114,7 +114,7 @@ export class DescribedAnswers {
    * Returns how a response deviates from the description. Returns undefined if it conforms or the operation is
    * undocumented.
    */
-  wrong (method: string, url: string, { status, headers, text }: Answered): string | undefined {
+  wrong (method: string, url: string, { status, headers, text }: TestResponse): string | undefined {
     const operation = this.operation(method, url)
     if (operation === undefined) return undefined
     const named = operation.responses[status]

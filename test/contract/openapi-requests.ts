@@ -4,7 +4,7 @@ import fc from 'fast-check'
 import { statusLineType } from '../../src/api/http/stream.ts'
 import { alpha, beta } from '../api/memory-cluster.ts'
 import type { DescribedOperation, DescribedParameter, OpenApi } from './described-answers.ts'
-import type { Question } from './rest-api-cases.ts'
+import type { TestRequest } from './rest-api-cases.ts'
 import { cid, multipart, unknown, upload } from './rest-api-cases.ts'
 
 type Schema = Readonly<Record<string, unknown>>
@@ -127,7 +127,10 @@ const files = fc.array(fc.tuple(fc.stringMatching(/^[a-z]{1,4}(\/[a-z.]{1,4}){0,
   maxLength: 4
 }).map((parts) => upload(...parts))
 
-function bodies ({ requestBody }: DescribedOperation, isValid: boolean): Arbitrary<Pick<Question, 'body' | 'headers'>> {
+function bodies (
+  { requestBody }: DescribedOperation,
+  isValid: boolean
+): Arbitrary<Pick<TestRequest, 'body' | 'headers'>> {
   if (requestBody === undefined) return fc.constant({})
   if ('multipart/form-data' in requestBody.content) {
     if (isValid) return files.map((body) => ({ body, headers: multipart }))
@@ -161,7 +164,7 @@ export function requestsTo (
   method: string,
   operation: DescribedOperation,
   roots: Arbitrary<string> = cids
-): Arbitrary<Question> {
+): Arbitrary<TestRequest> {
   const drawn = (where: string) => operation.parameters.filter((parameter) => parameter.in === where)
   const anyPairs = (parameter: DescribedParameter): Arbitrary<readonly Pair[]> =>
     fc.oneof(

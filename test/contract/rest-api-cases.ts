@@ -13,7 +13,7 @@ import { alpha, beta } from '../api/memory-cluster.ts'
 export const cid = 'bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky'
 export const unknown = 'QmX9skq5gAxy9CNxAtR66rw4paPNtTjkb5EmjkSqYPSZke'
 
-export interface Question {
+export interface TestRequest {
   readonly method: string
   /** The path, including the query string. */
   readonly path: string
@@ -23,7 +23,7 @@ export interface Question {
   readonly isEndless?: boolean | undefined
 }
 
-export interface Case extends Question {
+export interface Case extends TestRequest {
   readonly status: number
   /** The expected error message. */
   readonly message?: string | RegExp | undefined

@@ -11,20 +11,20 @@ import { openApiOf } from '../../src/api/openapi/document.ts'
 import { operations } from '../../src/api/openapi/operations.ts'
 import { encodeJson } from '../../src/encoding/go/json.ts'
 import { MemoryCluster } from '../api/memory-cluster.ts'
-import type { Answered, OpenApi } from './described-answers.ts'
-import { DescribedAnswers } from './described-answers.ts'
-import type { Case, Question } from './rest-api-cases.ts'
+import type { OpenApi, TestResponse } from './described-answers.ts'
+import { ResponseValidator } from './described-answers.ts'
+import type { Case, TestRequest } from './rest-api-cases.ts'
 import { cases, cid, unknown } from './rest-api-cases.ts'
 
 /** A transport for sending requests to an API. */
-export interface Way {
-  readonly ask: (question: Question) => Promise<Answered>
+export interface ApiTransport {
+  readonly ask: (question: TestRequest) => Promise<TestResponse>
   readonly stop: () => Promise<void>
 }
-export type OpenWay = (api: Api) => Promise<Way>
+export type OpenApiTransport = (api: Api) => Promise<ApiTransport>
 
-const describedBy = (isSecured: boolean): DescribedAnswers =>
-  new DescribedAnswers(JSON.parse(encodeJson(openApiOf(endpoints, { isSecured }))) as OpenApi)
+const describedBy = (isSecured: boolean): ResponseValidator =>
+  new ResponseValidator(JSON.parse(encodeJson(openApiOf(endpoints, { isSecured }))) as OpenApi)
 const [open, secured] = [describedBy(false), describedBy(true)]
 
 /** A sample path for each endpoint. */
@@ -38,13 +38,13 @@ const samples = endpoints.map(([method, pattern, operation]) => ({
   question: { method, path: sample(pattern), isEndless: pattern === '/events' }
 }))
 
-async function setup (openWay: OpenWay, options: ApiOptions = {}) {
+async function setup (openWay: OpenApiTransport, options: ApiOptions = {}) {
   const cluster = new MemoryCluster()
   await cluster.pin(CID.parse(cid), { name: 'here' })
   const way = await openWay(createApi(cluster, { describe: openApiOf, ...options }))
   onTestFinished(way.stop)
   const described = options.login === undefined ? open : secured
-  const ask = async (question: Question): Promise<Answered> => {
+  const ask = async (question: TestRequest): Promise<TestResponse> => {
     const response = await way.ask(question)
     expect(
       described.wrong(question.method, question.path, response),
@@ -55,10 +55,10 @@ async function setup (openWay: OpenWay, options: ApiOptions = {}) {
   return { cluster, ask, stop: way.stop, pinset: () => [...cluster.pinset.keys()].join() }
 }
 
-const header = ({ headers }: Answered, name: string): string | null =>
+const header = ({ headers }: TestResponse, name: string): string | null =>
   headers.find(([known]) => known === name)?.[1] ?? null
 
-function compare (each: Case, response: Answered): void {
+function compare (each: Case, response: TestResponse): void {
   const at = `${each.method} ${each.path}`
   expect([at, response.status, response.status === each.status ? '' : response.text]).toEqual([at, each.status, ''])
   if (each.text !== undefined) expect(response.text, at).toBe(each.text)
@@ -79,7 +79,7 @@ function compare (each: Case, response: Answered): void {
 }
 
 /** Runs all REST API cases over one transport. */
-export function restApiContract (name: string, openWay: OpenWay): void {
+export function restApiContract (name: string, openWay: OpenApiTransport): void {
   describe(`REST API: ${name}`, () => {
     for (const [about, list] of Object.entries(cases)) {
       test(about, async () => {

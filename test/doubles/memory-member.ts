@@ -12,7 +12,7 @@ import {
   StreamResetError,
   UnsupportedProtocolError
 } from '../../src/transport/errors.ts'
-import { Misconduct } from '../../src/transport/libp2p/peer-bans.ts'
+import { PeerBans } from '../../src/transport/libp2p/peer-bans.ts'
 import type {
   ByteStream,
   PubSub,
@@ -53,7 +53,7 @@ export class Member implements Transport {
   readonly counters: BandwidthCounter
   readonly #network: Switchboard
   readonly #log: Logger
-  readonly misconduct: Misconduct
+  readonly misconduct: PeerBans
   readonly #handlers = new Map<
     string,
     { readonly handler: Handler, readonly max: number, readonly open: Map<string, number> }
@@ -70,7 +70,7 @@ export class Member implements Transport {
     this.name = peerId.toString()
     this.counters = new BandwidthCounter(network.clock.now)
     this.#log = network.logger.forComponent('memory')
-    this.misconduct = new Misconduct({ log: this.#log, now: network.clock.now })
+    this.misconduct = new PeerBans({ log: this.#log, now: network.clock.now })
     this.misconduct.onRefused((peer) => {
       const other = network.member(peer)
       if (other !== undefined) network.unlink(this, other)

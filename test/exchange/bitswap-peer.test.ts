@@ -24,7 +24,7 @@ it('sends the block if a `have` want is upgraded to a `block` want during the lo
     clock: systemClock,
     signal
   })
-  onTestFinished(() => peer.leave())
+  onTestFinished(() => peer.close())
   peer.receive([{ cid, want: 'have' }], false)
   await peer.idle()
   expect(sent).toBeGreaterThan(5000)

@@ -300,7 +300,7 @@ it('extends the write timeout for a large block on a slow link', async () => {
   peer.receive([{ cid: testCid(1), want: 'block' }], false)
   await clock.advance(20_000)
   await peer.idle()
-  peer.leave()
+  peer.close()
   expect(sent).toBeGreaterThan(2_000_000)
 })
 
@@ -370,7 +370,7 @@ it('retries on schedule even if the system clock is set back', async () => {
   })
   const asked: string[] = []
   for (const number of [2, 3]) {
-    wants.join({
+    wants.addPeer({
       peerId: testPeer(number),
       want: ({ cid, want }: WantEntry) => {
         if (want === 'block') asked.push(`${number} ${cid.equals(testCid(1)) ? 'one' : 'other'}`)

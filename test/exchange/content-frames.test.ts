@@ -3,15 +3,15 @@ import { CID } from 'multiformats/cid'
 import * as digest from 'multiformats/hashes/digest'
 import { expect, it } from 'vitest'
 import { framesOf } from '../../src/encoding/frames.ts'
-import type { ContentAnswer, Want } from '../../src/exchange/content-frames.ts'
+import type { ContentResponse, Want } from '../../src/exchange/content-frames.ts'
 import {
-  decodeAnswer,
   decodeRequest,
-  encodeAnswer,
+  decodeResponse,
   encodeRequest,
-  maxAnswerLength,
+  encodeResponse,
   maxCids,
-  maxRequestLength
+  maxRequestLength,
+  maxResponseLength
 } from '../../src/exchange/content-frames.ts'
 import { collect, each, rawBlock } from '../contract/ipfs-connector.ts'
 
@@ -19,7 +19,7 @@ const aCid = fc.uint8Array({ minLength: 32, maxLength: 32 }).map((bytes) =>
   CID.createV1(0x55, digest.create(0x12, bytes))
 )
 const aWant = fc.constantFrom<Want>('block', 'have')
-const aResponse: fc.Arbitrary<ContentAnswer> = fc.oneof(
+const aResponse: fc.Arbitrary<ContentResponse> = fc.oneof(
   fc.constant({ here: false } as const),
   fc.constant({ here: true } as const),
   fc.uint8Array({ maxLength: 300 }).map((bytes) => ({ here: true, bytes } as const))
@@ -58,8 +58,8 @@ it('round-trips requests regardless of chunk boundaries', async () => {
 it('round-trips responses regardless of chunk boundaries', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(aResponse, { maxLength: 8 }), fc.array(fc.nat({ max: 50 })), async (responses, sizes) => {
-      const bodies = await collect(framesOf(each(cut(join(responses.map(encodeAnswer)), sizes)), maxAnswerLength))
-      expect(bodies.map(decodeAnswer)).toEqual(responses)
+      const bodies = await collect(framesOf(each(cut(join(responses.map(encodeResponse)), sizes)), maxResponseLength))
+      expect(bodies.map(decodeResponse)).toEqual(responses)
     }),
     { numRuns: 100 }
   )

@@ -6,7 +6,7 @@ import { expect, it, onTestFinished, vi } from 'vitest'
 import type { Clock } from '../../src/component.ts'
 import { silentLogger } from '../../src/component.ts'
 import { contentProtocol, encodeRequest } from '../../src/exchange/content-frames.ts'
-import { Rooms, serveContent } from '../../src/exchange/content-server.ts'
+import { SendSlots, serveContent } from '../../src/exchange/content-server.ts'
 import type { ContentOptions } from '../../src/exchange/content.ts'
 import { ContentExchange } from '../../src/exchange/content.ts'
 import type { Block } from '../../src/ipfs/ipfs.ts'
@@ -231,7 +231,7 @@ it('sends a large block over a slow link without timing out', async () => {
   const penalize = vi.fn()
   const serving = serveContent(stream, {
     blocks: { get: async () => bytes },
-    rooms: new Rooms(),
+    slots: new SendSlots(),
     clock,
     log: silentLogger.forComponent('content'),
     signal: new AbortController().signal,

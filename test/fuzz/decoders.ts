@@ -38,7 +38,7 @@ import { ValueScanner } from '../../src/encoding/msgpack/scanner.ts'
 import { ValueReader } from '../../src/encoding/msgpack/value-reader.ts'
 import { frameMessage, readMessages } from '../../src/exchange/bitswap-frames.ts'
 import { decodeMessage, emptyMessage, encodeMessage, hashBlock, prefixOf } from '../../src/exchange/bitswap-message.ts'
-import { decodeAnswer, decodeRequest, encodeAnswer, encodeRequest } from '../../src/exchange/content-frames.ts'
+import { decodeRequest, decodeResponse, encodeRequest, encodeResponse } from '../../src/exchange/content-frames.ts'
 import { readPeerId } from '../../src/input/peer-id.ts'
 import { readPinList } from '../../src/input/pin-list.ts'
 import { readSize } from '../../src/input/size.ts'
@@ -53,10 +53,10 @@ import { encodePinLine, parseLines, pinFromJson, summaryOfPinJson } from '../../
 import { decodePin, encodePin } from '../../src/pin/pin-proto.ts'
 import { decodeRecord, encodeRecord } from '../../src/records/record.ts'
 import {
-  decodeSyncAnswer,
   decodeSyncRequest,
-  encodeSyncAnswer,
-  encodeSyncRequest
+  decodeSyncResponse,
+  encodeSyncRequest,
+  encodeSyncResponse
 } from '../../src/replica/bulk/frames.ts'
 import { decodeElement, encodeElement } from '../../src/replica/store/elements.ts'
 import { readReport } from '../../src/rpc/gc-report.ts'
@@ -290,7 +290,7 @@ const wire: readonly Decoder[] = [
   {
     name: 'frames',
     errors: decodeError,
-    seeds: () => [concat([encodeAnswer({ here: true, bytes: cid.bytes }), encodeAnswer({ here: false })])],
+    seeds: () => [concat([encodeResponse({ here: true, bytes: cid.bytes }), encodeResponse({ here: false })])],
     decode: (bytes) => readAll(framesOf(pieces(bytes), 1000))
   },
   {
@@ -305,10 +305,10 @@ const wire: readonly Decoder[] = [
     errors: decodeError,
     seeds: () =>
       [{ here: true, bytes: cid.bytes }, { here: true }, { here: false }].map((each) =>
-        bodyOf(encodeAnswer(each as ReturnType<typeof decodeAnswer>))
+        bodyOf(encodeResponse(each as ReturnType<typeof decodeResponse>))
       ),
-    decode: decodeAnswer,
-    encode: (value: ReturnType<typeof decodeAnswer>) => bodyOf(encodeAnswer(value))
+    decode: decodeResponse,
+    encode: (value: ReturnType<typeof decodeResponse>) => bodyOf(encodeResponse(value))
   },
   {
     name: 'sync-request',
@@ -325,12 +325,12 @@ const wire: readonly Decoder[] = [
     name: 'sync-answer',
     errors: decodeError,
     seeds: () => [
-      bodyOf(encodeSyncAnswer({ kind: 'plan', blocks: 70_000 })),
-      bodyOf(encodeSyncAnswer({ kind: 'blocks', blocks: [cid.bytes, first.bytes] })),
-      bodyOf(encodeSyncAnswer({ kind: 'end' }))
+      bodyOf(encodeSyncResponse({ kind: 'plan', blocks: 70_000 })),
+      bodyOf(encodeSyncResponse({ kind: 'blocks', blocks: [cid.bytes, first.bytes] })),
+      bodyOf(encodeSyncResponse({ kind: 'end' }))
     ],
-    decode: decodeSyncAnswer,
-    encode: (value: ReturnType<typeof decodeSyncAnswer>) => bodyOf(encodeSyncAnswer(value))
+    decode: decodeSyncResponse,
+    encode: (value: ReturnType<typeof decodeSyncResponse>) => bodyOf(encodeSyncResponse(value))
   },
   {
     name: 'member-proof',

@@ -10,19 +10,19 @@ import { pipeline } from 'node:stream/promises'
 import type { KuboAnswer, Walk } from './pins.ts'
 import { answerOf, KuboPins, refusal } from './pins.ts'
 
-export interface StandInOptions {
+export interface MockKuboOptions {
   /** Simulates the DAG walk of a pin. @default resolves immediately */
   readonly walk?: Walk | undefined
   /** Runs before each call. If it returns a response, that response is sent instead. */
   readonly before?: ((call: string, query: URLSearchParams) => Promise<KuboAnswer | undefined>) | undefined
 }
 
-export interface KuboStandIn {
+export interface MockKubo {
   readonly server: Server
   readonly pins: KuboPins
 }
 
-export function kuboStandIn ({ walk, before }: StandInOptions = {}): KuboStandIn {
+export function mockKubo ({ walk, before }: MockKuboOptions = {}): MockKubo {
   const id = base58btc.encode(Uint8Array.of(0x00, 0x24, 0x08, 0x01, 0x12, 0x20, ...randomBytes(32))).slice(1)
   const pins = new KuboPins(walk)
   let repoSize = 0

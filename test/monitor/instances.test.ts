@@ -7,7 +7,7 @@ const second = 1000
 
 /** Records a ping from each instance at the given time, in seconds. */
 function recordPings (instances: Instances, heard: ReadonlyArray<readonly [at: number, instance: string]>): void {
-  for (const [at, instance] of heard) instances.heard(one, instance, at * second)
+  for (const [at, instance] of heard) instances.record(one, instance, at * second)
 }
 
 it('detects two processes that keep pinging under one identity', () => {
@@ -51,12 +51,12 @@ it('does not mistake a restart for a duplicate after the clock was set back', ()
 it('tracks peers separately and bounds their number', () => {
   const instances = new Instances()
   for (const at of [0, 20, 40]) {
-    instances.heard(one, 'a', at * second)
-    instances.heard(two, 'b', at * second)
+    instances.record(one, 'a', at * second)
+    instances.record(two, 'b', at * second)
   }
   expect(instances.doubled(40 * second)).toEqual([])
-  for (const at of [0, 20, 40]) for (const name of ['a', 'b']) instances.heard(two, name, at * second)
+  for (const at of [0, 20, 40]) for (const name of ['a', 'b']) instances.record(two, name, at * second)
   expect(instances.doubled(40 * second)).toHaveLength(1)
-  for (let peer = 10; peer < 1100; peer++) instances.heard(testPeer(peer), 'x', 41 * second)
+  for (let peer = 10; peer < 1100; peer++) instances.record(testPeer(peer), 'x', 41 * second)
   expect(instances.doubled(41 * second)).toEqual([])
 })

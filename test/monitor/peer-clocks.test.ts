@@ -22,7 +22,7 @@ function ping (
 ): number {
   for (let index = 0; index < count; index++) {
     const sent = from + index * interval
-    clocks.heard({ peer: testPeer(peer), expire: at(sent + ahead + 2 * interval) }, sent + late(index))
+    clocks.record({ peer: testPeer(peer), expire: at(sent + ahead + 2 * interval) }, sent + late(index))
   }
   return from + count * interval
 }
@@ -45,7 +45,7 @@ it('is not misled by delayed pings', () => {
 
 it('never overestimates how far a clock is behind when pings are lost or extra pings are sent', () => {
   const clocks = new PeerClocks(0)
-  for (const sent of [0, 15_000, 16_000, 60_000]) clocks.heard({ peer: testPeer(1), expire: at(sent + 30_000) }, sent)
+  for (const sent of [0, 15_000, 16_000, 60_000]) clocks.record({ peer: testPeer(1), expire: at(sent + 30_000) }, sent)
   expect(aheadIn(clocks, 61_000)?.[0]).toBeGreaterThanOrEqual(0)
   expect(aheadIn(clocks, 61_000)?.[0]).toBeLessThanOrEqual(30_000)
 })
@@ -65,6 +65,6 @@ it('forgets silent peers and bounds the number of peers', () => {
   const clocks = new PeerClocks(0)
   const now = ping(clocks, 1, { ahead: 0, interval: 15_000 })
   expect(clocks.all(now + 16 * minute)).toEqual([])
-  for (let peer = 0; peer < 1100; peer++) clocks.heard({ peer: testPeer(peer), expire: at(now) }, now)
+  for (let peer = 0; peer < 1100; peer++) clocks.record({ peer: testPeer(peer), expire: at(now) }, now)
   expect(clocks.all(now)).toHaveLength(1024)
 })

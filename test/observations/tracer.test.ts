@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import type { Body } from '../../src/api/http/response.ts'
 import { ApiResponse } from '../../src/api/http/response.ts'
 import { tracedApi } from '../../src/api/traced.ts'
-import { ChangePlaces, tracedConnector } from '../../src/cluster/traced-components.ts'
+import { ChangeContexts, tracedConnector } from '../../src/cluster/traced-components.ts'
 import { traced, tracedEach, tracedNow } from '../../src/observations/tracer.ts'
 import { pinWith } from '../../src/pin/pin.ts'
 import { testCid, testPeer } from '../contract/values.ts'
@@ -132,7 +132,7 @@ it('names a request span host:path:METHOD, records the status but not the query,
 
 it('links IPFS requests to the pinset change that caused them', async () => {
   const tracer = new RecordingTracer()
-  const places = new ChangePlaces(tracer)
+  const places = new ChangeContexts(tracer)
   const connector = tracedConnector(new MemoryConnector({ id: testPeer(1) }), tracer, places)
   tracedNow(tracer, 'change', {}, () => {
     places.note(testCid(1))
@@ -154,7 +154,7 @@ it('links IPFS requests to the pinset change that caused them', async () => {
 
 it('keeps the span contexts of a bounded number of changes', () => {
   const tracer = new RecordingTracer()
-  const places = new ChangePlaces(tracer)
+  const places = new ChangeContexts(tracer)
   tracedNow(tracer, 'change', {}, () => {
     for (let number = 0; number < 10_001; number++) places.note(testCid(number))
   })

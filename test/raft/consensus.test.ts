@@ -12,7 +12,7 @@ consensusContract('Raft', async (count) =>
   (await new MemoryCluster().found(count)).map((member) => ({
     peerId: member.peerId,
     consensus: member.consensus,
-    told: member.told,
+    hookCalls: member.told,
     metrics: [],
     restart: async () => {
       await member.stop()
@@ -155,19 +155,22 @@ describe('Raft membership', () => {
     expect([newcomer.storage.backups, leader.peer.sync().height]).toEqual([0, height])
   })
 
-  it.each([['a leader', 0], ['a follower', 1]] as const)('%s that is removed stops and backs up its data', async (_, place) => {
-    const cluster = new MemoryCluster()
-    const members = await cluster.found(3)
-    const [removed, other] = [members[place], members[2]]
-    await other.peer.peerRemove(removed.peerId)
-    expect((await removed.consensus.ended).name).toBe('RemovedError')
-    expect(other.peer.metrics('ping').map(({ peer }) => String(peer))).not.toContain(String(removed.peerId))
-    await removed.stop()
-    await put(other, 1)
-    expect([removed.storage.backups, await votersOf(other)]).toEqual([1, 2])
-    await cluster.until(() => other.peer.members?.().length === 2)
-    expect((await (await removed.start()).consensus.ended).message).toContain('has no log now')
-  })
+  it.each([['a leader', 0], ['a follower', 1]] as const)(
+    '%s that is removed stops and backs up its data',
+    async (_, place) => {
+      const cluster = new MemoryCluster()
+      const members = await cluster.found(3)
+      const [removed, other] = [members[place], members[2]]
+      await other.peer.peerRemove(removed.peerId)
+      expect((await removed.consensus.ended).name).toBe('RemovedError')
+      expect(other.peer.metrics('ping').map(({ peer }) => String(peer))).not.toContain(String(removed.peerId))
+      await removed.stop()
+      await put(other, 1)
+      expect([removed.storage.backups, await votersOf(other)]).toEqual([1, 2])
+      await cluster.until(() => other.peer.members?.().length === 2)
+      expect((await (await removed.start()).consensus.ended).message).toContain('has no log now')
+    }
+  )
 
   it('a member that was removed while offline reports the removal and keeps its data', async () => {
     const [leader, away] = await new MemoryCluster().found(3)

@@ -100,6 +100,9 @@ it('round-trips arbitrary append requests', () => {
   )
 })
 
-it.each([[4, 2], [3, 1], [3, 3]])('rejects an append with entry %i of term %i after entry 2 of term 2', (index, term) => {
-  expect(() => read(encodeRequest(self, { ...append, entries: [{ index, term, kind: 'noop' }] }))).toThrow('follow')
-})
+it.each([[4, 2], [3, 1], [3, 3]])(
+  'rejects an append with entry %i of term %i after entry 2 of term 2',
+  (index, term) => {
+    expect(() => read(encodeRequest(self, { ...append, entries: [{ index, term, kind: 'noop' }] }))).toThrow('follow')
+  }
+)

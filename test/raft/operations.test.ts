@@ -49,20 +49,23 @@ describe('--bootstrap', () => {
     expect(await confirmedNames(founder)).toEqual(['1', '2', '3'])
   })
 
-  it.each([2, 3])('keeps the only remaining log in a cluster of %d when the other voters have started over', async (count) => {
-    const cluster = new MemoryCluster()
-    const [founder, survivor, ...others] = await grow(cluster, count)
-    await loseFounder(cluster)
-    for (const other of others) {
-      other.storage = new MemoryStorage()
-      await (await other.start({ joinThrough: founder.addresses })).peer.ready()
+  it.each([2, 3])(
+    'keeps the only remaining log in a cluster of %d when the other voters have started over',
+    async (count) => {
+      const cluster = new MemoryCluster()
+      const [founder, survivor, ...others] = await grow(cluster, count)
+      await loseFounder(cluster)
+      for (const other of others) {
+        other.storage = new MemoryStorage()
+        await (await other.start({ joinThrough: founder.addresses })).peer.ready()
+      }
+      await put(founder, 9)
+      await survivor.start({ joinThrough: founder.addresses })
+      await cluster.until(() => logOf(survivor).includes('there is no leader. '))
+      expect([survivor.peer.pinCount(), survivor.storage.backups]).toEqual([3, 0])
+      expect(logOf(survivor)).toMatch(/--bootstrap is ignored.* 3 pins.*`state export/)
     }
-    await put(founder, 9)
-    await survivor.start({ joinThrough: founder.addresses })
-    await cluster.until(() => logOf(survivor).includes('there is no leader. '))
-    expect([survivor.peer.pinCount(), survivor.storage.backups]).toEqual([3, 0])
-    expect(logOf(survivor)).toMatch(/--bootstrap is ignored.* 3 pins.*`state export/)
-  })
+  )
 
   it('does not stop a member if the address is that of a removed peer', async () => {
     const cluster = new MemoryCluster()

@@ -1,19 +1,23 @@
 import { expect, it } from 'vitest'
 import { runSeed, type Tally } from './simulator/scenario.ts'
 
-it('the Raft core keeps its safety properties and recovers from faults in 300 simulated runs', { timeout: 300_000 }, () => {
-  const tallies = Array.from({ length: 300 }, (_, place) => {
-    try {
-      return runSeed(place + 1)
-    } catch (cause) {
-      throw new Error(`npm run raft:simulate -- --from ${place + 1} --seeds 1`, { cause })
+it(
+  'the Raft core keeps its safety properties and recovers from faults in 300 simulated runs',
+  { timeout: 300_000 },
+  () => {
+    const tallies = Array.from({ length: 300 }, (_, place) => {
+      try {
+        return runSeed(place + 1)
+      } catch (cause) {
+        throw new Error(`npm run raft:simulate -- --from ${place + 1} --seeds 1`, { cause })
+      }
+    })
+    // Check for activity, because a simulation in which nothing happens would also pass.
+    for (const name of ['commits', 'elections', 'snapshots', 'changes', 'reads'] satisfies Array<keyof Tally>) {
+      expect(tallies.reduce((sum, tally) => sum + tally[name], 0), name).toBeGreaterThan(200)
     }
-  })
-  // Check for activity, because a simulation in which nothing happens would also pass.
-  for (const name of ['commits', 'elections', 'snapshots', 'changes', 'reads'] satisfies Array<keyof Tally>) {
-    expect(tallies.reduce((sum, tally) => sum + tally[name], 0), name).toBeGreaterThan(200)
   }
-})
+)
 
 it('the simulation is deterministic for a given seed', () => {
   expect(runSeed(7)).toEqual(runSeed(7))

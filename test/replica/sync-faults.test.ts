@@ -17,7 +17,7 @@ import { frameMessage, readMessages } from '../../src/exchange/bitswap-frames.ts
 import type { BitswapMessage } from '../../src/exchange/bitswap-message.ts'
 import { bitswapProtocols, decodeMessage, emptyMessage, encodeMessage } from '../../src/exchange/bitswap-message.ts'
 import { bitswapExchange } from '../../src/exchange/bitswap.ts'
-import { encodeSyncAnswer, syncProtocol } from '../../src/replica/bulk/frames.ts'
+import { encodeSyncResponse, syncProtocol } from '../../src/replica/bulk/frames.ts'
 import { MemoryStore } from '../../src/store/memory.ts'
 import type { Transport } from '../../src/transport/transport.ts'
 import { linesOf, testPin } from '../contract/consensus.ts'
@@ -279,10 +279,10 @@ describe('a bulk sync sender', () => {
         asked++
         void (async () => {
           if (pause === undefined) return
-          await stream.write(encodeSyncAnswer({ kind: 'plan', blocks: 1_000_000 }))
+          await stream.write(encodeSyncResponse({ kind: 'plan', blocks: 1_000_000 }))
           for (const { bytes } of blocks) {
             await systemClock.sleep(pause, { signal: stream.closed })
-            await stream.write(encodeSyncAnswer({ kind: 'blocks', blocks: [bytes] }))
+            await stream.write(encodeSyncResponse({ kind: 'blocks', blocks: [bytes] }))
             sent++
           }
         })().catch(() => {})

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { writeWhole } from '../../node/system/files.ts'
+import { writeAtomic } from '../../node/system/files.ts'
 import { JsonClient } from '../../src/api/client/json-client.ts'
 import { rewardsCalls } from '../../src/api/client/rewards-calls.ts'
 import type { Terms } from '../../src/rewards/policy.ts'
@@ -122,7 +122,7 @@ export async function startCommunity (
       auditors: auditors.map((name) => cluster.member(name).id),
       ...terms
     }
-    await writeWhole(join(payer.folder, 'rewards.json'), JSON.stringify(file), 0o644)
+    await writeAtomic(join(payer.folder, 'rewards.json'), JSON.stringify(file), 0o644)
     for (const [place, { name }] of owners.entries()) {
       await eventually(async () => await rewardsAt(payer).admit(cluster.member(name).id, `test:${place}`))
     }

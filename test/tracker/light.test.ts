@@ -611,11 +611,11 @@ describe('RetryLater', () => {
   it('retries pins that lacked space sooner once space is freed', () => {
     const later = new RetryLater(new ManualClock(0))
     later.add(everywhere(1))
-    later.roomWasMade()
+    later.spaceFreed()
     expect(later.wait()).toBe(60_000)
     const waits = Array.from({ length: 3 }, () => {
       later.add(everywhere(2), true)
-      later.roomWasMade()
+      later.spaceFreed()
       later.delete(testCid(1).toString())
       return later.wait()
     })

@@ -19,7 +19,7 @@ it('Leftovers lists IPFS once for many operations, and again on schedule even if
   const [clock, connector] = [new ManualClock(), new MemoryConnector()]
   const leftovers = new Leftovers({ connector, clock, log: silentLogger.forComponent('test') })
   const listings = async (): Promise<number> => {
-    for (let number = 1; number <= 1000; number++) leftovers.came(testCid(number))
+    for (let number = 1; number <= 1000; number++) leftovers.add(testCid(number))
     await leftovers.hasNothing(new Operation(testCid(1), queued({ type: 'remote' })), 1000, {})
     return connector.calls.filter((call) => call === 'pins').length
   }

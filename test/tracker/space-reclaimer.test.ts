@@ -8,7 +8,7 @@ import type { Block } from '../../src/ipfs/ipfs.ts'
 import type { Pin } from '../../src/pin/pin.ts'
 import { pinWith } from '../../src/pin/pin.ts'
 import { MemoryStore } from '../../src/store/memory.ts'
-import { RoomMaker } from '../../src/tracker/space-reclaimer.ts'
+import { SpaceReclaimer } from '../../src/tracker/space-reclaimer.ts'
 import type { StatelessTrackerOptions } from '../../src/tracker/stateless.ts'
 import { statelessTracker } from '../../src/tracker/stateless.ts'
 import { nodeBlock, rawBlock } from '../contract/ipfs-connector.ts'
@@ -18,7 +18,7 @@ import { MemoryConnector } from '../doubles/memory-connector.ts'
 
 function setup () {
   const [connector, clock] = [new MemoryConnector(), new ManualClock()]
-  const reclaimer = new RoomMaker({ connector, clock, log: silentLogger.forComponent('test') })
+  const reclaimer = new SpaceReclaimer({ connector, clock, log: silentLogger.forComponent('test') })
   const stop = new AbortController()
   onTestFinished(() => {
     stop.abort()

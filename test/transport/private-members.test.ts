@@ -6,8 +6,8 @@ import manifest from '../../package.json' with { type: 'json' }
 import { silentLogger } from '../../src/component.ts'
 import { datastoreOf, nodeMembers } from '../../src/transport/libp2p/node.ts'
 import { GossipGuard, guardedMembers } from '../../src/transport/libp2p/patches/gossip-guard.ts'
-import { sparing, windowMembers } from '../../src/transport/libp2p/patches/yamux-window.ts'
-import { GossipPubSub, speakingMembers } from '../../src/transport/libp2p/pubsub.ts'
+import { batchWindowUpdates, windowMembers } from '../../src/transport/libp2p/patches/yamux-window.ts'
+import { GossipPubSub, outboundMembers } from '../../src/transport/libp2p/pubsub.ts'
 import { testedVersions } from '../../src/transport/private-members.ts'
 import type { RelayReservationsComponents } from '../../src/transport/relay-reservations.ts'
 import { relayMembers, relayReservations } from '../../src/transport/relay-reservations.ts'
@@ -35,8 +35,8 @@ it.each(guardedMembers)('GossipGuard throws if gossipsub lacks %s', (member) => 
     .toThrow(named('@libp2p/gossipsub', member))
 })
 
-it.each(speakingMembers)('GossipPubSub throws if gossipsub lacks %s', (member) => {
-  const gossip = without(speakingMembers, member) as unknown as GossipSub
+it.each(outboundMembers)('GossipPubSub throws if gossipsub lacks %s', (member) => {
+  const gossip = without(outboundMembers, member) as unknown as GossipSub
   expect(() =>
     new GossipPubSub(gossip, log, {
       clock: new ManualClock(),
@@ -60,7 +60,9 @@ it.each(relayMembers)('throws if the relay client lacks %s', (member) => {
 })
 
 it.each(windowMembers)('throws if a yamux stream lacks %s', (member) => {
-  expect(() => sparing(without(windowMembers, member) as unknown as Parameters<typeof sparing>[0], [])).toThrow(
+  expect(() =>
+    batchWindowUpdates(without(windowMembers, member) as unknown as Parameters<typeof batchWindowUpdates>[0], [])
+  ).toThrow(
     named('@libp2p/yamux', member)
   )
 })

@@ -8,7 +8,7 @@ import type { StoreError } from '../../src/store/errors.ts'
 import { deleteDatabase } from '../../web/store/database.ts'
 import type { IdbBlocksOptions } from '../../web/store/idb-blocks.ts'
 import { openIdbBlocks } from '../../web/store/idb-blocks.ts'
-import type { StorageRoom } from '../../web/store/quota.ts'
+import type { QuotaEstimate } from '../../web/store/quota.ts'
 import { blockStorageContract, numberedBlock } from '../contract/block-storage.ts'
 import { collect } from '../contract/values.ts'
 
@@ -136,7 +136,7 @@ it('rewrites a block whose first write did not read back correctly', async () =>
   ])
 })
 
-const granting = (room: Partial<StorageRoom>): () => Promise<StorageRoom> => async () => ({
+const granting = (room: Partial<QuotaEstimate>): () => Promise<QuotaEstimate> => async () => ({
   usage: 0,
   quota: 1000,
   persisted: false,

@@ -8,7 +8,7 @@ import { HeliaConnector } from '../../src/ipfs/embedded/helia.ts'
 import { lostPinSearch } from '../../src/ipfs/embedded/lost-pins.ts'
 import { pinWith } from '../../src/pin/pin.ts'
 import { statelessTracker } from '../../src/tracker/stateless.ts'
-import { Copies } from '../../web/ipfs/copies.ts'
+import { ReplicaEvictor } from '../../web/ipfs/copies.ts'
 import { kuboNetwork } from '../../web/ipfs/kubo-network.ts'
 import { TabConnector } from '../../web/ipfs/tab-connector.ts'
 import { deleteDatabase } from '../../web/store/database.ts'
@@ -100,8 +100,8 @@ it('marks a pin with a corrupt root as incomplete, and deletes none of its block
     expect(await connector.pinStatus(pinWith(root.cid))).toBe('indirect')
   }, { timeout: 10_000 })
   vi.spyOn(network, 'fetch').mockRejectedValue(new Error('no peer has the block'))
-  const copies = new Copies()
+  const copies = new ReplicaEvictor()
   copies.begin({ connector, isElsewhere: async () => false })
-  expect(await copies.makeWay()).toBe(false)
+  expect(await copies.evict()).toBe(false)
   expect(await collect(storage.all())).toHaveLength(blocks.length - 1)
 })

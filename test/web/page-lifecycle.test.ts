@@ -1,6 +1,6 @@
 /** Tests the page lifecycle watcher with events in the order that browsers dispatch them. */
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { watchLife } from '../../web/page-lifecycle.ts'
+import { watchLifecycle } from '../../web/page-lifecycle.ts'
 
 function setHidden (isHidden: boolean): void {
   Object.defineProperty(document, 'visibilityState', { configurable: true, get: () => isHidden ? 'hidden' : 'visible' })
@@ -10,7 +10,7 @@ function setHidden (isHidden: boolean): void {
 it('calls woken when the page becomes visible, resumes, is shown or goes online, but not when hidden', async () => {
   const woken = vi.fn<() => void>()
   const hidden = vi.fn<(isHidden: boolean) => void>()
-  const life = watchLife({ woken, hidden })
+  const life = watchLifecycle({ woken, hidden })
   onTestFinished(async () => {
     await life.stop()
     Reflect.deleteProperty(document, 'visibilityState')
@@ -39,7 +39,7 @@ it('distinguishes a closing page from a hidden page', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
   const hidden = vi.fn<(isHidden: boolean) => void>()
   const closing = vi.fn<() => void>()
-  const life = watchLife({ woken: () => {}, hidden, closing })
+  const life = watchLifecycle({ woken: () => {}, hidden, closing })
   onTestFinished(async () => {
     await life.stop()
     Reflect.deleteProperty(document, 'visibilityState')
@@ -66,7 +66,7 @@ it('distinguishes a closing page from a hidden page', async () => {
 it('detects that the page was stalled or the machine slept', async () => {
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'Date'] })
   const woken = vi.fn<() => void>()
-  const life = watchLife({ woken, hidden: () => {} })
+  const life = watchLifecycle({ woken, hidden: () => {} })
   onTestFinished(async () => {
     await life.stop()
     vi.useRealTimers()

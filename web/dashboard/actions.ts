@@ -108,7 +108,7 @@ export async function recover (session: Session, cids: readonly string[]): Promi
   ) return
   const outcome = await forAll(cids, async (cid) => await session.client.recover(cid))
   // Status changes on other peers emit no local events, so the cached statuses are invalidated.
-  for (const cid of cids) pinListOf(session).feed.forget(cid)
+  for (const cid of cids) pinListOf(session).feed.invalidate(cid)
   reportFailures('Could not recover', outcome)
   if (outcome.done.length > 0) {
     toast({ text: many ? `Recovering ${plural(outcome.done.length, 'pin')}` : 'Peers are trying again' })

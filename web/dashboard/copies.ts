@@ -18,7 +18,7 @@ export interface Tally {
   readonly away: number
 }
 
-export const nothingKnown: Tally = { durable: 0, tabs: 0, busy: 0, failed: 0, away: 0 }
+export const emptyTally: Tally = { durable: 0, tabs: 0, busy: 0, failed: 0, away: 0 }
 
 const kinds: Readonly<Partial<Record<TrackerStatus, keyof Tally>>> = {
   pinned: 'durable',
@@ -55,7 +55,7 @@ export function tallyOf (
   wanted: number,
   members: Known
 ): Tally {
-  const tally = { ...nothingKnown }
+  const tally = { ...emptyTally }
   let [reported, silent] = [0, members.silentCount]
   for (const [peer, { status }] of statuses) {
     const kind = kindOf(status, { isTab: members.isTab(peer), isSilent: members.isSilent(peer) })

@@ -53,7 +53,7 @@ export class PinRun {
   async start (pins: readonly ListedPin[], request: PinRequest): Promise<void> {
     this.#pins = pins
     this.#request = request
-    await this.goOn()
+    await this.resume()
   }
 
   stop (): void {
@@ -65,7 +65,7 @@ export class PinRun {
   }
 
   /** Processes the list from the start. CIDs that are already pinned cost only a lookup. */
-  async goOn (): Promise<void> {
+  async resume (): Promise<void> {
     const { client } = this.#session
     const { signal } = this.#abort = new AbortController()
     const began = performance.now()

@@ -3,14 +3,14 @@ import { errorText } from '../../src/component.ts'
 import { plural } from './format.ts'
 
 /** Returns the HTTP status of a failed request, or 0 if there was no response. */
-export const answerCode = (error: unknown): number =>
+export const httpStatus = (error: unknown): number =>
   error instanceof Error && error.name === 'ApiError' && 'code' in error && typeof error.code === 'number'
     ? error.code
     : 0
 
 /** Returns true if the peer is temporarily unreachable, either directly or as reported by a proxy. */
-export const isAway = (error: unknown): boolean =>
-  [0, 502, 503, 504].includes(answerCode(error)) || errorText(error).includes('the API is stopping')
+export const isUnreachable = (error: unknown): boolean =>
+  [0, 502, 503, 504].includes(httpStatus(error)) || errorText(error).includes('the API is stopping')
 
 const away = 'the peer does not answer. Look whether its machine is on, and this device online'
 const noRoom = 'there is no room left for it. Unpin what is not needed, or give the machine more room'
@@ -55,10 +55,10 @@ export function meaningOf (text: string): string {
 
 /** Describes an error and its remedy, as a clause meant to follow a colon. */
 export function problemText (error: unknown): string {
-  const code = answerCode(error)
+  const code = httpStatus(error)
   const text = errorText(error)
   if (code === 413) return 'the server before this peer takes no uploads of this size. Who runs it can raise the limit'
-  if (isAway(error) && code > 0) return away
+  if (isUnreachable(error) && code > 0) return away
   // An HTML error page from a proxy.
   if (code > 0 && text.startsWith('<')) return `the server before this peer refused it (${code})`
   if (code > 0 || !(error instanceof Error) || error.name !== 'ApiError' || error.cause === undefined) {

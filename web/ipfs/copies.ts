@@ -4,12 +4,12 @@
  */
 import type { CID } from 'multiformats/cid'
 import { systemClock } from '../../src/component.ts'
-import { tidy } from '../../src/ipfs/embedded/evict.ts'
+import { evictUnpinned } from '../../src/ipfs/embedded/evict.ts'
 import { UnreadablePinError } from '../../src/ipfs/errors.ts'
-import { MadeRoom } from '../store/reserve.ts'
+import { FreedSpace } from '../store/reserve.ts'
 import type { TabConnector } from './tab-connector.ts'
 
-export interface CopiesComponents {
+export interface EvictorComponents {
   readonly connector: TabConnector
   /** Returns true if another peer has the complete content. */
   readonly isElsewhere: (cid: CID) => Promise<boolean>
@@ -18,26 +18,26 @@ export interface CopiesComponents {
 /** Number of replicas to evict before checking the free space again. */
 const batchSize = 8
 
-export class Copies {
-  readonly #freed = new MadeRoom()
-  #components: CopiesComponents | undefined
+export class ReplicaEvictor {
+  readonly #freed = new FreedSpace()
+  #components: EvictorComponents | undefined
   #evicting: Promise<boolean> | undefined
 
-  begin (components: CopiesComponents): void {
+  begin (components: EvictorComponents): void {
     this.#components = components
   }
 
   /** Frees space for a block that did not fit, but only during a local upload. Returns true to retry the write. */
-  async makeWayForBlock (isFirst: boolean): Promise<boolean> {
+  async evictForBlock (isFirst: boolean): Promise<boolean> {
     if (this.#components?.connector.isAdding !== true) return false
-    if (await this.makeWay()) return true
+    if (await this.evict()) return true
     // For one second after a rejected write, the storage counts as full without checking the browser's estimate.
     if (isFirst) await systemClock.sleep(1000)
     return isFirst
   }
 
   /** Evicts some replicas. Returns true if space may now be available. */
-  async makeWay (): Promise<boolean> {
+  async evict (): Promise<boolean> {
     if (this.#components === undefined) return false
     this.#evicting ??= this.#evictBatch(this.#components).finally(() => {
       this.#evicting = undefined
@@ -45,20 +45,20 @@ export class Copies {
     return await this.#evicting
   }
 
-  async #evictBatch ({ connector, isElsewhere }: CopiesComponents): Promise<boolean> {
-    if (await this.#freed.comes()) return true
+  async #evictBatch ({ connector, isElsewhere }: EvictorComponents): Promise<boolean> {
+    if (await this.#freed.waitForRetry()) return true
     let count = 0
     for await (const { cid } of connector.pins()) {
       if (await connector.isOwn(cid) || !await isElsewhere(cid)) continue
       await connector.unpin(cid)
       if (++count === batchSize) break
     }
-    const removed = await tidy(connector, {}).catch((error: unknown) => {
+    const removed = await evictUnpinned(connector, {}).catch((error: unknown) => {
       // The storage stays full. The connector has logged the unreadable pin, and its status shows the error.
       if (error instanceof UnreadablePinError) return 0
       throw error
     })
-    if (removed > 0) this.#freed.made()
+    if (removed > 0) this.#freed.record()
     return removed > 0
   }
 }

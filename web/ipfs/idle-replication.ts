@@ -27,7 +27,7 @@ const idle = async (): Promise<void> => {
   }
 }
 
-export class Copying {
+export class IdleReplication {
   readonly #stored: () => Promise<bigint>
   readonly #max: bigint
   #requestedAt = -Infinity
@@ -41,7 +41,7 @@ export class Copying {
   }
 
   /** Records that the app made a request. */
-  asked (): void {
+  noteRequest (): void {
     this.#requestedAt = performance.now()
   }
 

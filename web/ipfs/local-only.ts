@@ -30,7 +30,7 @@ const confirmClose = (event: Event): void => {
   event.preventDefault()
 }
 
-export class Unshared {
+export class LocalOnlyContent {
   readonly #client: ClusterClient
   readonly #prompts: boolean
   #count = 0

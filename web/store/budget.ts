@@ -1,12 +1,12 @@
 /** Tracks how many bytes of content may be stored: the configured limit, capped by the browser's remaining quota. */
 import { timeSince } from '../../src/component.ts'
-import type { StorageRoom } from './quota.ts'
+import type { QuotaEstimate } from './quota.ts'
 
 export interface BudgetOptions {
   /** Maximum bytes to use. @default half of the browser's quota */
   readonly storageMax?: bigint | undefined
   /** Returns the browser's current quota estimate, or undefined if there is none. */
-  readonly room: () => Promise<StorageRoom | undefined>
+  readonly room: () => Promise<QuotaEstimate | undefined>
   /** Returns the current time in ms. */
   readonly now: () => number
 }

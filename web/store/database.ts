@@ -11,7 +11,7 @@ import { committed, results } from './transaction.ts'
  * A migration from one database version to the next. An interrupted migration resumes the next time the database is
  * opened.
  */
-export interface Step {
+export interface Migration {
   /** Runs atomically in the version change transaction, after missing object stores have been created. */
   readonly change?: (transaction: IDBTransaction) => void
   /**
@@ -32,7 +32,7 @@ export interface DatabaseOptions {
    * The migrations from version 1 to the current version, one step per version.
    * @default the store's built-in migrations
    */
-  readonly steps?: readonly Step[]
+  readonly steps?: readonly Migration[]
   /** Frees space after a write exceeded the quota. Returns true to retry the write. @default the write fails */
   readonly makeRoom?: ((database: Database) => Promise<boolean>) | undefined
 }
@@ -103,7 +103,7 @@ export class Database {
    * Calls `write` within the transaction unless another tab has taken over. `write` must make all its requests
    * synchronously. Earlier requests of the transaction have succeeded by then. Use `committed` to get the outcome.
    */
-  inTurn (transaction: IDBTransaction, write: () => void): void {
+  ifLeader (transaction: IDBTransaction, write: () => void): void {
     const turn = transaction.objectStore(this.#turnStore).get(turnKey)
     turn.onsuccess = () => {
       if (turn.result !== this.#turn) {
@@ -116,7 +116,7 @@ export class Database {
   }
 
   /** Runs a write, and retries it after a quota error as long as space can be freed. */
-  async withRoom<T> (write: () => Promise<T>): Promise<T> {
+  async retryIfFull<T> (write: () => Promise<T>): Promise<T> {
     for (;;) {
       try {
         return await write()
@@ -179,7 +179,7 @@ export class Database {
       )
       if (missing !== undefined) throw new StoreError('damaged', `the database ${this.name} has no ${missing}`)
       const piece = steps[opened.version - 2]?.piece
-      while (piece !== undefined && await this.withRoom(() => this.#rewrite(piece))) { /* migrate the next piece */ }
+      while (piece !== undefined && await this.retryIfFull(() => this.#rewrite(piece))) { /* migrate the next piece */ }
       if (lacking === 0) return
       version = opened.version + 1
       this.close()
@@ -192,7 +192,7 @@ export class Database {
    */
   async #connect (
     stores: readonly string[],
-    steps: readonly Step[],
+    steps: readonly Migration[],
     timeout: number,
     version?: number
   ): Promise<IDBDatabase> {
@@ -225,7 +225,7 @@ export class Database {
   }
 
   /** Migrates one piece and returns false if none was left. Each piece runs only once, even with concurrent tabs. */
-  async #rewrite (piece: NonNullable<Step['piece']>): Promise<boolean> {
+  async #rewrite (piece: NonNullable<Migration['piece']>): Promise<boolean> {
     const transaction = this.transaction([...this.#database?.objectStoreNames ?? []], 'readwrite')
     const notes = transaction.objectStore(this.#turnStore)
     const [from] = await results(transaction, [notes.get(pieceKey) as IDBRequest<string | undefined>])
@@ -244,7 +244,7 @@ export class Database {
   }
 
   async #begin (takeOver: boolean): Promise<void> {
-    this.#turn = await this.withRoom(async () => {
+    this.#turn = await this.retryIfFull(async () => {
       const transaction = this.transaction(this.#turnStore, takeOver ? 'readwrite' : 'readonly')
       const store = transaction.objectStore(this.#turnStore)
       const [turn] = await results(transaction, [store.get(turnKey) as IDBRequest<number | undefined>])

@@ -10,7 +10,7 @@ interface Waiting<Item, Result> {
   readonly reject: (error: unknown) => void
 }
 
-export class Groups<Item, Result> {
+export class GroupCommit<Item, Result> {
   readonly #run: (items: readonly Item[]) => Promise<readonly Result[]>
   readonly #limit: number
   readonly #waiting: Array<Waiting<Item, Result>> = []

@@ -16,11 +16,11 @@ import { StorageFullError } from '../../src/ipfs/errors.ts'
 import type { Block } from '../../src/ipfs/ipfs.ts'
 import { StoreError } from '../../src/store/errors.ts'
 import { StorageBudget } from './budget.ts'
-import type { DatabaseOptions, Step } from './database.ts'
+import type { DatabaseOptions, Migration } from './database.ts'
 import { Database } from './database.ts'
-import { Groups } from './groups.ts'
-import type { StorageRoom } from './quota.ts'
-import { storageRoom } from './quota.ts'
+import { GroupCommit } from './groups.ts'
+import type { QuotaEstimate } from './quota.ts'
+import { estimateQuota } from './quota.ts'
 import { Reserve } from './reserve.ts'
 import { committed, results, settled, unreadable } from './transaction.ts'
 import type { Change, Outcome } from './write-plan.ts'
@@ -30,7 +30,7 @@ export interface IdbBlocksOptions extends Omit<DatabaseOptions, 'makeRoom'> {
   /** Maximum bytes of blocks, capped by the browser's quota. @default half of the browser's quota */
   readonly storageMax?: bigint | undefined
   /** Returns the browser's quota estimate. @default navigator.storage */
-  readonly room?: (() => Promise<StorageRoom | undefined>) | undefined
+  readonly room?: (() => Promise<QuotaEstimate | undefined>) | undefined
   /**
    * Frees space when a block does not fit. `isFirst` is true on the block's first attempt. Returns true to retry the
    * write.
@@ -58,7 +58,7 @@ export async function openIdbBlocks (
   })
   const budget = new StorageBudget({
     storageMax: options.storageMax,
-    room: options.room ?? storageRoom,
+    room: options.room ?? estimateQuota,
     now: () => Date.now()
   })
   const blocks = new IdbBlocks(
@@ -78,7 +78,7 @@ const blockStore = 'blocks'
 const countStore = 'counts'
 const usedKey = 'bytes'
 /** Migration steps, one per version after the first. Append a step for each format change. */
-const steps: readonly Step[] = []
+const steps: readonly Migration[] = []
 /** Limits on the bytes per write, blocks per read and keys per listing. */
 const writeLimit = 16 * 1024 * 1024
 const readLimit = 64
@@ -102,8 +102,8 @@ class IdbBlocks implements IdbBlockStorage {
   readonly #reserve: Reserve
   readonly #makeRoom: IdbBlocksOptions['makeRoom']
   readonly #log: Logger
-  readonly #changes = new Groups<Change, Outcome>((changes) => this.#change(changes), writeLimit)
-  readonly #reads = new Groups<string, Found>((keys) => this.#read(keys), readLimit)
+  readonly #changes = new GroupCommit<Change, Outcome>((changes) => this.#change(changes), writeLimit)
+  readonly #reads = new GroupCommit<string, Found>((keys) => this.#read(keys), readLimit)
   #onDamage: DamageHandler = (remove) => remove()
   #used = 0
   #closing: Promise<void> | undefined
@@ -294,7 +294,7 @@ class IdbBlocks implements IdbBlockStorage {
     const blocks = transaction.objectStore(blockStore)
     const prior = new Map(changes.map(({ key }) => [key, blocks.getKey(stored(key)) as IDBRequest<string | undefined>]))
     const count = transaction.objectStore(countStore).get(usedKey) as IDBRequest<number | undefined>
-    this.#database.inTurn(transaction, () => {
+    this.#database.ifLeader(transaction, () => {
       try {
         const plan = new WritePlan(
           blocks,
@@ -302,11 +302,11 @@ class IdbBlocks implements IdbBlockStorage {
           count.result ?? this.#used,
           limit
         )
-        outcomes = plan.carryOut(changes, broken)
+        outcomes = plan.apply(changes, broken)
         used = plan.used
         if (uncounted) transaction.objectStore(countStore).delete(usedKey)
         else transaction.objectStore(countStore).put(used, usedKey)
-        reserves = used > this.#used && !this.#reserve.isThere
+        reserves = used > this.#used && !this.#reserve.exists
         if (reserves) this.#reserve.put(transaction, this.#budget.quota)
         transaction.commit()
       } catch (error) {
@@ -324,7 +324,7 @@ class IdbBlocks implements IdbBlockStorage {
       if (isTight && this.#reserve.shrink()) return await this.#write(changes, broken, uncounted)
       throw this.#refused(mapped)
     }
-    this.#reserve.isThere ||= reserves
+    this.#reserve.exists ||= reserves
     this.#budget.wrote(used - this.#used)
     this.#used = used
     return outcomes

@@ -2,10 +2,10 @@
 import type { AbortOptions } from '../../src/component.ts'
 import { StoreError } from '../../src/store/errors.ts'
 import type { BatchOptions, Store, StoreOperation, StoreRange } from '../../src/store/store.ts'
-import { rangeBehind } from '../../src/store/store.ts'
-import type { DatabaseOptions, Step } from './database.ts'
+import { rangeAfter } from '../../src/store/store.ts'
+import type { DatabaseOptions, Migration } from './database.ts'
 import { Database } from './database.ts'
-import { Groups } from './groups.ts'
+import { GroupCommit } from './groups.ts'
 import { committed, results } from './transaction.ts'
 
 /** Number of entries per chunk of a range read. */
@@ -14,7 +14,7 @@ const chunkSize = 1000
 const maxJoined = 10_000
 const objectStore = 'entries'
 /** Migration steps, one per version after the first. Append a step for each format change. */
-const steps: readonly Step[] = []
+const steps: readonly Migration[] = []
 const none = new Uint8Array(0)
 
 type Row = readonly [key: string, value: Uint8Array]
@@ -35,7 +35,7 @@ export async function openIdbStore (name: string, options: DatabaseOptions = {})
 class IdbStore implements Store {
   readonly #database: Database
   /** Batches that arrive during a write share the next transaction, which applies them atomically and in order. */
-  readonly #writes = new Groups<Batch, undefined>((batches) => this.#write(batches), maxJoined)
+  readonly #writes = new GroupCommit<Batch, undefined>((batches) => this.#write(batches), maxJoined)
   #closed = false
 
   constructor (database: Database) {
@@ -108,14 +108,14 @@ class IdbStore implements Store {
   async #write (batches: readonly Batch[]): Promise<undefined[]> {
     const last = new Map<string, StoreOperation>()
     for (const { operations } of batches) for (const operation of operations) last.set(operation.key, operation)
-    await this.#database.withRoom(async () => {
+    await this.#database.retryIfFull(async () => {
       const transaction = this.#database.transaction(
         objectStore,
         'readwrite',
         batches.some(({ sync }) => sync) ? 'strict' : 'relaxed'
       )
       let failure: unknown
-      this.#database.inTurn(transaction, () => {
+      this.#database.ifLeader(transaction, () => {
         try {
           this.#request(transaction, last)
         } catch (error) {
@@ -153,7 +153,7 @@ class IdbStore implements Store {
       yield rows
       if (rows.length < count) return
       left -= count
-      rest = rangeBehind(rest, last[0])
+      rest = rangeAfter(rest, last[0])
     }
   }
 

@@ -1,7 +1,7 @@
 /** Queries the origin's storage quota and whether the browser may evict its data. */
 
 /** The browser's storage estimate in bytes. Usage includes data that its databases have not compacted yet. */
-export interface StorageRoom {
+export interface QuotaEstimate {
   readonly usage: number
   readonly quota: number
   /** True if the browser will not evict the data automatically. */
@@ -12,7 +12,7 @@ export interface StorageRoom {
 const manager = (): StorageManager | undefined => (navigator as { readonly storage?: StorageManager }).storage
 
 /** Returns the storage estimate, or undefined if the browser provides none. */
-export async function storageRoom (): Promise<StorageRoom | undefined> {
+export async function estimateQuota (): Promise<QuotaEstimate | undefined> {
   const storage = manager()
   if (storage === undefined) return undefined
   try {

@@ -18,15 +18,15 @@ const seenWithin = 40_000
 const interval = 1000
 
 /** Tracks recently freed space that the browser may not have noticed yet. */
-export class MadeRoom {
+export class FreedSpace {
   #madeAt = -Infinity
 
-  made (): void {
+  record (): void {
     this.#madeAt = Date.now()
   }
 
   /** If space was freed recently, waits briefly and returns true so that the caller retries its write. */
-  async comes (): Promise<boolean> {
+  async waitForRetry (): Promise<boolean> {
     if (timeSince(Date, this.#madeAt) > seenWithin) return false
     await systemClock.sleep(interval)
     return true
@@ -35,8 +35,8 @@ export class MadeRoom {
 
 export class Reserve {
   readonly #store: string
-  readonly #freed = new MadeRoom()
-  isThere = false
+  readonly #freed = new FreedSpace()
+  exists = false
   #size = maxBytes
   #refusedAt = -Infinity
 
@@ -48,7 +48,7 @@ export class Reserve {
   find (store: IDBObjectStore): void {
     const found = store.getKey(key)
     found.onsuccess = () => {
-      this.isThere = found.result !== undefined
+      this.exists = found.result !== undefined
     }
   }
 
@@ -73,9 +73,9 @@ export class Reserve {
   async free (database: Database): Promise<boolean> {
     // The removal completes after any running content write, whose bytes may be the reason that storage is full.
     await this.#remove(database, key)
-    if (!this.isThere) return timeSince(Date, this.#refusedAt) < interval || await this.#freed.comes()
-    this.isThere = false
-    this.#freed.made()
+    if (!this.exists) return timeSince(Date, this.#refusedAt) < interval || await this.#freed.waitForRetry()
+    this.exists = false
+    this.#freed.record()
     return true
   }
 

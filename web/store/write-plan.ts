@@ -34,7 +34,7 @@ export class WritePlan {
   }
 
   /** Removes the blocks in `broken`, then applies the changes in order. */
-  carryOut (changes: readonly Change[], broken: ReadonlySet<string>): readonly Outcome[] {
+  apply (changes: readonly Change[], broken: ReadonlySet<string>): readonly Outcome[] {
     for (const key of broken) this.#remove(key)
     return changes.map((change) => {
       switch (change.type) {

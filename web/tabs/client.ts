@@ -7,7 +7,7 @@ import { LeaderGoneError } from '../errors.ts'
 import type { TabChannel } from './channel.ts'
 import type { TabMessage } from './messages.ts'
 import { decodeTabMessage, window } from './messages.ts'
-import { beThere } from './presence.ts'
+import { holdPresence } from './presence.ts'
 
 /** Number of chunks to read before sending an acknowledgement to the leader. */
 const acknowledgeEvery = 8
@@ -15,7 +15,7 @@ const acknowledgeEvery = 8
 export interface TabClient {
   readonly transport: Transport
   /** Returns true if any request is waiting for all or part of its response. */
-  readonly isAsked: () => boolean
+  readonly hasPending: () => boolean
   /** Fails all pending requests. */
   readonly fail: (error: Error) => void
   /**
@@ -39,7 +39,7 @@ const noLeader: Transport = async () => {
 /** Creates a client whose requests wait for a leader. An unanswered GET is resent to the next leader. */
 export function tabClient (channel: TabChannel, { cluster, locks }: TabClientOptions): TabClient {
   const tab = crypto.randomUUID()
-  const present = beThere(tab, locks)
+  const present = holdPresence(tab, locks)
   // Each request awaits this promise and reports its error.
   present.catch(() => {})
   const calls = new Map<string, Call>()
@@ -49,7 +49,7 @@ export function tabClient (channel: TabChannel, { cluster, locks }: TabClientOpt
   let successor: Transport | undefined
   const stopListening = channel.listen((message) => {
     if (message.kind === 'leader' && message.cluster === cluster) {
-      for (const call of calls.values()) call.leaderSpeaks(message.leader)
+      for (const call of calls.values()) call.onLeader(message.leader)
     } else if (
       message.kind === 'head' || message.kind === 'data' || message.kind === 'end' || message.kind === 'fail'
     ) calls.get(message.id)?.receive(message)
@@ -79,7 +79,7 @@ export function tabClient (channel: TabChannel, { cluster, locks }: TabClientOpt
       }
       return await call.response()
     },
-    isAsked: () => preparing + calls.size > 0,
+    hasPending: () => preparing + calls.size > 0,
     fail: (error) => {
       for (const call of calls.values()) call.fail(error)
     },
@@ -144,7 +144,7 @@ class Call {
     return await this.#head.promise
   }
 
-  leaderSpeaks (leader: string): void {
+  onLeader (leader: string): void {
     if (this.#ended || this.#leader === leader) return
     const canSend = this.#canSend
     this.#leader = leader

@@ -7,7 +7,7 @@
  * therefore also holds the legacy lock in shared mode, which admits newer tabs but excludes 0.1.0 pages.
  */
 import { TurnLostError } from '../store/database.ts'
-import type { Held, Locks } from './locks.ts'
+import type { HeldLock, Locks } from './locks.ts'
 import { hold } from './locks.ts'
 
 /** The names of the Web Locks used in the election. */
@@ -19,7 +19,7 @@ export interface ElectionLocks {
 }
 
 /** A term of leadership: the right to run the peer. */
-export interface Turn extends Held {
+export interface Turn extends HeldLock {
   /** True if the previous leader may not yet know that it has lost the lock. */
   readonly isContested: boolean
   /** Throws if leadership was lost before this call, even if the tab was frozen at the time. */
@@ -83,7 +83,7 @@ export class Election {
     return turn
   }
 
-  async #enter (turn: Held | undefined, options: LockOptions): Promise<Turn | undefined> {
+  async #enter (turn: HeldLock | undefined, options: LockOptions): Promise<Turn | undefined> {
     if (turn === undefined) return undefined
     const shared = await hold(this.#names.older, { ...options, mode: 'shared' }, this.#locks).catch(
       async (error: unknown) => {

@@ -103,7 +103,7 @@ function resumerFor ({ method, url }: ClientRequest): Resumer | undefined {
   return pathname === '/events' ? events() : /^\/ip[fnl][sd]\//.test(pathname) ? content() : undefined
 }
 
-export interface LastingOptions {
+export interface ResumableOptions {
   readonly send: Transport
   /** Returns true if this tab runs the peer. Streamed request bodies are then not buffered and cannot be resent. */
   readonly isHere: () => boolean
@@ -111,7 +111,7 @@ export interface LastingOptions {
   readonly isOver: () => boolean
 }
 
-export const lasting = ({ send, isHere, isOver }: LastingOptions): Transport => async (given) => {
+export const resumable = ({ send, isHere, isOver }: ResumableOptions): Transport => async (given) => {
   const resumer = resumerFor(given)
   const isOnce = typeof given.body === 'object' && !(given.body instanceof Blob)
   if (resumer === undefined || (isOnce && isHere())) return await send(given)

@@ -2,7 +2,7 @@
 
 export type Locks = Pick<LockManager, 'request' | 'query'>
 
-export interface Held {
+export interface HeldLock {
   /** Resolves if another tab steals the lock. */
   readonly lost: Promise<void>
   /** Releases the lock and resolves once other tabs can acquire it. */
@@ -14,8 +14,8 @@ export async function hold (
   name: string,
   options: LockOptions = {},
   locks: Pick<LockManager, 'request'> = navigator.locks
-): Promise<Held | undefined> {
-  const held = Promise.withResolvers<Held | undefined>()
+): Promise<HeldLock | undefined> {
+  const held = Promise.withResolvers<HeldLock | undefined>()
   const over = Promise.withResolvers<void>()
   const ended = Promise.withResolvers<void>()
   const lost = Promise.withResolvers<void>()

@@ -9,7 +9,7 @@ type Locks = Pick<LockManager, 'request'>
 const lockOf = (tab: string): string => `pinswarm-tab-${tab}`
 
 /** Acquires this tab's presence lock and resolves to a function that releases it. */
-export async function beThere (tab: string, locks?: Locks): Promise<() => void> {
+export async function holdPresence (tab: string, locks?: Locks): Promise<() => void> {
   const held = await hold(lockOf(tab), {}, locks)
   return () => {
     void held?.release()

@@ -256,7 +256,7 @@ export class TabSession<R extends Running> {
     while (client !== undefined && this.#client === client && !this.signal.aborted) {
       this.#requested = Promise.withResolvers<void>()
       if (!await this.#probe(2)) await this.#takeOver(client)
-      if (!client.isAsked()) return
+      if (!client.hasPending()) return
       await Promise.race([this.#requested.promise, systemClock.sleep(probeInterval, { signal: this.signal })])
     }
   }

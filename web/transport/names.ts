@@ -13,5 +13,5 @@ const noResolver: DNSResolver = async () => {
 }
 
 /** Returns a DNS client for the JSON DNS-over-HTTPS resolver at this URL. Without a URL, every lookup fails. */
-export const pageNames = (resolver?: string): DNS =>
+export const browserDns = (resolver?: string): DNS =>
   dns({ resolvers: { '.': resolver === undefined ? noResolver : dnsJsonOverHttps(resolver) } })

@@ -1,6 +1,6 @@
 /** Completion for bash. */
 import type { CompletionCommand, CompletionProgram } from './words.ts'
-import { choicesOf, functionName, quoted, wordsBelow } from './words.ts'
+import { choicesOf, functionName, quoted, subcommandsOf } from './words.ts'
 
 function entry (program: CompletionProgram, { path, flags }: CompletionCommand): string {
   const valued = flags.filter(({ value }) => value !== undefined).flatMap(({ names }) => names)
@@ -8,7 +8,7 @@ function entry (program: CompletionProgram, { path, flags }: CompletionCommand):
     `          ${flag.names.join('|')}) choices=${quoted(choicesOf(flag).join(' '))} ;;\n`
   ).join('')
   return `      ${quoted(path)})
-        words=${quoted(wordsBelow(program, path).map(([word]) => word).join(' '))}
+        words=${quoted(subcommandsOf(program, path).map(([word]) => word).join(' '))}
         flags=${quoted(flags.flatMap(({ names }) => names).join(' '))}
         valued=${quoted(valued.join(' '))}
 ${choices === '' ? '' : `        case $1 in\n${choices}        esac\n`}        ;;

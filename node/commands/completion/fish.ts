@@ -1,6 +1,6 @@
 /** Completion for fish. */
 import type { CompletionCommand, CompletionFlag, CompletionProgram } from './words.ts'
-import { choicesOf, functionName, wordsBelow } from './words.ts'
+import { choicesOf, functionName, subcommandsOf } from './words.ts'
 
 /** Single-quotes a string for fish. */
 const quoted = (text: string): string => `'${text.replaceAll('\\', '\\\\').replaceAll("'", "\\'")}'`
@@ -17,7 +17,7 @@ function flagLine (start: string, flag: CompletionFlag): string {
 function lines (program: CompletionProgram, { path, flags }: CompletionCommand): string {
   const start = `complete -c ${program.name} -n ${quoted(`${functionName(program)}_at ${quoted(path)}`)}`
   return [
-    ...wordsBelow(program, path).map(([word, summary]) => `${start} -f -a ${word} -d ${quoted(summary)}\n`),
+    ...subcommandsOf(program, path).map(([word, summary]) => `${start} -f -a ${word} -d ${quoted(summary)}\n`),
     ...flags.map((flag) => flagLine(start, flag))
   ].join('')
 }

@@ -29,7 +29,7 @@ export const choicesOf = ({ value = '' }: CompletionFlag): readonly string[] =>
   /^[\w-]+(?:\|[\w-]+)+$/.test(value) ? value.split('|') : []
 
 /** Returns the direct subcommands of `path`, with their summaries. */
-export function wordsBelow (
+export function subcommandsOf (
   { commands }: CompletionProgram,
   path: string
 ): ReadonlyArray<readonly [word: string, summary: string]> {

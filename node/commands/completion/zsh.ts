@@ -1,6 +1,6 @@
 /** Completion for zsh. */
 import type { CompletionCommand, CompletionProgram } from './words.ts'
-import { choicesOf, functionName, quoted, wordsBelow } from './words.ts'
+import { choicesOf, functionName, quoted, subcommandsOf } from './words.ts'
 
 /** Formats a `name:description` entry for zsh's `_describe`. */
 const described = (name: string, help: string): string => quoted(`${name.replaceAll(':', '\\:')}:${help}`)
@@ -13,7 +13,7 @@ function entry (program: CompletionProgram, { path, flags }: CompletionCommand):
     }) ;;\n`
   ).join('')
   return `    ${quoted(path)})
-      words_=(${wordsBelow(program, path).map(([word, summary]) => described(word, summary)).join(' ')})
+      words_=(${subcommandsOf(program, path).map(([word, summary]) => described(word, summary)).join(' ')})
       flags_=(${flags.flatMap(({ names, help }) => names.map((name) => described(name, help))).join(' ')})
       valued_=(${valued.map(quoted).join(' ')})
 ${choices === '' ? '' : `      case $1 in\n${choices}      esac\n`}      ;;

@@ -96,7 +96,7 @@ export interface Command<F extends Flags = Flags> {
 }
 
 /** Returns the maximum number of arguments of a command, derived from its usage string. */
-export const mostArguments = ({ usage }: Pick<Command, 'usage'>): number =>
+export const maxArguments = ({ usage }: Pick<Command, 'usage'>): number =>
   usage === '' ? 0 : usage.includes('…') ? Infinity : Math.max(1, usage.match(/[<[]/g)?.length ?? 0)
 
 /** Defines a command, inferring the flag types for `run`. */

@@ -18,7 +18,7 @@ async function* logBody (body: AsyncIterable<Uint8Array>, tell: (text: string) =
 }
 
 /** Wraps a transport to log each request, response status and JSON response body. */
-export const debugged = (transport: Transport, tell: (text: string) => void): Transport => async (request) => {
+export const withDebugLog = (transport: Transport, tell: (text: string) => void): Transport => async (request) => {
   tell(`${request.method}: ${request.url}\n`)
   const response = await transport(request)
   tell(`${response.status}\n`)

@@ -7,7 +7,7 @@ import type { Candidates } from '../../../src/errors.ts'
 import { version } from '../../../src/version.ts'
 import type { LocalApi } from '../../apis/local-api.ts'
 import type { Flags, Values } from './command.ts'
-import { mostArguments, UsageError } from './command.ts'
+import { maxArguments, UsageError } from './command.ts'
 import { commandNames, findCommand } from './commands.ts'
 import { globalFlags } from './globals.ts'
 import { commandHelp, groupHelp, programHelp } from './help.ts'
@@ -79,7 +79,7 @@ async function clientOf (
   return new JsonClient({
     url: urlOf(endpoints[0]),
     credentials,
-    transport: flags.debug ? (await import('./debug.ts')).debugged(transport, streams.tell) : transport
+    transport: flags.debug ? (await import('./debug.ts')).withDebugLog(transport, streams.tell) : transport
   })
 }
 
@@ -153,7 +153,7 @@ async function runCommand (
   let parsed
   try {
     parsed = parseFlags(found.rest, command.flags)
-    const unexpected = parsed.help ? undefined : parsed.args[mostArguments(command)]
+    const unexpected = parsed.help ? undefined : parsed.args[maxArguments(command)]
     if (unexpected !== undefined) throw new UsageError(`unexpected argument ${JSON.stringify(unexpected)}`)
   } catch (error) {
     streams.tell(`Incorrect Usage: ${errorText(error)}\nSee: ${caller.name} ${found.name} --help\n`)

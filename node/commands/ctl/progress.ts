@@ -10,7 +10,7 @@ const clearLine = '\r\u001b[K'
 const drawBar = (done: number): string => `[${'#'.repeat(Math.floor(done * width)).padEnd(width, '.')}]`
 
 /** Returns true if both stdout and stderr are terminals. */
-export const isWatched = (): boolean => process.stdout.isTTY && process.stderr.isTTY
+export const isInteractive = (): boolean => process.stdout.isTTY && process.stderr.isTTY
 
 export interface Progress {
   readonly update: (bytes: number) => void
@@ -74,7 +74,7 @@ export function countBar (
 }
 
 /** Creates a status line that each update overwrites. */
-export const lineOf = (
+export const statusLine = (
   write: (text: string) => void
 ): { readonly update: (text: string) => void, readonly clear: () => void } => ({
   update: (text) => {

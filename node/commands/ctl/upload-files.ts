@@ -26,7 +26,7 @@ export interface WalkOptions {
 }
 
 /** Called for a file that was removed or modified during the upload. */
-export type OnUnsteady = (path: string, what: 'removed' | 'changed') => void
+export type OnModified = (path: string, what: 'removed' | 'changed') => void
 
 /** Files up to this size in bytes are read in a single call. */
 const smallFile = 256 * 1024
@@ -87,7 +87,7 @@ async function* streamed (
   path: string,
   file: number,
   before: Stats,
-  onModified: OnUnsteady
+  onModified: OnModified
 ): AsyncGenerator<Uint8Array> {
   try {
     yield* createReadStream('', { fd: file, autoClose: false, highWaterMark: smallFile }) as AsyncIterable<Uint8Array>
@@ -106,7 +106,7 @@ async function* streamed (
 function contentOf (
   path: string,
   isNamed: boolean,
-  onModified: OnUnsteady
+  onModified: OnModified
 ): Uint8Array | AsyncIterable<Uint8Array> | undefined {
   let file: number
   try {
@@ -139,7 +139,7 @@ export async function* entriesAt (
   path: string,
   name: string,
   options: WalkOptions,
-  onModified: OnUnsteady
+  onModified: OnModified
 ): AsyncGenerator<UploadEntry> {
   for await (const found of foundAt(path, name, options)) {
     if (found.kind === 'directory') yield { kind: 'directory', path: found.name }

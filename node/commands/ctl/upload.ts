@@ -8,7 +8,7 @@ import { withoutLogin } from '../../../src/encoding/basic-auth.ts'
 import { nameOfBytes } from '../../../src/encoding/file-names.ts'
 import { proxiedFetch } from '../../http/proxied-fetch.ts'
 import { UsageError } from './command.ts'
-import type { OnUnsteady, WalkOptions } from './upload-files.ts'
+import type { OnModified, WalkOptions } from './upload-files.ts'
 import { bytesAt, entriesAt, onDisk, statOf } from './upload-files.ts'
 
 export const isUrl = (path: string): boolean => /^https?:\/\//i.test(path)
@@ -119,7 +119,7 @@ export async function* entriesOf (
   sources: readonly Source[],
   options: WalkOptions,
   signal: AbortSignal,
-  onModified: OnUnsteady
+  onModified: OnModified
 ): AsyncGenerator<UploadEntry> {
   for (const { path, name } of sources) {
     if (path === '-') yield { kind: 'file', path: name, content: process.stdin as AsyncIterable<Uint8Array> }

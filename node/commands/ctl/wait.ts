@@ -10,7 +10,7 @@ import { integer, toggle } from './command.ts'
 import { formatPin, formatStatus } from './format/pin.ts'
 import { printEach } from './many.ts'
 import { duration } from './pin-options.ts'
-import { isWatched, waitBar } from './progress.ts'
+import { isInteractive, waitBar } from './progress.ts'
 
 export const waitFlags = {
   noStatus: toggle('print the pin, do not ask for its status', 'ns'),
@@ -64,7 +64,7 @@ export async function waitUntil (
 ): Promise<JsonObject> {
   const deadline = timeout === 0 ? undefined : AbortSignal.timeout(Math.min(timeout, longestTimer))
   const both = anySignal([signal, deadline])
-  const bar = isAlone && isWatched() ? waitBar(target, limit, tell) : undefined
+  const bar = isAlone && isInteractive() ? waitBar(target, limit, tell) : undefined
   try {
     return await waitForStatus(
       async () => {

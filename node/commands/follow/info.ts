@@ -7,8 +7,8 @@ import { exists } from '../../folder/setup.ts'
 import { followerClient } from './client.ts'
 import type { FollowContext } from './context.ts'
 import { FollowError, notInitialized } from './context.ts'
-import { kuboAnswers } from './kubo-online.ts'
-import { loadFollower, usesHelia, usualKubo } from './load.ts'
+import { isKuboOnline } from './kubo-online.ts'
+import { defaultKubo, loadFollower, usesHelia } from './load.ts'
 
 /** Timeout for requests to the peer and its IPFS node, in ms. */
 const timeout = 10_000
@@ -46,8 +46,8 @@ export async function info (context: FollowContext): Promise<number> {
     out(`IPFS peer online: ${online} (the embedded store, which runs with the peer)\n`)
   } else {
     out(
-      `IPFS peer online: ${await kuboAnswers(
-        ipfs?.ipfshttp ?? usualKubo(environment),
+      `IPFS peer online: ${await isKuboOnline(
+        ipfs?.ipfshttp ?? defaultKubo(environment),
         AbortSignal.timeout(timeout)
       )}\n`
     )

@@ -8,7 +8,7 @@ import { nodeKuboPost } from '../../ipfs/kubo-post.ts'
 type KuboAt = Pick<IpfsHttpConfig, 'nodeMultiaddress' | 'nodeAuthorization'>
 
 /** Sends one request and returns true if kubo responds. Never rejects. */
-export async function kuboAnswers (
+export async function isKuboOnline (
   { nodeMultiaddress, nodeAuthorization }: KuboAt,
   signal: AbortSignal
 ): Promise<boolean> {
@@ -30,7 +30,7 @@ export async function kuboAnswers (
 /** Polls kubo once per second until it responds. Returns false after `limit` ms. */
 export async function waitForKubo (config: KuboAt, limit: number): Promise<boolean> {
   const end = AbortSignal.timeout(limit)
-  while (!await kuboAnswers(config, end)) {
+  while (!await isKuboOnline(config, end)) {
     if (end.aborted) return false
     await new Promise((resolve) => {
       setTimeout(resolve, 1000)

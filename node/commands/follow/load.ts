@@ -102,7 +102,7 @@ export async function usesHelia ({ folder }: FollowContext, flags: SettingFlags)
  * Returns kubo's connection settings from defaults and environment variables, for use before the configuration is
  * available.
  */
-export function usualKubo (environment: Environment): IpfsHttpConfig {
+export function defaultKubo (environment: Environment): IpfsHttpConfig {
   const findings = new Findings()
   const at = 'ipfs_connector.ipfshttp'
   const section = withEnvironment(

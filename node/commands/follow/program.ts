@@ -4,7 +4,7 @@
 import { Command, CommanderError, Option } from 'commander'
 import { errorText } from '../../../src/component.ts'
 import { version } from '../../../src/version.ts'
-import { plainFlags, quiet } from '../arguments.ts'
+import { configureCommand, normalizeFlags } from '../arguments.ts'
 import { CommandError } from '../service/context.ts'
 import type { ProcessContext } from '../service/program.ts'
 import { listClusters } from './clusters.ts'
@@ -89,12 +89,12 @@ export async function runFollow (args: readonly string[], streams: ProcessContex
     const inner = clusterProgram({ ...streams, name, folder: clusterFolder(base, name) }, (given) => {
       code = given
     })
-    quiet(inner, streams)
-    await inner.parseAsync(plainFlags(rest, inner), { from: 'user' })
+    configureCommand(inner, streams)
+    await inner.parseAsync(normalizeFlags(rest, inner), { from: 'user' })
   })
-  quiet(program, streams)
+  configureCommand(program, streams)
   try {
-    await program.parseAsync(plainFlags(args, program), { from: 'user' })
+    await program.parseAsync(normalizeFlags(args, program), { from: 'user' })
     return code
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode

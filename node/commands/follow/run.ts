@@ -15,7 +15,7 @@ import { FollowError, notInitialized, programName } from './context.ts'
 import type { InitFlags } from './init.ts'
 import { init } from './init.ts'
 import { waitForKubo } from './kubo-online.ts'
-import { loadFollower, usesHelia, usualKubo } from './load.ts'
+import { defaultKubo, loadFollower, usesHelia } from './load.ts'
 import { askForUnit } from './settings.ts'
 
 export interface RunFlags extends InitFlags {
@@ -75,7 +75,7 @@ export async function run (context: FollowContext, flags: RunFlags): Promise<num
       out('Using the embedded store: no IPFS daemon is needed.\n')
     } else {
       out('Checking if IPFS is online (will wait for 2 minutes)...\n')
-      if (!await waitForKubo(ipfs?.ipfshttp ?? usualKubo(environment), kuboTimeout)) {
+      if (!await waitForKubo(ipfs?.ipfshttp ?? defaultKubo(environment), kuboTimeout)) {
         throw new FollowError('timed out waiting for IPFS to be available')
       }
     }

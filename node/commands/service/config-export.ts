@@ -6,7 +6,7 @@ import type { JsonObject } from '../../../src/config/json.ts'
 import { fetchSource, sourceOf } from '../../../src/config/source.ts'
 import { defaultPeerName, readDocument, withoutLegacyIdentity } from '../../folder/folder.ts'
 import { proxiedFetch } from '../../http/proxied-fetch.ts'
-import { writeWhole } from '../../system/files.ts'
+import { writeAtomic } from '../../system/files.ts'
 import { findingLine } from './config-check.ts'
 import type { ServiceContext } from './context.ts'
 import { CommandError, doing } from './context.ts'
@@ -46,7 +46,7 @@ export async function configExport (context: ServiceContext, { for: program, fil
   else {
     await doing('writing the configuration', async () => {
       // The file contains the secret, and its folder may be shared with other users.
-      await writeWhole(file, text, 0o600, file)
+      await writeAtomic(file, text, 0o600, file)
     })
   }
 }

@@ -1,6 +1,6 @@
 /** `ipfs-cluster-service daemon`: runs the peer of a folder. */
 import { parsePeers } from '../../folder/setup.ts'
-import { called } from '../called.ts'
+import { invocation } from '../called.ts'
 import type { ServiceContext } from './context.ts'
 import { doing } from './context.ts'
 import { takeFreePorts } from './free-ports.ts'
@@ -25,7 +25,7 @@ export async function daemon (context: ServiceContext, flags: DaemonFlags): Prom
   const bootstrap = await doing('parsing --bootstrap', () => parsePeers(flags.bootstrap ?? '', '--bootstrap'))
   if (flags.randomports === true) await takeFreePorts(context)
   await runPeer(context, {
-    command: `${called.service} daemon`,
+    command: `${invocation.service} daemon`,
     bootstrap,
     trust: flags.trust !== false,
     leave: flags.leave,

@@ -3,7 +3,7 @@ import { Command, CommanderError } from 'commander'
 import { errorText } from '../../../src/component.ts'
 import { version } from '../../../src/version.ts'
 import { loggerFromEnvironment } from '../../observations/logger.ts'
-import { plainFlags, quiet } from '../arguments.ts'
+import { configureCommand, normalizeFlags } from '../arguments.ts'
 import type { ConfigCheckFlags } from './config-check.ts'
 import type { ConfigExportFlags } from './config-export.ts'
 import type { ServiceContext } from './context.ts'
@@ -262,9 +262,9 @@ export function serviceProgram (streams: ProcessContext): Command {
 /** Runs the program and returns its exit code. */
 export async function runService (args: readonly string[], streams: ProcessContext): Promise<number> {
   const program = serviceProgram(streams)
-  quiet(program, streams)
+  configureCommand(program, streams)
   try {
-    await program.parseAsync(plainFlags(args, program), { from: 'user' })
+    await program.parseAsync(normalizeFlags(args, program), { from: 'user' })
     return 0
   } catch (error) {
     if (error instanceof CommandError) {

@@ -8,7 +8,7 @@ import { readTerms } from '../../../src/rewards/policy.ts'
 import { loadFolder, readDocument } from '../../folder/folder.ts'
 import { exists } from '../../folder/setup.ts'
 import { termsName } from '../../rewards/payer-files.ts'
-import { writeWhole } from '../../system/files.ts'
+import { writeAtomic } from '../../system/files.ts'
 import { doing, type ServiceContext } from './context.ts'
 import { decoded } from './join/membership.ts'
 
@@ -57,8 +57,8 @@ export async function rewardsInit (
     const terms = { ...readTerms(given, payer), closes: undefined }
     const changed = withPayer(flags.onlyThisPeerPins === true ? withTrusted(document, [payer]) : document, payer)
     decoded(applyEnvironment(changed, environment))
-    await writeWhole(folder.config, configText(changed), 0o600)
-    await writeWhole(path, `${JSON.stringify(terms, null, 2)}\n`, 0o644)
+    await writeAtomic(folder.config, configText(changed), 0o600)
+    await writeAtomic(path, `${JSON.stringify(terms, null, 2)}\n`, 0o644)
   })
   tell(`This peer is the payer and the auditor. The terms are in ${path}.
 Start or restart it. Pay counts from the next midnight (UTC).

@@ -5,7 +5,7 @@ import type { JsonObject } from '../../../src/config/json.ts'
 import { isRotating, secretOf, withNewSecret, withoutPreviousSecrets } from '../../../src/config/rotation.ts'
 import { sourceOf } from '../../../src/config/source.ts'
 import { readDocument } from '../../folder/folder.ts'
-import { writeWhole } from '../../system/files.ts'
+import { writeAtomic } from '../../system/files.ts'
 import type { ServiceContext } from './context.ts'
 import { CommandError, doing } from './context.ts'
 import { askSecret } from './init.ts'
@@ -37,7 +37,7 @@ async function ownDocument ({ folder, environment }: ServiceContext): Promise<Js
 
 const save = async ({ folder }: ServiceContext, document: JsonObject): Promise<void> => {
   await doing('saving configuration', async () => {
-    await writeWhole(folder.config, configText(document), 0o600)
+    await writeAtomic(folder.config, configText(document), 0o600)
   })
 }
 

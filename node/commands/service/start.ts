@@ -12,7 +12,7 @@ import { inviteToken } from '../../folder/invite-token.ts'
 import { exists, parsePeers, setUpFolder } from '../../folder/setup.ts'
 import { loggerFromEnvironment, valueOf } from '../../observations/logger.ts'
 import type { NodePeer } from '../../peer.ts'
-import { called, quoted } from '../called.ts'
+import { invocation, quoted } from '../called.ts'
 import { commands, groups } from '../ctl/commands.ts'
 import type { ServiceContext } from './context.ts'
 import { CommandError, doing } from './context.ts'
@@ -53,7 +53,7 @@ export const shownToken = async (
 function readyBlock (peer: NodePeer, folder: string, isDefaultFolder: boolean, token: string | undefined): string {
   const { ipfsConnector: ipfs, consensus, api: { restapi } } = peer.config
   const isTls = restapi !== undefined && restapi.sslCertFile !== ''
-  const pinswarm = `${called.pinswarm}${isDefaultFolder ? '' : ` -c ${quoted(folder)}`}`
+  const pinswarm = `${invocation.pinswarm}${isDefaultFolder ? '' : ` -c ${quoted(folder)}`}`
   const content = ipfs.kind === 'ipfshttp'
     ? [`kubo at ${ipfs.ipfshttp.nodeMultiaddress.toString()}, on the networks that kubo is on`]
     : ipfs.helia.network === 'private'
@@ -116,7 +116,7 @@ async function start (context: ServiceContext, flags: StartFlags, onReady?: (pee
   )
   const { runPeer } = await import('./run-peer.ts')
   await runPeer(context, {
-    command: called.start,
+    command: invocation.start,
     bootstrap,
     trust: flags.trust !== false,
     onReady: async (peer) => {

@@ -44,7 +44,7 @@ interface PendingPart {
  * retries while its first connection still appears open. The last add to abort unpins the part, unless one of them
  * finished.
  */
-export type LooseParts = Map<string, PendingPart>
+export type PendingParts = Map<string, PendingPart>
 
 export class ShardSink implements BlockSink {
   readonly #components: AdderComponents
@@ -55,9 +55,9 @@ export class ShardSink implements BlockSink {
   readonly #log: Logger
   readonly #added = new Set<string>()
   readonly #shards: CID[] = []
-  readonly #pending: LooseParts
+  readonly #pending: PendingParts
   /** The parts that this add has pinned. */
-  readonly #ownParts: LooseParts = new Map()
+  readonly #ownParts: PendingParts = new Map()
   #current: Shard | undefined
   #totalSize = 0
   #copiesError: Error | undefined
@@ -65,7 +65,7 @@ export class ShardSink implements BlockSink {
   constructor (
     components: AdderComponents,
     options: AddOptions,
-    pending: LooseParts,
+    pending: PendingParts,
     signal: AbortSignal,
     emit: (added: Added) => Promise<void>
   ) {

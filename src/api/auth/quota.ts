@@ -24,7 +24,7 @@ function fitsQuota ({ pinned, coming }: Owned, max: number, cids: ReadonlyArray<
 }
 
 /** The quota slots reserved by one request. */
-export interface Places {
+export interface QuotaReservation {
   /** Reserves slots for these CIDs, replacing any slot reserved for an unknown CID. Throws like `reserve`. */
   readonly take: (cids: readonly CID[]) => void
   /**
@@ -52,7 +52,7 @@ export class Quota {
   }
 
   /** Reserves a quota slot, or throws ApiError 403 if none is left. A CID that is already pinned needs no slot. */
-  async reserve (owner: string, max: number, cid: CID | undefined): Promise<Places> {
+  async reserve (owner: string, max: number, cid: CID | undefined): Promise<QuotaReservation> {
     let entry = this.#owners.get(owner)
     if (entry === undefined) {
       const owned: Owned = { pinned: new Set(), coming: new Map() }

@@ -16,7 +16,7 @@ import { ownerKey } from './tokens.ts'
 const forbidden = (message: string): ApiError => new ApiError(403, `forbidden: ${message}`)
 
 /** Wraps the cluster so that `pin`, `pinPath`, `unpin`, `unpinPath` and `add` enforce the grant. */
-export function granted (cluster: Cluster, grant: Grant): Cluster {
+export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
   const { owner, namePrefix, maxPins } = grant
 
   const checkName = (name: string): void => {

@@ -1,6 +1,6 @@
 /** Connects scoped tokens to an API. The gate is injected so that browser tabs do not bundle the token code. */
 import type { Cluster } from '../../cluster/cluster.ts'
-import { granted } from './scoped-cluster.ts'
+import { scopedCluster } from './scoped-cluster.ts'
 import type { Grant, TokenSource } from './tokens.ts'
 import { checkToken } from './tokens.ts'
 
@@ -13,7 +13,7 @@ export interface TokenGate {
 
 export const tokenGate = (source: TokenSource): TokenGate => ({
   check: async (text, now) => await checkToken(source, text, now),
-  limit: granted
+  limit: scopedCluster
 })
 
 /** Returns the cluster, restricted to the caller's grant if there is one. */

@@ -9,7 +9,7 @@ const lineEnd = encoder.encode('\n')
  * Encodes JSON fragments (each made of whole tokens) as bytes, and inserts a newline after every `interval` ms without
  * data.
  */
-export async function* withPulse (
+export async function* withKeepAlive (
   pieces: AsyncIterable<string>,
   clock: Clock,
   interval = 20_000

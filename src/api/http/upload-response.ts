@@ -5,7 +5,7 @@
 import type { Body, HeaderList } from './response.ts'
 import { ApiResponse } from './response.ts'
 
-export interface UploadAnswerComponents {
+export interface UploadResponseInit {
   readonly answer: ApiResponse
   /** Start the response while the upload is still in progress. */
   readonly isEarly: boolean
@@ -16,18 +16,18 @@ export interface UploadAnswerComponents {
   readonly instead: (error?: unknown) => ApiResponse | undefined
 }
 
-export class UploadAnswer extends ApiResponse {
+export class UploadResponse extends ApiResponse {
   readonly isEarly: boolean
-  readonly instead: UploadAnswerComponents['instead']
+  readonly instead: UploadResponseInit['instead']
 
-  constructor ({ answer, isEarly, instead }: UploadAnswerComponents) {
+  constructor ({ answer, isEarly, instead }: UploadResponseInit) {
     super(answer)
     this.isEarly = isEarly
     this.instead = instead
   }
 
-  override with (headers: HeaderList): UploadAnswer {
-    return new UploadAnswer({
+  override with (headers: HeaderList): UploadResponse {
+    return new UploadResponse({
       answer: super.with(headers),
       isEarly: this.isEarly,
       instead: (error) => this.instead(error)?.with(headers)
@@ -39,7 +39,7 @@ export class UploadAnswer extends ApiResponse {
 export function withBody (answer: ApiResponse, body: Body): ApiResponse {
   const { status, headers, trailers } = answer
   const changed = new ApiResponse({ status, headers, body, trailers })
-  return answer instanceof UploadAnswer
-    ? new UploadAnswer({ answer: changed, isEarly: answer.isEarly, instead: answer.instead })
+  return answer instanceof UploadResponse
+    ? new UploadResponse({ answer: changed, isEarly: answer.isEarly, instead: answer.instead })
     : changed
 }

@@ -4,7 +4,7 @@ import type { Json } from '../../encoding/go/json.ts'
 import { encodeJson } from '../../encoding/go/json.ts'
 import type { HeaderList } from '../http/response.ts'
 import { ApiResponse } from '../http/response.ts'
-import { UploadAnswer } from '../http/upload-response.ts'
+import { UploadResponse } from '../http/upload-response.ts'
 
 export const kuboJson = (value: Json, status = 200): ApiResponse => new ApiResponse({ status, body: encodeJson(value) })
 export const kuboError = (message: string, status = 500): ApiResponse =>
@@ -48,7 +48,7 @@ export function kuboLines (
       resolve([...failures(), ...fatal].map((text) => ['X-Stream-Error', text] as const))
     }
   }
-  return new UploadAnswer({
+  return new UploadResponse({
     answer: new ApiResponse({
       status: 200,
       headers: [['Trailer', 'X-Stream-Error'], ...headers],

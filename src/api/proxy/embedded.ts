@@ -1,8 +1,8 @@
 /** Serves kubo RPC calls from the embedded store if the result would be the same. Other calls get 501. */
-import { abortWith, alarm, TimeoutError, withTimeout } from '../../async/signals.ts'
+import { abortWith, startTimer, TimeoutError, withTimeout } from '../../async/signals.ts'
 import { longestTimer, systemClock } from '../../component.ts'
 import { parseDuration } from '../../encoding/go/duration.ts'
-import { answerTimeout } from '../../rpc/rpc.ts'
+import { responseTimeout } from '../../rpc/rpc.ts'
 import { version } from '../../version.ts'
 import type { ApiRequest } from '../http/response.ts'
 import { ApiResponse } from '../http/response.ts'
@@ -20,7 +20,7 @@ const id: EmbeddedCommand = async ({ connector, arg, signal }) => {
   if (arg !== '') throw new KuboApiError(501, 'id of other peers is not supported: this peer has no kubo behind it')
   const { id, addresses } = await withTimeout(
     systemClock,
-    answerTimeout,
+    responseTimeout,
     { signal },
     async (options) => await connector.id(options)
   )
@@ -53,7 +53,7 @@ function signalOf (request: ApiRequest, query: URLSearchParams): AbortSignal {
   if (ms <= 0 || ms > longestTimer) return request.signal
   // The timer is never cancelled: the response may be read long after it starts, and its end is not visible here.
   const limit = new AbortController()
-  alarm(systemClock, ms, () => {
+  startTimer(systemClock, ms, () => {
     limit.abort(new TimeoutError())
   })
   abortWith(limit, request.signal)

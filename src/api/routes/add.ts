@@ -6,11 +6,11 @@ import type { Json } from '../../encoding/go/json.ts'
 import { encodeJson } from '../../encoding/go/json.ts'
 import { DecodeError } from '../../errors.ts'
 import { badRequest, statusOf } from '../errors.ts'
-import { withPulse } from '../http/keep-alive.ts'
+import { withKeepAlive } from '../http/keep-alive.ts'
 import type { ApiRequest, ApiResponse, HeaderList } from '../http/response.ts'
 import { failure, jsonText } from '../http/response.ts'
 import { streamed } from '../http/stream.ts'
-import { UploadAnswer } from '../http/upload-response.ts'
+import { UploadResponse } from '../http/upload-response.ts'
 import { addedTexts, addedToJson } from '../json/cluster.ts'
 import { entryOf } from '../multipart/entries.ts'
 import type { Part } from '../multipart/parser.ts'
@@ -167,11 +167,11 @@ const add: Handler = async ({ cluster, clock, request, query }) => {
         throw failed = error
       }
     }
-    const answer = streamed(request, withPulse(lines(), clock), {
+    const answer = streamed(request, withKeepAlive(lines(), clock), {
       headers: [...uploadHeaders, ['X-Chunked-Output', '1']],
       emptyTrailer: false
     })
-    return new UploadAnswer({
+    return new UploadResponse({
       answer,
       isEarly: options.progress === true,
       instead: (error = failed) => error === undefined ? undefined : refusal(error)

@@ -11,7 +11,7 @@
  * served as text. As on IPFS gateways, `filename=` sets a file's name and type, and `download=true` makes browsers save
  * it.
  */
-import { abortWith, alarm } from '../../async/signals.ts'
+import { abortWith, startTimer } from '../../async/signals.ts'
 import { errorText } from '../../component.ts'
 import { decodeCid } from '../../encoding/content-name.ts'
 import { bytesOfName } from '../../encoding/file-names.ts'
@@ -244,7 +244,7 @@ const content: Handler = async (context) => {
     unlink()
     reading.abort(new Error('the response has ended'))
   }
-  const stopTimer = timeout === 0 ? undefined : alarm(clock, timeout, () => {
+  const stopTimer = timeout === 0 ? undefined : startTimer(clock, timeout, () => {
     reading.abort(
       new ApiError(
         504,

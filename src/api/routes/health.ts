@@ -1,7 +1,7 @@
 /** Routes for health, metrics and garbage collection. */
 import { ApiError } from '../errors.ts'
 import { gcPartsOf } from '../gc-parts.ts'
-import { withPulse } from '../http/keep-alive.ts'
+import { withKeepAlive } from '../http/keep-alive.ts'
 import { ApiResponse, json, jsonType, noContent } from '../http/response.ts'
 import { linesOf, listing } from '../http/stream.ts'
 import { bandwidthToJson, graphToJson } from '../json/cluster.ts'
@@ -21,7 +21,7 @@ const collect: Handler = ({ cluster, clock, request, query }) => {
   return new ApiResponse({
     status: 200,
     headers: jsonType,
-    body: withPulse(repoGcText(gcPartsToJson(gcPartsOf(cluster, options))), clock)
+    body: withKeepAlive(repoGcText(gcPartsToJson(gcPartsOf(cluster, options))), clock)
   })
 }
 

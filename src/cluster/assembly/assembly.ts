@@ -25,14 +25,14 @@ import { resolveOptions } from '../components.ts'
 import { ClusterEmitter } from '../events.ts'
 import { KuboFeeder } from '../ipfs/kubo-feeder.ts'
 import { Members } from '../members/members.ts'
-import { Introductions } from '../members/peer-discovery.ts'
+import { PeerDiscovery } from '../members/peer-discovery.ts'
 import { PeersService } from '../members/peers.ts'
 import { PinPipeline } from '../pins/pin-pipeline.ts'
 import { Repinner } from '../pins/repin.ts'
 import { ReplicaCheck } from '../pins/replica-check.ts'
 import { StatusService } from '../status/status.ts'
 import { Background } from '../tasks/background.ts'
-import { Upkeep } from '../tasks/maintenance.ts'
+import { Maintenance } from '../tasks/maintenance.ts'
 import { MetricsPublisher } from '../tasks/metrics-publisher.ts'
 import { peerEvents } from './peer-events.ts'
 import { peersetMonitor } from './peerset-monitor.ts'
@@ -99,9 +99,9 @@ export function assemblePeer (components: PeerComponents, chosen: PeerOptions): 
   const background = new Background({
     context,
     bootstrap,
-    introductions: options.lightPeer === undefined || addressBook === undefined
+    discovery: options.lightPeer === undefined || addressBook === undefined
       ? undefined
-      : new Introductions(context, addressBook),
+      : new PeerDiscovery(context, addressBook),
     informers: components.informers.map((factory) =>
       factory({
         connector,
@@ -115,7 +115,7 @@ export function assemblePeer (components: PeerComponents, chosen: PeerOptions): 
     metrics,
     peers,
     repinner,
-    upkeep: new Upkeep({ ...context, pipeline })
+    maintenance: new Maintenance({ ...context, pipeline })
   })
   Object.assign(handlers, rpcHandlers({ context, background, members, peers, repinner, status }))
 

@@ -3,7 +3,7 @@ import type { Startable } from '../../component.ts'
 import type { PeerContext } from '../components.ts'
 import type { ClusterEmitter } from '../events.ts'
 import { PinTotals } from '../status/pin-totals.ts'
-import { ProgressTeller } from '../status/progress-throttle.ts'
+import { ProgressThrottle } from '../status/progress-throttle.ts'
 import { syncState } from '../status/sync-state.ts'
 import type { Background } from '../tasks/background.ts'
 
@@ -22,7 +22,7 @@ export function peerEvents ({ context, background, events }: EventSources): Star
       background.spawn(name, work)
     }
   })
-  const progress = new ProgressTeller(clock, () => {
+  const progress = new ProgressThrottle(clock, () => {
     events.emit('sync:progressed', syncState(context))
   })
   const undo: Array<() => void> = []

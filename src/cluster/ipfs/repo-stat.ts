@@ -4,7 +4,7 @@ import { within } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import type { RepoStat } from '../../ipfs/ipfs.ts'
-import { answerTimeout } from '../../rpc/rpc.ts'
+import { responseTimeout } from '../../rpc/rpc.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
 
@@ -20,7 +20,7 @@ export async function repoStat (
   const members = await consensus.peerset.peers()
   const stats = await Promise.all(members.map(async (peer): Promise<readonly RepoStat[]> => {
     try {
-      return [await within(clock, answerTimeout, { signal }, async (options) => await ask(peer, options))]
+      return [await within(clock, responseTimeout, { signal }, async (options) => await ask(peer, options))]
     } catch (error) {
       signal?.throwIfAborted()
       if (!isAuthorizationError(error)) log.error(`${peer.toString()} repo/stat errored:`, errorText(error))

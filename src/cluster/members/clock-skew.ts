@@ -34,7 +34,7 @@ export function clockLead (components: Components): number | undefined {
 }
 
 /** Reports each peer with a skewed clock once, until that clock is correct again. */
-export class ClockTeller {
+export class ClockSkewReporter {
   readonly #components: Components
   #reported: ReadonlySet<string> = new Set()
 
@@ -42,7 +42,7 @@ export class ClockTeller {
     this.#components = components
   }
 
-  tell (): void {
+  report (): void {
     const { self, monitor, log } = this.#components
     const { clocks, middle } = clocksOf(this.#components) ?? { clocks: [], middle: 0 }
     const wrong = clocks.filter(({ ahead }) => Math.abs(ahead - middle) > tolerance)

@@ -6,20 +6,20 @@ import { within } from '../../async/signals.ts'
 import { shuffled } from '../../collections/shuffle.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
-import { answerTimeout } from '../../rpc/rpc.ts'
+import { responseTimeout } from '../../rpc/rpc.ts'
 import type { PeerContext } from '../components.ts'
 import { MemberVersions } from './versions.ts'
 
 type Components = Pick<PeerContext, 'self' | 'transport' | 'monitor' | 'rpc' | 'clock' | 'random' | 'log' | 'identity'>
 
 /** Interval between checks, in ms. */
-export const doublesInterval = 60_000
+export const duplicateCheckInterval = 60_000
 /** Number of peers queried per check. */
 const sampleSize = 2
 const problem = 'another machine uses the same identity: one configuration folder is a copy of the other'
 const remedy = 'Stop the peer on one of the two machines, and run `ipfs-cluster-service identity new` there'
 
-export class Doubles {
+export class DuplicateIdentityDetector {
   readonly #components: Components
   readonly #versions: MemberVersions
   /** Peers that have been reported and are still duplicated. */
@@ -30,7 +30,7 @@ export class Doubles {
     this.#versions = new MemberVersions(components)
   }
 
-  async look (options: AbortOptions = {}): Promise<void> {
+  async check (options: AbortOptions = {}): Promise<void> {
     const { self, monitor, log } = this.#components
     const doubled = [...monitor.doubled(), ...await this.#isDuplicated(options) ? [self] : []]
     for (const peer of doubled) {
@@ -49,10 +49,10 @@ export class Doubles {
     for (const peer of shuffled(transport.connectedPeers(), random).slice(0, sampleSize)) {
       try {
         if (
-          await this.#versions.isOurs(peer, options)
+          await this.#versions.isPinswarm(peer, options)
           && await within(
             clock,
-            answerTimeout,
+            responseTimeout,
             options,
             async (limited) => await rpc.call(peer, 'PeerMonitor.IsDoubled', identity().instance ?? '', limited)
           )

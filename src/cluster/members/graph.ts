@@ -4,7 +4,7 @@ import { within } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import type { PeerInfo } from '../../rpc/methods.ts'
-import { answerTimeout } from '../../rpc/rpc.ts'
+import { responseTimeout } from '../../rpc/rpc.ts'
 import type { PeerContext } from '../components.ts'
 import type { ConnectGraph } from '../types.ts'
 import type { PeersService } from './peers.ts'
@@ -25,7 +25,7 @@ interface View {
 }
 
 /** Timeout in ms for a peer's view. The peer itself may wait a full RPC timeout for a hung peer before it responds. */
-const viewTimeout = 2 * answerTimeout
+const viewTimeout = 2 * responseTimeout
 
 /** Queries every peer for the peers it sees. The result has only cluster peers, and each is a key of `clusterLinks`. */
 export async function connectGraph (components: Components, options: AbortOptions = {}): Promise<ConnectGraph> {
@@ -78,7 +78,7 @@ async function viewOf (components: Components, member: PeerId, options: AbortOpt
   try {
     const swarm = await within(
       clock,
-      answerTimeout,
+      responseTimeout,
       options,
       async (limited) =>
         here ? await connector.swarmPeers(limited) : await rpc.call(member, 'IPFSConnector.SwarmPeers', {}, limited)

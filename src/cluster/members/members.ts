@@ -10,7 +10,7 @@ import { errorText, every, timeSince } from '../../component.ts'
 import { parsePeerId } from '../../monitor/ping-value.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { keptPinTypes } from '../../pin/pin.ts'
-import { answerTimeout } from '../../rpc/rpc.ts'
+import { responseTimeout } from '../../rpc/rpc.ts'
 import type { Store, StoreOperation } from '../../store/store.ts'
 import { prefixRange } from '../../store/store.ts'
 import type { PeerContext } from '../components.ts'
@@ -83,7 +83,7 @@ export class Members {
     }
     await this.#load({ signal }).catch(onError)
     await every(clock, pollInterval, async (options) => {
-      await this.look(options)
+      await this.refresh(options)
     }, { signal, onError })
   }
 
@@ -102,7 +102,7 @@ export class Members {
     try {
       await within(
         clock,
-        answerTimeout,
+        responseTimeout,
         options,
         async (limited) => await rpc.call(peer, 'Cluster.Version', {}, limited)
       )
@@ -129,7 +129,7 @@ export class Members {
   }
 
   /** Updates the known peers from the currently valid pings. */
-  async look (options: AbortOptions = {}): Promise<void> {
+  async refresh (options: AbortOptions = {}): Promise<void> {
     const { self, monitor, clock } = this.#components
     const now = clock.now()
     const heard = new Set<string>()

@@ -10,12 +10,12 @@ import { within, withTimeout } from '../../async/signals.ts'
 import { shuffled } from '../../collections/shuffle.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText, timeSince } from '../../component.ts'
-import { answerTimeout } from '../../rpc/rpc.ts'
+import { responseTimeout } from '../../rpc/rpc.ts'
 import type { AddressBook } from '../../transport/transport.ts'
 import type { PeerContext } from '../components.ts'
 
 /** Interval in ms between checks for peers that are not connected. */
-export const introductionInterval = 1_000
+export const discoveryInterval = 1_000
 /** Number of peers queried for addresses per round. */
 const maxQueries = 3
 /** Maximum number of peers dialed per round, because pings can be forged. */
@@ -32,7 +32,7 @@ interface Attempt {
 
 type Components = Pick<PeerContext, 'self' | 'transport' | 'monitor' | 'rpc' | 'clock' | 'random' | 'log'>
 
-export class Introductions {
+export class PeerDiscovery {
   readonly #components: Components
   readonly #book: Pick<AddressBook, 'remember'>
   readonly #attempts = new Map<string, Attempt>()
@@ -102,7 +102,7 @@ export class Introductions {
         try {
           return (await within(
             clock,
-            answerTimeout,
+            responseTimeout,
             options,
             async (limited) => await rpc.call(peer, 'Cluster.ID', {}, limited)
           )).clusterPeersAddresses

@@ -9,7 +9,7 @@ import type { IpfsId } from '../../ipfs/ipfs.ts'
 import { limitedLog } from '../../observations/rate-limited-log.ts'
 import type { PeerInfo } from '../../rpc/methods.ts'
 import { rpcProtocol } from '../../rpc/rpc.ts'
-import { answerTimeout } from '../../rpc/rpc.ts'
+import { responseTimeout } from '../../rpc/rpc.ts'
 import { version } from '../../version.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
@@ -84,7 +84,12 @@ export class PeersService {
     await consensus.peerset.add(peer, options)
     const info = peer.equals(self)
       ? await this.id(options)
-      : await within(clock, answerTimeout, options, async (limited) => await rpc.call(peer, 'Cluster.ID', {}, limited))
+      : await within(
+        clock,
+        responseTimeout,
+        options,
+        async (limited) => await rpc.call(peer, 'Cluster.ID', {}, limited)
+      )
     this.#limitedLog.info('peer added', peer.toString())
     return info.clusterPeers.some((member) => member.equals(self))
       ? info
@@ -101,7 +106,7 @@ export class PeersService {
     const member = await transport.connect(address, options)
     await within(
       clock,
-      answerTimeout,
+      responseTimeout,
       options,
       async (limited) => await rpc.call(member, 'Cluster.PeerAdd', self, limited)
     )
@@ -127,7 +132,7 @@ export class PeersService {
     const { self, rpc, clock } = this.#components
     try {
       if (peer.equals(self)) return await this.id(options)
-      const info = await within(clock, answerTimeout, options, async (limited) => {
+      const info = await within(clock, responseTimeout, options, async (limited) => {
         for await (const answer of rpc.stream(peer, 'Cluster.IDStream', [], limited)) return answer
         throw new Error('the peer did not say who it is')
       })

@@ -3,7 +3,7 @@ import type { PeerId } from '@libp2p/interface'
 import { within } from '../../async/signals.ts'
 import { LruMap } from '../../collections/bounded-map.ts'
 import type { AbortOptions } from '../../component.ts'
-import { answerTimeout } from '../../rpc/rpc.ts'
+import { responseTimeout } from '../../rpc/rpc.ts'
 import { isOwnVersion } from '../../version.ts'
 import type { PeerContext } from '../components.ts'
 
@@ -19,14 +19,14 @@ export class MemberVersions {
   }
 
   /** Returns true if the peer runs pinswarm. The version is requested once and cached. */
-  async isOurs (peer: PeerId, options: AbortOptions): Promise<boolean> {
+  async isPinswarm (peer: PeerId, options: AbortOptions): Promise<boolean> {
     const { rpc, clock } = this.#components
     const key = peer.toString()
     let version = this.#versions.get(key)
     if (version === undefined) {
       version = await within(
         clock,
-        answerTimeout,
+        responseTimeout,
         options,
         async (limited) => await rpc.call(peer, 'Cluster.Version', {}, limited)
       )

@@ -37,10 +37,10 @@ type Components = Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor'
 /** The state of one pass over the pinset. `lost` returns the peers that are still offline, since some may return. */
 interface Round {
   readonly lost: () => readonly PeerId[]
-  looked: number
+  scanned: number
   moved: number
   failed: number
-  toldAt: number
+  loggedAt: number
 }
 
 export class Repinner {
@@ -134,7 +134,7 @@ export class Repinner {
   async #repinFrom (lost: Round['lost'], isMine: (cid: CID) => boolean, options: AbortOptions): Promise<boolean> {
     const { consensus: { log: { pinset } }, clock, log } = this.#components
     const names = new Set(lost().map(String))
-    const round: Round = { lost, looked: 0, moved: 0, failed: 0, toldAt: clock.now() }
+    const round: Round = { lost, scanned: 0, moved: 0, failed: 0, loggedAt: clock.now() }
     let group: CID[] = []
     const flush = async (): Promise<void> => {
       const cids = group
@@ -149,7 +149,7 @@ export class Repinner {
     for await (const lines of pinset.listed(options)) {
       options.signal?.throwIfAborted()
       for (const { cid: text, allocations } of lines) {
-        round.looked++
+        round.scanned++
         for (const holder of allocations ?? []) this.#holds(holder)
         if (allocations?.some((holder) => names.has(holder)) !== true) continue
         const cid = CID.parse(text)
@@ -165,10 +165,10 @@ export class Repinner {
 
   #logProgress (round: Round): void {
     const { clock, consensus: { log: { pinset } }, log } = this.#components
-    if (timeSince(clock, round.toldAt) < progressInterval) return
-    round.toldAt = clock.now()
+    if (timeSince(clock, round.loggedAt) < progressInterval) return
+    round.loggedAt = clock.now()
     log.info(
-      `re-allocating: ${round.looked} of ${pinset.count()} pins looked at, ${round.moved} re-allocated, ${round.failed} could not be`
+      `re-allocating: ${round.scanned} of ${pinset.count()} pins looked at, ${round.moved} re-allocated, ${round.failed} could not be`
     )
   }
 

@@ -6,7 +6,7 @@ import { LruMap } from '../../collections/bounded-map.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText, timeSince } from '../../component.ts'
 import type { Pin } from '../../pin/pin.ts'
-import { answerTimeout } from '../../rpc/rpc.ts'
+import { responseTimeout } from '../../rpc/rpc.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
 
@@ -67,7 +67,7 @@ export class ReplicaCheck {
     if (failure !== undefined && timeSince(clock, failure.at) < failureBackoff) return failure
     try {
       return {
-        pinned: await within(clock, answerTimeout, options, async (abort) => await this.#holds(peer, cid, abort))
+        pinned: await within(clock, responseTimeout, options, async (abort) => await this.#holds(peer, cid, abort))
       }
     } catch (error) {
       options.signal?.throwIfAborted()

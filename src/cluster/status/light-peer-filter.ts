@@ -12,7 +12,7 @@ type Monitor = Pick<PeerContext['monitor'], 'latestPing'>
 const elsewhere: ReadonlySet<string | undefined> = new Set([undefined, 'remote', 'unpinned', 'cluster_error'])
 
 /** Returns the entries of `failed` that should be reported. `answers` gives the status on each peer that responded. */
-export function toldFailures<T> (
+export function reportedFailures<T> (
   monitor: Monitor,
   failed: Iterable<readonly [PeerId, T]>,
   answers: () => Iterable<readonly [PeerId, string | undefined]>

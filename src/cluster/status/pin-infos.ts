@@ -33,7 +33,7 @@ const emptySummary = (cid: CID, now: number): PinSummary => ({
   metadata: {}
 })
 
-export interface StandIn {
+export interface Placeholder {
   readonly peer: PeerId
   /** The peer's latest ping; undefined when none was seen. */
   readonly ping: PingValue | undefined
@@ -43,7 +43,7 @@ export interface StandIn {
 }
 
 /** Builds a placeholder status for a peer that was not queried or did not respond. */
-export function standInInfo (about: Pin | CID, { peer, ping, status, error = '', now }: StandIn): PinInfo {
+export function placeholderInfo (about: Pin | CID, { peer, ping, status, error = '', now }: Placeholder): PinInfo {
   const summary = 'type' in about
     ? {
       cid: about.cid,

@@ -5,7 +5,7 @@ import type { Clock } from '../../component.ts'
 const interval = 250
 
 /** Calls `emit` shortly after `changed`, once for all changes within the interval. */
-export class ProgressTeller {
+export class ProgressThrottle {
   readonly #clock: Clock
   readonly #emit: () => void
   readonly #stopped = new AbortController()

@@ -1,7 +1,7 @@
 /** Queries peers for the status of individual pins. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
-import { inOrder } from '../../async/map-in-batches.ts'
+import { mapInBatches } from '../../async/map-in-batches.ts'
 import { within } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
@@ -9,12 +9,12 @@ import { RpcError } from '../../errors.ts'
 import type { GlobalPinInfo, PinInfo } from '../../pin/pin-info.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { isEverywhere } from '../../pin/pin.ts'
-import { answerTimeout } from '../../rpc/rpc.ts'
+import { responseTimeout } from '../../rpc/rpc.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
 import type { MemberVersions } from '../members/versions.ts'
-import { toldFailures } from './light-peer-filter.ts'
-import { GlobalInfoBuilder, standInInfo } from './pin-infos.ts'
+import { reportedFailures } from './light-peer-filter.ts'
+import { GlobalInfoBuilder, placeholderInfo } from './pin-infos.ts'
 
 type Components = Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'tracker' | 'rpc' | 'clock' | 'log'>
 type Method = 'PinTracker.Status' | 'PinTracker.Recover'
@@ -29,7 +29,7 @@ export type LostPeers = Map<string, unknown>
 
 const has = (peers: readonly PeerId[], peer: PeerId): boolean => peers.some((each) => each.equals(peer))
 
-export class Questions {
+export class StatusQueries {
   readonly #components: Components
   readonly #versions: MemberVersions
 
@@ -101,7 +101,7 @@ export class Questions {
     const now = clock.now()
     const builder = new GlobalInfoBuilder()
     const fillIn = (peer: PeerId, status: 'unpinned' | 'remote' | 'cluster_error', error?: string): void => {
-      builder.add(standInInfo(pin ?? cid, { peer, ping: monitor.latestPing(peer), status, error, now }))
+      builder.add(placeholderInfo(pin ?? cid, { peer, ping: monitor.latestPing(peer), status, error, now }))
     }
     const wasQueried = ([peer]: readonly [PeerId, PeerResponse]): boolean =>
       pin !== undefined && this.#isHeldBy(pin, peer, members)
@@ -115,7 +115,7 @@ export class Questions {
         builder.add(info)
       } else if ('error' in answer && !isAuthorizationError(answer.error)) failed.push([peer, answer.error])
     }
-    for (const [peer, error] of toldFailures(monitor, failed, () => infos)) {
+    for (const [peer, error] of reportedFailures(monitor, failed, () => infos)) {
       fillIn(peer, 'cluster_error', errorText(error))
     }
     return builder.build(cid, now)
@@ -135,7 +135,7 @@ export class Questions {
       return {
         infos: await within(
           clock,
-          answerTimeout,
+          responseTimeout,
           options,
           async (limited) => await this.#infos(method, peer, cids, limited)
         )
@@ -163,12 +163,12 @@ export class Questions {
       return method === 'PinTracker.Status' ? await tracker.status(cid, options) : await tracker.recover(cid, options)
     }
     // Go peers accept only one CID per call.
-    const isOneCall = cids.length > 1 && !isSelf && await this.#versions.isOurs(peer, options)
+    const isOneCall = cids.length > 1 && !isSelf && await this.#versions.isPinswarm(peer, options)
     const infos = new Map<CID, PinInfo>()
     for await (
       const info of isOneCall
         ? rpc.stream(peer, 'PinTracker.StatusMany', cids, options)
-        : inOrder(cids, one)
+        : mapInBatches(cids, one)
     ) {
       const cid = cids[infos.size]
       if (cid === undefined) break

@@ -15,13 +15,13 @@ import type { StatusFilter } from '../../pin/status.ts'
 import type { PeerContext } from '../components.ts'
 import { MemberVersions } from '../members/versions.ts'
 import type { LocalOptions } from '../types.ts'
-import { toldFailures } from './light-peer-filter.ts'
+import { reportedFailures } from './light-peer-filter.ts'
 import type { Answers, Keyed, Listing, MergeOptions } from './merge-listings.ts'
 import { mergeListings } from './merge-listings.ts'
-import { GlobalInfoBuilder, globalOf, standInInfo } from './pin-infos.ts'
+import { GlobalInfoBuilder, globalOf, placeholderInfo } from './pin-infos.ts'
 import { selectedLines } from './selected-status.ts'
 import type { LostPeers } from './status-queries.ts'
-import { Questions } from './status-queries.ts'
+import { StatusQueries } from './status-queries.ts'
 
 type Components = Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'tracker' | 'rpc' | 'clock' | 'log'>
 
@@ -32,12 +32,12 @@ const minListed = 100_000
 export class StatusService {
   readonly #components: Components
   readonly #versions: MemberVersions
-  readonly #queries: Questions
+  readonly #queries: StatusQueries
 
   constructor (components: Components) {
     this.#components = components
     this.#versions = new MemberVersions(components)
-    this.#queries = new Questions(components, this.#versions)
+    this.#queries = new StatusQueries(components, this.#versions)
   }
 
   async status (cid: CID, { local = false, signal }: LocalOptions = {}): Promise<GlobalPinInfo> {
@@ -159,7 +159,7 @@ export class StatusService {
       const signal = anySignal([given, gone])
       signals.push(signal)
       try {
-        const sorted = await this.#versions.isOurs(peer, { signal })
+        const sorted = await this.#versions.isPinswarm(peer, { signal })
         // While the local pinset is incomplete, its size gives no limit. Sorted listings are not buffered anyway.
         return { peer, items: there(peer, { signal }), sorted, limit: sorted && synced < known ? Infinity : limit }
       } catch (error) {
@@ -228,7 +228,7 @@ function cidOf (answers: Answers<Keyed>): CID {
 type Named = Pick<PeerContext, 'monitor' | 'clock'>
 
 const placeholderFor = ({ monitor, clock }: Named, cid: CID, peer: PeerId, error: unknown): PinInfo =>
-  standInInfo(cid, {
+  placeholderInfo(cid, {
     peer,
     ping: monitor.latestPing(peer),
     status: 'cluster_error',
@@ -242,7 +242,11 @@ const joinInfos =
     const cid = cidOf(answers)
     const builder = new GlobalInfoBuilder()
     for (const [peer, { info }] of answers) builder.add({ ...info, peer })
-    const reported = toldFailures(parts.monitor, failures, () => answers.map(([peer, { info }]) => [peer, info.status]))
+    const reported = reportedFailures(
+      parts.monitor,
+      failures,
+      () => answers.map(([peer, { info }]) => [peer, info.status])
+    )
     for (const [peer, error] of reported) builder.add(placeholderFor(parts, cid, peer, error))
     return builder.build(cid, parts.clock.now())
   }
@@ -252,7 +256,7 @@ const joinTexts = (parts: Named) => (answers: Answers<StatusText>, failures: Rea
   const shorts = answers.map(([peer, { short }]) => [peer.toString(), short] as const)
   const described = answers.findLast(([, { isError }]) => isError !== true) ?? answers[0]
   if (described === undefined) throw new Error('nothing to join')
-  const reported = toldFailures(
+  const reported = reportedFailures(
     parts.monitor,
     failures,
     () => answers.map(([peer, { short }]) => [peer, /"status":"(\w+)"/.exec(short)?.[1]])

@@ -4,13 +4,13 @@ import { errorText, every } from '../../component.ts'
 import type { Informer } from '../../informer/informer.ts'
 import type { Bootstrapping, PeerContext } from '../components.ts'
 import type { KuboFeeder } from '../ipfs/kubo-feeder.ts'
-import { Doubles, doublesInterval } from '../members/duplicate-identity.ts'
+import { duplicateCheckInterval, DuplicateIdentityDetector } from '../members/duplicate-identity.ts'
 import type { Members } from '../members/members.ts'
-import type { Introductions } from '../members/peer-discovery.ts'
-import { introductionInterval } from '../members/peer-discovery.ts'
+import type { PeerDiscovery } from '../members/peer-discovery.ts'
+import { discoveryInterval } from '../members/peer-discovery.ts'
 import type { PeersService } from '../members/peers.ts'
 import type { Repinner } from '../pins/repin.ts'
-import type { Upkeep } from './maintenance.ts'
+import type { Maintenance } from './maintenance.ts'
 import type { MetricsPublisher } from './metrics-publisher.ts'
 import { waitForIpfs } from './readiness.ts'
 
@@ -21,7 +21,7 @@ export interface BackgroundComponents {
   readonly context: PeerContext
   readonly bootstrap: Bootstrapping | undefined
   /** Only set on a light peer. */
-  readonly introductions: Introductions | undefined
+  readonly discovery: PeerDiscovery | undefined
   readonly informers: readonly Informer[]
   /** Only set if kubo nodes cannot discover this peer's IPFS by themselves. */
   readonly kuboFeeder: KuboFeeder | undefined
@@ -29,7 +29,7 @@ export interface BackgroundComponents {
   readonly metrics: MetricsPublisher
   readonly peers: PeersService
   readonly repinner: Repinner
-  readonly upkeep: Upkeep
+  readonly maintenance: Maintenance
 }
 
 export interface AnnounceOptions extends AbortOptions {
@@ -58,7 +58,7 @@ export class Background implements Startable {
     return this.#isReady
   }
   /** True once the consensus is ready for reads and writes. */
-  get isAgreeing (): boolean {
+  get isConsensusReady (): boolean {
     return this.#isConsensusReady
   }
 
@@ -162,7 +162,7 @@ export class Background implements Startable {
   async joined (options: AbortOptions): Promise<void> {
     // A peer that is not ready does all of this when it becomes ready.
     if (!this.#isReady) return
-    const { upkeep, peers, context: { clock, options: { monitorPingInterval } } } = this.#components
+    const { maintenance: upkeep, peers, context: { clock, options: { monitorPingInterval } } } = this.#components
     await this.announce(options)
     this.spawn('connecting swarms', async (abort) => {
       await clock.sleep(monitorPingInterval, abort)
@@ -177,7 +177,7 @@ export class Background implements Startable {
   #ipfsIsBack (): void {
     // A peer that is not ready does all of this when it becomes ready.
     if (!this.#isReady) return
-    const { context: { log, options }, peers, upkeep } = this.#components
+    const { context: { log, options }, peers, maintenance: upkeep } = this.#components
     log.info('IPFS answers again')
     this.spawn('recovery', async (abort) => {
       await upkeep.recover(abort)
@@ -214,12 +214,12 @@ export class Background implements Startable {
   #startLoops (): void {
     const {
       context: { clock, consensus, log, options },
-      introductions,
+      discovery: introductions,
       informers,
       kuboFeeder,
       metrics,
       peers,
-      upkeep
+      maintenance: upkeep
     } = this.#components
     const repeat = (
       name: string,
@@ -252,12 +252,12 @@ export class Background implements Startable {
     repeat('ping', options.monitorPingInterval, true, async (abort) => {
       await metrics.publishPing(abort)
     })
-    const duplicates = new Doubles(this.#components.context)
-    repeat('looking for a copy of this peer', doublesInterval, false, async (abort) => {
-      await duplicates.look(abort)
+    const duplicates = new DuplicateIdentityDetector(this.#components.context)
+    repeat('looking for a copy of this peer', duplicateCheckInterval, false, async (abort) => {
+      await duplicates.check(abort)
     })
     if (introductions !== undefined) {
-      repeat('meeting members', introductionInterval, false, async (abort) => {
+      repeat('meeting members', discoveryInterval, false, async (abort) => {
         await introductions.round(abort)
       })
     }

@@ -3,7 +3,7 @@ import { within } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import type { PeerContext } from '../components.ts'
-import { clockLead, ClockTeller } from '../members/clock-skew.ts'
+import { clockLead, ClockSkewReporter } from '../members/clock-skew.ts'
 import { closestFor } from '../pins/closest-peer.ts'
 import type { PinPipeline } from '../pins/pin-pipeline.ts'
 
@@ -11,7 +11,7 @@ type Components = Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor'
   readonly pipeline: PinPipeline
 }
 
-export interface UpkeepOptions {
+export interface MaintenanceOptions {
   /** Number of pins that a recovery queues before it waits for the queue to drain. @default 50_000 */
   readonly recoveredAtOnce?: number | undefined
 }
@@ -24,18 +24,18 @@ const pollInterval = 5000
  */
 const unpinTimeout = 15_000
 
-export class Upkeep {
+export class Maintenance {
   readonly #components: Components
   readonly #recoveredAtOnce: number
-  readonly #clocks: ClockTeller
+  readonly #clocks: ClockSkewReporter
   #turn: Promise<unknown> = Promise.resolve()
   /** The latest recovery, and the one that is queued. Recoveries run sequentially. */
   #recovery: Promise<void> = Promise.resolve()
   #nextRecovery: Promise<void> | undefined
 
-  constructor (components: Components, { recoveredAtOnce = 50_000 }: UpkeepOptions = {}) {
+  constructor (components: Components, { recoveredAtOnce = 50_000 }: MaintenanceOptions = {}) {
     this.#components = components
-    this.#clocks = new ClockTeller(components)
+    this.#clocks = new ClockSkewReporter(components)
     this.#recoveredAtOnce = recoveredAtOnce
   }
 
@@ -87,7 +87,7 @@ export class Upkeep {
    */
   async syncState (options: AbortOptions = {}): Promise<void> {
     const { options: { followerMode }, consensus, clock, pipeline, log } = this.#components
-    this.#clocks.tell()
+    this.#clocks.report()
     const ahead = clockLead(this.#components)
     if (followerMode || ahead === undefined) return
     await this.#exclusive(options, async () => {

@@ -1,6 +1,6 @@
 /** The `ipfs_connector.ipfshttp` section: the connection to kubo's HTTP API. */
 import { multiaddr } from '@multiformats/multiaddr'
-import { refusedLogin } from '../../ipfs/kubo/auth.ts'
+import { authSecretError } from '../../ipfs/kubo/auth.ts'
 import { amount, duration, field, flag, hour, minute, optionalDuration, second, text } from '../schema/fields.ts'
 import type { SchemaValues } from '../schema/schema.ts'
 import { schema } from '../schema/schema.ts'
@@ -13,7 +13,7 @@ export const ipfsHttpSchema = schema({
     hide: 'when zero',
     zeroIsDefault: true,
     secret: true,
-    check: refusedLogin
+    check: authSecretError
   }),
   connectSwarmsDelay: optionalDuration(30 * second),
   ipfsRequestTimeout: duration(5 * minute),

@@ -1,6 +1,6 @@
 /** The `api.ipfsproxy` section. */
 import { multiaddr } from '@multiformats/multiaddr'
-import { refusedLogin } from '../../ipfs/kubo/auth.ts'
+import { authSecretError } from '../../ipfs/kubo/auth.ts'
 import { field, flag, integer, minute, optionalDuration, second, text } from '../schema/fields.ts'
 import type { SchemaValues } from '../schema/schema.ts'
 import { schema } from '../schema/schema.ts'
@@ -20,7 +20,7 @@ export const ipfsProxySchema = schema({
     hide: 'when zero',
     zeroIsDefault: true,
     secret: true,
-    check: refusedLogin
+    check: authSecretError
   }),
   logFile: text('', { zeroIsDefault: true }),
   readTimeout: optionalDuration(0),

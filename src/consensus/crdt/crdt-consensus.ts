@@ -36,7 +36,7 @@ import type {
 } from '../consensus.ts'
 import { createMetricPeerset } from './metric-peerset.ts'
 import { pinRules } from './pin-rules.ts'
-import { QuietMembers } from './quiet-members.ts'
+import { HeadsRequester } from './quiet-members.ts'
 import { createTrust } from './trust.ts'
 
 export interface CrdtConsensusComponents {
@@ -119,14 +119,14 @@ class MerkleCrdtConsensus implements CrdtConsensus {
   readonly #replica: Replica<Pin>
   readonly #tracer: Tracer | undefined
   readonly #ready = Promise.withResolvers<void>()
-  #headsRequester: QuietMembers | undefined
+  #headsRequester: HeadsRequester | undefined
 
   constructor (components: CrdtConsensusComponents, options: CrdtConsensusOptions) {
     const { monitor, peerId, hooks, logger, tracer, onTrusted } = components
     const trust = createTrust(peerId, options.trustedPeers ?? '*', {
       onTrusted,
       onMore: () => {
-        this.#replica.hearIgnored()
+        this.#replica.fetchIgnored()
       }
     })
     this.trust = trust
@@ -169,7 +169,7 @@ class MerkleCrdtConsensus implements CrdtConsensus {
 
   attach (peer: ConsensusPeer): void {
     const { isTrusted } = this.trust
-    this.#headsRequester = new QuietMembers({ ...peer, isTrusted, heardAt: () => this.#replica.heardAt() })
+    this.#headsRequester = new HeadsRequester({ ...peer, isTrusted, heardAt: () => this.#replica.heardAt() })
   }
 
   async start (): Promise<void> {

@@ -12,7 +12,7 @@ import type { AbortOptions, Startable } from '../../component.ts'
 import { errorText, timeSince } from '../../component.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { pinWith } from '../../pin/pin.ts'
-import { answerTimeout } from '../../rpc/rpc.ts'
+import { responseTimeout } from '../../rpc/rpc.ts'
 import { isOwnVersion } from '../../version.ts'
 import type { ConsensusPeer } from '../consensus.ts'
 
@@ -62,7 +62,7 @@ interface Components extends ConsensusPeer {
   readonly heardAt: () => number
 }
 
-export class QuietMembers implements Startable {
+export class HeadsRequester implements Startable {
   readonly #components: Components
   readonly #bucket: TokenBucket
   readonly #tasks = new Set<Promise<void>>()
@@ -141,7 +141,7 @@ export class QuietMembers implements Startable {
   async #makeWrite (peer: PeerId, isQuiet: () => boolean, options: AbortOptions): Promise<boolean> {
     const { rpc, clock, log } = this.#components
     const pin = dummyPin(clock.now())
-    const isGo = await within(clock, answerTimeout, options, async (limited) => {
+    const isGo = await within(clock, responseTimeout, options, async (limited) => {
       if (isOwnVersion(await rpc.call(peer, 'Cluster.Version', {}, limited))) return false
       // According to its source, a Go peer panics on a write before its state is open. This call returns once it is
       // open.
@@ -158,7 +158,7 @@ export class QuietMembers implements Startable {
     while (isQuiet() && timeSince(clock, since) < heartbeat) await clock.sleep(pollInterval, options)
     await within(
       clock,
-      answerTimeout,
+      responseTimeout,
       options,
       async (limited) => await rpc.call(peer, 'Consensus.LogUnpin', pin, limited)
     )

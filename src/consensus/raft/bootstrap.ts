@@ -6,18 +6,18 @@ import { errorText, timeSince } from '../../component.ts'
 import type { AddressBook } from '../../transport/transport.ts'
 import { RaftLog } from './core/log.ts'
 import { foundingState, joiningState, majorityOf, sameVoters } from './core/messages.ts'
-import { FoundersMissingError, joinAnew, MembershipError, moveAdvice, pinsText } from './errors.ts'
+import { FoundersMissingError, MembershipError, moveAdvice, pinsText, rejoinAdvice } from './errors.ts'
 import type { LoadedLog } from './log-store.ts'
-import { type Acquaintance, ask, pollVoters, survey, type SurveyComponents } from './survey.ts'
+import { type PeerReport, pollVoters, queryPeer, survey, type SurveyComponents } from './survey.ts'
 import type { Voter, VoterComponents } from './voter.ts'
 
-export interface EntranceComponents extends SurveyComponents, VoterComponents {
+export interface BootstrapComponents extends SurveyComponents, VoterComponents {
   readonly voter: Voter
   readonly addressBook?: Pick<AddressBook, 'remember'> | undefined
 }
 
-export class Entrance {
-  readonly #components: EntranceComponents
+export class RaftBootstrap {
+  readonly #components: BootstrapComponents
   /** True if there is existing data that must be backed up before joining. */
   #hasData: boolean
   /** True if the data may hold acknowledged pins. A join may then replace it only after this peer's removal. */
@@ -29,7 +29,7 @@ export class Entrance {
    * Starts the stored state immediately, unless it is unused and the peer is told to join. Throws if the log is
    * damaged.
    */
-  constructor (components: EntranceComponents, { state, damage }: LoadedLog) {
+  constructor (components: BootstrapComponents, { state, damage }: LoadedLog) {
     const shouldJoin = components.options.joinThrough.length > 0
     if (damage !== undefined && !shouldJoin) throw components.voter.damagedLog(damage)
     const log = state && new RaftLog(state, components.voter.machine.applied)
@@ -88,7 +88,7 @@ export class Entrance {
     }
   }
 
-  #otherCluster ({ peer }: Acquaintance): string {
+  #otherCluster ({ peer }: PeerReport): string {
     return `${peer.toString()} is in a cluster without this peer, and a majority of this peer's voters has not confirmed a removal. If that peer has lost its data, make it rejoin. If this peer is to move there, it must give up its log. ${
       moveAdvice(this.#components.voter.machine.count())
     }`
@@ -98,7 +98,7 @@ export class Entrance {
     const failures: string[] = []
     for (const address of this.#components.options.joinThrough) {
       try {
-        return await this.#join(await ask(this.#components, address, abort), abort)
+        return await this.#join(await queryPeer(this.#components, address, abort), abort)
       } catch (error) {
         failures.push(errorText(error))
       }
@@ -133,7 +133,7 @@ export class Entrance {
     if (standing === 'invited') throw new MembershipError('could not join: no member of the cluster answers')
     if (standing === 'voter') {
       throw new MembershipError(
-        `this peer was a member of a Raft cluster, and has no log now. To have it join again, ${joinAnew}. If no other member is left, see "Restore raft.old.N" in docs/raft.md. To found an empty cluster, run \`state cleanup\` first`
+        `this peer was a member of a Raft cluster, and has no log now. To have it join again, ${rejoinAdvice}. If no other member is left, see "Restore raft.old.N" in docs/raft.md. To found an empty cluster, run \`state cleanup\` first`
       )
     }
     const founders = [...new Set([...options.initPeerset.map(String), self])]
@@ -145,7 +145,7 @@ export class Entrance {
       throw new MembershipError(
         `${other.peer.toString()} has the voters ${other.voters.join(', ')}, and this peer would begin with ${
           founders.join(', ')
-        }: consensus.raft.init_peerset must name the same peers everywhere. If this peer is to join there, ${joinAnew}`
+        }: consensus.raft.init_peerset must name the same peers everywhere. If this peer is to join there, ${rejoinAdvice}`
       )
     }
     // Without a majority no leader could be elected, and this peer cannot know whether it has voted in that cluster
@@ -155,13 +155,13 @@ export class Entrance {
     log.info(`founding a Raft cluster with the voters ${founders.join(', ')}`)
     if (founders.length === 1 && options.knownAddresses.length > 0) {
       log.warn(
-        `this peer is a cluster of its own: with Raft, peer_addresses and peerstore do not make it join other peers. To join them, ${joinAnew}`
+        `this peer is a cluster of its own: with Raft, peer_addresses and peerstore do not make it join other peers. To join them, ${rejoinAdvice}`
       )
     }
     await voter.begin(foundingState(founders))
   }
 
-  async #join (member: Acquaintance, abort: AbortOptions): Promise<void> {
+  async #join (member: PeerReport, abort: AbortOptions): Promise<void> {
     const { peer, voters, addresses } = member
     const { self, transport, rpc, storage, clock, options, voter, log } = this.#components
     if (voters.length === 0) throw new MembershipError(`${peer.toString()} is in no cluster yet`)

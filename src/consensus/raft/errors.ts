@@ -23,7 +23,7 @@ export class OutcomeUnknownError extends Error {
 const unknown = 'the outcome is unknown'
 
 /** The change is not in any log, so it is safe to retry. */
-export class NotTakenError extends Error {
+export class NotAcceptedError extends Error {
   override name = 'NotTakenError'
 }
 
@@ -56,7 +56,7 @@ export class LostLogError extends MembershipError {
   }
 }
 
-export const joinAnew = 'start it with `daemon --bootstrap <address of a member>`'
+export const rejoinAdvice = 'start it with `daemon --bootstrap <address of a member>`'
 
 export const pinsText = (count: number): string => `${count} ${count === 1 ? 'pin' : 'pins'}`
 
@@ -66,6 +66,6 @@ export const exportFirst = (pinCount: number): string =>
 
 /** Explains how a peer that has its own log becomes a member of another cluster. */
 export const moveAdvice = (pinCount: number): string =>
-  `${exportFirst(pinCount)}. Then run \`state cleanup\`, and ${joinAnew}`
+  `${exportFirst(pinCount)}. Then run \`state cleanup\`, and ${rejoinAdvice}`
 
 export const recoveryGuide = 'see "Recover from a lost majority" in docs/raft.md'

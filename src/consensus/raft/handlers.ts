@@ -1,6 +1,6 @@
 /** Handles incoming Raft requests from other members. */
 import { errorText } from '../../component.ts'
-import { MembershipError, NotTakenError } from './errors.ts'
+import { MembershipError, NotAcceptedError } from './errors.ts'
 import type { RaftNode } from './node.ts'
 import type { Voter } from './voter.ts'
 import type { RaftHandlers } from './wire/server.ts'
@@ -32,7 +32,7 @@ export function raftHandlers (voter: Voter, onHeard: () => void): RaftHandlers {
       try {
         return await (changes.length === 0 ? proposer?.read() : proposer?.commit(changes))
       } catch (error) {
-        if (error instanceof NotTakenError) return undefined
+        if (error instanceof NotAcceptedError) return undefined
         throw error
       }
     }

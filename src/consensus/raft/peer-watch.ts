@@ -3,16 +3,16 @@ import { within } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
 import { peerIdOfText } from '../../encoding/parse-address.ts'
 import { peerOf } from '../../transport/addresses.ts'
-import type { EntranceComponents } from './bootstrap.ts'
+import type { BootstrapComponents } from './bootstrap.ts'
 import { majorityOf } from './core/messages.ts'
-import { exportFirst, joinAnew, LostLogError, MembershipError, recoveryGuide, RemovedError } from './errors.ts'
+import { exportFirst, LostLogError, MembershipError, recoveryGuide, rejoinAdvice, RemovedError } from './errors.ts'
 import { pollVoters, survey } from './survey.ts'
 
 /**
  * Connects to all voters, with addresses from the leader if needed. Followers exchange no messages until they need a
  * vote, and by then the only peer that knew their addresses may be gone. Never rejects.
  */
-export async function connectToVoters (components: EntranceComponents, abort: AbortOptions): Promise<void> {
+export async function connectToVoters (components: BootstrapComponents, abort: AbortOptions): Promise<void> {
   const { self, voter, transport, addressBook, rpc, clock, options } = components
   const connected = transport.connectedPeers().map(String)
   const missing = voter.voters.filter((each) => each !== self && !connected.includes(each))
@@ -31,7 +31,7 @@ export async function connectToVoters (components: EntranceComponents, abort: Ab
 }
 
 /** Resolves with the reason once this peer is no longer a member. */
-export async function watchPeers (components: EntranceComponents, abort: AbortOptions): Promise<Error> {
+export async function watchPeers (components: BootstrapComponents, abort: AbortOptions): Promise<Error> {
   const { self, voter, clock, options, limitedLog } = components
   let connecting: Promise<void> | undefined
   for (let leaderless = 0;;) {
@@ -51,7 +51,7 @@ export async function watchPeers (components: EntranceComponents, abort: AbortOp
     const advice = exportFirst(voter.machine.count())
     if (isRemoved) {
       return new MembershipError(
-        `the other voters do not count this peer: it was removed while it was away, or they began without it. ${advice}. To rejoin, ${joinAnew}`
+        `the other voters do not count this peer: it was removed while it was away, or they began without it. ${advice}. To rejoin, ${rejoinAdvice}`
       )
     }
     if (!isListed) continue
@@ -66,7 +66,7 @@ export async function watchPeers (components: EntranceComponents, abort: AbortOp
 }
 
 /** If this peer has founded an empty cluster but is a voter in another one, halts it and returns a member of that one. */
-async function formerCluster (components: EntranceComponents, abort: AbortOptions): Promise<string | undefined> {
+async function formerCluster (components: BootstrapComponents, abort: AbortOptions): Promise<string | undefined> {
   const { self, voter, transport } = components
   const isUnused = (): boolean => voter.running?.node.raft.log.isUnused === true && voter.voters.includes(self)
   if (!isUnused()) return undefined

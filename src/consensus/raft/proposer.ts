@@ -8,7 +8,7 @@ import { encodePin } from '../../pin/pin-proto.ts'
 import { pinOf } from '../../pinset/pin-view.ts'
 import type { Leader } from './core/leader.ts'
 import type { Position } from './core/messages.ts'
-import { MembershipError, NotTakenError, OutcomeUnknownError } from './errors.ts'
+import { MembershipError, NotAcceptedError, OutcomeUnknownError } from './errors.ts'
 import type { RaftNode } from './node.ts'
 import type { StateMachine } from './state-machine.ts'
 import type { Change } from './wire/forward-frames.ts'
@@ -97,12 +97,14 @@ export class Proposer {
   }
 
   #requireOpen (leader: Leader): void {
-    if (!this.#leader(leader).isOpen || leader.mustStepDown) throw new NotTakenError('leadership transfer in progress')
+    if (!this.#leader(leader).isOpen || leader.mustStepDown) {
+      throw new NotAcceptedError('leadership transfer in progress')
+    }
   }
 
   #leader (expected = this.#node.raft.leading): Leader {
     if (expected === undefined || expected !== this.#node.raft.leading || this.#node.hasEnded) {
-      throw new NotTakenError('node is not the leader')
+      throw new NotAcceptedError('node is not the leader')
     }
     return expected
   }

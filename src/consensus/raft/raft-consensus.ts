@@ -11,7 +11,7 @@ import type { LogProgress } from '../../records/progress.ts'
 import { createRpcClient } from '../../rpc/client.ts'
 import type { AddressBook, Transport } from '../../transport/transport.ts'
 import type { ChangeOptions, Consensus, Peerset, PinLog, PinsetHooks, RaftStatus, Trust } from '../consensus.ts'
-import { Entrance, type EntranceComponents } from './bootstrap.ts'
+import { type BootstrapComponents, RaftBootstrap } from './bootstrap.ts'
 import { Conditions } from './conditions.ts'
 import { LostLogError, RemovedError } from './errors.ts'
 import { raftHandlers } from './handlers.ts'
@@ -53,7 +53,7 @@ export class RaftConsensus implements Consensus {
   readonly trust = trustAll
   readonly log: PinLog
   readonly peerset: Peerset
-  readonly #components: EntranceComponents
+  readonly #components: BootstrapComponents
   readonly #tracer: Tracer | undefined
   readonly #redirect: Redirect
   readonly #server: Startable
@@ -122,7 +122,7 @@ export class RaftConsensus implements Consensus {
   }
 
   async start (): Promise<void> {
-    const bootstrap = new Entrance(this.#components, await this.#components.voter.open())
+    const bootstrap = new RaftBootstrap(this.#components, await this.#components.voter.open())
     await this.#server.start()
     this.#spawn(this.#followProgress())
     this.#spawn(this.#followVoters())
@@ -197,7 +197,7 @@ export class RaftConsensus implements Consensus {
     })
   }
 
-  async #beMember (bootstrap: Entrance): Promise<void> {
+  async #beMember (bootstrap: RaftBootstrap): Promise<void> {
     await bootstrap.enter(this.#stopped)
     const reason = await watchPeers(this.#components, this.#stopped)
     // Without a log, a former voter looks for its cluster instead of founding one.

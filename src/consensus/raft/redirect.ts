@@ -6,11 +6,11 @@ import { errorText } from '../../component.ts'
 import { peerIdOfText } from '../../encoding/parse-address.ts'
 import type { RpcClient } from '../../rpc/rpc.ts'
 import type { Position } from './core/messages.ts'
-import { NoLeaderError, NotTakenError, OutcomeUnknownError } from './errors.ts'
+import { NoLeaderError, NotAcceptedError, OutcomeUnknownError } from './errors.ts'
 import type { NodeComponents, RaftNode } from './node.ts'
 import { stillWanted } from './proposer.ts'
 import type { Running, Voter } from './voter.ts'
-import { isUnspoken } from './wire/client.ts'
+import { isUnsupported } from './wire/client.ts'
 import { type Change, maxForwarded } from './wire/forward-frames.ts'
 
 /** A group of forwarded changes is closed once it reaches this many bytes. */
@@ -72,7 +72,7 @@ export class Redirect {
       const position = target.leader === this.#components.self
         ? await target.proposer.read()
         : await this.#forward(target, []).catch((cause: unknown) => {
-          throw new NotTakenError(errorText(cause), { cause })
+          throw new NotAcceptedError(errorText(cause), { cause })
         })
       if (position !== undefined) await this.#applied(target.node, position)
       return position !== undefined
@@ -103,7 +103,7 @@ export class Redirect {
       try {
         return await raceSignal(attempt(target), options.signal)
       } catch (error) {
-        if (!(error instanceof NotTakenError)) throw error
+        if (!(error instanceof NotAcceptedError)) throw error
         if (retries >= commitRetries) throw new NoLeaderError(error.message)
       }
       await clock.sleep(commitRetryDelay, options)
@@ -160,10 +160,10 @@ export class Redirect {
     if (term === this.#goTerm) return undefined
     try {
       const position = await this.#components.client.forward(leader, changes)
-      if (position === undefined) throw new NotTakenError('node is not the leader')
+      if (position === undefined) throw new NotAcceptedError('node is not the leader')
       return position
     } catch (error) {
-      if (!isUnspoken(error)) throw error
+      if (!isUnsupported(error)) throw error
       this.#goTerm = term
       return undefined
     }
@@ -186,7 +186,9 @@ export class Redirect {
     try {
       await withTimeout(clock, networkTimeout + waitForLeaderTimeout, {}, call)
     } catch (cause) {
-      throw cause instanceof Error && cause.name === 'DialError' ? new NotTakenError(cause.message, { cause }) : cause
+      throw cause instanceof Error && cause.name === 'DialError'
+        ? new NotAcceptedError(cause.message, { cause })
+        : cause
     }
   }
 
@@ -200,5 +202,5 @@ export class Redirect {
 }
 
 function asUnknown (error: unknown): never {
-  throw error instanceof NotTakenError ? error : new OutcomeUnknownError(errorText(error))
+  throw error instanceof NotAcceptedError ? error : new OutcomeUnknownError(errorText(error))
 }

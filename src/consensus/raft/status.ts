@@ -3,7 +3,7 @@ import { within } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
 import type { LogProgress } from '../../records/progress.ts'
 import type { RaftStatus, RaftVoter } from '../consensus.ts'
-import type { EntranceComponents } from './bootstrap.ts'
+import type { BootstrapComponents } from './bootstrap.ts'
 import { majorityOf } from './core/messages.ts'
 import { MembershipError } from './errors.ts'
 import type { Voter } from './voter.ts'
@@ -27,7 +27,7 @@ export function progressOf (voter: Voter): LogProgress {
 
 /** Returns the cluster status. Queries each voter directly, so it works with any leader or none. */
 export async function statusOf (
-  { self, voter, client, clock, options }: EntranceComponents,
+  { self, voter, client, clock, options }: BootstrapComponents,
   abort: AbortOptions
 ): Promise<RaftStatus> {
   const raft = voter.running?.node.raft
@@ -48,7 +48,7 @@ export async function statusOf (
 
 /** Throws if the voters that remain after this removal and respond now would not be a majority. */
 export async function requireMajorityWithout (
-  components: EntranceComponents,
+  components: BootstrapComponents,
   removed: string,
   abort: AbortOptions
 ): Promise<void> {

@@ -9,9 +9,9 @@ import type { RpcClient } from '../../rpc/rpc.ts'
 import type { Transport } from '../../transport/transport.ts'
 import type { RaftLog } from './core/log.ts'
 import { majorityOf } from './core/messages.ts'
-import { joinAnew, MembershipError } from './errors.ts'
+import { MembershipError, rejoinAdvice } from './errors.ts'
 import type { RaftOptions } from './options.ts'
-import { isUnspoken, type RaftClient } from './wire/client.ts'
+import { isUnsupported, type RaftClient } from './wire/client.ts'
 
 export interface SurveyComponents {
   readonly transport: Transport
@@ -21,7 +21,7 @@ export interface SurveyComponents {
   readonly options: RaftOptions
 }
 
-export interface Acquaintance {
+export interface PeerReport {
   readonly peer: PeerId
   readonly term: number
   readonly lastIndex: number
@@ -30,11 +30,11 @@ export interface Acquaintance {
   readonly addresses: readonly Multiaddr[]
 }
 
-export async function ask (
+export async function queryPeer (
   { transport, rpc, client, clock, options }: SurveyComponents,
   target: PeerId | Multiaddr,
   abort: AbortOptions
-): Promise<Acquaintance> {
+): Promise<PeerReport> {
   try {
     return await within(clock, options.networkTimeout, abort, async (limited) => {
       const peer = await transport.connect(target, limited)
@@ -44,7 +44,7 @@ export async function ask (
     })
   } catch (cause) {
     abort.signal?.throwIfAborted()
-    const reason = isUnspoken(cause)
+    const reason = isUnsupported(cause)
       ? 'does not run Raft: it is a browser tab, or a peer with CRDT consensus'
       : `does not answer: ${errorText(cause)}`
     throw new MembershipError(`${target.toString()} ${reason}`, { cause })
@@ -56,9 +56,11 @@ export async function survey (
   components: SurveyComponents,
   targets: ReadonlyArray<PeerId | Multiaddr>,
   abort: AbortOptions
-): Promise<readonly Acquaintance[]> {
+): Promise<readonly PeerReport[]> {
   const others = targets.filter((target) => target.toString() !== components.transport.peerId.toString())
-  const answers = await Promise.all(others.map(async (target) => await ask(components, target, abort).catch(() => [])))
+  const answers = await Promise.all(
+    others.map(async (target) => await queryPeer(components, target, abort).catch(() => []))
+  )
   abort.signal?.throwIfAborted()
   return answers.flat()
 }
@@ -92,9 +94,9 @@ export async function pollVoters (components: SurveyComponents, log: RaftLog, ab
  * positions, and Go peers do not detect that.
  */
 export async function checkNewcomer (components: SurveyComponents, peer: PeerId, abort: AbortOptions): Promise<void> {
-  const { voters } = await ask(components, peer, abort)
+  const { voters } = await queryPeer(components, peer, abort)
   if (voters.length === 0 || voters.includes(components.transport.peerId.toString())) return
   throw new MembershipError(
-    `${peer.toString()} belongs to another Raft cluster. Stop it, count its pins with \`state raft info\`, and save them with \`state export -f pins.json\`. Then run \`state cleanup\` there, and ${joinAnew}`
+    `${peer.toString()} belongs to another Raft cluster. Stop it, count its pins with \`state raft info\`, and save them with \`state export -f pins.json\`. Then run \`state cleanup\` there, and ${rejoinAdvice}`
   )
 }

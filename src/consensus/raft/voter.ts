@@ -4,7 +4,7 @@ import { pauseFor } from '../../async/signals.ts'
 import { errorText } from '../../component.ts'
 import { StoreError } from '../../store/errors.ts'
 import type { DurableState } from './core/messages.ts'
-import { exportFirst, joinAnew, MembershipError, recoveryGuide } from './errors.ts'
+import { exportFirst, MembershipError, recoveryGuide, rejoinAdvice } from './errors.ts'
 import type { LoadedLog } from './log-store.ts'
 import { type NodeComponents, RaftNode } from './node.ts'
 import { Proposer } from './proposer.ts'
@@ -58,7 +58,7 @@ export class Voter {
     return new MembershipError(
       `the Raft log of this peer is damaged: ${damage}. Other voters may rely on the lost entries, so it must not vote. ${
         exportFirst(this.machine.count())
-      }. Then ${joinAnew}. If no other member is left, ${recoveryGuide}`
+      }. Then ${rejoinAdvice}. If no other member is left, ${recoveryGuide}`
     )
   }
 

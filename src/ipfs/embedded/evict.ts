@@ -5,7 +5,7 @@ import type { IpfsConnector } from '../ipfs.ts'
  * Frees space in a full store by removing unpinned blocks, except recently added ones. Returns the number of blocks
  * removed.
  */
-export async function tidy (ipfs: Pick<IpfsConnector, 'repoGc'>, options: AbortOptions): Promise<number> {
+export async function evictUnpinned (ipfs: Pick<IpfsConnector, 'repoGc'>, options: AbortOptions): Promise<number> {
   let removed = 0
   for await (const { error } of ipfs.repoGc({ ...options, keepRecent: true })) if (error === '') removed++
   return removed

@@ -30,12 +30,12 @@ import type { Block, GcOptions, IpfsConnector, IpfsPinStatus, PinProgressOptions
 import { ProgressWatch } from '../progress-watch.ts'
 import type { BlockStorage } from './block-storage.ts'
 import { localBlock } from './block-storage.ts'
-import { tidy } from './evict.ts'
+import { evictUnpinned } from './evict.ts'
 import { GcGuard } from './gc-guard.ts'
 import { collectGarbage } from './gc.ts'
 import { type IncompletePinListener, type IncompletePinSource, PinCheck } from './pin-check.ts'
 import { PinRecords } from './pin-records.ts'
-import { type ContentNetwork, fetchRemote, type MemberBlocks, type Wanted } from './remote-blocks.ts'
+import { type ContentNetwork, fetchRemote, type MemberBlocks, type RemoteFetchOptions } from './remote-blocks.ts'
 
 export interface HeliaComponents {
   readonly storage: BlockStorage
@@ -212,7 +212,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
   }
 
   /** Returns a block of a pin, fetching and storing it if necessary. */
-  async #blockFor (pin: Pin, cid: CID, wanted: Wanted): Promise<Uint8Array> {
+  async #blockFor (pin: Pin, cid: CID, wanted: RemoteFetchOptions): Promise<Uint8Array> {
     await this.#guard.deleted(blockKey(cid))
     const local = await localBlock(this.#storage, cid)
     if (local !== undefined) return local
@@ -364,7 +364,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
   /** Frees space after the store filled up. Never rejects. */
   async #collect (): Promise<void> {
     try {
-      const removed = await tidy(this, { signal: this.#stopped.signal })
+      const removed = await evictUnpinned(this, { signal: this.#stopped.signal })
       this.#log.info('the store was full: %d blocks that no pin reaches were removed', removed)
     } catch (error) {
       if (!this.#stopped.signal.aborted) this.#log.warn('the store is full and could not be tidied: %s', error)

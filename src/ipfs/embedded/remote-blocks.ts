@@ -30,7 +30,9 @@ export interface ContentNetwork {
 }
 
 /** Options for fetching a missing block. */
-export interface Wanted extends Pick<FetchOptions, 'signal' | 'from' | 'onBytes'>, Pick<PinProgressOptions, 'pace'> {
+export interface RemoteFetchOptions
+  extends Pick<FetchOptions, 'signal' | 'from' | 'onBytes'>, Pick<PinProgressOptions, 'pace'>
+{
   readonly origins?: readonly Multiaddr[] | undefined
 }
 
@@ -39,7 +41,7 @@ export async function fetchRemote (
   members: MemberBlocks | undefined,
   network: ContentNetwork,
   cid: CID,
-  { signal, from, onBytes, origins = [] }: Wanted
+  { signal, from, onBytes, origins = [] }: RemoteFetchOptions
 ): Promise<Uint8Array> {
   signal?.throwIfAborted()
   const now = await members?.fetchNow(cid, { signal, from, onBytes })

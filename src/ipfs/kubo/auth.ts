@@ -7,7 +7,7 @@ const base64 = (text: string): string => btoa(String.fromCharCode(...utf8.encode
  * Returns the `Authorization` header for a secret in a form that kubo accepts: `basic:USER:PASSWORD`, `basic:BASE64`,
  * `bearer:TOKEN`, or a bare token. Returns undefined for any other form.
  */
-export function kuboLogin (secret: string): string | undefined {
+export function kuboAuthHeader (secret: string): string | undefined {
   const colon = secret.indexOf(':')
   const [type, value] = colon < 0 ? ['bearer', secret] : [secret.slice(0, colon), secret.slice(colon + 1)]
   const header = type === 'bearer'
@@ -21,7 +21,7 @@ export function kuboLogin (secret: string): string | undefined {
 }
 
 /** Returns the reason why a `node_authorization` value is invalid, or undefined if it is valid. */
-export const refusedLogin = (secret: string): string | undefined =>
-  secret === '' || kuboLogin(secret) !== undefined
+export const authSecretError = (secret: string): string | undefined =>
+  secret === '' || kuboAuthHeader(secret) !== undefined
     ? undefined
     : 'must be what AuthSecret is in API.Authorizations of kubo: basic:USER:PASSWORD or bearer:TOKEN'

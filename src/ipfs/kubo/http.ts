@@ -35,7 +35,7 @@ export interface KuboResponse {
 export type KuboPost = (url: string, request: KuboRequest) => Promise<KuboResponse>
 
 /** A buffered response to a small request. */
-export interface KuboShortAnswer {
+export interface KuboReply {
   readonly status: number
   readonly body: Uint8Array
 }
@@ -44,13 +44,13 @@ export interface KuboShortAnswer {
  * Sends several small, idempotent POST requests to one host. Returns the responses in request order, or rejects with
  * the first failure.
  */
-export type KuboAsk = (
+export type KuboPostAll = (
   urls: readonly string[],
   request: Pick<KuboRequest, 'authorization' | 'signal'>
-) => Promise<readonly KuboShortAnswer[]>
+) => Promise<readonly KuboReply[]>
 
 /** The parsed response value, or kubo's error message and status. */
-export type KuboAnswer = { readonly value: unknown, readonly refused?: undefined } | {
+export type KuboResult = { readonly value: unknown, readonly refused?: undefined } | {
   readonly refused: string,
   readonly status: number
 }
@@ -107,8 +107,8 @@ export const fetchPost: KuboPost = async (url, request) => {
 /** Concurrent requests per batch. Kept low because several batches run at once, and each request uses a connection. */
 const batchConcurrency = 4
 
-const batchWith = (post: KuboPost): KuboAsk => async (urls, request) => {
-  const answers: KuboShortAnswer[] = []
+const batchWith = (post: KuboPost): KuboPostAll => async (urls, request) => {
+  const answers: KuboReply[] = []
   await forEachConcurrently(urls.entries(), batchConcurrency, async ([index, url]) => {
     const { status, body } = await post(url, request)
     answers[index] = { status, body: await collect(body, maxLine) }
@@ -120,7 +120,7 @@ export interface KuboHttpOptions {
   /** @default fetchPost */
   readonly post?: KuboPost | undefined
   /** Sends batches of small requests. @default a few concurrent calls to `post` */
-  readonly ask?: KuboAsk | undefined
+  readonly ask?: KuboPostAll | undefined
   /** The `Authorization` header for each request. @default no header */
   readonly authorization?: string | undefined
   /** Number of consecutive connection failures after which requests are throttled to one per second. @default 10 */
@@ -142,7 +142,7 @@ const throttleInterval = 1000
 export class KuboHttp {
   readonly #base: string
   readonly #post: KuboPost
-  readonly #ask: KuboAsk
+  readonly #ask: KuboPostAll
   readonly #authorization: string | undefined
   readonly #clock: Clock
   readonly #failuresBeforeBrake: number
@@ -220,7 +220,7 @@ export class KuboHttp {
   }
 
   /** Sends a batch of small requests and returns the result of each. The timeout applies to the whole batch. */
-  async answers (paths: readonly string[], call: KuboCall): Promise<readonly KuboAnswer[]> {
+  async batch (paths: readonly string[], call: KuboCall): Promise<readonly KuboResult[]> {
     const [first = ''] = paths
     const deadline = new Deadline(first, call)
     try {

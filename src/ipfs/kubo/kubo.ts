@@ -18,14 +18,14 @@ import { withinDisk } from '../disk-room.ts'
 import { BlockMismatchError, BlockNotFoundError, UnpinDisabledError } from '../errors.ts'
 import type { IpfsId, RepoGcKey, RepoStat } from '../ipfs.ts'
 import type { Block, BlockPutOptions, GcOptions, IpfsConnector, IpfsPinStatus, PinProgressOptions } from '../ipfs.ts'
-import { kuboLogin, refusedLogin } from './auth.ts'
+import { authSecretError, kuboAuthHeader } from './auth.ts'
 import { blockPutPath, carOf, importPath, isSmallLeaf, multipartOf } from './blocks.ts'
 import { hasWholeDag } from './dag-check.ts'
 import { DamagedPins, deleteCorruptBlocks } from './damage.ts'
 import type { FreeAt } from './disk.ts'
 import { kuboDiskFree } from './disk.ts'
 import { GcRefusedError, KuboGcGuard } from './gc-guard.ts'
-import type { KuboAsk, KuboCall, KuboPost } from './http.ts'
+import type { KuboCall, KuboPost, KuboPostAll } from './http.ts'
 import { IpfsError, IpfsUnreachableError, KuboHttp, unixProtocol } from './http.ts'
 import { KuboPins } from './pins.ts'
 import { readBlock, storedBlocks } from './read.ts'
@@ -57,7 +57,7 @@ export interface KuboOptions {
   /** Sends a POST request. @default fetch */
   readonly post?: KuboPost | undefined
   /** Sends batches of small requests. @default a few concurrent calls to `post` */
-  readonly ask?: KuboAsk | undefined
+  readonly ask?: KuboPostAll | undefined
   /**
    * Measures the free disk space of a local folder, in case kubo runs on this machine.
    * @default only kubo's own figure is used
@@ -100,9 +100,9 @@ export function originOf (address: Multiaddr): string {
 }
 
 function authHeaderOf (secret = ''): string | undefined {
-  const refused = refusedLogin(secret)
+  const refused = authSecretError(secret)
   if (refused !== undefined) throw new InvalidConfigError('ipfs_connector.ipfshttp.node_authorization', refused)
-  return kuboLogin(secret)
+  return kuboAuthHeader(secret)
 }
 
 export class KuboConnector implements IpfsConnector {

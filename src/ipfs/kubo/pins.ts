@@ -11,7 +11,7 @@ import type { Measures } from '../../observations/measures.ts'
 import type { Pin } from '../../pin/pin.ts'
 import type { IpfsPinStatus, PinProgressOptions } from '../ipfs.ts'
 import { ProgressWatch } from '../progress-watch.ts'
-import type { KuboAnswer, KuboCall, KuboHttp } from './http.ts'
+import type { KuboCall, KuboHttp, KuboResult } from './http.ts'
 import { IpfsError, IpfsUnreachableError } from './http.ts'
 import { decodePinCount, decodePinLine, decodePinProgress } from './responses.ts'
 import { updatePin } from './update.ts'
@@ -84,7 +84,7 @@ export class KuboPins {
     const call = { signal, timeout: Math.min(localPinTimeout, this.#options.pinTimeout) }
     if (this.#hadAll && await this.#hasAll(cids, call)) return
     const paths = cids.map((cid) => pinLsPath(cid, 'recursive'))
-    const answers = await this.#components.http.answers(paths, call)
+    const answers = await this.#components.http.batch(paths, call)
     const missing = cids.filter((cid, index) => statusIn(answers[index], cid, 'recursive', paths[index]) === 'unpinned')
     this.#hadAll = missing.length === 0
     if (this.#hadAll) return
@@ -117,7 +117,7 @@ export class KuboPins {
 
   async #query (cid: CID, type: PinType, call: KuboCall): Promise<IpfsPinStatus> {
     const path = pinLsPath(cid, type)
-    const [answer] = await this.#components.http.answers([path], call)
+    const [answer] = await this.#components.http.batch([path], call)
     return statusIn(answer, cid, type, path)
   }
 
@@ -179,7 +179,7 @@ const pinLsPath = (cid: CID, type: PinType): string => `pin/ls?stream=true&arg=$
 const notPinned = /not pinned$/
 
 /** Returns 'unpinned' only if kubo reports it explicitly. A missing or truncated response is an error. */
-function statusIn (answer: KuboAnswer | undefined, cid: CID, type: PinType, path = ''): IpfsPinStatus {
+function statusIn (answer: KuboResult | undefined, cid: CID, type: PinType, path = ''): IpfsPinStatus {
   if (answer?.refused !== undefined) {
     if (notPinned.test(answer.refused)) return 'unpinned'
     throw new IpfsError(path, answer.status, answer.refused)

@@ -3,15 +3,15 @@
  * frames.ts and receiver.ts). If the stream breaks, the merged blocks are kept and the next peer sends the rest.
  */
 import type { PeerId } from '@libp2p/interface'
-import { alarm, onAbort, withTimeout } from '../../async/signals.ts'
+import { onAbort, startTimer, withTimeout } from '../../async/signals.ts'
 import type { Clock, Logger } from '../../component.ts'
 import { errorText, timeSince } from '../../component.ts'
 import { framesOf } from '../../encoding/frames.ts'
 import { DecodeError } from '../../errors.ts'
 import type { ByteStream, Transport } from '../../transport/transport.ts'
 import type { BlockMerger } from '../store/stored-replica.ts'
-import { decodeSyncAnswer, encodeSyncRequest, maxSyncAnswer, syncProtocol } from './frames.ts'
-import { Incoming } from './receiver.ts'
+import { decodeSyncResponse, encodeSyncRequest, maxSyncResponse, syncProtocol } from './frames.ts'
+import { BulkReceiver } from './receiver.ts'
 import { serveSync } from './server.ts'
 import { summarize } from './summary.ts'
 
@@ -62,7 +62,7 @@ export class BulkSync {
   #sending: ByteStream | undefined
   #stopped = new AbortController()
   #forget: ReadonlyArray<() => void> = []
-  #incoming: Incoming | undefined
+  #incoming: BulkReceiver | undefined
   #received = 0
 
   constructor (components: BulkSyncComponents, options: BulkSyncOptions = {}) {
@@ -209,16 +209,16 @@ export class BulkSync {
     const forget = onAbort(signal, () => {
       stream.abort(new Error('stopped'))
     })
-    const incoming = new Incoming(replica, this.#options.groupBlocks)
+    const incoming = new BulkReceiver(replica, this.#options.groupBlocks)
     this.#incoming = incoming
     this.#sending = stream
     try {
       await stream.write(encodeSyncRequest(summary))
       await stream.closeWrite()
       const source = timed(stream, this.#options.answerTimeout, clock)
-      for await (const body of framesOf(source, maxSyncAnswer)) {
+      for await (const body of framesOf(source, maxSyncResponse)) {
         this.#received += body.length
-        const answer = decodeSyncAnswer(body)
+        const answer = decodeSyncResponse(body)
         if (answer.kind === 'refusal') return undefined
         if (answer.kind !== 'end') await incoming.take(answer)
         else return await incoming.end()
@@ -245,7 +245,7 @@ async function* timed (stream: ByteStream, patience: number, clock: Clock): Asyn
   let left = patience
   while (true) {
     const start = clock.now()
-    const stop = alarm(clock, left, () => {
+    const stop = startTimer(clock, left, () => {
       stream.abort(tooSlow)
     })
     const next = await iterator.next().finally(stop)

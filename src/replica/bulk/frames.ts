@@ -20,7 +20,7 @@ export interface RangeSummary {
   readonly hash: Uint8Array
 }
 
-export type SyncAnswer =
+export type SyncResponse =
   /**
    * The number of blocks that follow, excluding heads. A few more may follow if the sender receives new ones meanwhile.
    */
@@ -40,7 +40,7 @@ export const maxSyncRequest = 1 + maxRanges * rangeLength
 /** A frame is sent once its blocks total this many bytes. */
 export const blocksPerFrame = 256 * 1024
 /** A frame is sent once it has `blocksPerFrame` bytes. So its last block may exceed that by nearly its whole length. */
-export const maxSyncAnswer = 1 + 4 + blocksPerFrame + maxBlockBytes
+export const maxSyncResponse = 1 + 4 + blocksPerFrame + maxBlockBytes
 /** Maximum block count that a plan can encode. */
 const maxPlan = 0xffff_ffff
 const version = 1
@@ -75,7 +75,7 @@ export function decodeSyncRequest (body: Uint8Array): readonly RangeSummary[] {
   return ranges
 }
 
-export function encodeSyncAnswer (answer: SyncAnswer): Uint8Array {
+export function encodeSyncResponse (answer: SyncResponse): Uint8Array {
   const kind = Uint8Array.of(kinds.indexOf(answer.kind))
   if (answer.kind === 'plan') return frame([kind, uint32(Math.min(maxPlan, answer.blocks))])
   if (answer.kind === 'end' || answer.kind === 'refusal') return frame([kind])
@@ -83,7 +83,7 @@ export function encodeSyncAnswer (answer: SyncAnswer): Uint8Array {
 }
 
 /** Decodes a response frame, or throws DecodeError. The returned blocks are views into `body`. */
-export function decodeSyncAnswer (body: Uint8Array): SyncAnswer {
+export function decodeSyncResponse (body: Uint8Array): SyncResponse {
   const kind = kinds[body[0] ?? -1]
   const view = new DataView(body.buffer, body.byteOffset, body.length)
   if (kind === 'heads' || kind === 'blocks') return { kind, blocks: decodeBlocks(body, view) }

@@ -9,7 +9,7 @@ import { maxLinks } from '../../crdt/limits.ts'
 import { multihashKey } from '../../crdt/names.ts'
 import { DecodeError } from '../../errors.ts'
 import type { BlockMerger } from '../store/stored-replica.ts'
-import type { SyncAnswer } from './frames.ts'
+import type { SyncResponse } from './frames.ts'
 
 /** A batch is merged once its blocks total this many bytes. */
 const maxGroupBytes = 4 * 1024 * 1024
@@ -35,7 +35,7 @@ const maxHeads = 1024
 const maxOpenLinks = 64
 
 /** Receives the blocks of one stream into the replica. The next batch fills while the previous one is merged. */
-export class Incoming {
+export class BulkReceiver {
   readonly #replica: BlockMerger
   readonly #groupBlocks: number
   readonly #blocksBefore: number
@@ -65,7 +65,7 @@ export class Incoming {
     return Math.max(0, (this.#plan ?? 0) - (this.#replica.blocks - this.#blocksBefore))
   }
 
-  async take (answer: Exclude<SyncAnswer, { readonly kind: 'end' | 'refusal' }>): Promise<void> {
+  async take (answer: Exclude<SyncResponse, { readonly kind: 'end' | 'refusal' }>): Promise<void> {
     if (answer.kind === 'plan') {
       if (this.#plan !== undefined) throw new DecodeError('a second plan')
       if (answer.blocks > maxPlan) throw new DecodeError(`a plan of ${answer.blocks} blocks`)

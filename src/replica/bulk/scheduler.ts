@@ -13,7 +13,7 @@ interface Components {
   readonly logger: Logger
 }
 
-export class BulkTurn {
+export class BulkSyncScheduler {
   readonly #components: Components
   #state: 'idle' | 'quick' | 'slow' = 'idle'
   #runs = 0

@@ -10,10 +10,10 @@ import type { BlockMerger } from '../store/stored-replica.ts'
 import {
   blocksPerFrame,
   decodeSyncRequest,
-  encodeSyncAnswer,
+  encodeSyncResponse,
   maxSyncRequest,
   type RangeSummary,
-  type SyncAnswer
+  type SyncResponse
 } from './frames.ts'
 import type { PriorityRange } from './summary.ts'
 import { difference } from './summary.ts'
@@ -49,8 +49,8 @@ export async function serveSync (
       clearTimeout(timer)
     }
   }
-  const send = async (answer: SyncAnswer): Promise<void> => {
-    await within(stream.write(encodeSyncAnswer(answer)))
+  const send = async (answer: SyncResponse): Promise<void> => {
+    await within(stream.write(encodeSyncResponse(answer)))
   }
   try {
     const request = await within(readRequest(stream))
@@ -75,7 +75,7 @@ async function answer (
   replica: BlockMerger,
   request: readonly RangeSummary[],
   signal: AbortSignal,
-  send: (answer: SyncAnswer) => Promise<void>
+  send: (answer: SyncResponse) => Promise<void>
 ): Promise<void> {
   const heads = sortedHeads(replica.heads).toSorted((one, other) => other.height - one.height).slice(0, maxHeadsFirst)
   const { ranges, blocks } = await difference(replica.order({ signal }), request)
@@ -99,7 +99,7 @@ async function sendBlocks (
   replica: BlockMerger,
   ranges: readonly PriorityRange[],
   signal: AbortSignal,
-  send: (answer: SyncAnswer) => Promise<void>
+  send: (answer: SyncResponse) => Promise<void>
 ): Promise<void> {
   let frame: Uint8Array[] = []
   let bytes = 0

@@ -9,7 +9,7 @@ import { readRecord } from '../../records/record.ts'
 import type { View } from '../../records/view.ts'
 import type { Store, StoreOperation } from '../../store/store.ts'
 import { prefixRange } from '../../store/store.ts'
-import { counting, type Rules } from '../rules.ts'
+import { applyRules, type Rules } from '../rules.ts'
 import { blockOrder, placeId } from './block-order.ts'
 import { applyChange, type Effects, noEffects } from './effects.ts'
 import type { ReplicaStorage } from './format.ts'
@@ -105,7 +105,7 @@ async function blocksOf (
       const tombstones = block.delta.tombstones.filter(({ key }) => keys.has(key))
       if (elements.length + tombstones.length > 0) {
         const part = { ...block, bytes: new Uint8Array(0), delta: { ...block.delta, elements, tombstones } }
-        blocks.push(await counting(rules, part))
+        blocks.push(await applyRules(rules, part))
       }
     }
   }

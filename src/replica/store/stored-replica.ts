@@ -12,10 +12,10 @@ import { maxLinks, maxPriority } from '../../crdt/limits.ts'
 import { multihashKey } from '../../crdt/names.ts'
 import { liveIdsOf, unknownKey } from '../../crdt/set.ts'
 import type { Records } from '../../records/records.ts'
-import { RememberingView, type View } from '../../records/view.ts'
+import { CachingView, type View } from '../../records/view.ts'
 import type { Store, StoreOperation } from '../../store/store.ts'
 import { prefixRange } from '../../store/store.ts'
-import { anyChange, counting, type Rules } from '../rules.ts'
+import { anyChange, applyRules, type Rules } from '../rules.ts'
 import { blockOrder, type Place, placeId } from './block-order.ts'
 import { BloomFilter } from './bloom-filter.ts'
 import { beginRebuild, clearReplica, endRebuild, loadReplica, type ReplicaStorage } from './format.ts'
@@ -64,7 +64,7 @@ export type BlockMerger = Omit<
 
 export class StoredReplica<T extends object> {
   readonly records: Records
-  readonly #storage: ReplicaStorage<T> & { readonly view: RememberingView<T> }
+  readonly #storage: ReplicaStorage<T> & { readonly view: CachingView<T> }
   readonly #store: Store
   readonly #layout: Layout
   readonly #options: StoredReplicaOptions<T>
@@ -87,7 +87,7 @@ export class StoredReplica<T extends object> {
     options: StoredReplicaOptions<T>
   ) {
     const layout = layoutOf(options.namespace)
-    this.#storage = { store, layout, view: new RememberingView(options.view), rules: options.rules ?? anyChange }
+    this.#storage = { store, layout, view: new CachingView(options.view), rules: options.rules ?? anyChange }
     this.#store = store
     this.#reads = store
     this.#logger = logger
@@ -238,7 +238,7 @@ export class StoredReplica<T extends object> {
   async merge (blocks: readonly DeltaBlock[]): Promise<void> {
     const counted: DeltaBlock[] = []
     for (const block of blocks) {
-      const left = counting(this.#storage.rules, block)
+      const left = applyRules(this.#storage.rules, block)
       counted.push(left instanceof Promise ? await left : left)
     }
     for (const group of mergeGroups(counted)) await this.#mergeGroup(group)

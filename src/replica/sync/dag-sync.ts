@@ -16,7 +16,7 @@ import { nextPriority } from '../../crdt/heads.ts'
 import { multihashKey } from '../../crdt/names.ts'
 import type { BlockExchange } from '../../ipfs/block-exchange.ts'
 import type { BulkSync } from '../bulk/bulk-sync.ts'
-import { BulkTurn } from '../bulk/scheduler.ts'
+import { BulkSyncScheduler } from '../bulk/scheduler.ts'
 import type { BlockMerger } from '../store/stored-replica.ts'
 import { type Job, SyncJobs } from './jobs.ts'
 import { SyncRetry } from './retry.ts'
@@ -66,7 +66,7 @@ export class DagSync {
   readonly #replica: BlockMerger
   readonly #exchange: BlockExchange
   readonly #bulk: BulkSync | undefined
-  readonly #scheduler: BulkTurn | undefined
+  readonly #scheduler: BulkSyncScheduler | undefined
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #options: Required<{ [K in keyof DagSyncOptions]: number }>
@@ -106,7 +106,9 @@ export class DagSync {
       retryPause: options.retryPause ?? 2_000,
       maxWaitingBlocks: options.maxWaitingBlocks ?? 1000
     }
-    this.#scheduler = components.bulk === undefined ? undefined : new BulkTurn({ ...components, bulk: components.bulk })
+    this.#scheduler = components.bulk === undefined
+      ? undefined
+      : new BulkSyncScheduler({ ...components, bulk: components.bulk })
     this.#retry = new SyncRetry(components.clock, this.#options.retryPause)
     this.#jobs = new SyncJobs(this.#options.parallelFetches)
     this.#waiting = new WaitingBlocks(this.#options.maxWaitingBlocks, (job) => {
@@ -144,7 +146,7 @@ export class DagSync {
     this.#waiting.clear()
     this.#ready.length = 0
     this.#givenUp.clear()
-    this.#retry.relax()
+    this.#retry.reset()
     this.#expectFew()
   }
 
@@ -171,10 +173,10 @@ export class DagSync {
   }
 
   /** Requests missing blocks from a peer that has become ready. It may not have been ready when it connected. */
-  memberCame (peer: PeerId): void {
+  onPeerReady (peer: PeerId): void {
     this.#bulk?.forgive(peer)
     this.#syncIfMissing([peer])
-    this.#retry.hurry()
+    this.#retry.retryNow()
   }
 
   /** Fetches missing blocks. If the store is marked dirty, first scans all blocks for missing links. */
@@ -184,7 +186,7 @@ export class DagSync {
       await this.#replica.findMissing({ signal: this.#abort.signal })
       await this.#replica.setDirty(false)
     }
-    this.#retry.relax()
+    this.#retry.reset()
     this.#resume()
   }
 
@@ -365,7 +367,7 @@ export class DagSync {
       }
       settle()
       // A wanted block has arrived, which other peers cannot provoke, so reset the backoff.
-      if (wereWanted.length > 0) this.#retry.relax()
+      if (wereWanted.length > 0) this.#retry.reset()
       this.#logger.debug('merged blocks', jobs.length, 'missing', wanted.size)
       if (wanted.size > 0) this.#planRetry()
       else this.#expectFew()

@@ -36,13 +36,13 @@ export class SyncRetry {
   }
 
   /** Runs the planned retry now, if there is one, and resets the backoff. */
-  hurry (): void {
+  retryNow (): void {
     this.#factor = 1
     this.#planned?.abort(new Error('now'))
   }
 
   /** Resets the backoff. */
-  relax (): void {
+  reset (): void {
     this.#factor = 1
   }
 }

@@ -40,7 +40,7 @@ export class Auditor {
    * Starts the current slot unless it has already started. The slot runs until its last retry ends or the signal
    * aborts.
    */
-  look (newest: Policy, options: AbortOptions): void {
+  tick (newest: Policy, options: AbortOptions): void {
     const { clock, log } = this.#context
     const now = clock.now()
     const epoch = epochAt(newest, now)

@@ -4,7 +4,7 @@ import * as dagPb from '@ipld/dag-pb'
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import type { AbortOptions, Clock } from '../../component.ts'
-import { isAskable } from '../../exchange/content-frames.ts'
+import { isRequestable } from '../../exchange/content-frames.ts'
 import { pinTypeFlag } from '../../pin/pin.ts'
 import type { PinsetReader } from '../../pinset/pinset.ts'
 import { prefixRange, type Store, type StoreOperation } from '../../store/store.ts'
@@ -34,7 +34,7 @@ export interface Holdings {
 }
 
 const canBeAudited = (cid: CID): boolean =>
-  [raw.code, dagPb.code].includes(cid.code as never) && cid.multihash.code !== 0 && isAskable(cid)
+  [raw.code, dagPb.code].includes(cid.code as never) && cid.multihash.code !== 0 && isRequestable(cid)
 
 const saved = ({ cid, ...facts }: PaidPin): StoreOperation => ({
   type: 'put',

@@ -10,7 +10,7 @@ import type { RewardsContext } from '../context.ts'
 import { RewardsError } from '../errors.ts'
 import type { Finding } from '../ledger/records.ts'
 import type { Policy } from '../policy.ts'
-import { isShownInTree, type SignedTree, signedTree } from '../slices/roots.ts'
+import { isProvenInTree, type SignedTree, signedTree } from '../slices/roots.ts'
 import { isInTree } from '../slices/tree.ts'
 import type { PaidPin } from './catalog.ts'
 import type { Prover } from './provers.ts'
@@ -19,7 +19,7 @@ import { type Reached, walkTo } from './walk.ts'
 /** Interval between spot checks that a block is included in a Merkle tree, in ms. */
 const spotInterval = 3_600_000
 
-export interface Question {
+export interface Challenge {
   readonly text: string
   /**
    * Sends the challenge. Rejects unless the peer responds correctly and in time. Resolves with any finding about the
@@ -35,7 +35,7 @@ export interface Subject {
   readonly policy: Policy
 }
 
-export class Questions {
+export class ChallengeGenerator {
   readonly #context: RewardsContext
   /** The offset in its pin at which each block was seen. */
   readonly #offsets = new LruMap<string, number>(10_000)
@@ -45,7 +45,7 @@ export class Questions {
     this.#context = context
   }
 
-  async draw (subject: Subject, options: AbortOptions): Promise<Question> {
+  async draw (subject: Subject, options: AbortOptions): Promise<Challenge> {
     const { clock, random } = this.#context
     const tree = await this.#treeOf(subject, options)
     if (tree === undefined) return this.#forBlock(subject, undefined)
@@ -77,7 +77,7 @@ export class Questions {
     return root === tree.root ? tree : undefined
   }
 
-  #forPiece ({ peer, pin: { cid }, policy }: Subject, tree: SignedTree): Question {
+  #forPiece ({ peer, pin: { cid }, policy }: Subject, tree: SignedTree): Challenge {
     const { client, clock, random } = this.#context
     const index = Math.floor(random() * tree.pieces)
     return {
@@ -96,7 +96,7 @@ export class Questions {
   }
 
   /** Creates a block challenge. If a tree is given, also checks that the tree includes the block. */
-  #forBlock ({ peer, prover, pin: { cid, size }, policy }: Subject, tree: SignedTree | undefined): Question {
+  #forBlock ({ peer, prover, pin: { cid, size }, policy }: Subject, tree: SignedTree | undefined): Challenge {
     const { transport, clock, random } = this.#context
     const bytes = size ?? 0
     const offset = Math.floor(random() * bytes)
@@ -114,7 +114,7 @@ export class Questions {
         // The signers are queried too, so that a holder cannot discredit them.
         if (
           tree !== undefined
-          && !await isShownInTree(
+          && !await isProvenInTree(
             this.#context,
             { pin: cid, tree, block: reached.block },
             [peer, ...tree.signers],

@@ -14,7 +14,7 @@ import type { Policy } from '../policy.ts'
 import { asSentence } from '../shapes.ts'
 import type { AuditJson } from '../views.ts'
 import type { Catalog, Holdings, PaidPin } from './catalog.ts'
-import { type Question, Questions, type Subject } from './challenge-generator.ts'
+import { type Challenge, ChallengeGenerator, type Subject } from './challenge-generator.ts'
 import { drawPin, heldBy, type Holder, type Share, sharesOf, totalOf } from './paid-bytes.ts'
 import type { Prover, Provers } from './provers.ts'
 
@@ -41,7 +41,7 @@ export class Examiner {
   readonly #context: RewardsContext
   readonly #catalog: Catalog
   readonly #provers: Pick<Provers, 'reach'>
-  readonly #challenges: Questions
+  readonly #challenges: ChallengeGenerator
   /**
    * The latest missing-pin report of each peer whose operator has several peers. An `absent` peer is not paid, so a
    * sibling may be paid instead.
@@ -52,7 +52,7 @@ export class Examiner {
     this.#context = context
     this.#catalog = catalog
     this.#provers = provers
-    this.#challenges = new Questions(context)
+    this.#challenges = new ChallengeGenerator(context)
   }
 
   async audit (peer: string, round: Round, options: AbortOptions): Promise<Attempt> {
@@ -145,7 +145,7 @@ export class Examiner {
 
   /** Sends a challenge. Returns the failure reason, or undefined if the response is correct. */
   async #failureOf (
-    question: Question,
+    question: Challenge,
     pin: PaidPin,
     { policy, onFinding }: Round,
     options: AbortOptions
@@ -163,7 +163,12 @@ export class Examiner {
     return undefined
   }
 
-  async #retry (question: Question, subject: Subject, round: Round, options: AbortOptions): Promise<'late' | 'missed'> {
+  async #retry (
+    question: Challenge,
+    subject: Subject,
+    round: Round,
+    options: AbortOptions
+  ): Promise<'late' | 'missed'> {
     const { clock } = this.#context
     const failedAt = clock.now()
     for (const after of subject.policy.retryAfterMs) {

@@ -75,7 +75,7 @@ export class Provers {
         })
         try {
           return await use(async (cid) => {
-            const answer = await session.ask(cid, 'block', options)
+            const answer = await session.request(cid, 'block', options)
             if (!answer.here || answer.bytes === undefined) {
               throw new RewardsError(`it does not have block ${cid.toString()}`)
             }

@@ -11,7 +11,18 @@ import { concat } from '../../encoding/bytes.ts'
 import { DecodeError } from '../../errors.ts'
 import { addressPattern } from '../address.ts'
 import { maxAuditors, policySchema } from '../policy.ts'
-import { bytesOf, cidText, decodeShaped, hashText, link, listOf, peerText, sentence, shaped, whole } from '../shapes.ts'
+import {
+  bytesOf,
+  cidText,
+  decodeValidated,
+  hashText,
+  link,
+  listOf,
+  peerText,
+  sentence,
+  validated,
+  whole
+} from '../shapes.ts'
 
 export const maxRecordBytes = 1 << 20
 /** Maximum number of admitted peers, chosen so that a Day with a row for each fits in one record. */
@@ -110,9 +121,9 @@ export function readRecord (bytes: Uint8Array): LedgerRecord {
   if (bytes.length > maxRecordBytes) {
     throw new DecodeError(`a record of ${bytes.length} bytes; ${maxRecordBytes} are allowed`)
   }
-  const { type, body, signer, sig } = decodeShaped(envelope, bytes)
+  const { type, body, signer, sig } = decodeValidated(envelope, bytes)
   const cid = CID.createV1(dagCbor.code, Digest.create(0x12, sha256(bytes)))
-  return { type, body: shaped(bodies[type], body), signer, sig, cid, bytes } as LedgerRecord
+  return { type, body: validated(bodies[type], body), signer, sig, cid, bytes } as LedgerRecord
 }
 
 /** Decodes and verifies a record. Throws DecodeError with the reason if it is invalid. */

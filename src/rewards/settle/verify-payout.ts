@@ -2,7 +2,7 @@
 import * as v from 'valibot'
 import { isObject } from '../../encoding/object-fields.ts'
 import { RewardsError } from '../errors.ts'
-import { hashText, peerText, shaped, whole } from '../shapes.ts'
+import { hashText, peerText, validated, whole } from '../shapes.ts'
 import { verifyBundle } from './outcome.ts'
 import { paymentsOf, verifyProof } from './payout.ts'
 
@@ -27,14 +27,14 @@ const signedFile = v.object({
 /** Returns a description of what was verified. Throws if the file is invalid. */
 export async function verifyPayout (file: unknown): Promise<string> {
   if (isObject(file) && 'root' in file) {
-    const { epoch, root, claims } = shaped(merkleFile, file)
+    const { epoch, root, claims } = validated(merkleFile, file)
     const wrong = claims.find((claim) => root === null || !verifyProof(root, epoch, claim))
     if (wrong !== undefined) throw new RewardsError(`the proof for ${wrong.account} does not lead to the root`)
     return root === null
       ? `Nobody is paid for epoch ${epoch}.`
       : `All ${claims.length} proofs of epoch ${epoch} lead to the root ${root}.`
   }
-  const signed = shaped(signedFile, file)
+  const signed = validated(signedFile, file)
   const { state, report, close, signers, remarks } = await verifyBundle(signed)
   if (state !== 'agreed' || report === undefined) {
     throw new RewardsError([`the epoch is ${state}.`, ...remarks].join(' '))

@@ -40,7 +40,7 @@ export async function signedTree (
 }
 
 /** Returns true if one of `peers` proves that a random piece of the block is in the tree. */
-export async function isShownInTree (
+export async function isProvenInTree (
   { client, clock, random }: RewardsContext,
   { pin, tree, block }: { readonly pin: string, readonly tree: Tree, readonly block: Block },
   peers: readonly string[],

@@ -5,7 +5,7 @@ import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import { dagSize } from '../../ipfs/dag/dag-size.ts'
 import { trackerStatusBits } from '../../pin/status.ts'
-import type { Desk } from '../claim-intake.ts'
+import type { ClaimIntake } from '../claim-intake.ts'
 import type { RewardsContext } from '../context.ts'
 import type { Policy } from '../policy.ts'
 import { isPlausible, signedTree } from './roots.ts'
@@ -13,7 +13,7 @@ import type { TreeStore } from './tree-store.ts'
 
 export interface SlicerComponents extends RewardsContext {
   readonly trees: TreeStore
-  readonly desk: Desk
+  readonly desk: ClaimIntake
   /** Returns true if, as far as this peer knows, other peers trust it. */
   readonly isSigner: () => boolean
 }

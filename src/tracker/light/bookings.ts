@@ -13,7 +13,7 @@ export class TooLargeError extends Error {
   }
 }
 
-export class Bookings {
+export class Reservations {
   readonly #freeSpace: () => Promise<number>
   /** The total and remaining bytes of each download, by CID string. */
   readonly #coming = new Map<string, { readonly size: number, left: number }>()
@@ -38,7 +38,7 @@ export class Bookings {
   }
 
   /** Records how many bytes of a download have arrived. */
-  came (key: string, bytes: number): void {
+  progress (key: string, bytes: number): void {
     const coming = this.#coming.get(key)
     if (coming !== undefined) coming.left = Math.max(0, coming.size - bytes)
   }

@@ -21,8 +21,8 @@ import { IpfsPins } from '../ipfs-pins.ts'
 import type { Keeper, KeeperComponents, Task } from '../keeper.ts'
 import { taskOf } from '../keeper.ts'
 import { RetryLater } from '../retry-later.ts'
-import type { RoomMaker } from '../space-reclaimer.ts'
-import { Bookings, TooLargeError } from './bookings.ts'
+import type { SpaceReclaimer } from '../space-reclaimer.ts'
+import { Reservations, TooLargeError } from './bookings.ts'
 
 /** Options of a light peer, which other peers do not rely on. Times are in ms. */
 export interface LightOptions {
@@ -100,8 +100,8 @@ export class LightKeeper implements Keeper {
   #held: IpfsPins | undefined
   readonly #waiting: Wakeable
   readonly #waitingForFresh: Wakeable
-  readonly #reclaimer: RoomMaker
-  readonly #reservations: Bookings
+  readonly #reclaimer: SpaceReclaimer
+  readonly #reservations: Reservations
   /** Number of consecutive pins that were too large. */
   #misfits = 0
 
@@ -111,7 +111,7 @@ export class LightKeeper implements Keeper {
   ) {
     this.#components = components
     this.#options = { keepEverywhere, concurrency, patience, pace }
-    this.#reservations = new Bookings(room)
+    this.#reservations = new Reservations(room)
     this.#later = new RetryLater(components.clock)
     this.#waiting = new Wakeable(components.clock)
     this.#waitingForFresh = new Wakeable(components.clock)
@@ -190,12 +190,12 @@ export class LightKeeper implements Keeper {
   /** Retries pins that lacked space after an unpin, which may have freed some. */
   ended (_cid: CID, result: 'pinned' | 'unpinned'): void {
     if (result === 'pinned') return
-    this.#later.roomWasMade()
+    this.#later.spaceFreed()
     this.#waiting.wake()
   }
 
   reconnected (): void {
-    this.#later.forgive()
+    this.#later.resetBackoff()
     this.#waiting.wake()
   }
 
@@ -272,7 +272,7 @@ export class LightKeeper implements Keeper {
           watch.moved()
         },
         onProgress: (blocks, bytes) => {
-          this.#reservations.came(key, bytes ?? 0)
+          this.#reservations.progress(key, bytes ?? 0)
           if (!watch.grew(blocks) || timeSince(clock, shownAt) < progressInterval) return
           shownAt = clock.now()
           this.#components.announce(pin, 'remote', { cid: pin.cid, blocks, bytes })

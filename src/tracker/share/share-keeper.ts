@@ -185,7 +185,7 @@ class ShareKeeper implements Keeper {
   }
 
   reconnected (): void {
-    this.#later.forgive()
+    this.#later.resetBackoff()
     if (this.#later.overflowed) this.#rescan = true
     this.#waiting.wake()
   }

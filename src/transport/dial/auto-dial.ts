@@ -4,7 +4,7 @@ import { Backoff } from '../../async/backoff.ts'
 import type { AbortOptions, Clock, Logger } from '../../component.ts'
 import { errorText } from '../../component.ts'
 
-export interface SeekerComponents {
+export interface AutoDialerComponents {
   readonly self: PeerId
   readonly connectedPeers: () => readonly PeerId[]
   readonly connect: (peer: PeerId, options: AbortOptions) => Promise<unknown>
@@ -20,22 +20,22 @@ const maxBackoff = 600_000
 /** Maximum number of concurrent dials. */
 const maxDials = 2
 
-export class Seeker {
-  readonly #components: SeekerComponents
+export class AutoDialer {
+  readonly #components: AutoDialerComponents
   readonly #target: number
   readonly #abort = new AbortController()
   readonly #backoff: Backoff
   readonly #dialing = new Map<string, Promise<void>>()
 
   /** `target` is the number of connected peers at which auto-dialing stops. */
-  constructor (components: SeekerComponents, target: number) {
+  constructor (components: AutoDialerComponents, target: number) {
     this.#components = components
     this.#target = target
     this.#backoff = new Backoff(components.clock, minBackoff, maxBackoff)
   }
 
   /** Dials a peer that published a message, unless it is connected, in backoff, or a limit is reached. */
-  heard (peer: PeerId): void {
+  onAuthor (peer: PeerId): void {
     const name = peer.toString()
     const { self, connectedPeers } = this.#components
     if (
@@ -53,7 +53,7 @@ export class Seeker {
   }
 
   /** Clears all backoffs after a network change. */
-  forgetPauses (): void {
+  resetBackoff (): void {
     this.#backoff.clear()
   }
 

@@ -10,7 +10,7 @@ import type { AbortOptions, Clock, ComponentLogger, Logger, Startable } from '..
 import { errorText, systemClock } from '../../component.ts'
 import { peerOf } from '../addresses.ts'
 import type { AddressBook, Transport } from '../transport.ts'
-import { isName, type NameResolver, resolveNames } from './dns-addresses.ts'
+import { isDnsaddr, type NameResolver, resolveNames } from './dns-addresses.ts'
 
 export interface BootstrapOptions {
   /** Permanent addresses (`cluster.peer_addresses`), which never expire and are dialed first. @default [] */
@@ -105,7 +105,7 @@ export class Bootstrap implements Startable {
 
   /** Adds permanent addresses, such as those of a peer through which this one joined. */
   async add (addresses: readonly Multiaddr[], options: AbortOptions = {}): Promise<void> {
-    for (const address of addresses) if (isName(address)) this.#names.set(address.toString(), address)
+    for (const address of addresses) if (isDnsaddr(address)) this.#names.set(address.toString(), address)
     for (
       const address of await this.#import(addresses, options, (name) => {
         this.#unresolved = [...this.#unresolved, name]
@@ -203,7 +203,7 @@ export class Bootstrap implements Startable {
       async (limited) => await resolveNames(addresses, this.#resolve, { ...limited, onFailure })
     )
     // Also store the unresolved names, so that the peerstore file and later dials use them.
-    await this.#transport.remember([...addresses.filter(isName), ...resolved])
+    await this.#transport.remember([...addresses.filter(isDnsaddr), ...resolved])
     return resolved
   }
 

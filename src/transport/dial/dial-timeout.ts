@@ -20,7 +20,7 @@ export const dialTime = (address: Multiaddr, direct: number): number =>
   isRelayed(address) ? longestDial(direct) : direct
 
 /** Wraps a transport factory so that each dial has its address's timeout. */
-export const inTime = (create: TransportFactory, direct: number): TransportFactory => (components) => {
+export const withDialTimeout = (create: TransportFactory, direct: number): TransportFactory => (components) => {
   const transport = create(components)
   const dial = transport.dial.bind(transport)
   transport.dial = async (address, options) =>

@@ -16,7 +16,7 @@ import { DialError, DifferentSecretError, NotStartedError } from '../errors.ts'
 import type { SecretWatch } from '../pnet/wrong-secret.ts'
 import { relayHop } from '../relay-reservations.ts'
 import { dialTime, longestDial } from './dial-timeout.ts'
-import { isName } from './dns-addresses.ts'
+import { isDnsaddr } from './dns-addresses.ts'
 
 /**
  * Timeout of each WebRTC attempt, in ms. About one in eight first attempts fails regardless of the timeout, and the
@@ -154,8 +154,8 @@ export class Dialler {
       return connection?.limits === undefined ? connection : undefined
     }
     // libp2p fails a whole dial if one /dnsaddr name does not resolve, so those get their own attempt.
-    const direct = await attempt(near.filter((address) => !isName(address)), this.#timeout)
-      ?? await attempt(near.filter(isName), this.#timeout) ?? unlimited()
+    const direct = await attempt(near.filter((address) => !isDnsaddr(address)), this.#timeout)
+      ?? await attempt(near.filter(isDnsaddr), this.#timeout) ?? unlimited()
     if (direct !== undefined) return direct
     const webRtc = addresses.filter(isWebRtc)
     for (const time of webRtcAttempts) {
@@ -166,7 +166,7 @@ export class Dialler {
       // Without a relay that knows the peer, further attempts would fail too.
       if (fallback === undefined || this.#stop.signal.aborted) break
       // Between two NATs every attempt fails, so requests use the relay in the meantime.
-      connections.settleFor(fallback)
+      connections.useRelayed(fallback)
     }
     const last = relayed()
       ?? await attempt(
@@ -178,7 +178,7 @@ export class Dialler {
       throw failures.length === 0 ? new Error('no address is known') : new AggregateError(failures)
     }
     if (last.limits !== undefined) {
-      connections.settleFor(last)
+      connections.useRelayed(last)
       // Upgrade attempts may have ended if a direct connection existed in the meantime.
       this.#startUpgrade(last)
     }

@@ -25,7 +25,7 @@ export const resolverOf = (dns?: MultiaddrResolveOptions['dns']): NameResolver =
   })
 
 /** Returns true for a `/dnsaddr` address. */
-export const isName = (address: Multiaddr): boolean => address.getComponents()[0]?.name === 'dnsaddr'
+export const isDnsaddr = (address: Multiaddr): boolean => address.getComponents()[0]?.name === 'dnsaddr'
 
 /**
  * Replaces each `/dnsaddr` address with the addresses it resolves to. Names that fail are omitted and reported to
@@ -38,7 +38,7 @@ export async function resolveNames (
   depth = 0
 ): Promise<readonly Multiaddr[]> {
   const lists = await Promise.all(addresses.map(async (address) => {
-    if (!isName(address)) return [address]
+    if (!isDnsaddr(address)) return [address]
     if (depth === depthLimit) return []
     try {
       const found = await resolve(address, options)

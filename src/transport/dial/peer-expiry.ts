@@ -4,7 +4,7 @@ import type { PeerId } from '@libp2p/interface'
 /** How long a peer may be disconnected before it expires, in ms. */
 const maxAbsence = 7 * 86_400_000
 
-export class Absences {
+export class PeerExpiry {
   /** Monotonic clock, in ms. */
   readonly #now: () => number
   /** When each peer was last connected or, if it never was, first became known. */
@@ -19,7 +19,7 @@ export class Absences {
    * Returns the known peers that have expired. If no peer is connected, this peer is assumed to be the one offline and
    * none expire.
    */
-  long (known: readonly PeerId[], connected: readonly PeerId[]): ReadonlySet<string> {
+  expired (known: readonly PeerId[], connected: readonly PeerId[]): ReadonlySet<string> {
     const now = this.#now()
     const names = new Set(connected.map(String))
     const seen = new Map(

@@ -11,17 +11,17 @@ import { InvalidConfigError } from '../../errors.ts'
 import { peerOf, withPeer } from '../addresses.ts'
 import { BandwidthCounter } from '../bandwidth.ts'
 import { Connections } from '../connections.ts'
-import { Seeker } from '../dial/auto-dial.ts'
+import { AutoDialer } from '../dial/auto-dial.ts'
 import { Dialler } from '../dial/dialler.ts'
-import { Absences } from '../dial/peer-expiry.ts'
+import { PeerExpiry } from '../dial/peer-expiry.ts'
 import type { Libp2pComponents, Libp2pTransportOptions } from '../libp2p-options.ts'
 import { SecretWatch } from '../pnet/wrong-secret.ts'
 import { RetainedAddresses } from '../retained-addresses.ts'
 import type { AddressBook, ByteStream, KnownPeer, PubSub, StreamHandlerOptions, Transport } from '../transport.ts'
-import type { MemberNode } from './node.ts'
+import type { PeerNode } from './node.ts'
 import { createNode } from './node.ts'
 import { leftoverTimers } from './patches/leftover-timers.ts'
-import { Misconduct } from './peer-bans.ts'
+import { PeerBans } from './peer-bans.ts'
 import { GossipPubSub } from './pubsub.ts'
 import { StreamWatch } from './stream-limits.ts'
 import { Libp2pByteStream } from './stream.ts'
@@ -55,7 +55,7 @@ export async function createLibp2pTransport (
   const log = components.logger.forComponent('cluster')
   const clock = components.clock ?? systemClock
   const watch = new SecretWatch(clock, log)
-  const misconduct = new Misconduct({ log })
+  const misconduct = new PeerBans({ log })
   const discoveries: PeerDiscovery[] = []
   const peerDiscovery = components.peerDiscovery?.map((create) => (parts: Parameters<typeof create>[0]) => {
     const discovery = create(parts)
@@ -70,7 +70,7 @@ export async function createLibp2pTransport (
 
 interface NodeTransportComponents {
   readonly watch: SecretWatch
-  readonly misconduct: Misconduct
+  readonly misconduct: PeerBans
   /** Listened to directly because they report every sighting of a peer, whereas the node only reports new peers. */
   readonly discoveries: readonly PeerDiscovery[]
   readonly log: Logger
@@ -86,13 +86,13 @@ class NodeTransport implements Libp2pTransport {
   readonly #connections: Connections
   readonly #counters: BandwidthCounter
   readonly #watch: SecretWatch
-  readonly #bans: Misconduct
+  readonly #bans: PeerBans
   readonly #streams: StreamWatch
   readonly #log: Logger
   readonly #dialler: Dialler
-  readonly #autoDialer: Seeker
+  readonly #autoDialer: AutoDialer
   readonly #retained: RetainedAddresses
-  readonly #expiry = new Absences()
+  readonly #expiry = new PeerExpiry()
   /** Peers that were connected or explicitly added, as opposed to only discovered on the local network. */
   readonly #named = new LruMap<string, true>(1000)
   /** Removed peers. The DHT may put their addresses back into the peer store. */
@@ -101,7 +101,7 @@ class NodeTransport implements Libp2pTransport {
   readonly #clearTimers: () => void
 
   constructor (
-    node: MemberNode,
+    node: PeerNode,
     options: Libp2pTransportOptions,
     { watch, misconduct, discoveries, log, clock }: NodeTransportComponents
   ) {
@@ -122,7 +122,7 @@ class NodeTransport implements Libp2pTransport {
       grace: options.gracePeriod ?? 120_000
     }, clock)
     const dialler = new Dialler({ node, connections, watch, clock, log }, options.dialTimeout ?? 3000)
-    const seeker = new Seeker({
+    const seeker = new AutoDialer({
       self: node.peerId,
       connectedPeers: () => connections.peers(),
       connect: async (peer, abort) => await dialler.dial(peer, abort),
@@ -138,7 +138,7 @@ class NodeTransport implements Libp2pTransport {
       },
       neighbours: () => connections.peers().flatMap((peer) => connections.to(peer) ?? []),
       heard: (peer) => {
-        seeker.heard(peer)
+        seeker.onAuthor(peer)
       }
     })
     this.#streams = streams
@@ -148,7 +148,7 @@ class NodeTransport implements Libp2pTransport {
     this.#listen(node, discoveries)
   }
 
-  #listen (node: MemberNode, discoveries: readonly PeerDiscovery[]): void {
+  #listen (node: PeerNode, discoveries: readonly PeerDiscovery[]): void {
     this.#bans.onRefused((peer) => {
       for (const connection of node.getConnections(peer)) connection.abort(new Error('this peer misbehaves'))
     })
@@ -229,7 +229,7 @@ class NodeTransport implements Libp2pTransport {
   async known (): Promise<readonly KnownPeer[]> {
     const { peerStore } = this.node
     const peers = (await peerStore.all()).filter(({ id }) => !id.equals(this.peerId))
-    const absent = this.#expiry.long(peers.map(({ id }) => id), this.#connections.peers())
+    const absent = this.#expiry.expired(peers.map(({ id }) => id), this.#connections.peers())
     const away = new Set([...absent, ...this.#forgotten.keys()])
     await Promise.all(peers.map(async ({ id }) => {
       if (!away.has(id.toString())) return
@@ -319,8 +319,8 @@ class NodeTransport implements Libp2pTransport {
   }
 
   forgetPauses (): void {
-    this.#autoDialer.forgetPauses()
-    this.#watch.forgetPauses()
+    this.#autoDialer.resetBackoff()
+    this.#watch.resetBackoff()
   }
 
   bandwidth (): ReturnType<BandwidthCounter['snapshot']> {
@@ -342,7 +342,7 @@ class NodeTransport implements Libp2pTransport {
   }
 
   /** Retries identify, which libp2p runs only once per connection. A peer that timed out would never join pubsub. */
-  #identify ({ identify, pubsub }: MemberNode['services']): void {
+  #identify ({ identify, pubsub }: PeerNode['services']): void {
     const identified = new Set(pubsub.getPeers().map(String))
     for (const peer of this.#connections.peers()) {
       const connection = identified.has(peer.toString()) ? undefined : this.#connections.to(peer)

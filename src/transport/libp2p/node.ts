@@ -12,7 +12,7 @@ import type { Libp2p } from 'libp2p'
 import { createLibp2p } from 'libp2p'
 import { hiddenBy, listenOrder } from '../addresses.ts'
 import { DialOrder } from '../dial/dial-order.ts'
-import { inTime, longestDial } from '../dial/dial-timeout.ts'
+import { longestDial, withDialTimeout } from '../dial/dial-timeout.ts'
 import type { Libp2pComponents, Libp2pTransportOptions } from '../libp2p-options.ts'
 import { parseSecret } from '../pnet/secret.ts'
 import type { SecretWatch } from '../pnet/wrong-secret.ts'
@@ -21,7 +21,7 @@ import { relayReservations } from '../relay-reservations.ts'
 import { Membership } from '../webrtc/membership.ts'
 import { boundDatastore } from './patches/bounded-datastore.ts'
 import { muxer } from './patches/yamux-window.ts'
-import type { Misconduct } from './peer-bans.ts'
+import type { PeerBans } from './peer-bans.ts'
 import { gossipOptions } from './pubsub.ts'
 
 /** Maximum receive window and read buffer size of one stream, in bytes. */
@@ -29,14 +29,14 @@ const streamWindow = 2_097_152
 const streamBuffer = 8_388_608
 const day = 86_400_000
 
-export type MemberNode = Libp2p<{ pubsub: GossipSub, identify: Identify }>
+export type PeerNode = Libp2p<{ pubsub: GossipSub, identify: Identify }>
 
 /** Creates the node without starting it. */
 export async function createNode (
   components: Libp2pComponents,
   options: Libp2pTransportOptions,
-  { watch, misconduct }: { readonly watch: SecretWatch, readonly misconduct: Pick<Misconduct, 'isRefused'> }
-): Promise<MemberNode> {
+  { watch, misconduct }: { readonly watch: SecretWatch, readonly misconduct: Pick<PeerBans, 'isRefused'> }
+): Promise<PeerNode> {
   const secret = parseSecret(options.secret)
   const previous = (options.previousSecrets ?? []).flatMap((text) => parseSecret(text) ?? [])
   const { announce = [], noAnnounce = [], highWater = 400, dialTimeout = 3000, agentVersion = 'pinswarm' } = options
@@ -56,7 +56,7 @@ export async function createNode (
       announceFilter: (addresses) => addresses.filter((address) => !hidden(address))
     },
     transports: [...components.transports, circuitRelayTransport()].map((create) =>
-      order.watch(inTime(members.guard(create), dialTimeout))
+      order.watch(withDialTimeout(members.guard(create), dialTimeout))
     ),
     connectionEncrypters: [noise(components.noiseCrypto === undefined ? {} : { crypto: components.noiseCrypto })],
     streamMuxers: [

@@ -10,14 +10,14 @@ import { LruMap } from '../../collections/bounded-map.ts'
 import type { Logger } from '../../component.ts'
 import { peerKey } from '../peer-key.ts'
 
-export interface MisconductComponents {
+export interface PeerBansComponents {
   readonly log: Logger
   /** Monotonic clock, in ms. @default performance.now */
   readonly now?: (() => number) | undefined
 }
 
 /** Number of points at which a peer is banned. */
-export const misconductLimit = 100
+export const banThreshold = 100
 /** Half-life of penalty points, in ms. */
 const halfLife = 60_000
 /** Duration of the first ban, in ms. It doubles with each further ban. */
@@ -35,15 +35,15 @@ interface Record {
   refusals: number
 }
 
-export class Misconduct {
-  readonly #components: MisconductComponents
+export class PeerBans {
+  readonly #components: PeerBansComponents
   readonly #now: () => number
   readonly #records = new LruMap<string, Record>(maxPeers)
   readonly #lines: TokenBucket
   #suppressed = 0
   #onBanned: ((peer: PeerId) => void) | undefined
 
-  constructor (components: MisconductComponents) {
+  constructor (components: PeerBansComponents) {
     this.#components = components
     this.#now = components.now ?? (() => performance.now())
     this.#lines = new TokenBucket(lines, this.#now)
@@ -73,7 +73,7 @@ export class Misconduct {
     record.points = record.points * 2 ** ((record.at - now) / halfLife) + points
     record.at = now
     this.#records.set(name, record)
-    if (record.points < misconductLimit) return
+    if (record.points < banThreshold) return
     const length = backoffTime(++record.refusals, minBan, maxBan)
     record.points = 0
     record.refusedUntil = now + length

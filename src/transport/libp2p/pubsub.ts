@@ -99,7 +99,7 @@ interface Internals {
 }
 
 /** Private gossipsub properties that are used to reopen an outbound stream. */
-export const speakingMembers = ['streamsOutbound', 'createOutboundStream'] as const
+export const outboundMembers = ['streamsOutbound', 'createOutboundStream'] as const
 
 const plain = ({ from, topic, data }: SignedMessage): PubSubMessage => ({ from, topic, data })
 
@@ -121,7 +121,7 @@ export class GossipPubSub implements PubSub {
     log: Logger,
     { heard, isRefused, penalize, clock, onBytes, neighbours }: GossipPolicy
   ) {
-    needMembers('@libp2p/gossipsub', gossip, speakingMembers)
+    needMembers('@libp2p/gossipsub', gossip, outboundMembers)
     this.#gossip = gossip
     this.#log = log
     this.#policy = { isRefused }
@@ -191,7 +191,10 @@ export class GossipPubSub implements PubSub {
   /** Calls `listener` for each current and future subscriber of the topic. Returns a function that removes it. */
   onHearer (topic: string, listener: (peer: PeerId) => void): () => void {
     const onChange = ({ detail: { peerId, subscriptions } }: CustomEvent<SubscriptionChangeData>): void => {
-      if (subscriptions.some((change) => change.subscribe && change.topic === topic) && this.#guard.mayCome(peerId)) {
+      if (
+        subscriptions.some((change) => change.subscribe && change.topic === topic)
+        && this.#guard.allowsSubscribe(peerId)
+      ) {
         listener(peerId)
       }
     }

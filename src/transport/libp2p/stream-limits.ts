@@ -1,7 +1,7 @@
 /** Limits the buffered bytes, streams and connections that each peer can hold on this one. */
 import type { Connection, PeerId, Stream } from '@libp2p/interface'
 import type { StreamLimits } from '../libp2p-options.ts'
-import { misconductLimit } from './peer-bans.ts'
+import { banThreshold } from './peer-bans.ts'
 import { unreadBytes } from './stream.ts'
 
 export interface StreamWatchComponents {
@@ -45,11 +45,11 @@ export class StreamWatch {
     const now = this.#now()
     if (now - this.#checkedAt < interval) return
     this.#checkedAt = now
-    this.look()
+    this.check()
   }
 
   /** Checks all peers and disconnects those that exceed a limit. */
-  look (): void {
+  check (): void {
     const { penalize } = this.#components
     const { bytes, bytesPerPeer, streamsPerPeer, connectionsPerPeer } = this.#limits
     const usages = [...this.#usages().values()].sort((one, other) => other.bytes - one.bytes)
@@ -68,7 +68,7 @@ export class StreamWatch {
         : undefined
       if (offence === undefined) continue
       all -= usage.bytes
-      penalize(usage.peer, offence, misconductLimit)
+      penalize(usage.peer, offence, banThreshold)
     }
   }
 

@@ -24,7 +24,7 @@ export class KeyStream {
     this.#nonce = nonce
     this.#position = position
     this.#salsa = salsa
-    this.#words = firstWords(key, nonce)
+    this.#words = initialState(key, nonce)
   }
 
   /** Returns the XORed bytes in a new array. */
@@ -67,7 +67,7 @@ const at = (list: Uint32Array, index: number): number => list[index] ?? 0
 /**
  * Returns the initial 16-word Salsa20 state, with a subkey derived from the key and the first 16 bytes of the nonce.
  */
-export function firstWords (key: Uint8Array, nonce: Uint8Array): Uint32Array {
+export function initialState (key: Uint8Array, nonce: Uint8Array): Uint32Array {
   const subkey = new Uint32Array(8)
   hsalsa(sigma, words(key), words(nonce.subarray(0, 16)), subkey)
   const rest = words(nonce.subarray(16))

@@ -154,7 +154,7 @@ class ProtectedConnection extends AbstractMultiaddrConnection {
       this.#receive(bytes)
       return
     }
-    const choice = this.#choice.hear(bytes)
+    const choice = this.#choice.push(bytes)
     this.#held = [...this.#held, bytes]
     if (choice.state === 'open') return
     const held = this.#held

@@ -31,7 +31,7 @@ export class SecretChoice {
   }
 
   /** Processes received bytes. Always checks every byte against every secret to avoid a timing side channel. */
-  hear (bytes: Uint8Array): Choice {
+  push (bytes: Uint8Array): Choice {
     const part = bytes.subarray(0, opening.byteLength - this.#received)
     for (const candidate of this.#candidates) {
       let difference = 0
@@ -63,7 +63,7 @@ export interface AttemptOptions {
 }
 
 /** Dials with each secret in order until the remote peer accepts one. */
-export async function dialInTurn<T> (
+export async function dialWithSecrets<T> (
   secrets: readonly Uint8Array[],
   dial: (attempt: SecretAttempt | undefined) => Promise<T>,
   signal: AbortSignal | undefined

@@ -66,7 +66,7 @@ export class SecretWatch {
   }
 
   /** Clears all backoffs after a network change, since the addresses may now belong to other hosts. */
-  forgetPauses (): void {
+  resetBackoff (): void {
     this.#backoff.clear()
     this.#refused.clear()
   }

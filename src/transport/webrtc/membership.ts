@@ -16,7 +16,7 @@ import { DifferentSecretError, MemberProofError } from '../errors.ts'
 import type { Libp2pComponents } from '../libp2p-options.ts'
 import { connectionProtector } from '../pnet/protector.ts'
 import type { AttemptOptions, SecretAttempt } from '../pnet/secret-choice.ts'
-import { dialInTurn } from '../pnet/secret-choice.ts'
+import { dialWithSecrets } from '../pnet/secret-choice.ts'
 import type { SecretWatch } from '../pnet/wrong-secret.ts'
 import { ChannelConnection } from './channel-connection.ts'
 import type { PeerConnection } from './data-channel.ts'
@@ -100,7 +100,7 @@ export class Membership {
       const createListener = transport.createListener.bind(transport)
       // Some transports forward the options and others the upgrader, so pass the secret through both.
       transport.dial = async (address, options) =>
-        await dialInTurn(this.#secrets, async (secretAttempt) => {
+        await dialWithSecrets(this.#secrets, async (secretAttempt) => {
           const attempt: AttemptOptions = secretAttempt === undefined ? {} : { secretAttempt }
           return await dial(address, {
             ...options,

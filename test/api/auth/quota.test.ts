@@ -2,7 +2,7 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import type { AddOptions } from '../../../src/adder/adder.ts'
-import { granted } from '../../../src/api/auth/scoped-cluster.ts'
+import { scopedCluster } from '../../../src/api/auth/scoped-cluster.ts'
 import type { Cluster } from '../../../src/cluster/cluster.ts'
 import { defaultPinOptions } from '../../../src/pin/pin.ts'
 import { file } from '../../adder/fake-cluster.ts'
@@ -18,7 +18,7 @@ it('enforces the quota for a burst of queued pins', async () => {
   const cluster = new TestCluster()
   const { peer } = cluster.create({ crdt: { batching: { maxBatchSize: 100, maxBatchAge: 5_000 } } })
   await cluster.start()
-  const ana = granted(peer, { owner: 'ana', scopes: ['pin'], maxPins: 2 })
+  const ana = scopedCluster(peer, { owner: 'ana', scopes: ['pin'], maxPins: 2 })
   const answers = []
   for (let number = 1; number <= 5; number++) {
     answers.push(await ana.pin(testCid(number)).then(() => 'queued', (error: unknown) => (error as Error).message))
@@ -48,7 +48,7 @@ it('counts every pin of an upload, and creates none if they would exceed the quo
   const cluster = new TestCluster()
   const { peer } = cluster.create()
   await cluster.start()
-  const ana = granted(peer, { owner: 'ana', scopes: ['pin'], maxPins: 2 })
+  const ana = scopedCluster(peer, { owner: 'ana', scopes: ['pin'], maxPins: 2 })
   await expect(upload(ana, ['a', 'b', 'c'])).rejects.toThrow(refusal)
   expect(peer.pinCount()).toBe(0)
   // A sharded add creates three pins: a shard, the cluster DAG and the root.
@@ -66,7 +66,7 @@ it('counts uploads whose pins are still queued', async () => {
   const cluster = new TestCluster()
   const { peer } = cluster.create({ crdt: { batching: { maxBatchSize: 100, maxBatchAge: 5_000 } } })
   await cluster.start()
-  const ana = granted(peer, { owner: 'ana', scopes: ['pin'], maxPins: 2 })
+  const ana = scopedCluster(peer, { owner: 'ana', scopes: ['pin'], maxPins: 2 })
   for (const name of ['a', 'b']) await upload(ana, [name])
   await expect(upload(ana, ['c'])).rejects.toThrow(refusal)
   expect(peer.pinCount()).toBe(0)
@@ -85,7 +85,7 @@ it("assigns an update of another owner's pin to the token's owner and counts it 
     replicationFactorMin: 1,
     replicationFactorMax: 1
   })
-  const ana = granted(peer, { owner: 'ana', scopes: ['pin'], maxPins: 2 })
+  const ana = scopedCluster(peer, { owner: 'ana', scopes: ['pin'], maxPins: 2 })
   const copy = await ana.pin(testCid(1), { pinUpdate: theirs.cid })
   expect(copy).toMatchObject({
     name: 'theirs',
@@ -121,7 +121,7 @@ it('never exceeds the quota or leaks a slot in any sequence of pins and unpins',
         const { peer } = cluster.create({ crdt: { batching: { maxBatchSize, maxBatchAge: 500 } } })
         try {
           await cluster.start()
-          const ana = granted(peer, { owner: 'ana', scopes: ['pin', 'unpin'], maxPins: 2 })
+          const ana = scopedCluster(peer, { owner: 'ana', scopes: ['pin', 'unpin'], maxPins: 2 })
           const pinned = new Set<string>()
           let most = 0
           peer.addEventListener('pin:added', ({ detail }) => {

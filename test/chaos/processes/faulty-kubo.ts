@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
 import type { KuboAnswer } from '../../kubo/pins.ts'
 import { answerOf, refusal } from '../../kubo/pins.ts'
-import { kuboStandIn } from '../../kubo/stand-in.ts'
+import { mockKubo } from '../../kubo/stand-in.ts'
 
 export type KuboFault = 'none' | 'hangs' | 'slow' | 'fails' | 'lies'
 
@@ -37,7 +37,7 @@ export async function startFaultyKubo (random: () => number): Promise<FaultyKubo
     return await injectFault().then(() => undefined, (error: Error) => refusal(error.message))
   }
 
-  const { server, pins } = kuboStandIn({ walk: injectFault, before })
+  const { server, pins } = mockKubo({ walk: injectFault, before })
   server.listen(0, '127.0.0.1')
   await once(server, 'listening')
   return {

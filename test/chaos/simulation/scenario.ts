@@ -39,16 +39,16 @@ export class Dice {
 }
 
 /** The current network conditions, which change during a run. */
-export interface Weather {
+export interface NetworkConditions {
   latency: readonly [number, number]
   loss: number
   duplicate: number
   chunkSize: readonly [number, number]
 }
 
-export const calm = (): Weather => ({ latency: [0, 0], loss: 0, duplicate: 0, chunkSize: [65_536, 65_536] })
+export const calm = (): NetworkConditions => ({ latency: [0, 0], loss: 0, duplicate: 0, chunkSize: [65_536, 65_536] })
 
-export const drawWeather = (dice: Dice): Weather => ({
+export const drawConditions = (dice: Dice): NetworkConditions => ({
   latency: dice.of([[0, 0], [1, 20], [5, 400], [50, 3_000]] as const),
   loss: dice.of([0, 0, 0.1, 0.5, 1]),
   duplicate: dice.of([0, 0.3]),

@@ -83,7 +83,7 @@ export class SimMember {
   }
 
   /** The disk write position that certainly covers everything acknowledged so far. */
-  get promise (): number {
+  get durableMark (): number {
     return this.isBatching ? Infinity : this.isSyncing ? this.disk.syncedMark : this.disk.mark
   }
 
@@ -123,7 +123,7 @@ export class SimMember {
     return mark
   }
 
-  async buried (): Promise<void> {
+  async cleanedUp (): Promise<void> {
     await this.#cleanup
   }
 

@@ -7,7 +7,7 @@ import { createMemoryNetwork, type MemoryNetwork } from '../../doubles/memory-ne
 import { Ledger } from '../ledger.ts'
 import type { Outcome } from '../outcome.ts'
 import type { IpfsFault } from './faulty-ipfs.ts'
-import { calm, Dice, drawScenario, drawWeather, type Scenario, type Weather } from './scenario.ts'
+import { calm, Dice, drawConditions, drawScenario, type NetworkConditions, type Scenario } from './scenario.ts'
 import { SimMember } from './sim-member.ts'
 
 /** Errors that guarantee that nothing was changed. */
@@ -23,7 +23,7 @@ class Simulation {
   readonly #dice: Dice
   readonly #scenario: Scenario
   readonly #clock = new ManualClock()
-  readonly #weather: Weather
+  readonly #weather: NetworkConditions
   readonly #network: MemoryNetwork
   readonly #members: readonly SimMember[]
   readonly #ledger = new Ledger()
@@ -36,7 +36,7 @@ class Simulation {
     const dice = new Dice(seed)
     this.#dice = dice
     this.#scenario = drawScenario(dice)
-    const weather = drawWeather(dice)
+    const weather = drawConditions(dice)
     this.#weather = weather
     const network = new Dice(seed + 0x10000).number
     this.#network = createMemoryNetwork({
@@ -196,7 +196,7 @@ class Simulation {
         return
       }
       case 'weather':
-        Object.assign(this.#weather, drawWeather(dice))
+        Object.assign(this.#weather, drawConditions(dice))
         this.#note(`weather ${JSON.stringify(this.#weather)}`)
         return
       case 'disk':
@@ -273,7 +273,7 @@ class Simulation {
       if (value === undefined) await peer.unpin(cid)
       else await peer.pin(cid, { ...options, name: value, metadata: { value } })
       if (life.isDead) this.#ledger.doubt(operation)
-      else this.#ledger.acknowledge(operation, member.promise)
+      else this.#ledger.acknowledge(operation, member.durableMark)
     } catch (error) {
       if (!life.isDead && error instanceof Error && refusals.has(error.name)) this.#ledger.refuse(operation)
       else this.#ledger.doubt(operation)
@@ -375,7 +375,7 @@ class Simulation {
       member.life.resume()
       member.ipfs.fault = 'none'
       await member.stop()
-      await member.buried()
+      await member.cleanedUp()
     }))
     let stopped = false
     this.#spawn(

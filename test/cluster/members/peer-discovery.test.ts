@@ -4,7 +4,7 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
 import { describe, expect, it } from 'vitest'
 import type { PeerContext } from '../../../src/cluster/components.ts'
-import { Introductions } from '../../../src/cluster/members/peer-discovery.ts'
+import { PeerDiscovery } from '../../../src/cluster/members/peer-discovery.ts'
 import { silentLogger } from '../../../src/component.ts'
 import type { Metric } from '../../../src/monitor/metric.ts'
 import { ManualClock, testPeer } from '../../contract/values.ts'
@@ -53,8 +53,8 @@ function setUp (
         return { clusterPeersAddresses: [...options.members, testPeer(55)].map(addressOf) }
       }
     }
-  } as unknown as ConstructorParameters<typeof Introductions>[0] & PeerContext
-  const introductions = new Introductions(parts, {
+  } as unknown as ConstructorParameters<typeof PeerDiscovery>[0] & PeerContext
+  const introductions = new PeerDiscovery(parts, {
     remember: async (addresses) => {
       remembered.push(...addresses.map(String))
     }

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { standInInfo } from '../../../src/cluster/status/pin-infos.ts'
+import { placeholderInfo } from '../../../src/cluster/status/pin-infos.ts'
 import { StatusService } from '../../../src/cluster/status/status.ts'
 import { silentLogger, systemClock } from '../../../src/component.ts'
 import { cidKey } from '../../../src/pin/keys.ts'
@@ -17,7 +17,7 @@ async function* infos (): AsyncGenerator<readonly PinInfo[]> {
   for (let from = 0; from < count; from += 1000) {
     yield await Promise.resolve(
       cids.slice(from, from + 1000).map((cid) =>
-        standInInfo(cid, { peer: other, ping: undefined, status: 'pinned', now: 0 })
+        placeholderInfo(cid, { peer: other, ping: undefined, status: 'pinned', now: 0 })
       )
     )
   }

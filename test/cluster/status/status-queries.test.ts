@@ -1,8 +1,8 @@
 import type { CID } from 'multiformats/cid'
 import { expect, test } from 'vitest'
 import { MemberVersions } from '../../../src/cluster/members/versions.ts'
-import { standInInfo } from '../../../src/cluster/status/pin-infos.ts'
-import { Questions } from '../../../src/cluster/status/status-queries.ts'
+import { placeholderInfo } from '../../../src/cluster/status/pin-infos.ts'
+import { StatusQueries } from '../../../src/cluster/status/status-queries.ts'
 import { silentLogger } from '../../../src/component.ts'
 import type { PinInfo } from '../../../src/pin/pin-info.ts'
 import { testPin } from '../../contract/consensus.ts'
@@ -10,7 +10,13 @@ import { ManualClock, testCid, testPeer } from '../../contract/values.ts'
 
 const [self, member] = [testPeer(1), testPeer(2)]
 const infoFor = (cid: CID): PinInfo =>
-  standInInfo(testPin(0, {}), { peer: testPeer(9), ping: undefined, status: 'pinned', now: 0, error: cid.toString() })
+  placeholderInfo(testPin(0, {}), {
+    peer: testPeer(9),
+    ping: undefined,
+    status: 'pinned',
+    now: 0,
+    error: cid.toString()
+  })
 
 /** Queries three pins on a mock pinswarm peer that responds with `answers`. */
 async function ask (answers: (cids: readonly CID[]) => readonly PinInfo[]) {
@@ -38,10 +44,10 @@ async function ask (answers: (cids: readonly CID[]) => readonly PinInfo[]) {
       peerset: { peers: async () => [self, member] },
       log: { pinset: { get: async (cid: CID) => ({ ...testPin(0), cid }) } }
     }
-  } as unknown as ConstructorParameters<typeof Questions>[0]
+  } as unknown as ConstructorParameters<typeof StatusQueries>[0]
   const lost = new Map<string, unknown>()
   const cids = [1, 2, 3].map(testCid)
-  const infos = await new Questions(parts, new MemberVersions(parts)).many(cids, {}, lost)
+  const infos = await new StatusQueries(parts, new MemberVersions(parts)).many(cids, {}, lost)
   expect(infos.map(({ cid }) => cid.toString())).toEqual(cids.map(String))
   return {
     calls,

@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { Upkeep } from '../../../src/cluster/tasks/maintenance.ts'
+import { Maintenance } from '../../../src/cluster/tasks/maintenance.ts'
 import { silentLogger } from '../../../src/component.ts'
 import { closestAmong } from '../../../src/pin/distance.ts'
 import { pinWith } from '../../../src/pin/pin.ts'
@@ -304,7 +304,7 @@ describe('recovery', () => {
       connector,
       clock,
       tracker,
-      upkeep: new Upkeep(parts as unknown as ConstructorParameters<typeof Upkeep>[0], { recoveredAtOnce: 3 }),
+      upkeep: new Maintenance(parts as unknown as ConstructorParameters<typeof Maintenance>[0], { recoveredAtOnce: 3 }),
       calls: (): number => connector.calls.filter((call) => call.startsWith('pin ')).length
     }
   }

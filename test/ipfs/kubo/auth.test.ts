@@ -1,7 +1,7 @@
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect, it } from 'vitest'
 import { silentLogger } from '../../../src/component.ts'
-import { kuboLogin } from '../../../src/ipfs/kubo/auth.ts'
+import { kuboAuthHeader } from '../../../src/ipfs/kubo/auth.ts'
 import type { KuboRequest } from '../../../src/ipfs/kubo/http.ts'
 import { KuboConnector } from '../../../src/ipfs/kubo/kubo.ts'
 
@@ -20,7 +20,7 @@ it.each([
   ['a\nb', undefined],
   ['bearer:\u00fc', undefined]
 ])('converts the secret %j to the header %j', (secret, header) => {
-  expect(kuboLogin(secret)).toBe(header)
+  expect(kuboAuthHeader(secret)).toBe(header)
 })
 
 const refusing = async (

@@ -1,6 +1,6 @@
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect, it } from 'vitest'
-import { invitationByNames } from '../../../node/apis/invitation.ts'
+import { resolvedInvitation } from '../../../node/apis/invitation.ts'
 import { readInvitation } from '../../../node/commands/service/join/invitation-text.ts'
 import { configuredAddresses } from '../../../node/commands/service/join/join-links.ts'
 import { defaultConfig } from '../../../src/config/config.ts'
@@ -21,7 +21,9 @@ it('resolves announced dnsaddr names for join links, because a page cannot resol
     return [found]
   }
   const announcing = { ...config, cluster: { ...config.cluster, announceMultiaddress: [name] } }
-  expect((await invitationByNames(announcing, self, [name], resolve)).addresses.map(String)).toEqual([found.toString()])
+  expect((await resolvedInvitation(announcing, self, [name], resolve)).addresses.map(String)).toEqual([
+    found.toString()
+  ])
   expect(new Set(asked)).toEqual(new Set([name.toString()]))
   // The `invite` command uses this function while the peer is stopped.
   expect((await configuredAddresses(announcing, self, {}, resolve)).map(String)).toEqual([found.toString()])
@@ -31,8 +33,8 @@ it('keeps addresses that need no lookup, and omits names that do not resolve', a
   const refuse = async (): Promise<never> => {
     throw new Error('no such name')
   }
-  expect((await invitationByNames(config, self, [found], refuse)).addresses.map(String)).toEqual([found.toString()])
-  expect((await invitationByNames(config, self, [name, found], refuse)).addresses.map(String)).toEqual([
+  expect((await resolvedInvitation(config, self, [found], refuse)).addresses.map(String)).toEqual([found.toString()])
+  expect((await resolvedInvitation(config, self, [name, found], refuse)).addresses.map(String)).toEqual([
     found.toString()
   ])
 })

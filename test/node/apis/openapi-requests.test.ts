@@ -5,7 +5,7 @@ import { openApiOf } from '../../../src/api/openapi/document.ts'
 import { encodeJson } from '../../../src/encoding/go/json.ts'
 import { serverEndpoints } from '../../api/server-endpoints.ts'
 import type { OpenApi } from '../../contract/described-answers.ts'
-import { DescribedAnswers } from '../../contract/described-answers.ts'
+import { ResponseValidator } from '../../contract/described-answers.ts'
 import { operationsOf, requestsTo } from '../../contract/openapi-requests.ts'
 import { multipart, upload } from '../../contract/rest-api-cases.ts'
 import type { PeerProcess } from '../../processes.ts'
@@ -54,7 +54,7 @@ describe('requests generated from the OpenAPI document, sent to a daemon', () =>
     expect(await (await fetch(`${peer.base}/openapi.json`)).json()).toEqual(description)
   })
 
-  const described = new DescribedAnswers(description)
+  const described = new ResponseValidator(description)
   test.each(operationsOf(description))('%s %s', async (template, method, operation) => {
     await fc.assert(
       fc.asyncProperty(requestsTo(template, method, operation, fc.constantFrom(...roots)), async (request) => {

@@ -14,7 +14,7 @@ import { createApi } from '../../../src/api/api.ts'
 import { silentLogger } from '../../../src/component.ts'
 import { MemoryCluster } from '../../api/memory-cluster.ts'
 import { cid, multipart, upload } from '../../contract/rest-api-cases.ts'
-import type { OpenWay } from '../../contract/rest-api.ts'
+import type { OpenApiTransport } from '../../contract/rest-api.ts'
 import { restApiContract } from '../../contract/rest-api.ts'
 import { ask } from '../http/ask.ts'
 import { certificate } from '../http/certificate.ts'
@@ -34,7 +34,7 @@ const over =
   (
     options: () => Partial<HttpServerOptions> & { readonly listen: readonly string[] },
     where: (address: string) => RequestOptions
-  ): OpenWay =>
+  ): OpenApiTransport =>
   async (api) => {
     const settings = options()
     const server = createHttpServer(

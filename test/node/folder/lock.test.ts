@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { lockFolder } from '../../../node/folder/lock.ts'
 import { processStart } from '../../../node/system/process-start.ts'
-import { alone, canBeAlone } from '../../namespace.ts'
+import { hasNamespaces, inNamespace } from '../../namespace.ts'
 
 let folder = ''
 beforeEach(async () => {
@@ -78,7 +78,7 @@ test('without a recorded start time, a process younger than the lock file is not
   await (await lockFolder(folder)).release()
 })
 
-test.runIf(canBeAlone)(
+test.runIf(hasNamespaces)(
   'a lock from an earlier boot is stale, even if /proc hides the process that now has its ID',
   () => {
     const path = join(folder, 'cluster.lock')
@@ -86,7 +86,7 @@ test.runIf(canBeAlone)(
     const take = `const { lockFolder } = await import(${
       JSON.stringify(join(import.meta.dirname, '../../../node/folder/lock.ts'))
     }); await (await lockFolder(${JSON.stringify(folder)})).release()`
-    const [program, ...args] = alone([
+    const [program, ...args] = inNamespace([
       'sh',
       '-c',
       `mount -t tmpfs tmpfs /proc/${process.pid} && exec "$0" "$@"`,

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { shownUrl } from '../../../node/http/access-log.ts'
+import { redactUrl } from '../../../node/http/access-log.ts'
 
 it.each([
   ['/api/v0/refs/local?api-auth=basic%3Aana%3Asecret&x=1', '/api/v0/refs/local?api-auth=hidden&x=1'],
@@ -9,5 +9,5 @@ it.each([
   ['/pins?name=a=b', '/pins?name=a=b'],
   ['/', '/']
 ])('%s is logged as %s', (url, shown) => {
-  expect(shownUrl(url)).toBe(shown)
+  expect(redactUrl(url)).toBe(shown)
 })

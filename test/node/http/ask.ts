@@ -5,19 +5,19 @@ import { request } from 'node:http'
 import { request as secureRequest } from 'node:https'
 import { text } from 'node:stream/consumers'
 import { pairsOf } from '../../../node/http/request.ts'
-import type { Answered } from '../../contract/described-answers.ts'
-import type { Question } from '../../contract/rest-api-cases.ts'
+import type { TestResponse } from '../../contract/described-answers.ts'
+import type { TestRequest } from '../../contract/rest-api-cases.ts'
 
-const lower = (pairs: ReadonlyArray<readonly [string, string]>): Answered['headers'] =>
+const lower = (pairs: ReadonlyArray<readonly [string, string]>): TestResponse['headers'] =>
   pairs.map(([name, value]) => [name.toLowerCase(), value])
 
 /** Sends a request and returns the response. For an endless response, returns only the first chunk. */
 export async function ask (
   where: RequestOptions,
   isSecure: boolean,
-  { method, path, headers, body, isEndless = false }: Question,
+  { method, path, headers, body, isEndless = false }: TestRequest,
   signal?: AbortSignal
-): Promise<Answered> {
+): Promise<TestResponse> {
   const outgoing = (isSecure ? secureRequest : request)({
     ...where,
     method,
@@ -29,7 +29,7 @@ export async function ask (
   })
   outgoing.end(body)
   const [incoming] = await once(outgoing, 'response') as [IncomingMessage]
-  const answer = (content: string): Answered => ({
+  const answer = (content: string): TestResponse => ({
     status: incoming.statusCode ?? 0,
     headers: lower(pairsOf(incoming.rawHeaders)),
     text: content,

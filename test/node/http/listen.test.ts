@@ -3,13 +3,13 @@ import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { alone, canBeAlone } from '../../namespace.ts'
+import { hasNamespaces, inNamespace } from '../../namespace.ts'
 
 const library = join(import.meta.dirname, '../../../node/http/listen.ts')
 
 /** Listens on the addresses, and returns which of 127.0.0.1 and ::1 can connect. */
 const reachedBy = (...addresses: readonly string[]): unknown => {
-  const [program, ...args] = alone([
+  const [program, ...args] = inNamespace([
     process.execPath,
     '--input-type=module',
     '-e',
@@ -31,7 +31,7 @@ const reachedBy = (...addresses: readonly string[]): unknown => {
   return stdout === '' ? stderr : JSON.parse(stdout)
 }
 
-test.skipIf(!canBeAlone || !existsSync('/proc/net/if_inet6'))(
+test.skipIf(!hasNamespaces || !existsSync('/proc/net/if_inet6'))(
   'an IPv6 wildcard also accepts IPv4 unless an IPv4 address uses the same port [skipped where absent: unshare, ip, IPv6]',
   () => {
     expect(reachedBy('/ip6/::/tcp/9094')).toEqual(['127.0.0.1', '::1'])

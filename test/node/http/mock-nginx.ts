@@ -63,7 +63,7 @@ async function serve (client: Socket, port: number, { version, isBuffering }: Ng
 }
 
 /** Starts the proxy and returns its port. Each request must have a Content-Length and its own connection. */
-export async function nginxStandIn (port: number, settings: NginxSettings): Promise<number> {
+export async function mockNginx (port: number, settings: NginxSettings): Promise<number> {
   const clients = new Set<Socket>()
   const server = createServer((client) => {
     clients.add(client.on('error', () => {}))

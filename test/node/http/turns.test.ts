@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { createHttpServer } from '../../../node/http/server.ts'
 import type { TurnsOptions } from '../../../node/http/turns.ts'
-import { Turns } from '../../../node/http/turns.ts'
+import { ResponseScheduler } from '../../../node/http/turns.ts'
 import type { ApiRequest } from '../../../src/api/http/response.ts'
 import { ApiResponse } from '../../../src/api/http/response.ts'
 import { silentLogger } from '../../../src/component.ts'
@@ -18,7 +18,7 @@ const turn = async (): Promise<void> => {
 const long = 600_000
 
 test('a streamed response waits until all short requests are complete', async () => {
-  const turns = new Turns({ patience: long, short: long })
+  const turns = new ResponseScheduler({ patience: long, short: long })
   await turns.next()
   const [first, second] = [turns.begin(), turns.begin()]
   let resumed = 0
@@ -36,7 +36,7 @@ test('a streamed response waits until all short requests are complete', async ()
 })
 
 test('only a few streamed responses continue per event loop turn, however many are waiting', async () => {
-  const turns = new Turns()
+  const turns = new ResponseScheduler()
   let resumed = 0
   const all = Promise.all(Array.from({ length: 100 }, async () => {
     await turns.next()
@@ -50,12 +50,12 @@ test('only a few streamed responses continue per event loop turn, however many a
 })
 
 test('a streamed response waits at most `patience` ms, and does not wait for long-running requests', async () => {
-  const impatient = new Turns({ patience: 1, short: long })
+  const impatient = new ResponseScheduler({ patience: 1, short: long })
   impatient.begin()
   await impatient.next()
   // Resumed responses leave no waiter behind, even while other requests are still running.
   expect(impatient.waiting).toBe(0)
-  const used = new Turns({ patience: long, short: -1 })
+  const used = new ResponseScheduler({ patience: long, short: -1 })
   used.begin()
   await used.next()
 })

@@ -20,7 +20,7 @@ import { silentLogger } from '../../../src/component.ts'
 import { MemoryCluster } from '../../api/memory-cluster.ts'
 import { ManualClock } from '../../contract/values.ts'
 import { collect } from '../../contract/values.ts'
-import { nginxStandIn } from './mock-nginx.ts'
+import { mockNginx } from './mock-nginx.ts'
 
 async function serve (
   create: (cluster: MemoryCluster) => Pick<Api, 'fetch'> = createApi
@@ -80,7 +80,7 @@ const settings = [
 describe.each(settings)('behind nginx, HTTP/$version, buffering $isBuffering', (given) => {
   test('accepts an upload that is larger than any buffer', async () => {
     const { port, cluster } = await serve()
-    const response = await upload(await nginxStandIn(port, given), '/add', files + end)
+    const response = await upload(await mockNginx(port, given), '/add', files + end)
     expect([response.statusCode, namesIn(await text(response))]).toEqual([200, allNames])
     expect(cluster.pinset.size).toBe(1)
   })
@@ -88,7 +88,7 @@ describe.each(settings)('behind nginx, HTTP/$version, buffering $isBuffering', (
   test('responds with an error status whether a small or a large upload fails', async () => {
     const { port } = await serve()
     for (const body of [part('a', 'x') + end, files + end]) {
-      const response = await upload(await nginxStandIn(port, given), '/add?replication-min=9&replication-max=9', body, {
+      const response = await upload(await mockNginx(port, given), '/add?replication-min=9&replication-max=9', body, {
         'x-forwarded-for': '192.0.2.1'
       })
       expect([response.statusCode, JSON.parse(await text(response))]).toEqual([
@@ -100,7 +100,7 @@ describe.each(settings)('behind nginx, HTTP/$version, buffering $isBuffering', (
 
   test('responds with 401 without waiting for the upload', async () => {
     const { port } = await serve((cluster) => createApi(cluster, { login: loginWith(() => ({ ana: 'secret' })) }))
-    const response = await upload(await nginxStandIn(port, given), '/add', files + end)
+    const response = await upload(await mockNginx(port, given), '/add', files + end)
     expect([response.statusCode, JSON.parse(await text(response))]).toEqual([401, {
       code: 401,
       message: 'unauthorized: no auth provided'
@@ -125,7 +125,7 @@ test.each([{}, { 'x-forwarded-for': '192.0.2.1' }, { via: '1.1 front' }])(
     )
     const version = Object.keys(headers).length === 0 ? '1.0' : '1.1'
     const response = await upload(
-      await nginxStandIn(port, { version, isBuffering: true }),
+      await mockNginx(port, { version, isBuffering: true }),
       '/api/v0/add?progress=true',
       files + end,
       headers

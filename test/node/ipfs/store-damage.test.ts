@@ -10,7 +10,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { FileBlocks } from '../../../node/ipfs/file-blocks.ts'
 import { silentLogger } from '../../../src/component.ts'
 import { blockKey } from '../../../src/ipfs/block.ts'
-import { tidy } from '../../../src/ipfs/embedded/evict.ts'
+import { evictUnpinned } from '../../../src/ipfs/embedded/evict.ts'
 import type { Block } from '../../../src/ipfs/ipfs.ts'
 import { MemoryStore } from '../../../src/store/memory.ts'
 import { collect, nodeBlock, putAll, rawBlock, sampleDag } from '../../contract/ipfs-connector.ts'
@@ -44,7 +44,7 @@ describe('garbage collection', () => {
     await peer.reaches(dag, 'pin_error')
     // The failed pin still protects its blocks, also from automatic collection and after a restart.
     await peer.start()
-    await expect(tidy(peer.connector, {})).rejects.toThrow(message)
+    await expect(evictUnpinned(peer.connector, {})).rejects.toThrow(message)
     expect(await peer.lacking(dag.blocks)).toEqual([dag.root.cid.toString()])
 
     peer.pinset.delete(dag.root.cid)

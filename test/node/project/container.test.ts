@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
-import { alone, canBeAlone } from '../../namespace.ts'
+import { hasNamespaces, inNamespace } from '../../namespace.ts'
 import { createPeerProcess, programPath, programs } from '../../processes.ts'
 
 const root = join(import.meta.dirname, '../../..')
@@ -132,7 +132,7 @@ kill $members
 wait
 `
 
-test.skipIf(!canBeAlone).each(['crdt', 'raft'])(
+test.skipIf(!hasNamespaces).each(['crdt', 'raft'])(
   'the peers of the compose file form one %s cluster on the first start [skipped where absent: unshare, ip]',
   async (consensus) => {
     const compose = await readFile(join(root, 'docker/compose.yaml'), 'utf8')
@@ -143,7 +143,7 @@ test.skipIf(!canBeAlone).each(['crdt', 'raft'])(
     expect(await readFile(join(root, 'Dockerfile'), 'utf8')).toMatch(
       new RegExp(`install -d -o node .*${valuesOf('IPFS_CLUSTER_SHARED')[0]}$`, 'm')
     )
-    const [program, ...args] = alone(['sh', '-c', together])
+    const [program, ...args] = inNamespace(['sh', '-c', together])
     const { stdout, stderr } = await runs(program, args, {
       HOME: home,
       NODE: process.execPath,

@@ -12,7 +12,7 @@ import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
-import { alone, canBeAlone } from '../../namespace.ts'
+import { hasNamespaces, inNamespace } from '../../namespace.ts'
 import { programs as own } from '../../processes.ts'
 
 const root = join(import.meta.dirname, '../../..')
@@ -105,7 +105,7 @@ test('the tests that the docs name for skipped shell blocks exist', () => {
   expect(named.filter((path) => !existsSync(join(root, path)))).toEqual([])
 })
 
-const canRun = canBeAlone && ['bash', 'curl'].every((program) => spawnSync(program, ['--version']).status === 0)
+const canRun = hasNamespaces && ['bash', 'curl'].every((program) => spawnSync(program, ['--version']).status === 0)
 test.skipIf(!canRun)(
   'every shell block of the documentation runs [skipped where absent: unshare, ip, bash, curl]',
   async () => {
@@ -129,7 +129,7 @@ test.skipIf(!canRun)(
       await chmod(join(home, 'bin', program), 0o755)
     }
     await copyFile(join(root, 'README.md'), join(home, 'README.md'))
-    const [program, ...args] = alone([
+    const [program, ...args] = inNamespace([
       'bash',
       '-eE',
       '-o',

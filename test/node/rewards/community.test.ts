@@ -1,7 +1,7 @@
 /** Tests the rewards rules with complete peers in simulated time. */
 import { CID } from 'multiformats/cid'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { claimsPerDay, Desk } from '../../../src/rewards/claim-intake.ts'
+import { ClaimIntake, claimsPerDay } from '../../../src/rewards/claim-intake.ts'
 import { signRecord } from '../../../src/rewards/ledger/records.ts'
 import type { Terms } from '../../../src/rewards/policy.ts'
 import type { Rewards } from '../../../src/rewards/rewards.ts'
@@ -89,7 +89,7 @@ describe('claims', { timeout: 60_000 }, () => {
   })
 
   it('rejects replayed, forwarded, too frequent and flooding claims', async () => {
-    const desk = new Desk((await open()).payer.context)
+    const desk = new ClaimIntake((await open()).payer.context)
     const claim = async (name: string, seq: number, from = name): Promise<void> => {
       const key = await keyNamed(name)
       const { bytes } = await signRecord(key, clusterName, 'claim', { peer: idOfKey(key), operator: 'a:b', seq })

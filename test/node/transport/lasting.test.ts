@@ -5,7 +5,7 @@ import { createServer } from 'node:net'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { stopAll } from '../../../src/component.ts'
 import type { Libp2pTransport } from '../../../src/transport/libp2p/libp2p.ts'
-import type { MemberNode } from '../../../src/transport/libp2p/node.ts'
+import type { PeerNode } from '../../../src/transport/libp2p/node.ts'
 import { relayReservations } from '../../../src/transport/relay-reservations.ts'
 import { newHiddenMember, newMember } from './network.ts'
 
@@ -40,7 +40,7 @@ async function gossiping (...[one, other]: readonly [Libp2pTransport, Libp2pTran
 it('pubsub recovers after identify fails on both sides, and after its streams are reset', async () => {
   const [one, other] = [await newMember(), await newMember()]
   for (const { node } of [one, other]) {
-    vi.spyOn((node as MemberNode).services.identify, 'identify').mockRejectedValueOnce(new Error('no answer in time'))
+    vi.spyOn((node as PeerNode).services.identify, 'identify').mockRejectedValueOnce(new Error('no answer in time'))
   }
   await start(one, other)
   const exchange = await gossiping(one, other)

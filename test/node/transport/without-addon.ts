@@ -1,6 +1,6 @@
 /** Simulates a platform without node-datachannel, and loads the modules that must still work there. */
 import { registerHooks } from 'node:module'
-import { addonFailure, standInForAddon } from '../../../node/transport/webrtc-addon.ts'
+import { addonFailure, stubMissingAddon } from '../../../node/transport/webrtc-addon.ts'
 
 registerHooks({
   resolve: (name, context, next) => {
@@ -8,6 +8,6 @@ registerHooks({
     return next(name, context)
   }
 })
-process.stdout.write(`${String(await standInForAddon())}: ${await addonFailure()}\n`)
+process.stdout.write(`${String(await stubMissingAddon())}: ${await addonFailure()}\n`)
 const { publicHelia } = await import('../../../node/ipfs/helia-nodes.ts')
 process.stdout.write(`${publicHelia.name} is loaded\n`)

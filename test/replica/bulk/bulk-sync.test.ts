@@ -4,8 +4,8 @@ import type { DeltaBlock } from '../../../src/crdt/block.ts'
 import { encodeBlock } from '../../../src/crdt/block.ts'
 import type { SyncStreams } from '../../../src/replica/bulk/bulk-sync.ts'
 import { BulkSync } from '../../../src/replica/bulk/bulk-sync.ts'
-import type { SyncAnswer } from '../../../src/replica/bulk/frames.ts'
-import { encodeSyncAnswer, syncProtocol } from '../../../src/replica/bulk/frames.ts'
+import type { SyncResponse } from '../../../src/replica/bulk/frames.ts'
+import { encodeSyncResponse, syncProtocol } from '../../../src/replica/bulk/frames.ts'
 import { MemoryStore } from '../../../src/store/memory.ts'
 import type { ByteStream } from '../../../src/transport/transport.ts'
 import type { CrdtCluster, CrdtClusterOptions, CrdtMember } from '../../consensus/crdt-peers.ts'
@@ -101,7 +101,7 @@ describe('bulk sync', () => {
   })
 
   it('waits for a large frame on a slow link, but times out below the minimum rate or on silence', async () => {
-    const large = encodeSyncAnswer({ kind: 'blocks', blocks: [new Uint8Array(400_000)] })
+    const large = encodeSyncResponse({ kind: 'blocks', blocks: [new Uint8Array(400_000)] })
     const sends = async (chunk: number, pause: number): Promise<number> => {
       const clock = new ManualClock()
       const replica = new PinReplica({ store: new MemoryStore(), logger: silentLogger.forComponent('crdt') })
@@ -172,7 +172,7 @@ describe('bulk sync', () => {
       seen.map(({ synced }) => synced).toSorted((one, other) => one - other)
     )
     // The head is merged first, so that local writes build on it. The rest follows oldest first.
-    expect(fresh.told.slice(0, 3).map((line) => line.split(' ')[2])).toEqual(['n2999', 'n0', 'n1'])
+    expect(fresh.hookCalls.slice(0, 3).map((line) => line.split(' ')[2])).toEqual(['n2999', 'n0', 'n1'])
     await fresh.consensus.log.put(testPin(9000))
     expect(fresh.consensus.stats()).toMatchObject({ height: 3001 })
   }, 30_000)
@@ -307,8 +307,8 @@ describe('bulk sync with a misbehaving sender', () => {
       tombstones: [],
       priority: 1
     }, [])
-  const frames = (...answers: readonly SyncAnswer[]) => async (stream: ByteStream): Promise<void> => {
-    for (const answer of answers) await stream.write(encodeSyncAnswer(answer))
+  const frames = (...answers: readonly SyncResponse[]) => async (stream: ByteStream): Promise<void> => {
+    for (const answer of answers) await stream.write(encodeSyncResponse(answer))
   }
   const head = far[299] as DeltaBlock
   const bytesOf = (blocks: readonly DeltaBlock[]): Uint8Array[] => blocks.map(({ bytes }) => bytes)
@@ -374,10 +374,10 @@ describe('bulk sync with a misbehaving sender', () => {
       )
     ],
     ['strays without end', async (stream) => {
-      await stream.write(encodeSyncAnswer({ kind: 'plan', blocks: 0xffff_ffff }))
+      await stream.write(encodeSyncResponse({ kind: 'plan', blocks: 0xffff_ffff }))
       for (let number = 0; !stream.closed.aborted; number += 100) {
         await stream.write(
-          encodeSyncAnswer({
+          encodeSyncResponse({
             kind: 'blocks',
             blocks: Array.from({ length: 100 }, (_, index) => stray(number + index).bytes)
           })
@@ -414,7 +414,7 @@ describe('bulk sync with a misbehaving sender', () => {
       })
     })
     for (const block of honest) expect(await fresh.consensus.blocks.get(block.cid)).toBeDefined()
-    expect(fresh.told.filter((line) => line.endsWith('stray'))).toEqual([])
+    expect(fresh.hookCalls.filter((line) => line.endsWith('stray'))).toEqual([])
     expect(closed).toHaveLength(1) // the misbehaving peer is not retried
     expect(streams.opened).toBeLessThanOrEqual(3)
   }, 30_000)

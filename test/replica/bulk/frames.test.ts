@@ -1,15 +1,15 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { maxBlockBytes } from '../../../src/crdt/limits.ts'
-import type { RangeSummary, SyncAnswer } from '../../../src/replica/bulk/frames.ts'
+import type { RangeSummary, SyncResponse } from '../../../src/replica/bulk/frames.ts'
 import {
-  decodeSyncAnswer,
   decodeSyncRequest,
-  encodeSyncAnswer,
+  decodeSyncResponse,
   encodeSyncRequest,
+  encodeSyncResponse,
   maxRanges,
-  maxSyncAnswer,
-  maxSyncRequest
+  maxSyncRequest,
+  maxSyncResponse
 } from '../../../src/replica/bulk/frames.ts'
 
 const ranges: fc.Arbitrary<RangeSummary[]> = fc.uniqueArray(
@@ -21,7 +21,7 @@ const ranges: fc.Arbitrary<RangeSummary[]> = fc.uniqueArray(
   { selector: ({ upTo }) => upTo, maxLength: 20 }
 ).map((list) => list.toSorted((one, other) => one.upTo - other.upTo))
 const blocks = fc.array(fc.uint8Array({ minLength: 1, maxLength: 100 }), { minLength: 1, maxLength: 10 })
-const answers: fc.Arbitrary<SyncAnswer> = fc.oneof(
+const answers: fc.Arbitrary<SyncResponse> = fc.oneof(
   fc.record({ kind: fc.constant('plan' as const), blocks: fc.nat({ max: 0xffff_ffff }) }),
   fc.record({ kind: fc.constantFrom('heads' as const, 'blocks' as const), blocks }),
   fc.record({ kind: fc.constantFrom('end' as const, 'refusal' as const) })
@@ -33,7 +33,7 @@ it('round-trips sync requests and responses', () => {
     expect(decodeSyncRequest(bodyOf(encodeSyncRequest(list)))).toEqual(list)
   }))
   fc.assert(fc.property(answers, (answer) => {
-    expect(decodeSyncAnswer(bodyOf(encodeSyncAnswer(answer)))).toEqual(answer)
+    expect(decodeSyncResponse(bodyOf(encodeSyncResponse(answer)))).toEqual(answer)
   }))
 })
 
@@ -44,11 +44,11 @@ it('accepts the largest valid frames, and rejects oversized or malformed ones', 
     decodeSyncRequest(bodyOf(encodeSyncRequest([...most, { upTo: maxRanges, blocks: 1, hash: new Uint8Array(32) }])))
   ).toThrow('wrong length')
   expect(() => decodeSyncRequest(bodyOf(encodeSyncRequest(most.toReversed())))).toThrow('out of order')
-  const largest = bodyOf(encodeSyncAnswer({ kind: 'blocks', blocks: [new Uint8Array(maxBlockBytes)] }))
-  expect(largest.length).toBeLessThanOrEqual(maxSyncAnswer)
-  expect(decodeSyncAnswer(largest)).toMatchObject({ kind: 'blocks' })
+  const largest = bodyOf(encodeSyncResponse({ kind: 'blocks', blocks: [new Uint8Array(maxBlockBytes)] }))
+  expect(largest.length).toBeLessThanOrEqual(maxSyncResponse)
+  expect(decodeSyncResponse(largest)).toMatchObject({ kind: 'blocks' })
   expect(() =>
-    decodeSyncAnswer(bodyOf(encodeSyncAnswer({ kind: 'blocks', blocks: [new Uint8Array(maxBlockBytes + 1)] })))
+    decodeSyncResponse(bodyOf(encodeSyncResponse({ kind: 'blocks', blocks: [new Uint8Array(maxBlockBytes + 1)] })))
   ).toThrow('wrong length')
-  expect(() => decodeSyncAnswer(bodyOf(encodeSyncAnswer({ kind: 'blocks', blocks: [] })))).toThrow('no blocks')
+  expect(() => decodeSyncResponse(bodyOf(encodeSyncResponse({ kind: 'blocks', blocks: [] })))).toThrow('no blocks')
 })

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { silentLogger } from '../../../src/component.ts'
 import type { DeltaBlock } from '../../../src/crdt/block.ts'
-import { Incoming } from '../../../src/replica/bulk/receiver.ts'
+import { BulkReceiver } from '../../../src/replica/bulk/receiver.ts'
 import { MemoryStore } from '../../../src/store/memory.ts'
 import { Model } from '../../crdt/model.ts'
 import { keyOf, valueOf } from '../../crdt/random-dag.ts'
@@ -19,7 +19,7 @@ it('does not blame the sender for missing ancestors of a head that another peer 
   const replica = new PinReplica({ store: new MemoryStore(), logger: silentLogger.forComponent('crdt') })
   await replica.open()
   const [theirs, others] = [chain(3), chain(3, 10)]
-  const incoming = new Incoming(replica, 100)
+  const incoming = new BulkReceiver(replica, 100)
   await incoming.take({ kind: 'plan', blocks: theirs.length })
   // Another peer's head is merged while the sender's head is waiting for the lock.
   const merging = replica.merge(others.slice(-1))

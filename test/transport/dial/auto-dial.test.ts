@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { silentLogger } from '../../../src/component.ts'
-import { Seeker } from '../../../src/transport/dial/auto-dial.ts'
+import { AutoDialer } from '../../../src/transport/dial/auto-dial.ts'
 import { ManualClock, settle, testPeer } from '../../contract/values.ts'
 
 it('redials a peer after its backoff, even if the system clock is set back', async () => {
@@ -10,7 +10,7 @@ it('redials a peer after its backoff, even if the system clock is set back', asy
     dials++
     throw new Error('nobody answers')
   }
-  const dialer = new Seeker({
+  const dialer = new AutoDialer({
     self: testPeer(1),
     connectedPeers: () => [],
     connect,
@@ -18,7 +18,7 @@ it('redials a peer after its backoff, even if the system clock is set back', asy
     log: silentLogger.forComponent('test')
   }, 4)
   const announce = async (): Promise<number> => {
-    dialer.heard(testPeer(2))
+    dialer.onAuthor(testPeer(2))
     await settle()
     return dials
   }

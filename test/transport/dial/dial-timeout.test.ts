@@ -4,7 +4,7 @@ import type { Transport } from '@libp2p/interface'
 import { transportSymbol } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { alarm } from '../../../src/async/signals.ts'
+import { startTimer } from '../../../src/async/signals.ts'
 import { silentLogger, systemClock } from '../../../src/component.ts'
 import { createLibp2pTransport } from '../../../src/transport/libp2p/libp2p.ts'
 import { ManualClock, testPeer } from '../../contract/values.ts'
@@ -47,7 +47,7 @@ it.each([
   // Also simulate libp2p's own timeouts, which must not end the dial earlier.
   vi.spyOn(AbortSignal, 'timeout').mockImplementation((ms) => {
     const late = new AbortController()
-    alarm(clock, ms, () => {
+    startTimer(clock, ms, () => {
       late.abort()
     })
     return late.signal

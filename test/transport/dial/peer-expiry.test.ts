@@ -1,19 +1,19 @@
 import { expect, it } from 'vitest'
-import { Absences } from '../../../src/transport/dial/peer-expiry.ts'
+import { PeerExpiry } from '../../../src/transport/dial/peer-expiry.ts'
 import { testPeers } from '../../contract/values.ts'
 
 const day = 86_400_000
 
 it('expires peers that were disconnected for a week, but none while no peer is connected', () => {
   let now = 0
-  const expiry = new Absences(() => now)
+  const expiry = new PeerExpiry(() => now)
   const [one, two, three] = testPeers(3) as [
     ReturnType<typeof testPeers>[0],
     ReturnType<typeof testPeers>[0],
     ReturnType<typeof testPeers>[0]
   ]
   const expired = (connected: ReturnType<typeof testPeers>): readonly string[] => [
-    ...expiry.long([one, two, three], connected)
+    ...expiry.expired([one, two, three], connected)
   ]
   expect(expired([one, two])).toEqual([])
   now += 7 * day

@@ -4,7 +4,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { TokenBucket } from '../../../src/async/token-bucket.ts'
 import { type Logger, stopAll } from '../../../src/component.ts'
 import { HeldBytes } from '../../../src/encoding/receive-budget.ts'
-import { Misconduct } from '../../../src/transport/libp2p/peer-bans.ts'
+import { PeerBans } from '../../../src/transport/libp2p/peer-bans.ts'
 import { testPeer } from '../../contract/values.ts'
 import { createMemoryNetwork } from '../../doubles/memory-network.ts'
 
@@ -23,7 +23,7 @@ function setUp () {
       lines.push(values)
     }
   }
-  const misconduct = new Misconduct({ log, now: () => now })
+  const misconduct = new PeerBans({ log, now: () => now })
   misconduct.onRefused((peer) => {
     refused.push(peer.toString())
   })

@@ -35,7 +35,7 @@ function watch (fakes: readonly Fake[]) {
       }
     },
     { bytesPerPeer: 100, bytes: 250, streamsPerPeer: 10, connectionsPerPeer: 2 }
-  ).look()
+  ).check()
   return { aborted, guilty: penalties.filter(([, , points]) => points >= 100).map(([peer]) => peer), penalties }
 }
 

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { base16 } from 'multiformats/bases/base16'
 import { describe, expect, it } from 'vitest'
-import { firstWords, KeyStream, xorFar } from '../../../src/transport/pnet/key-stream.ts'
+import { initialState, KeyStream, xorFar } from '../../../src/transport/pnet/key-stream.ts'
 import { wasmSalsa } from '../../../src/transport/pnet/salsa-wasm.ts'
 import { parseSecret } from '../../../src/transport/pnet/secret.ts'
 import vectors from '../../vectors/wire/keys.json' with { type: 'json' }
@@ -58,7 +58,7 @@ describe.each(['library', 'wasm'] as const)('keystream using %s', (kind) => {
 
   it("continues past the library's 32-bit block counter", () => {
     const zeros = new Uint8Array(200)
-    const words = firstWords(key, nonce)
+    const words = initialState(key, nonce)
     expect(xorFar(words, zeros, 5)).toEqual(streamBy(kind, 5 * 64).xor(zeros))
     const border = 2 ** 32 * 64
     const across = streamBy(kind, border - 150).xor(new Uint8Array(1300))

@@ -6,7 +6,7 @@ import { describe, expect, it, vi } from 'vitest'
 import { KeyStream } from '../../../src/transport/pnet/key-stream.ts'
 import { pnetProtector } from '../../../src/transport/pnet/library-protector.ts'
 import { pskProtector } from '../../../src/transport/pnet/psk.ts'
-import { dialInTurn, opening, SecretChoice } from '../../../src/transport/pnet/secret-choice.ts'
+import { dialWithSecrets, opening, SecretChoice } from '../../../src/transport/pnet/secret-choice.ts'
 
 const secret = (fill: number): Uint8Array => new Uint8Array(32).fill(fill)
 const [older, old, next, foreign] = [secret(1), secret(2), secret(3), secret(4)]
@@ -25,7 +25,7 @@ describe('SecretChoice', () => {
           const choice = new SecretChoice([next, old, older], nonce)
           let at = 0
           for (const size of [...sizes, bytes.length]) {
-            const made = choice.hear(bytes.subarray(at, at + size))
+            const made = choice.push(bytes.subarray(at, at + size))
             at = Math.min(at + size, bytes.length)
             if (at < opening.length) {
               expect(made.state).toBe('open')
@@ -44,15 +44,15 @@ describe('SecretChoice', () => {
       const fits = [next, old].some((each) =>
         enciphered(each).subarray(0, bytes.length).every((byte, index) => byte === bytes[index])
       )
-      const made = new SecretChoice([next, old], nonce).hear(bytes)
+      const made = new SecretChoice([next, old], nonce).push(bytes)
       expect(made.state === 'none').toBe(!fits)
     }))
     const broken = enciphered(old)
     broken[19] = (broken[19] ?? 0) ^ 1
     const choice = new SecretChoice([next, old], nonce)
-    expect(choice.hear(broken.subarray(0, 19)).state).toBe('open')
-    expect(choice.hear(broken.subarray(19)).state).toBe('none')
-    expect(new SecretChoice([next, old], nonce).hear(enciphered(foreign)).state).toBe('none')
+    expect(choice.push(broken.subarray(0, 19)).state).toBe('open')
+    expect(choice.push(broken.subarray(19)).state).toBe('none')
+    expect(new SecretChoice([next, old], nonce).push(enciphered(foreign)).state).toBe('none')
   })
 })
 
@@ -60,7 +60,7 @@ describe('dialing with several secrets', () => {
   it('tries the next secret only after a refusal', async () => {
     const tried: Uint8Array[] = []
     expect(
-      await dialInTurn([next, old, older], async (attempt) => {
+      await dialWithSecrets([next, old, older], async (attempt) => {
         if (attempt === undefined) throw new Error('there are several')
         tried.push(attempt.secret)
         attempt.refused = attempt.secret !== old
@@ -70,7 +70,7 @@ describe('dialing with several secrets', () => {
     ).toBe('there')
     expect(tried).toEqual([next, old])
     let dials = 0
-    await expect(dialInTurn([next, old], async () => {
+    await expect(dialWithSecrets([next, old], async () => {
       dials++
       return await Promise.reject(new Error('nobody listens'))
     }, undefined)).rejects.toThrow('nobody listens')
@@ -82,9 +82,9 @@ describe('dialing with several secrets', () => {
       if (attempt !== undefined) attempt.refused = true
       return await Promise.reject(new Error('refused'))
     })
-    await expect(dialInTurn([next, old], refusing, AbortSignal.abort())).rejects.toThrow('refused')
+    await expect(dialWithSecrets([next, old], refusing, AbortSignal.abort())).rejects.toThrow('refused')
     expect(refusing).toHaveBeenCalledTimes(1)
-    await expect(dialInTurn([next, old], refusing, undefined)).rejects.toThrow('refused')
+    await expect(dialWithSecrets([next, old], refusing, undefined)).rejects.toThrow('refused')
     expect(refusing).toHaveBeenCalledTimes(3)
   })
 })

@@ -59,10 +59,10 @@ it('keeps additions and removals that happen while the pinset is reloading', asy
   const before = list.table
   const { promise, resolve } = Promise.withResolvers<undefined>()
   session.held = { path: '/allocations', until: promise }
-  session.tell({ type: 'events:dropped', data: 0 })
+  session.emit({ type: 'events:dropped', data: 0 })
   const cid = await cidOf('late')
-  session.tell({ type: 'pin:added', data: { ...first, cid, name: 'late' } })
-  session.tell({ type: 'pin:removed', data: second.cid.toString() })
+  session.emit({ type: 'pin:added', data: { ...first, cid, name: 'late' } })
+  session.emit({ type: 'pin:removed', data: second.cid.toString() })
   resolve(undefined)
   await expect.poll(() => list.table === before).toBe(false)
   expect([first.cid, second.cid, cid].map((each) => list.table.row(each.toString()) !== undefined)).toEqual([
@@ -83,10 +83,10 @@ it('refetches the visible statuses after the pinset is reloaded', async () => {
   const cid = pins[0]?.cid.toString() ?? ''
   const list = await loaded(session)
   const knowledge = (): string => list.table.knowledge(list.table.row(cid) ?? -1)
-  list.feed.look([cid])
+  list.feed.setVisible([cid])
   await expect.poll(knowledge).toBe('asked')
   const before = list.table
-  session.tell({ type: 'events:dropped', data: 0 })
+  session.emit({ type: 'events:dropped', data: 0 })
   await expect.poll(() => list.table === before).toBe(false)
   await expect.poll(knowledge).toBe('asked')
 })
@@ -98,14 +98,14 @@ it('repeats pending status and peer list requests after a stream interruption', 
   for (const path of ['/pins?', '/peers']) {
     session.held = { path, until: new Promise(() => {}) }
     const before = session.holding
-    list.feed.look([cid])
+    list.feed.setVisible([cid])
     if (path === '/peers') list.members.refresh()
     await expect.poll(() => session.holding).toBeGreaterThan(before)
   }
   session.held = undefined
   const heard = vi.fn<() => void>()
   list.members.onChange(heard)
-  session.tell({ type: 'events:dropped', data: 0 })
+  session.emit({ type: 'events:dropped', data: 0 })
   await expect.poll(() => heard.mock.calls.length).toBeGreaterThan(0)
   await expect.poll(() => list.table.knowledge(list.table.row(cid) ?? -1)).toBe('asked')
 })
@@ -126,7 +126,7 @@ it('finishes sorting while new pins keep arriving', async () => {
     })
   }
   const coming = setInterval(() => {
-    session.tell({ type: 'pin:added', data: pin })
+    session.emit({ type: 'pin:added', data: pin })
   }, 5)
   onTestFinished(() => {
     clearInterval(coming)
@@ -175,7 +175,7 @@ it('reloads the pin view if its response was lost with the connection', async ()
   const root = draw(<PinView session={session} cid={pin?.cid.toString() ?? ''} />)
   await expect.poll(() => session.holding).toBe(1)
   session.held = undefined
-  session.tell({ type: 'events:dropped', data: 0 })
+  session.emit({ type: 'events:dropped', data: 0 })
   await expect.poll(() => root.querySelector('h1')?.textContent).toBe('pin 0')
 })
 
@@ -185,10 +185,10 @@ it('updates the pin view for an unpin or repin missed during a stream interrupti
   const root = draw(<PinView session={session} cid={pin.cid.toString()} />)
   await expect.poll(() => root.querySelector('h1')?.textContent).toBe('pin 0')
   await session.cluster.unpin(pin.cid)
-  session.tell({ type: 'events:dropped', data: 0 })
+  session.emit({ type: 'events:dropped', data: 0 })
   await expect.poll(() => root.textContent).toContain('Not pinned any more')
   await session.cluster.pin(pin.cid, { name: 'pin 0' })
-  session.tell({ type: 'events:dropped', data: 0 })
+  session.emit({ type: 'events:dropped', data: 0 })
   await expect.poll(() => root.textContent).toContain('Held by')
 })
 
@@ -197,7 +197,7 @@ it('refetches failed statuses after Recover is clicked', async () => {
   const cid = pin?.cid.toString() ?? ''
   session.cluster.statusOfPins = 'pin_error'
   const list = await loaded(session)
-  list.feed.look([cid])
+  list.feed.setVisible([cid])
   const failed = (): number => list.table.tally(list.table.row(cid) ?? -1).failed
   await expect.poll(failed).toBe(2)
   const root = draw(<PinView session={session} cid={cid} />)
@@ -212,7 +212,7 @@ it('refetches failed statuses after Recover is clicked', async () => {
 it('the status filter finds changes made on other peers since the pinset was loaded', async () => {
   const { session, pins: [pin] } = await sessionWith(2)
   const list = await loaded(session)
-  list.feed.look([pin?.cid.toString() ?? ''])
+  list.feed.setVisible([pin?.cid.toString() ?? ''])
   await expect.poll(() => list.table.knowledge(0)).toBe('asked')
   for (const [now, status] of [['pin_error', 'failed'], ['pinned', 'settled']] as const) {
     session.cluster.statusOfPins = now
@@ -229,7 +229,7 @@ it('retries a failed pinset reload after a stream interruption', async () => {
   await session.cluster.pin(await cidOf('meanwhile'))
   session.cluster.breakAfter = 0
   const asked = vi.spyOn(session.cluster, 'pins')
-  session.tell({ type: 'events:dropped', data: 0 })
+  session.emit({ type: 'events:dropped', data: 0 })
   await expect.poll(() => asked.mock.calls.length).toBeGreaterThan(0)
   session.cluster.breakAfter = Infinity
   await expect.poll(() => list.table.size, { timeout: 5_000 }).toBe(2)

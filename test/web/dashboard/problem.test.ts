@@ -4,7 +4,7 @@ import { expect, it } from 'vitest'
 import { ApiError } from '../../../src/api/errors.ts'
 import { FewerCopiesError, FollowerModeError } from '../../../src/errors.ts'
 import { PinTimeoutError, StorageFullError } from '../../../src/ipfs/errors.ts'
-import { isAway, meaningOf, problemText } from '../../../web/dashboard/problem.ts'
+import { isUnreachable, meaningOf, problemText } from '../../../web/dashboard/problem.ts'
 
 const cid = CID.parse('bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky')
 
@@ -42,6 +42,6 @@ it('distinguishes proxy errors from peer errors, and an unreachable peer from a 
       new ApiError(500, 'the API is stopping'),
       new ApiError(500, 'x'),
       new ApiError(413, 'x')
-    ].map(isAway)
+    ].map(isUnreachable)
   ).toEqual([true, true, true, false, false])
 })

@@ -60,7 +60,7 @@ export class TestSession implements Session {
     }
   }
 
-  tell (event: ApiEvent): void {
+  emit (event: ApiEvent): void {
     for (const listener of this.#listeners) listener(event)
   }
   readonly add: Session['add'] = (entries, options) => this.client.add(entries, options)

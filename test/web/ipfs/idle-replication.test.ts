@@ -1,12 +1,12 @@
 /** Tests when a tab may fetch the next block of other peers' pins. */
 import { expect, it } from 'vitest'
 import { StorageFullError } from '../../../src/ipfs/errors.ts'
-import { Copying } from '../../../web/ipfs/idle-replication.ts'
+import { IdleReplication } from '../../../web/ipfs/idle-replication.ts'
 
 it('serves callers in order and stops at the size limit', async () => {
   let stored = 0n
   // Each call adds one byte.
-  const copying = new Copying(async () => stored++, 3n)
+  const copying = new IdleReplication(async () => stored++, 3n)
   const order: number[] = []
   const turns = [1, 2, 3, 4, 5].map(async (turn) => {
     await copying.pace()
@@ -22,20 +22,20 @@ it('serves callers in order and stops at the size limit', async () => {
 })
 
 it('waits while the app is making requests, but only for a limited time', async () => {
-  const copying = new Copying(async () => 0n)
+  const copying = new IdleReplication(async () => 0n)
   let asked = 0
   const asking = setInterval(() => {
     asked++
-    copying.asked()
+    copying.noteRequest()
   }, 10)
-  copying.asked()
+  copying.noteRequest()
   await copying.pace()
   clearInterval(asking)
   expect(asked).toBeGreaterThan(5)
 })
 
 it('rejects when its signal aborts without blocking the next caller', async () => {
-  const copying = new Copying(async () => 0n)
+  const copying = new IdleReplication(async () => 0n)
   const reason = new Error('enough')
   await expect(copying.pace({ signal: AbortSignal.abort(reason) })).rejects.toBe(reason)
   await copying.pace()

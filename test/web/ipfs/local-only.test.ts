@@ -3,7 +3,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { createApi } from '../../../src/api/api.ts'
 import { ClusterClient, localTransport } from '../../../src/api/client.ts'
 import type { Member } from '../../../src/cluster/types.ts'
-import { Unshared } from '../../../web/ipfs/local-only.ts'
+import { LocalOnlyContent } from '../../../web/ipfs/local-only.ts'
 import { alpha, beta, MemoryCluster } from '../../api/memory-cluster.ts'
 
 const entries = [{ kind: 'file', path: 'note.txt', content: new Blob(['mine']) }] as const
@@ -24,7 +24,7 @@ function setup ({ asks = true, kind = 'server' }: { readonly asks?: boolean, rea
     cluster.statusOfPins = 'pinned'
   })
   const client = new ClusterClient({ transport: localTransport(createApi(cluster)) })
-  return { cluster, unshared: new Unshared(client, asks) }
+  return { cluster, unshared: new LocalOnlyContent(client, asks) }
 }
 
 /** Returns true if the browser would ask for confirmation before closing the page. */

@@ -1,5 +1,5 @@
 /** A test-only migration that prepends a byte to every value, so that running it twice is detectable. */
-import type { Step } from '../../../web/store/database.ts'
+import type { Migration } from '../../../web/store/database.ts'
 import { results } from '../../../web/store/transaction.ts'
 
 const objectStore = 'entries'
@@ -16,7 +16,7 @@ export const formatKey = 'format'
  */
 export const nextVersion = (
   onPiece: (before: number, store: IDBObjectStore) => Promise<void> = async () => {}
-): Step => {
+): Migration => {
   let pieces = 0
   return {
     change: (transaction) => {

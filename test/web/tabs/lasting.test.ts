@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import type { ClientRequest, ClientResponse } from '../../../src/api/client/transport.ts'
 import { LeaderGoneError } from '../../../web/errors.ts'
-import { lasting } from '../../../web/tabs/lasting.ts'
+import { resumable } from '../../../web/tabs/lasting.ts'
 
 interface Answer {
   readonly status?: number
@@ -43,7 +43,9 @@ async function read (
       })()
     }
   }
-  const response = await lasting({ send, isHere: () => false, isOver: () => asked.length === answers.length })(request)
+  const response = await resumable({ send, isHere: () => false, isOver: () => asked.length === answers.length })(
+    request
+  )
   const decoder = new TextDecoder()
   let text = ''
   for await (const part of response.body) text += decoder.decode(part, { stream: true })

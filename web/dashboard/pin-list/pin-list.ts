@@ -150,7 +150,7 @@ export class PinList {
     this.#changesDuringLoad = undefined
     this.#reorder(0)
     this.announce()
-    this.feed.look()
+    this.feed.setVisible()
     this.#listUnsettled()
   }
 
@@ -217,7 +217,7 @@ export class PinList {
             this.table.knowledge(row)
           )
         }
-        this.feed.forget(cid.toString())
+        this.feed.invalidate(cid.toString())
         if (busy === 0) this.feed.progress.delete(cid.toString())
         if (this.criteria.status !== 'any') this.#reorder(refreshEvery)
         return this.announce()
@@ -238,7 +238,7 @@ export class PinList {
     }
     this.table.put(row)
     this.#changesDuringLoad?.set(cid, row)
-    this.feed.forget(cid)
+    this.feed.invalidate(cid)
     this.#reorder(50)
   }
 

@@ -80,19 +80,19 @@ export class StatusFeed {
     const now = table.tally(row)
     if (now.busy === busy && now.failed === failed) return
     // The pin's replica count has changed too.
-    this.forget(cid)
+    this.invalidate(cid)
     this.#changed()
   }
 
   /** Sets the visible rows and schedules a status query. Defaults to the previously visible rows. */
-  look (cids: readonly string[] = this.#visible): void {
+  setVisible (cids: readonly string[] = this.#visible): void {
     this.#visible = cids
     this.#round = 0
     this.#schedule(120)
   }
 
   /** Invalidates a pin's cached status, and refetches it if the pin is visible. */
-  forget (cid: string): void {
+  invalidate (cid: string): void {
     const table = this.#table()
     const row = table.row(cid)
     if (row === undefined) return

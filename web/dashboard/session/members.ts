@@ -3,7 +3,7 @@
  * all views.
  */
 import type { Member as ClusterMember } from '../../../src/cluster/types.ts'
-import { answerCode } from '../problem.ts'
+import { httpStatus } from '../problem.ts'
 import type { Session } from './session.ts'
 
 export interface Member {
@@ -140,7 +140,7 @@ export class Members {
         member.state === 'gone' ? [] : [memberOf(member, member.state)]
       )
     } catch (error) {
-      if (answerCode(error) !== 404) throw error
+      if (httpStatus(error) !== 404) throw error
       this.#isOld = true
     }
     const found: Member[] = []

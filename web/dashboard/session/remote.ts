@@ -2,14 +2,14 @@
 import type { ClientOptions } from '../../../src/api/client.ts'
 import { ClusterClient, webTransport } from '../../../src/api/client.ts'
 import type { AbortOptions } from '../../../src/component.ts'
-import { answerCode } from '../problem.ts'
+import { httpStatus } from '../problem.ts'
 import { LiveStream } from './event-stream.ts'
 import { forgetLogin, forgetPlace, type Login, rememberedToken } from './saved-settings.ts'
 import type { Session } from './session.ts'
 import { uploadTransport } from './xhr.ts'
 
 /** Returns true if the error means that the API requires credentials. */
-export const isUnauthorized = (error: unknown): boolean => answerCode(error) === 401
+export const isUnauthorized = (error: unknown): boolean => httpStatus(error) === 401
 
 export interface RemoteOptions {
   /** The API's base URL, such as `http://127.0.0.1:9094`. */

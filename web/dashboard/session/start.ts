@@ -61,7 +61,7 @@ export function takeJoinLink (): TakenLink {
 }
 
 /** Checks whether the API responds and whether it requires credentials. */
-export async function askApi (
+export async function probeApi (
   url: string,
   login: Login | undefined,
   signal: AbortSignal
@@ -84,7 +84,7 @@ async function remoteStart (url: string, outer: AbortSignal): Promise<Start | un
     systemClock,
     probeTimeout,
     { signal: outer },
-    async ({ signal }) => await askApi(url, login, signal)
+    async ({ signal }) => await probeApi(url, login, signal)
   )
   if (result === 'open') return { kind: 'remote', options: { url, login } }
   return result === 'login' ? { kind: 'login', url } : undefined

@@ -3,7 +3,7 @@ import type { PinRequest, UploadEntry } from '../../../src/api/client.ts'
 import { pauseFor, withTimeout } from '../../../src/async/signals.ts'
 import { systemClock } from '../../../src/component.ts'
 import { pinListOf } from '../pin-list/pin-list.ts'
-import { isAway, problemText } from '../problem.ts'
+import { isUnreachable, problemText } from '../problem.ts'
 import type { Session } from '../session/session.ts'
 import { holdPage } from './before-unload.ts'
 
@@ -167,7 +167,9 @@ export class Uploads {
         if (lost !== undefined) {
           return this.#fail(id, `${lost} cannot be read any more: it was changed or removed. Choose it again`)
         }
-        if (!isAway(error) || !isReplayable(item) || tries === maxTries) return this.#fail(id, problemText(error))
+        if (!isUnreachable(error) || !isReplayable(item) || tries === maxTries) {
+          return this.#fail(id, problemText(error))
+        }
         this.#set(id, { state: { kind: 'held' } })
         // Resets the attempt count if the peer was actually down.
         if (await this.#waitForPeer(signal)) tries = 0
@@ -188,7 +190,7 @@ export class Uploads {
         )
         return hasMissed
       } catch (error) {
-        if (!isAway(error)) return hasMissed
+        if (!isUnreachable(error)) return hasMissed
       }
     }
     return false

@@ -5,7 +5,7 @@ import { useEffect, useState } from 'preact/hooks'
 import type { Pin } from '../../../src/pin/pin.ts'
 import { recover, requestOf, titleOf, unpin } from '../actions.ts'
 import { pinListOf } from '../pin-list/pin-list.ts'
-import { answerCode } from '../problem.ts'
+import { httpStatus } from '../problem.ts'
 import { hrefOf, navigate } from '../route.ts'
 import { mayChange } from '../session/permissions.ts'
 import type { Session } from '../session/session.ts'
@@ -112,7 +112,7 @@ function Body (
   const { pin, statuses, progress, reload } = life
   if (pin.kind === 'loading') return <Loading text="Reading the pin…" />
   if (pin.kind === 'failed') {
-    return answerCode(pin.error) === 404
+    return httpStatus(pin.error) === 404
       ? <Absent session={session} cid={cid} last={undefined} />
       : <ErrorState title="The pin could not be read" error={pin.error} onRetry={reload} />
   }

@@ -7,7 +7,7 @@ import type { CommandContext, Values } from '../command.ts'
 import { command, integer, text, toggle, UsageError } from '../command.ts'
 import { prettyJson } from '../output.ts'
 import { duration, pinFlags, pinRequest } from '../pin-options.ts'
-import { isWatched, progressBar } from '../progress.ts'
+import { isInteractive, progressBar } from '../progress.ts'
 import { entriesOf, isUrl, sizeOf, sourcesOf } from '../upload.ts'
 import { waitUntil } from '../wait.ts'
 
@@ -101,7 +101,7 @@ A path may be a file, a directory (with -r), an http(s) URL, or - for stdin.`,
     if (args.length === 0) throw new UsageError('error : need at least one path')
     const request = requestOf(given, args)
     const sources = await sourcesOf(args, given.name === '' ? 'stdin' : given.name, given)
-    const bar = isWatched() && !given.quiet && !given.quieter
+    const bar = isInteractive() && !given.quiet && !given.quieter
       ? progressBar(await sizeOf(sources, given), tell)
       : undefined
     const modified: string[] = []

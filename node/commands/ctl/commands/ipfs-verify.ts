@@ -3,7 +3,7 @@ import type { JsonObject } from '../../../../src/encoding/go/json.ts'
 import { asBigInt, asBoolean, asInteger, asObject, asText } from '../../../../src/encoding/go/json.ts'
 import { command, toggle } from '../command.ts'
 import { humanBytes } from '../format/humanize.ts'
-import { isWatched } from '../progress.ts'
+import { isInteractive } from '../progress.ts'
 
 /** Thrown if damaged pins remain after verification. */
 class DamageError extends Error {
@@ -57,7 +57,7 @@ Exit code 4: damage remains.`,
   ],
   flags: { full: toggle('read and hash the content of every pin'), repair: toggle('restore lost pins and bad blocks') },
   run: async ({ client, flags, out, signal, tell }) => {
-    const isLive = isWatched()
+    const isLive = isInteractive()
     let last: JsonObject = {}
     let loggedAt = Date.now()
     for await (const step of client.verify({ ...flags, signal })) {

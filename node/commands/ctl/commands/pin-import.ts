@@ -11,7 +11,7 @@ import type { RemotePins } from '../lists/remote-pins.ts'
 import { remotePins } from '../lists/remote-pins.ts'
 import { PartlyFailedError } from '../many.ts'
 import { factorsOf, pinFlags, pinRequest } from '../pin-options.ts'
-import { isWatched, lineOf } from '../progress.ts'
+import { isInteractive, statusLine } from '../progress.ts'
 
 const tokenVariable = 'PINNING_SERVICE_TOKEN'
 
@@ -90,7 +90,7 @@ async function listRemotePins (
   token: string,
   { tell, signal }: Pick<CommandContext<Flags>, 'tell' | 'signal'>
 ): Promise<RemotePins> {
-  const line = isWatched() ? lineOf(tell) : undefined
+  const line = isInteractive() ? statusLine(tell) : undefined
   const onPage = (some: number, total: number): void => {
     line?.update(`${formatCount(some)} of ${formatCount(total)} pins listed`)
   }
@@ -114,7 +114,7 @@ async function untilFetched (
   names: ReadonlyMap<string, string>,
   { client, out, tell, signal, program }: Omit<CommandContext<Flags>, 'args' | 'flags'>
 ): Promise<void> {
-  const line = isWatched() ? lineOf(tell) : undefined
+  const line = isInteractive() ? statusLine(tell) : undefined
   for (;;) {
     const missing = new Map<string, string>()
     let busy = 0

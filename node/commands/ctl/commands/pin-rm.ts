@@ -3,14 +3,14 @@ import { absent } from '../../../../src/api/client/many.ts'
 import { command, toggle, UsageError } from '../command.ts'
 import { parseTargets } from '../ids.ts'
 import {
+  askToConfirm,
   checkListFlags,
   failOn,
-  isWanted,
   listFlags,
   plural,
   problemsOf,
-  readList,
-  workThrough
+  processItems,
+  readList
 } from '../lists/lists.ts'
 import { printChanges, waitFlags } from '../wait.ts'
 
@@ -51,8 +51,8 @@ understood, nothing is unpinned: choose the field with --field.`,
       )
     }
     if (flags.dryRun) return failOn(problemsOf(list), 'would be unpinned')
-    if (!flags.yes && !await isWanted(`Unpin ${plural(pins.length, 'CID')}?`, context)) return
-    await workThrough({
+    if (!flags.yes && !await askToConfirm(`Unpin ${plural(pins.length, 'CID')}?`, context)) return
+    await processItems({
       items: pins,
       problems: problemsOf(list),
       titleOf: ({ cid }) => cid,

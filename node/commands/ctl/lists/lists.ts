@@ -16,7 +16,7 @@ import type { CommandContext, Flags } from '../command.ts'
 import { dashed, repeated, text, toggle, UsageError } from '../command.ts'
 import { formatCount } from '../format/humanize.ts'
 import { PartlyFailedError } from '../many.ts'
-import { countBar, isWatched } from '../progress.ts'
+import { countBar, isInteractive } from '../progress.ts'
 
 export const listFlags = {
   from: text('file', 'read the CIDs from this file (- = standard input): text, a table, or the export of a service'),
@@ -142,7 +142,7 @@ export function checkListFlags ({ args, flags }: Pick<CommandContext<Flags>, 'ar
 }
 
 /** Prompts for confirmation. Throws UsageError if there is no terminal. */
-export async function isWanted (question: string, { tell, signal }: Terminal): Promise<boolean> {
+export async function askToConfirm (question: string, { tell, signal }: Terminal): Promise<boolean> {
   if (!process.stdin.isTTY || !process.stderr.isTTY) {
     throw new UsageError('error : there is no terminal to ask on: give --yes')
   }
@@ -162,7 +162,7 @@ export async function pinMissing (
   context: Pick<CommandContext<Flags>, 'client' | 'out' | 'tell' | 'signal'>
 ): Promise<void> {
   const { client, signal } = context
-  await workThrough({
+  await processItems({
     items: pins,
     problems,
     titleOf: ({ cid }) => cid,
@@ -189,11 +189,11 @@ export interface Work<I> {
 }
 
 /** Processes all items and prints the totals. Throws PartlyFailedError if an item failed or was rejected. */
-export async function workThrough<I> (
+export async function processItems<I> (
   { items, change, titleOf, words: [done, before], problems }: Work<I>,
   { out, tell, signal }: Pick<CommandContext<Flags>, 'out' | 'tell' | 'signal'>
 ): Promise<void> {
-  const bar = isWatched() ? countBar(items.length, tell) : undefined
+  const bar = isInteractive() ? countBar(items.length, tell) : undefined
   const count = { done: 0, before: 0, failed: 0 }
   const sum = (): string =>
     `${formatCount(count.done)} ${done}${count.before === 0 ? '' : `, ${formatCount(count.before)} ${before}`}`

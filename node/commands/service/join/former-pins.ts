@@ -50,7 +50,7 @@ export const countPins = async (context: ServiceContext, config: Config): Promis
  * Exports the pinset to `pins.json` in `aside`, and records its pins as former pins in the new store at `place`, along
  * with undecided pins from earlier clusters. Returns the total number.
  */
-export async function leaveBehind (
+export async function saveFormerPins (
   context: ServiceContext,
   config: Config,
   { aside, place, choice }: {

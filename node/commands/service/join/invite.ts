@@ -9,7 +9,7 @@ import { noTabsInRaft } from '../../../../src/join/join-link.ts'
 import { isLocal as isPrivate } from '../../../../src/transport/addresses.ts'
 import { invitationOf } from '../../../apis/invitation.ts'
 import { loadFolder } from '../../../folder/folder.ts'
-import { called, quoted } from '../../called.ts'
+import { invocation, quoted } from '../../called.ts'
 import type { ServiceContext } from '../context.ts'
 import { CommandError, doing } from '../context.ts'
 import { invitationText } from './invitation-text.ts'
@@ -114,7 +114,7 @@ function forPeers (
     'In a clone of pinswarm after `npm ci`, which also starts it:',
     `  npm start -- join ${text}`,
     'On this machine, as a second peer with a folder of its own:',
-    `  IPFS_CLUSTER_PATH=~/.ipfs-cluster-2 ${called.start} join ${text}`,
+    `  IPFS_CLUSTER_PATH=~/.ipfs-cluster-2 ${invocation.start} join ${text}`,
     ...config.rewards === undefined ? [] : [toBePaid],
     ''
   ]

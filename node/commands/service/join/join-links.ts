@@ -8,7 +8,7 @@ import type { JoinRole } from '../../../../src/join/join-link.ts'
 import { encodeJoinFragment } from '../../../../src/join/join-link.ts'
 import { isLoopback } from '../../../../src/transport/addresses.ts'
 import type { NameResolver } from '../../../../src/transport/dial/dns-addresses.ts'
-import { invitationByNames, invitationOf } from '../../../apis/invitation.ts'
+import { invitationOf, resolvedInvitation } from '../../../apis/invitation.ts'
 import { localApi } from '../../../apis/local-api.ts'
 import type { Folder } from '../../../folder/folder.ts'
 import { urlOf } from '../urls.ts'
@@ -84,7 +84,7 @@ export async function configuredAddresses (
   const addresses = announced.length > 0
     ? announced
     : listenMultiaddress.flatMap((address) => expand(address, interfaces))
-  return (await invitationByNames(
+  return (await resolvedInvitation(
     config,
     self,
     addresses.map((address) => multiaddr(`${address.toString().replace(/\/p2p\/[^/]+$/, '')}/p2p/${self.toString()}`)),

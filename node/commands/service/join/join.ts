@@ -17,17 +17,17 @@ import { FolderLockedError, lockFolder } from '../../../folder/lock.ts'
 import { exists, setUpFolder } from '../../../folder/setup.ts'
 import { RaftFolder } from '../../../raft/raft-folder.ts'
 import { hasStore } from '../../../store/replace-store.ts'
-import { writeWhole } from '../../../system/files.ts'
-import { called } from '../../called.ts'
+import { writeAtomic } from '../../../system/files.ts'
+import { invocation } from '../../called.ts'
 import { confirm, Input } from '../../prompt.ts'
 import type { ServiceContext } from '../context.ts'
 import { CommandError, doing } from '../context.ts'
 import { takeFreePorts } from '../free-ports.ts'
 import { askSecret } from '../init.ts'
-import { countPins, leaveBehind, withStore } from './former-pins.ts'
+import { countPins, saveFormerPins, withStore } from './former-pins.ts'
 import type { Invited } from './invitation-text.ts'
 import { readInvitation } from './invitation-text.ts'
-import { changesText, decoded, isMemberAlready, membershipOf, winners } from './membership.ts'
+import { changesText, decoded, isMemberAlready, membershipOf, overridingVariables } from './membership.ts'
 import { type OfferFlags, readOffer } from './reward-options.ts'
 
 export interface JoinFlags extends OfferFlags {
@@ -151,15 +151,15 @@ async function backUp (
     await copyFile(folder.config, joinPath(aside, 'service.json'))
     if (await exists(peerstore)) await copyFile(peerstore, joinPath(aside, 'peerstore'))
   })
-  const pins = place === undefined ? 0 : await leaveBehind(context, config, { aside, place, choice })
+  const pins = place === undefined ? 0 : await saveFormerPins(context, config, { aside, place, choice })
   tell(`A copy of what is replaced is in ${aside}.\n`)
   if (pins === 0) return
   tell(
     choice !== undefined
       ? `${nextStart[choice]}.\n`
       : `The content of the former pins stays pinned here until you decide, while the peer is stopped:
-  ${called.service} join --keep-pins    takes them into the new cluster
-  ${called.service} join --drop-pins    gives them up\n`
+  ${invocation.service} join --keep-pins    takes them into the new cluster
+  ${invocation.service} join --drop-pins    gives them up\n`
   )
 }
 
@@ -195,9 +195,9 @@ async function replace (
   const raftLog = context.logger.forComponent('raft')
   const storage = raft && new RaftFolder(folder, raft, raftLog)
   if (storage !== undefined && await storage.hasData()) {
-    const count = await storage.isGos() ? '' : ` (pins: ${(await readRaftInfo(storage, raftLog)).pinCount})`
+    const count = await storage.hasGoData() ? '' : ` (pins: ${(await readRaftInfo(storage, raftLog)).pinCount})`
     fail(
-      `this peer has the log of a Raft cluster${count}, which may count on its vote. Before joining, remove it there with \`peers rm\`, or save its pins with \`${called.service} state export\` and then run \`${called.service} state cleanup\``
+      `this peer has the log of a Raft cluster${count}, which may count on its vote. Before joining, remove it there with \`peers rm\`, or save its pins with \`${invocation.service} state export\` and then run \`${invocation.service} state cleanup\``
     )
   }
   tell(changesText(config, next, isLeaving ? await countPins(context, config) : undefined, choice))
@@ -212,8 +212,8 @@ async function save ({ folder, tell, logger }: ServiceContext, document: JsonObj
   const { cluster: { peerAddresses }, rewards, consensus: { crdt, raft } } = decoded(document)
   await doing('saving configuration', async () => {
     if (raft !== undefined) await new RaftFolder(folder, raft, logger.forComponent('raft')).setStanding('invited')
-    await writeWhole(folder.config, configText(document), 0o600)
-    await writeWhole(
+    await writeAtomic(folder.config, configText(document), 0o600)
+    await writeAtomic(
       peerstoreOf(folder, config),
       peerAddresses.map((address) => `${address.toString()}\n`).join(''),
       0o644
@@ -279,7 +279,7 @@ export async function join (
       await replace(context, invited, secret, flags)
     })
   }
-  const names = winners(await readDocument(folder), environment)
+  const names = overridingVariables(await readDocument(folder), environment)
   if (names.length > 0) {
     tell(
       `Set in the environment, and stronger than service.json at the next start: ${

@@ -88,7 +88,7 @@ const membershipVariables: ReadonlyArray<readonly [variable: string, value: (con
 ]
 
 /** Returns the environment variables that conflict with the document and would override it at the next start. */
-export function winners (document: JsonObject, environment: Environment): readonly string[] {
+export function overridingVariables (document: JsonObject, environment: Environment): readonly string[] {
   const [own, applied] = [decoded(document), decoded(applyEnvironment(document, environment))]
   return membershipVariables.filter(([, value]) => value(own) !== value(applied)).map(([variable]) => variable)
 }

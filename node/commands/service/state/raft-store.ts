@@ -16,7 +16,7 @@ export function raftState (
   const log = logger.forComponent('raft')
   const storage = new RaftFolder(folder, raft, log)
   const count = async (): Promise<number> =>
-    await storage.hasData() && !await storage.isGos()
+    await storage.hasData() && !await storage.hasGoData()
       ? await withRaftPinset(storage, log, async (pinset) => pinset.count())
       : 0
   return {

@@ -9,14 +9,14 @@ import { isHeartbeat, origin } from '../core/messages.ts'
 import type { SnapshotData } from '../storage.ts'
 import { type Change, changesSchema, forwardProtocol, outcomeSchema } from './forward-frames.ts'
 import { decodeResponse, encodeRequest, type Frame, raftProtocol } from './frames.ts'
-import { Lane } from './pipeline.ts'
+import { RpcPipeline } from './pipeline.ts'
 
 export class RaftClient {
   readonly #transport: Transport
   readonly #self: string
   readonly #clock: Clock
   readonly #timeout: number
-  readonly #pipelines = new Map<string, Lane>()
+  readonly #pipelines = new Map<string, RpcPipeline>()
 
   constructor (transport: Transport, clock: Clock, networkTimeout: number) {
     this.#transport = transport
@@ -77,7 +77,7 @@ export class RaftClient {
     this.#pipelines.clear()
   }
 
-  #pipeline (to: string, purpose: string, protocol: string): Lane {
+  #pipeline (to: string, purpose: string, protocol: string): RpcPipeline {
     const name = `${to} ${purpose}`
     const open = this.#pipelines.get(name)
     if (open?.hasEnded === false) return open
@@ -87,8 +87,8 @@ export class RaftClient {
     return pipeline
   }
 
-  #open (to: string, protocol: string): Lane {
-    return new Lane(
+  #open (to: string, protocol: string): RpcPipeline {
+    return new RpcPipeline(
       this.#clock,
       this.#timeout,
       async (options) => await this.#transport.openStream(peerIdOfText(to), protocol, options)
@@ -97,5 +97,5 @@ export class RaftClient {
 }
 
 /** Returns true if a call failed because the remote peer does not support the protocol. */
-export const isUnspoken = (error: unknown): boolean =>
+export const isUnsupported = (error: unknown): boolean =>
   error instanceof Error && error.cause instanceof Error && error.cause.name === 'UnsupportedProtocolError'

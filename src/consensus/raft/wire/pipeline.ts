@@ -3,7 +3,7 @@
  * body.
  */
 import { Mutex } from '../../../async/mutex.ts'
-import { alarm, onAbort, TimeoutError, withTimeout } from '../../../async/signals.ts'
+import { onAbort, startTimer, TimeoutError, withTimeout } from '../../../async/signals.ts'
 import type { AbortOptions, Clock } from '../../../component.ts'
 import { errorText } from '../../../component.ts'
 import { concat } from '../../../encoding/bytes.ts'
@@ -11,7 +11,7 @@ import { decode, encode, str } from '../../../encoding/msgpack/msgpack.ts'
 import { ValueReader } from '../../../encoding/msgpack/value-reader.ts'
 import { RpcError } from '../../../errors.ts'
 import type { ByteStream } from '../../../transport/transport.ts'
-import { NotTakenError } from '../errors.ts'
+import { NotAcceptedError } from '../errors.ts'
 
 const maxResponseBytes = 64 << 10
 /** Maximum number of calls handled concurrently per stream. Further calls are not read until one finishes. */
@@ -34,7 +34,7 @@ interface PendingCall extends PromiseWithResolvers<Uint8Array> {
  * The client side of a pipeline. One failure ends it and rejects all pending calls. Only the oldest call can time out,
  * and only while it makes no progress, so a slow link may take arbitrarily long.
  */
-export class Lane {
+export class RpcPipeline {
   readonly #clock: Clock
   readonly #timeout: number
   readonly #ended = new AbortController()
@@ -65,7 +65,7 @@ export class Lane {
       stream = await this.#stream
       this.#ended.signal.throwIfAborted()
     } catch (cause) {
-      throw new NotTakenError(errorText(cause), { cause })
+      throw new NotAcceptedError(errorText(cause), { cause })
     }
     const call = { ...Promise.withResolvers<Uint8Array>(), written: 0, isComplete: false }
     if (this.#waiting.push(call) === 1) this.#restartTimer()
@@ -109,7 +109,7 @@ export class Lane {
     if (oldest === undefined) return
     const bytes = oldest.isComplete ? oldest.written : Math.min(oldest.written, maxBuffered)
     const ms = this.#timeout * Math.max(1, bytes / timeoutScale)
-    this.#stopTimer = alarm(this.#clock, ms, () => this.end(new TimeoutError()))
+    this.#stopTimer = startTimer(this.#clock, ms, () => this.end(new TimeoutError()))
   }
 
   async #read (): Promise<never> {
@@ -133,7 +133,7 @@ export class Lane {
 export type CallReader = (reader: ValueReader) => Promise<{ readonly answer: Promise<Uint8Array> } | undefined>
 
 /** Serves a pipeline. Keeps reading while responses are pending, so that many appends share one disk write. */
-export async function serveLane (stream: ByteStream, reader: ValueReader, next: CallReader): Promise<void> {
+export async function servePipeline (stream: ByteStream, reader: ValueReader, next: CallReader): Promise<void> {
   const reset = (error: unknown): void => stream.abort(new Error(errorText(error)))
   const writes = new Mutex()
   const pending: Array<Promise<void>> = []

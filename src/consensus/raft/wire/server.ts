@@ -7,7 +7,7 @@ import type { ByteStream, Transport } from '../../../transport/transport.ts'
 import type { Position, Request, Response, SnapshotRequest } from '../core/messages.ts'
 import { type Change, changesSchema, forwardProtocol, outcomeSchema } from './forward-frames.ts'
 import { decodeRequest, encodeResponse, kindOf, maxFrameBytes, raftProtocol } from './frames.ts'
-import { type CallReader, serveLane } from './pipeline.ts'
+import { type CallReader, servePipeline } from './pipeline.ts'
 
 export interface RaftHandlers {
   readonly request: (from: string, request: Request) => Promise<Response>
@@ -28,7 +28,7 @@ export function raftServer (transport: Transport, handlers: RaftHandlers): Start
   }
   const serve = (stream: ByteStream, next: CallReader): void => {
     streams.add(stream)
-    void serveLane(stream, new ValueReader(stream.source, onHeld), next).finally(() => streams.delete(stream))
+    void servePipeline(stream, new ValueReader(stream.source, onHeld), next).finally(() => streams.delete(stream))
   }
   const requestsOf = (from: string): CallReader => async (reader) => {
     const type = await reader.next(1)

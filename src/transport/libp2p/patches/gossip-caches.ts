@@ -8,7 +8,7 @@ const maxMessageBytes = 33_554_432
  * entries are evicted early.
  */
 const maxSeen = 200_000
-export const maxCopied = 20_000
+export const maxFastIds = 20_000
 
 interface CacheEntry {
   readonly message: { readonly data?: Uint8Array | undefined }

@@ -13,7 +13,7 @@ import { LruMap } from '../../../collections/bounded-map.ts'
 import type { Clock, Logger } from '../../../component.ts'
 import { peerKey } from '../../peer-key.ts'
 import { needMembers } from '../../private-members.ts'
-import { boundMessageCache, boundSeenCache, maxCopied, type MessageCache, type SeenCache } from './gossip-caches.ts'
+import { boundMessageCache, boundSeenCache, maxFastIds, type MessageCache, type SeenCache } from './gossip-caches.ts'
 import { type Frame, Intake } from './gossip-intake.ts'
 
 export interface GossipGuardComponents {
@@ -96,7 +96,7 @@ export class GossipGuard {
     needMembers('@libp2p/gossipsub', gossip, guardedMembers)
     boundMessageCache(inner.mcache)
     boundSeenCache(inner.seenCache)
-    boundSeenCache(inner.fastMsgIdCache, maxCopied)
+    boundSeenCache(inner.fastMsgIdCache, maxFastIds)
     this.#limitReading(inner)
     this.#limitWork(inner)
     limitFrames(inner)
@@ -124,7 +124,7 @@ export class GossipGuard {
   }
 
   /** Returns true if the neighbor's rate limit allows another subscription event. */
-  mayCome (peer: PeerId): boolean {
+  allowsSubscribe (peer: PeerId): boolean {
     return this.#limitsOf(peer).arrivals.take(1)
   }
 

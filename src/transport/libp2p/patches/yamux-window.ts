@@ -48,7 +48,7 @@ export const muxer = (options: Parameters<typeof yamux>[0]): ReturnType<typeof y
     const scheduler = new StreamScheduler(inner, connection)
     inner._newStream = (...args) => {
       const stream = newStream(...args)
-      sparing(stream, inner.streams)
+      batchWindowUpdates(stream, inner.streams)
       scheduler.add(stream)
       return stream
     }
@@ -58,7 +58,7 @@ export const muxer = (options: Parameters<typeof yamux>[0]): ReturnType<typeof y
 }
 
 /** Patches a stream to send window updates as rarely as Go does. `all` lists the streams of its connection. */
-export function sparing (stream: Windowed, all: readonly Windowed[]): Windowed {
+export function batchWindowUpdates (stream: Windowed, all: readonly Windowed[]): Windowed {
   needMembers('@libp2p/yamux', stream, windowMembers)
   const send = stream.sendWindowUpdate.bind(stream)
   const largest = stream.maxStreamWindowSize

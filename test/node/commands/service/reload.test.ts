@@ -13,7 +13,7 @@ import { fileVersion } from '../../../../node/system/files.ts'
 import { silentLogger } from '../../../../src/component.ts'
 import type { Config } from '../../../../src/config/config.ts'
 import { defaultConfig } from '../../../../src/config/config.ts'
-import { takeOver } from '../../../../src/config/take-over.ts'
+import { reloadConfig } from '../../../../src/config/take-over.ts'
 import { call, freshCid } from '../../../bench/load.ts'
 import { testPeer } from '../../../contract/values.ts'
 import type { PeerProcess, PeerSettings } from '../../../processes.ts'
@@ -194,7 +194,7 @@ test('logs only the changed trusted peers, at most ten by name', async () => {
   const peer = {
     config: withTrusted(2999),
     reconfigure: (next: Config) => {
-      const taken = takeOver(peer.config, next)
+      const taken = reloadConfig(peer.config, next)
       peer.config = taken.config
       return taken
     }

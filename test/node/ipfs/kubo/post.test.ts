@@ -5,7 +5,7 @@ import type { RequestListener } from 'node:http'
 import { createServer } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
 import { expect, it, onTestFinished } from 'vitest'
-import { nodeKuboAsk } from '../../../../node/ipfs/kubo-ask.ts'
+import { nodeKuboPipeline } from '../../../../node/ipfs/kubo-ask.ts'
 import { nodeKuboPost } from '../../../../node/ipfs/kubo-post.ts'
 import { silentLogger } from '../../../../src/component.ts'
 import { KuboConnector } from '../../../../src/ipfs/kubo/kubo.ts'
@@ -190,7 +190,7 @@ it('returns an intact response that was partly received when another request was
     }, 100)
   }).listen(0, '127.0.0.1')
   await once(server, 'listening')
-  const { ask, close } = nodeKuboAsk()
+  const { ask, close } = nodeKuboPipeline()
   onTestFinished(() => {
     close()
     server.close()

@@ -11,7 +11,7 @@ import { emptyOptions, OptionsFields, requestFrom } from '../pin-options.tsx'
 import { stage, useStaged } from './drop.tsx'
 import { itemsOfFiles, together } from './items.ts'
 import { PinForm } from './pin.tsx'
-import { mostRows, UploadList } from './uploads.tsx'
+import { maxRows, UploadList } from './uploads.tsx'
 import '../../styles/add.css'
 
 type Grouping = 'each' | 'together'
@@ -77,7 +77,7 @@ function StagedList (
 ): JSX.Element {
   return (
     <ul class="staged" aria-label="Waiting to be added">
-      {items.slice(0, mostRows).map((item, index) => (
+      {items.slice(0, maxRows).map((item, index) => (
         <li key={`${item.title} ${index}`}>
           <Icon name={item.isFolder ? 'folder' : 'file'} />
           <span class="staged-name">{item.title}</span>
@@ -95,7 +95,7 @@ function StagedList (
           />
         </li>
       ))}
-      {items.length > mostRows && <li>And {formatCount(items.length - mostRows)} more</li>}
+      {items.length > maxRows && <li>And {formatCount(items.length - maxRows)} more</li>}
     </ul>
   )
 }

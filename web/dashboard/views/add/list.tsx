@@ -190,7 +190,7 @@ export function RunProgress ({ session }: { readonly session: Session }): JSX.El
           {formatCount(total - recent)} are left.{' '}
           <Button
             onClick={() => {
-              void run.goOn()
+              void run.resume()
             }}
           >
             Go on

@@ -53,15 +53,15 @@ function Outcome ({ upload, uploads }: { readonly upload: Upload, readonly uploa
 }
 
 /** Maximum rows in a file list. Thousands of rows would slow down the page and its uploads. */
-export const mostRows = 100
+export const maxRows = 100
 
 /** Returns the uploads to show, newest first. If there are too many, active and failed ones take priority. */
 function listed (all: readonly Upload[]): readonly Upload[] {
   const newest = all.toReversed()
-  if (all.length <= mostRows) return newest
+  if (all.length <= maxRows) return newest
   const matters = ({ state }: Upload): boolean =>
     state.kind === 'sending' || state.kind === 'held' || state.kind === 'failed'
-  return [...newest.filter(matters), ...newest.filter((upload) => !matters(upload))].slice(0, mostRows)
+  return [...newest.filter(matters), ...newest.filter((upload) => !matters(upload))].slice(0, maxRows)
 }
 
 export function UploadList ({ session }: { readonly session: Session }): JSX.Element | null {
@@ -107,7 +107,7 @@ export function UploadList ({ session }: { readonly session: Session }): JSX.Ele
           </li>
         ))}
       </ul>
-      {all.length > mostRows && <p class="muted">And {formatCount(all.length - mostRows)} more.</p>}
+      {all.length > maxRows && <p class="muted">And {formatCount(all.length - maxRows)} more.</p>}
     </section>
   )
 }

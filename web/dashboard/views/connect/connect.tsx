@@ -7,7 +7,7 @@ import { hrefOf } from '../../route.ts'
 import { rememberedLogin, rememberedPlace, rememberedTab, rememberPlace } from '../../session/saved-settings.ts'
 import type { Session } from '../../session/session.ts'
 import type { Start } from '../../session/start.ts'
-import { askApi, servedBy } from '../../session/start.ts'
+import { probeApi, servedBy } from '../../session/start.ts'
 import { missingFeatures } from '../../session/tab.ts'
 import { Button, Field, LinkButton, Notice, Panel } from '../../ui/index.ts'
 import { ConnectFrame } from './frame.tsx'
@@ -84,7 +84,7 @@ function RemoteForm ({ onStart }: Pick<Props, 'onStart'>): JSX.Element {
     if (url === undefined) return setError('This is not an address.')
     setBusy(true)
     const login = rememberedLogin(url)
-    const result = await askApi(url, login, AbortSignal.timeout(15_000))
+    const result = await probeApi(url, login, AbortSignal.timeout(15_000))
     setBusy(false)
     if (typeof result === 'object') {
       return setError(

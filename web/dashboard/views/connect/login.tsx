@@ -3,7 +3,7 @@ import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { RemoteOptions } from '../../session/remote.ts'
 import { rememberLogin } from '../../session/saved-settings.ts'
-import { askApi } from '../../session/start.ts'
+import { probeApi } from '../../session/start.ts'
 import { Button, Checkbox, Field, Notice } from '../../ui/index.ts'
 import { ConnectFrame } from './frame.tsx'
 
@@ -23,7 +23,7 @@ export function LoginPage ({ url, onOpen, onCancel }: Props): JSX.Element {
   const login = async (): Promise<void> => {
     setBusy(true)
     setError(undefined)
-    const result = await askApi(url, { user, password }, AbortSignal.timeout(15_000))
+    const result = await probeApi(url, { user, password }, AbortSignal.timeout(15_000))
     setBusy(false)
     if (result === 'login') return setError('This name and password are not accepted.')
     if (result !== 'open') return setError(`Could not log in: ${result.problem}`)

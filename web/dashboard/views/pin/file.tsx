@@ -5,7 +5,7 @@ import { problemText } from '../../problem.ts'
 import type { Session } from '../../session/session.ts'
 import { Button, formatBytes, LinkButton, Notice, Progress, toastError } from '../../ui/index.ts'
 import type { Media } from './media.ts'
-import { fileNameOf, mediaOf, previewLimit, previewsByItself } from './media.ts'
+import { autoPreviewLimit, fileNameOf, mediaOf, previewLimit } from './media.ts'
 
 interface ReadOptions {
   readonly type: string
@@ -90,7 +90,7 @@ function usePreview ({ session, target, size }: FileProps, media: Media | undefi
     }
   }
   useEffect(() => {
-    if (media !== undefined && (media.kind === 'text' || (size !== undefined && size <= previewsByItself))) void read()
+    if (media !== undefined && (media.kind === 'text' || (size !== undefined && size <= autoPreviewLimit))) void read()
     return () => {
       abort.current?.abort()
     }

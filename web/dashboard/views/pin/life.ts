@@ -3,7 +3,7 @@ import { useEffect, useState } from 'preact/hooks'
 import type { PinInfoShort } from '../../../../src/pin/pin-info.ts'
 import type { Pin } from '../../../../src/pin/pin.ts'
 import type { PinProgress } from '../../../../src/tracker/tracker.ts'
-import { answerCode } from '../../problem.ts'
+import { httpStatus } from '../../problem.ts'
 import { membersOf } from '../../session/members.ts'
 import type { Session } from '../../session/session.ts'
 import type { Loaded } from '../../ui/hooks.ts'
@@ -43,7 +43,7 @@ export function usePinLife (session: Session, cid: string): PinLife {
       return found
     } catch (error) {
       // The CID may have been unpinned while the event stream was down.
-      if (answerCode(error) === 404) setIsGone(true)
+      if (httpStatus(error) === 404) setIsGone(true)
       throw error
     }
   })

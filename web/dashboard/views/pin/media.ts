@@ -77,4 +77,4 @@ export function fileNameOf (title: string, head: Uint8Array): string {
 export const previewLimit = (kind: Media['kind']): number =>
   kind === 'text' ? 256 * 1024 : kind === 'image' ? 32 * 2 ** 20 : 256 * 2 ** 20
 /** Media larger than this many bytes is previewed only on request. */
-export const previewsByItself = 8 * 2 ** 20
+export const autoPreviewLimit = 8 * 2 ** 20

@@ -109,7 +109,7 @@ class Keys {
     this.#pool.active = index
     if (target.closest('.c-tick') !== null) this.toggle(index, event.shiftKey)
     else if (target.closest('a') === null && getSelection()?.isCollapsed !== false) open(this.#list, index)
-    this.tellActive()
+    this.announceActive()
   }
 
   toggle (index: number, isRange: boolean): void {
@@ -118,7 +118,7 @@ class Keys {
     this.#anchor = index
   }
 
-  readonly tellActive = (): void => {
+  readonly announceActive = (): void => {
     this.#grid.setAttribute('aria-activedescendant', `${prefix}-${this.#pool.active}`)
   }
 
@@ -126,7 +126,7 @@ class Keys {
     if (!isRange) this.#anchor = Math.max(0, Math.min(this.#list.rows.length - 1, to))
     this.#pool.activate(to)
     if (isRange) selectRange(this.#list, this.#anchor, this.#pool.active, true)
-    this.tellActive()
+    this.announceActive()
   }
 }
 
@@ -143,7 +143,7 @@ export function PinGrid ({ list }: { readonly list: PinList }): JSX.Element {
       list,
       prefix,
       onSight: (cids) => {
-        list.feed.look(cids)
+        list.feed.setVisible(cids)
       }
     })
     const keys = new Keys(list, made, scroller)
@@ -154,7 +154,7 @@ export function PinGrid ({ list }: { readonly list: PinList }): JSX.Element {
     list.hadFocus = false
     scroller.addEventListener('keydown', keys.onKey)
     scroller.addEventListener('click', keys.onClick)
-    scroller.addEventListener('focus', keys.tellActive)
+    scroller.addEventListener('focus', keys.announceActive)
     return () => {
       made.stop()
     }
