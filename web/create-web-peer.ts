@@ -18,7 +18,7 @@ import { runPeer } from './running-peer.ts'
 import { askPersist } from './store/quota.ts'
 import { tabChannel } from './tabs/channel.ts'
 import { Election } from './tabs/election.ts'
-import { resumable } from './tabs/lasting.ts'
+import { resumable } from './tabs/resumable.ts'
 import { TabSession } from './tabs/session.ts'
 import type { WebPeer, WebPeerEvents, WebPeerOptions, WebPeerRole } from './web-peer.ts'
 

@@ -1,9 +1,9 @@
 /** Creates the IPFS proxy of a running peer from the `api.ipfsproxy` configuration. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { jsonType } from '../../src/api/http/response.ts'
-import { kuboError } from '../../src/api/proxy/answers.ts'
 import { embeddedIpfs } from '../../src/api/proxy/embedded.ts'
 import { createProxy } from '../../src/api/proxy/proxy.ts'
+import { kuboError } from '../../src/api/proxy/responses.ts'
 import { tracedApi } from '../../src/api/traced.ts'
 import type { Cluster } from '../../src/cluster/cluster.ts'
 import { stopAll } from '../../src/component.ts'

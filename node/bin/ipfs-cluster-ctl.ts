@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 /** Entry point of the cluster's command-line client. See ../commands/ctl. */
-import { enableCompileCache } from './kept-code.ts'
+import { enableCompileCache } from './compile-cache.ts'
 import { checkNode } from './node-version.ts'
 
 checkNode()

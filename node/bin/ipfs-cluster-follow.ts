@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 /** Entry point of the program that runs follower peers. See ../commands/follow. */
-import { enableCompileCache } from './kept-code.ts'
+import { enableCompileCache } from './compile-cache.ts'
 import { leanHeap } from './lean-heap.ts'
 import { checkNode } from './node-version.ts'
 

@@ -5,7 +5,7 @@
  */
 import { extname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { enableCompileCache } from './kept-code.ts'
+import { enableCompileCache } from './compile-cache.ts'
 import { leanHeap } from './lean-heap.ts'
 import { checkNode } from './node-version.ts'
 

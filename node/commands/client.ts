@@ -40,7 +40,7 @@ async function findApi (path: string, environment: Environment): Promise<LocalAp
         import('../apis/local-api.ts'),
         import('../folder/setup.ts'),
         import('../folder/folder.ts'),
-        import('./called.ts')
+        import('./invocation.ts')
       ])
   const folder = folderAt(path || defaultFolder(environment))
   const isNamed = path !== '' || (environment['IPFS_CLUSTER_PATH'] ?? '') !== ''

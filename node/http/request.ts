@@ -4,7 +4,7 @@ import type { Writable } from 'node:stream'
 import { setImmediate as turn } from 'node:timers/promises'
 import type { ApiRequest, ApiResponse, HeaderList } from '../../src/api/http/response.ts'
 import { hasStatusLine } from '../../src/api/http/stream.ts'
-import type { ResponseScheduler } from './turns.ts'
+import type { ResponseScheduler } from './response-scheduler.ts'
 import { Upload } from './upload.ts'
 
 /** Converts raw headers or trailers to pairs. Node decodes the values as Latin-1, so they are re-decoded as UTF-8. */

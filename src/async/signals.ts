@@ -46,11 +46,11 @@ export const abortWith = (controller: AbortController, signal: AbortSignal | und
     controller.abort(reason)
   })
 
-/** Calls `callback` after `ms`. Returns a function that cancels the timer. */
-export function startTimer (clock: Clock, ms: number, callback: () => void): () => void {
+/** Calls `onTimeout` after `ms`. Returns a function that cancels the timer. */
+export function startTimer (clock: Clock, ms: number, onTimeout: () => void): () => void {
   const stopped = new AbortController()
   void clock.sleep(ms, { signal: stopped.signal }).then(() => {
-    if (!stopped.signal.aborted) callback()
+    if (!stopped.signal.aborted) onTimeout()
   }, () => {})
   return () => {
     stopped.abort(cancelled)

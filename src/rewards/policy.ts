@@ -5,7 +5,7 @@ import * as v from 'valibot'
 import { decodeCid } from '../encoding/content-name.ts'
 import { isObject } from '../encoding/object-fields.ts'
 import { DecodeError } from '../errors.ts'
-import { cidText, listOf, peerText, validated, whole } from './shapes.ts'
+import { cidText, listOf, peerText, validated, whole } from './schemas.ts'
 import { adapterNames } from './views.ts'
 
 export const maxAuditors = 64

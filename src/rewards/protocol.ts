@@ -20,7 +20,7 @@ import {
   sentence,
   validated,
   whole
-} from './shapes.ts'
+} from './schemas.ts'
 import { verdicts } from './views.ts'
 
 export const rewardsProtocol = '/pinswarm/rewards/1.0.0'

@@ -1,4 +1,4 @@
-import { requestInProcess } from '../contract/ask-in-process.ts'
+import { requestInProcess } from '../contract/request-in-process.ts'
 import { restApiContract } from '../contract/rest-api.ts'
 
 restApiContract('in process', async (api) => ({

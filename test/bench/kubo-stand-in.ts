@@ -3,7 +3,7 @@
  * `node test/bench/kubo-stand-in.ts PORT` prints its port once it is listening (0 picks any port).
  */
 import type { AddressInfo } from 'node:net'
-import { mockKubo } from '../kubo/stand-in.ts'
+import { mockKubo } from '../kubo/mock.ts'
 
 const { server } = mockKubo()
 server.listen(Number(process.argv[2] ?? 0), '127.0.0.1', () => {

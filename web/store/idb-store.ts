@@ -5,7 +5,7 @@ import type { BatchOptions, Store, StoreOperation, StoreRange } from '../../src/
 import { rangeAfter } from '../../src/store/store.ts'
 import type { DatabaseOptions, Migration } from './database.ts'
 import { Database } from './database.ts'
-import { GroupCommit } from './groups.ts'
+import { GroupCommit } from './group-commit.ts'
 import { committed, results } from './transaction.ts'
 
 /** Number of entries per chunk of a range read. */

@@ -1,6 +1,6 @@
 /** `ipfs-cluster-service daemon`: runs the peer of a folder. */
 import { parsePeers } from '../../folder/setup.ts'
-import { invocation } from '../called.ts'
+import { invocation } from '../invocation.ts'
 import type { ServiceContext } from './context.ts'
 import { doing } from './context.ts'
 import { takeFreePorts } from './free-ports.ts'

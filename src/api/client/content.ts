@@ -6,7 +6,7 @@ import type { Json } from '../../encoding/go/json.ts'
 import { asBigInt, asObject, asText } from '../../encoding/go/json.ts'
 import type { FileMetadata } from '../../ipfs/dag/unixfs-node.ts'
 import { ApiError } from '../errors.ts'
-import { checked, linesOf } from './answers.ts'
+import { checked, linesOf } from './responses.ts'
 import type { ClientResponse } from './transport.ts'
 
 export interface ContentOptions extends AbortOptions {

@@ -11,9 +11,9 @@ import { encodeJson } from '../../encoding/go/json.ts'
 import type { HeaderList } from '../http/response.ts'
 import { ApiResponse } from '../http/response.ts'
 import { addUpload } from '../routes/add.ts'
-import { KuboApiError, kuboLines } from './answers.ts'
 import type { ProxyHandler } from './context.ts'
 import { kuboAddOptions, withoutEmptyFolders } from './options.ts'
+import { KuboApiError, kuboLines } from './responses.ts'
 
 const uploadHeaders: HeaderList = [['Cache-Control', 'no-cache'], ['Connection', 'close']]
 

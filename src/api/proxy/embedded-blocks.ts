@@ -10,9 +10,9 @@ import { hashNamed, hasLength } from '../../ipfs/hashes.ts'
 import { ApiResponse } from '../http/response.ts'
 import type { Part } from '../multipart/parser.ts'
 import { boundaryOf, parseMultipart } from '../multipart/parser.ts'
-import { KuboApiError, kuboJson, kuboLines } from './answers.ts'
 import type { EmbeddedCommand, EmbeddedContext } from './embedded-command.ts'
 import { pathOf, rawStream } from './embedded-content.ts'
+import { KuboApiError, kuboJson, kuboLines } from './responses.ts'
 
 async function blockOf (context: EmbeddedContext): Promise<{ readonly cid: CID, readonly bytes: Uint8Array }> {
   const { connector, query, signal } = context

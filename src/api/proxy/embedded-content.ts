@@ -4,8 +4,8 @@ import type { JsonObject } from '../../encoding/go/json.ts'
 import { encodeJson } from '../../encoding/go/json.ts'
 import type { HeaderList } from '../http/response.ts'
 import { ApiResponse } from '../http/response.ts'
-import { KuboApiError, kuboJson } from './answers.ts'
 import type { EmbeddedCommand, EmbeddedContext } from './embedded-command.ts'
+import { KuboApiError, kuboJson } from './responses.ts'
 import { parseTarget } from './target.ts'
 
 /** The headers that kubo sets on non-JSON responses. */

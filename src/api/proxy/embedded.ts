@@ -7,12 +7,12 @@ import { version } from '../../version.ts'
 import type { ApiRequest } from '../http/response.ts'
 import { ApiResponse } from '../http/response.ts'
 import { splitUrl } from '../service.ts'
-import { KuboApiError, kuboError, kuboFailure, kuboJson } from './answers.ts'
 import type { Forward } from './context.ts'
 import { blockCommands } from './embedded-blocks.ts'
 import type { EmbeddedCommand, EmbeddedContext } from './embedded-command.ts'
 import { contentCommands } from './embedded-content.ts'
 import { forbidden, isForbidden } from './pages.ts'
+import { KuboApiError, kuboError, kuboFailure, kuboJson } from './responses.ts'
 
 const base = '/api/v0/'
 

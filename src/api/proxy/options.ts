@@ -5,7 +5,7 @@
 import type { AddEntry } from '../../adder/adder.ts'
 import { errorText } from '../../component.ts'
 import { addOptions } from '../routes/add.ts'
-import { KuboApiError } from './answers.ts'
+import { KuboApiError } from './responses.ts'
 
 /** Maximum pin name length in kubo, in bytes. */
 const maxNameBytes = 255

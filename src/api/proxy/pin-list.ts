@@ -5,10 +5,10 @@ import type { Pin, PinMode } from '../../pin/pin.ts'
 import { allPinTypes } from '../../pin/pin.ts'
 import { ApiResponse } from '../http/response.ts'
 import { continued } from '../http/stream.ts'
-import { KuboApiError, kuboJson, kuboLines } from './answers.ts'
 import { resolved, target } from './arguments.ts'
 import type { ProxyContext, ProxyHandler } from './context.ts'
 import { nameIn } from './options.ts'
+import { KuboApiError, kuboJson, kuboLines } from './responses.ts'
 
 /** The filter and output format of a `pin/ls` request. */
 interface Listing {

@@ -2,10 +2,10 @@
 import type { CID } from 'multiformats/cid'
 import type { Pin, PinOptions } from '../../pin/pin.ts'
 import type { ApiResponse } from '../http/response.ts'
-import { KuboApiError, kuboError, kuboJson } from './answers.ts'
 import { resolved, target, targets } from './arguments.ts'
 import type { ProxyContext, ProxyHandler } from './context.ts'
 import { nameIn } from './options.ts'
+import { KuboApiError, kuboError, kuboJson } from './responses.ts'
 import type { Target } from './target.ts'
 
 /** Number of concurrent pinset changes. Concurrent changes share a commit. */

@@ -7,7 +7,6 @@ import type { HeaderList } from '../http/response.ts'
 import type { Api } from '../service.ts'
 import { splitUrl } from '../service.ts'
 import { add } from './add.ts'
-import { kuboError, kuboFailure } from './answers.ts'
 import type { ProxyComponents, ProxyHandler } from './context.ts'
 import type { HeaderOptions } from './headers.ts'
 import { KuboHeaders } from './headers.ts'
@@ -16,6 +15,7 @@ import { pinList } from './pin-list.ts'
 import { pinAdd, pinRemove, pinUpdate } from './pins.ts'
 import { blockPut, dagPut } from './put.ts'
 import { repoGc, repoStat } from './repo.ts'
+import { kuboError, kuboFailure } from './responses.ts'
 
 export interface ProxyOptions extends HeaderOptions {
   /** @default systemClock */

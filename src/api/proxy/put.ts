@@ -7,8 +7,8 @@ import { asBigInt, asObject, asText, encodeJson, parseJson } from '../../encodin
 import { lineChunks } from '../../ipfs/kubo/http.ts'
 import type { Body } from '../http/response.ts'
 import { ApiResponse } from '../http/response.ts'
-import { kuboLines } from './answers.ts'
 import type { ProxyContext, ProxyHandler } from './context.ts'
+import { kuboLines } from './responses.ts'
 
 /** A stored CID and the response line that reports it. */
 interface Stored {

@@ -2,8 +2,8 @@
 import { encodeJson } from '../../encoding/go/json.ts'
 import type { RepoGcKey } from '../../ipfs/ipfs.ts'
 import { gcPartsOf } from '../gc-parts.ts'
-import { kuboJson, kuboLines } from './answers.ts'
 import type { ProxyHandler } from './context.ts'
+import { kuboJson, kuboLines } from './responses.ts'
 
 export const repoStat: ProxyHandler = async ({ cluster, request }) => {
   const { repoSize, storageMax } = await cluster.repoStat(request)

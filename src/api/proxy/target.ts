@@ -2,7 +2,7 @@
 import type { CID } from 'multiformats/cid'
 import { errorText } from '../../component.ts'
 import { contentPathOf, decodeCid, readContentName } from '../../encoding/content-name.ts'
-import { KuboApiError } from './answers.ts'
+import { KuboApiError } from './responses.ts'
 
 export type Target = { readonly cid: CID } | { readonly path: string }
 

@@ -34,9 +34,9 @@ import type {
   Trust,
   TrustedPeers
 } from '../consensus.ts'
+import { HeadsRequester } from './heads-requester.ts'
 import { createMetricPeerset } from './metric-peerset.ts'
 import { pinRules } from './pin-rules.ts'
-import { HeadsRequester } from './quiet-members.ts'
 import { createTrust } from './trust.ts'
 
 export interface CrdtConsensusComponents {

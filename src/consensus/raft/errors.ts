@@ -24,7 +24,7 @@ const unknown = 'the outcome is unknown'
 
 /** The change is not in any log, so it is safe to retry. */
 export class NotAcceptedError extends Error {
-  override name = 'NotTakenError'
+  override name = 'NotAcceptedError'
 }
 
 /** The peer cannot become or remain a voter without operator action. */

@@ -16,7 +16,7 @@ import type { Store } from '../../store/store.ts'
 import { blockKey, inlineBlock, isSupportedCodec, matchesCid, maxBlockSize } from '../block.ts'
 import { walkDag } from '../dag/dag-walk.ts'
 import { resolvePath } from '../dag/resolve.ts'
-import { withinDisk } from '../disk-room.ts'
+import { withinDisk } from '../disk-space.ts'
 import {
   BlockMismatchError,
   BlockNotFoundError,

@@ -22,7 +22,7 @@ import {
   sentence,
   validated,
   whole
-} from '../shapes.ts'
+} from '../schemas.ts'
 
 export const maxRecordBytes = 1 << 20
 /** Maximum number of admitted peers, chosen so that a Day with a row for each fits in one record. */

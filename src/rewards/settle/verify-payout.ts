@@ -2,7 +2,7 @@
 import * as v from 'valibot'
 import { isObject } from '../../encoding/object-fields.ts'
 import { RewardsError } from '../errors.ts'
-import { hashText, peerText, validated, whole } from '../shapes.ts'
+import { hashText, peerText, validated, whole } from '../schemas.ts'
 import { verifyBundle } from './outcome.ts'
 import { paymentsOf, verifyProof } from './payout.ts'
 

@@ -22,7 +22,7 @@ import type { Keeper, KeeperComponents, Task } from '../keeper.ts'
 import { taskOf } from '../keeper.ts'
 import { RetryLater } from '../retry-later.ts'
 import type { SpaceReclaimer } from '../space-reclaimer.ts'
-import { Reservations, TooLargeError } from './bookings.ts'
+import { Reservations, TooLargeError } from './reservations.ts'
 
 /** Options of a light peer, which other peers do not rely on. Times are in ms. */
 export interface LightOptions {

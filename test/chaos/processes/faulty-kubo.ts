@@ -1,9 +1,9 @@
 /** A mock kubo that can hang, respond slowly, fail, or falsely report a successful pin. */
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
+import { mockKubo } from '../../kubo/mock.ts'
 import type { KuboAnswer } from '../../kubo/pins.ts'
 import { answerOf, refusal } from '../../kubo/pins.ts'
-import { mockKubo } from '../../kubo/stand-in.ts'
 
 export type KuboFault = 'none' | 'hangs' | 'slow' | 'fails' | 'lies'
 

@@ -22,7 +22,7 @@ describe.runIf(has('go'))(
         CLUSTER_CRDT_BATCHING_MAXBATCHSIZE: String(size),
         CLUSTER_CRDT_BATCHING_MAXBATCHAGE: '1h'
       })
-      // The batching Go peer starts last. A joining pinswarm peer makes Go peers write a delta (see quiet-members.ts),
+      // The batching Go peer starts last. A joining pinswarm peer makes Go peers write a delta (see heads-requester.ts),
       // which would count toward the batch.
       cluster = await startMixed([
         { name: 'go', side: 'go', ipfs: 'stand-in' },

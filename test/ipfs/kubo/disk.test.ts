@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { withinDisk } from '../../../src/ipfs/disk-room.ts'
+import { withinDisk } from '../../../src/ipfs/disk-space.ts'
 import type { FreeAt } from '../../../src/ipfs/kubo/disk.ts'
 import { kuboDiskFree } from '../../../src/ipfs/kubo/disk.ts'
 

@@ -5,7 +5,7 @@ import { request } from 'node:http'
 import { request as secureRequest } from 'node:https'
 import { text } from 'node:stream/consumers'
 import { pairsOf } from '../../../node/http/request.ts'
-import type { TestResponse } from '../../contract/described-answers.ts'
+import type { TestResponse } from '../../contract/response-validator.ts'
 import type { TestRequest } from '../../contract/rest-api-cases.ts'
 
 const lower = (pairs: ReadonlyArray<readonly [string, string]>): TestResponse['headers'] =>

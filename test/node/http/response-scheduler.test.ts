@@ -1,8 +1,8 @@
 /** Checks that short requests take priority over streamed responses without starving them. */
 import { expect, onTestFinished, test } from 'vitest'
+import type { TurnsOptions } from '../../../node/http/response-scheduler.ts'
+import { ResponseScheduler } from '../../../node/http/response-scheduler.ts'
 import { createHttpServer } from '../../../node/http/server.ts'
-import type { TurnsOptions } from '../../../node/http/turns.ts'
-import { ResponseScheduler } from '../../../node/http/turns.ts'
 import type { ApiRequest } from '../../../src/api/http/response.ts'
 import { ApiResponse } from '../../../src/api/http/response.ts'
 import { silentLogger } from '../../../src/component.ts'

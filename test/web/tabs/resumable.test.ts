@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import type { ClientRequest, ClientResponse } from '../../../src/api/client/transport.ts'
 import { LeaderGoneError } from '../../../web/errors.ts'
-import { resumable } from '../../../web/tabs/lasting.ts'
+import { resumable } from '../../../web/tabs/resumable.ts'
 
 interface Answer {
   readonly status?: number

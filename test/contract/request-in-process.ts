@@ -1,6 +1,6 @@
 /** Sends requests to an API in process, without a network. */
 import type { Api } from '../../src/api/api.ts'
-import type { TestResponse } from './described-answers.ts'
+import type { TestResponse } from './response-validator.ts'
 import type { TestRequest } from './rest-api-cases.ts'
 
 const encoder = new TextEncoder()
