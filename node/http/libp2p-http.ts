@@ -20,7 +20,7 @@ import type { NameResolver } from '../../src/transport/dial/dns-addresses.ts'
 import { resolveNames } from '../../src/transport/dial/dns-addresses.ts'
 import { Libp2pByteStream } from '../../src/transport/libp2p/stream.ts'
 import { ownAddresses } from '../../src/transport/own-addresses.ts'
-import { connectionProtector } from '../../src/transport/pnet/protector.ts'
+import { pskProtector } from '../../src/transport/pnet/psk.ts'
 import type { Transport } from '../../src/transport/transport.ts'
 import { noiseCrypto } from '../transport/noise-crypto.ts'
 import { StreamSocket } from './stream-socket.ts'
@@ -115,7 +115,7 @@ export async function connectLibp2pHttp (
 ): Promise<Libp2pHttpClient> {
   const node = await createLibp2p({
     ...baseOptions(),
-    ...secret === undefined ? {} : { connectionProtector: connectionProtector({ secret }) }
+    ...secret === undefined ? {} : { connectionProtector: pskProtector({ secret }) }
   })
   const starting = node.start()
   const closing = new AbortController()

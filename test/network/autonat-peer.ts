@@ -12,12 +12,12 @@ import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import { multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
-import { connectionProtector } from '../../src/transport/pnet/protector.ts'
+import { pskProtector } from '../../src/transport/pnet/psk.ts'
 
 const node = await createLibp2p({
   addresses: { listen: ['/ip4/0.0.0.0/tcp/9096'] },
   transports: [tcp()],
-  connectionProtector: connectionProtector({ secret: Buffer.from(process.env['CLUSTER_SECRET'] ?? '', 'hex') }),
+  connectionProtector: pskProtector({ secret: Buffer.from(process.env['CLUSTER_SECRET'] ?? '', 'hex') }),
   connectionEncrypters: [noise()],
   streamMuxers: [yamux()],
   services: { identify: identify(), ping: ping(), autoNat: autoNAT() }

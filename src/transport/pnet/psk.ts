@@ -34,7 +34,10 @@ const nonceLength = 24
 const frameSize = 65_537
 /** Timeout for closing a connection gracefully, in ms. */
 const closeTimeout = 1000
-/** pinswarm's own protector. See protector.ts for why `@libp2p/pnet` is not used. */
+/**
+ * pinswarm's own protector. Under bulk load, `@libp2p/pnet` 3.0.27 exhausts its cipher's WebAssembly memory, and sends a
+ * whole write buffer as one WebSocket message. It also accepts only one secret, and rotation needs several.
+ */
 export const pskProtector: ProtectorFactory = (options) => {
   const { timeout = 5000 } = options
   return (): ConnectionProtector => ({

@@ -14,7 +14,7 @@ import { withTimeout } from '../../async/signals.ts'
 import { asError, systemClock } from '../../component.ts'
 import { DifferentSecretError, MemberProofError } from '../errors.ts'
 import type { Libp2pComponents } from '../libp2p-options.ts'
-import { connectionProtector } from '../pnet/protector.ts'
+import { pskProtector } from '../pnet/psk.ts'
 import type { AttemptOptions, SecretAttempt } from '../pnet/secret-choice.ts'
 import { dialWithSecrets } from '../pnet/secret-choice.ts'
 import type { SecretWatch } from '../pnet/wrong-secret.ts'
@@ -60,7 +60,7 @@ export class Membership {
   } {
     const { secret, previous, watch } = this.#options
     if (secret === undefined) return { connectionGater: {} }
-    const protector = connectionProtector({
+    const protector = pskProtector({
       secret,
       previous,
       onDifferentSecret: (remote, direction) => {

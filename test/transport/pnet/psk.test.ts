@@ -1,9 +1,8 @@
 import type { MessageStream, MultiaddrConnection } from '@libp2p/interface'
 import { multiaddrConnectionPair } from '@libp2p/utils'
 import { describe, expect, it, vi } from 'vitest'
-import { pnetProtector } from '../../../src/transport/pnet/library-protector.ts'
-import { connectionProtector } from '../../../src/transport/pnet/protector.ts'
 import { type ProtectorFactory, pskProtector } from '../../../src/transport/pnet/psk.ts'
+import { pnetProtector } from './library-protector.ts'
 
 const secret = (fill: number): Uint8Array => new Uint8Array(32).fill(fill)
 const opening = new TextEncoder().encode('\u0013/multistream/1.0.0\n')
@@ -125,8 +124,4 @@ it('stops waiting for the nonce on timeout or abort', async () => {
   await expect(
     pskProtector({ secret: secret(1) })().protect(another, { signal: AbortSignal.abort(new Error('no time')) })
   ).rejects.toThrow()
-})
-
-it('the pinswarm protector is the default connection protector', () => {
-  expect(connectionProtector).toBe(pskProtector)
 })

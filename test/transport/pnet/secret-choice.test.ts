@@ -4,9 +4,9 @@ import { multiaddrConnectionPair } from '@libp2p/utils'
 import fc from 'fast-check'
 import { describe, expect, it, vi } from 'vitest'
 import { KeyStream } from '../../../src/transport/pnet/key-stream.ts'
-import { pnetProtector } from '../../../src/transport/pnet/library-protector.ts'
 import { pskProtector } from '../../../src/transport/pnet/psk.ts'
 import { dialWithSecrets, opening, SecretChoice } from '../../../src/transport/pnet/secret-choice.ts'
+import { pnetProtector } from './library-protector.ts'
 
 const secret = (fill: number): Uint8Array => new Uint8Array(32).fill(fill)
 const [older, old, next, foreign] = [secret(1), secret(2), secret(3), secret(4)]

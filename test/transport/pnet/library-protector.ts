@@ -1,7 +1,7 @@
-/** Adapts `@libp2p/pnet` to ProtectorFactory. See protector.ts for when it is used. */
+/** Adapts `@libp2p/pnet` to ProtectorFactory, as the reference for compatibility tests. */
 import { preSharedKey } from '@libp2p/pnet'
 import { base16 } from 'multiformats/bases/base16'
-import type { ProtectorFactory } from './psk.ts'
+import type { ProtectorFactory } from '../../../src/transport/pnet/psk.ts'
 
 /** Creates a `@libp2p/pnet` protector, which expects the secret in swarm key file format. */
 export const pnetProtector: ProtectorFactory = ({ secret, timeout = 5000 }) =>
