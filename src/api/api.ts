@@ -22,11 +22,17 @@ export type { Api, Pages } from './service.ts'
 export interface ApiOptions extends ServiceOptions {
   /** Static pages served alongside the API, without authentication. @default none */
   readonly pages?: Pages | undefined
-  /** Provides the contents of join links; called for each link. If omitted, the peer creates no join links. */
+  /**
+   * Returns the contents of a join link, and is called once per link. Without this option, the peer creates no join
+   * links.
+   */
   readonly invitation?: (() => Invitation | Promise<Invitation>) | undefined
-  /** Additional routes, used only by server peers. @default none */
+  /** Additional routes that only server peers serve, as opposed to browser tabs. @default none */
   readonly routes?: readonly RestRoute[] | undefined
-  /** Builds the `/openapi.json` document, as `openApiOf` does. If omitted, that route responds with 404. */
+  /**
+   * Builds the `/openapi.json` document; `openApiOf` is an implementation. Without this option, `/openapi.json`
+   * responds with 404.
+   */
   readonly describe?:
     | ((endpoints: readonly Endpoint[], options: { readonly isSecured: boolean }) => JsonObject)
     | undefined

@@ -66,7 +66,7 @@ async function tabsOf (client: Pick<ClusterClient, 'members'>, options: AbortOpt
   try {
     return new Set((await client.members(options)).flatMap(({ id, kind }) => kind === 'tab' ? [id.toString()] : []))
   } catch (error) {
-    // Go peers do not distinguish browser tabs from servers.
+    // Go peers have no `/members` route and do not distinguish browser tabs from servers, so report no tabs.
     if (error instanceof ApiError && error.code === 404) return new Set()
     throw error
   }
@@ -80,7 +80,7 @@ export class ClusterClient {
   static {
     named(this)
   }
-  /** The same calls, returning plain JSON responses. */
+  /** The underlying client, which has the same calls but returns the responses as plain JSON. */
   readonly json: JsonClient
 
   constructor (options: ClientOptions = {}) {
@@ -97,7 +97,7 @@ export class ClusterClient {
   peers (options?: AbortOptions): AsyncIterable<PeerInfo> {
     return mapped(this.json.peers(options), peerInfoFromJson)
   }
-  /** Lists all members, including servers that have stopped reporting. Go peers respond with 404. */
+  /** Lists all cluster members, including servers that have stopped sending metrics. Go peers respond with 404. */
   async members (options?: AbortOptions): Promise<readonly Member[]> {
     return (await this.json.members(options)).map(memberFromJson)
   }
@@ -112,7 +112,7 @@ export class ClusterClient {
   async pin (target: Identifier, pin?: PinRequest, options?: AbortOptions): Promise<Pin> {
     return pinFromJson(await this.json.pin(target, pin, options))
   }
-  /** Returns the pin that was removed. */
+  /** Unpins a CID or path, and returns the pin that was removed. */
   async unpin (target: Identifier, options?: AbortOptions): Promise<Pin> {
     return pinFromJson(await this.json.unpin(target, options))
   }
@@ -169,8 +169,9 @@ export class ClusterClient {
   }
 
   /**
-   * Uploads entries, depth first, and yields each as soon as it is added. The last one is the root. An array of Blobs
-   * and bytes is sent as a single Blob, which every browser supports.
+   * Uploads entries, which must be in depth-first order, and yields each entry as soon as it is added. The root is
+   * yielded last. An array of entries that hold only Blobs and bytes is sent as a single Blob, which every browser
+   * supports.
    */
   add (entries: readonly UploadEntry[] | AsyncIterable<UploadEntry>, options?: AddCallOptions): AsyncIterable<Added> {
     return mapped(this.json.add(entries, options), addedFromJson)
@@ -205,13 +206,16 @@ export class ClusterClient {
   verify (options?: VerifyOptions): AsyncIterable<VerifyStep> {
     return mapped(this.json.verify(options), verifyStepFromJson)
   }
-  /** Lists the copies that the peer retains of reallocated pins, because too few other peers confirm a replica. */
+  /**
+   * Lists retained copies: content that was reallocated to other peers, but that this peer keeps because too few of
+   * them have confirmed a replica.
+   */
   async *retained (options?: AbortOptions): AsyncIterable<RetainedCopy> {
     for await (const { cid, reason } of this.json.retained(options)) {
       yield { cid: cidOf(cid, 'cid'), reason: asText(reason, 'reason') }
     }
   }
-  /** Unpins a retained copy on the peer, even if no other peer has the content. Needs `admin`. */
+  /** Unpins a copy listed by `retained()`, even if no other peer has the content. Requires the `admin` scope. */
   async release (cid: Identifier, options?: AbortOptions): Promise<void> {
     await this.json.release(cid, options)
   }
@@ -268,7 +272,7 @@ export class ClusterClient {
     }
   }
 
-  /** Requests a token that can replace this client's credentials. */
+  /** Requests a token that can be used instead of this client's credentials. */
   async token (options?: AbortOptions): Promise<string> {
     return await this.json.token(options)
   }

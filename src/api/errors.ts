@@ -6,7 +6,10 @@ import type { Candidates } from '../errors.ts'
 export class ApiError extends Error {
   override name = 'ApiError'
   readonly code: number
-  /** If too few peers can hold a pin, the reason why each peer is or is not eligible. Go peers do not report this. */
+  /**
+   * Set when a pin fails because too few peers can hold it. Gives the reason why each peer is or is not eligible. Go
+   * peers do not report this.
+   */
   readonly candidates: readonly Candidates[] | undefined
   constructor (
     code: number,
@@ -23,8 +26,8 @@ export class ApiError extends Error {
 export const badRequest = (message: string, cause?: unknown): ApiError => new ApiError(400, message, { cause })
 
 /**
- * Returns the HTTP status for an error. A missing pin is recognized by its message (404), because the error may come
- * from another peer.
+ * Returns the HTTP status for an error. A "pin not found" error maps to 404. It is recognized by its message, because
+ * the error may come from another peer.
  */
 export function statusOf (error: unknown): number {
   if (error instanceof Error && error.name === 'ApiError') return (error as ApiError).code

@@ -5,7 +5,10 @@ import type { PinInfo } from '../pin/pin-info.ts'
 import type { Pin } from '../pin/pin.ts'
 import type { PinProgress } from '../tracker/tracker.ts'
 
-/** One event. `type` is the `event:` field and `data` is the decoded JSON. Standalone CIDs and peer IDs are strings. */
+/**
+ * One server-sent event. `type` is its `event:` field and `data` is its decoded JSON. Where `data` is just a CID or a
+ * peer ID, it is a string.
+ */
 export type ApiEvent =
   | { readonly type: 'pin:added', readonly data: Pin }
   | { readonly type: 'pin:removed', readonly data: string }

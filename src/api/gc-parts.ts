@@ -3,7 +3,10 @@ import type { Cluster } from '../cluster/cluster.ts'
 import type { RepoGcOptions } from '../cluster/types.ts'
 import type { RepoGc } from '../rpc/methods.ts'
 
-/** Yields the GC report incrementally, or after completion if the cluster does not implement `repoGcParts`. */
+/**
+ * Yields the garbage collection report in parts as they arrive. If the cluster does not implement `repoGcParts`, yields
+ * the report only after the collection has finished.
+ */
 export async function* gcPartsOf (
   cluster: Pick<Cluster, 'repoGc' | 'repoGcParts'>,
   options: RepoGcOptions

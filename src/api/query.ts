@@ -61,12 +61,15 @@ export function flag (query: URLSearchParams, name: string): boolean | undefined
   return value
 }
 
-/** Checks for `local=true`. Except in /add, no other spelling of true is accepted. */
+/**
+ * Checks for `local=true`. Only the exact value `true` counts here, whereas `/add` accepts all of Go's boolean
+ * spellings.
+ */
 export const isLocal = (query: URLSearchParams): boolean => query.get('local') === 'true'
 
 /**
- * Returns the expiry time in Unix ms. `expire-at` takes precedence over `expire-in`, even if it is the zero time (no
- * expiry).
+ * Returns the pin's expiry time in Unix ms. `expire-at` takes precedence over `expire-in`, even when `expire-at` is
+ * Go's zero time, which means no expiry.
  */
 function expiry (query: URLSearchParams, now: number): number | undefined {
   const at = query.get('expire-at') ?? ''
@@ -141,8 +144,8 @@ export function pinOptions (query: URLSearchParams, now: number): PinOptions {
 }
 
 /**
- * Parses the pin type filter into a bit mask. Empty and `all` select all types. Unknown names are ignored if at least
- * one is known.
+ * Parses the pin type filter into a bit mask. An empty filter or `all` selects all types. Unknown type names are
+ * ignored, but at least one name must be valid.
  */
 export function pinTypesFilter (query: URLSearchParams): number {
   const names = list(query, 'filter')
@@ -189,8 +192,8 @@ export function pinSelection (query: URLSearchParams): PinSelection | undefined 
 }
 
 /**
- * Parses the CIDs that a status list is limited to. An empty item is rejected, because dropping the only item would
- * list all pins.
+ * Parses the `cids` parameter, which limits a status list to those CIDs. An empty item is rejected instead of skipped,
+ * because skipping could leave an empty list, which selects all pins.
  */
 export function cidsParameter (query: URLSearchParams): readonly CID[] {
   const text = query.get('cids') ?? ''

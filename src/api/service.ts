@@ -1,6 +1,6 @@
 /**
- * The parts shared by all HTTP APIs of a peer: authentication, CORS, redirects and routing. One function maps a request
- * to a response; server bindings only handle the transport.
+ * The request handling shared by all HTTP APIs of a peer: authentication, CORS, redirects and routing. An API is one
+ * function from request to response; HTTP server adapters only handle the transport.
  */
 import { TrieRouter } from 'hono/router/trie-router'
 import type { Clock } from '../component.ts'
@@ -19,7 +19,8 @@ import { ApiResponse, empty, failureWith } from './http/response.ts'
 import type { RequestParts, Route } from './routes/route.ts'
 
 /**
- * Serves a static page, or returns undefined if the request is not for one. `path` is the raw path without the query.
+ * Serves a static page, or returns undefined if the request is not for a static page. `path` is the raw path without
+ * the query.
  */
 export type Pages = (request: ApiRequest, path: string) => Promise<ApiResponse | undefined>
 
@@ -47,9 +48,14 @@ export interface ServiceComponents<C> extends ServiceOptions {
 }
 
 export interface Api {
-  /** Handles a web Request, or the subset that a server binding provides. Never rejects: errors become responses. */
+  /**
+   * Handles a request, which is a web Request or the `ApiRequest` subset of it. Never rejects: errors become responses.
+   */
   readonly fetch: (request: ApiRequest) => Promise<ApiResponse>
-  /** Ends all long-lived responses. Those requested afterwards end immediately. */
+  /**
+   * Ends all long-lived responses, such as event streams. A long-lived response that is requested after this call ends
+   * immediately.
+   */
   readonly close: () => void
 }
 
@@ -61,7 +67,10 @@ function createRouter<C> (routes: ReadonlyArray<Route<C>>): TrieRouter<Route<C> 
   return router
 }
 
-/** Only the path of `GET /ipfs/…` may hold bytes that are not UTF-8: other routes pass their variables to kubo as text. */
+/**
+ * Percent-decodes a path parameter. `allowBytes` permits bytes that are not valid UTF-8. Only `GET /ipfs/…` sets it,
+ * because the other routes pass their parameters to kubo as text.
+ */
 function decodeSegment (text: string, allowBytes: boolean): string {
   const decoded = percentDecode(text)
   if (decoded !== undefined && (allowBytes || decoded.isWellFormed())) return decoded

@@ -10,12 +10,15 @@ import { withBody } from './http/upload-response.ts'
 import type { Api } from './service.ts'
 import { splitUrl } from './service.ts'
 
-/** Maximum length of the path and name in a span. Otherwise only the header size limit would bound them. */
+/**
+ * Maximum length of a span's name and path, in characters. Without it, they could be as long as the header size limit
+ * allows.
+ */
 const maxName = 1024
 
 /**
- * Adds tracing to an API, and continues the W3C trace context of a request. The query is not recorded, because it holds
- * names and metadata.
+ * Wraps an API with tracing. Each span continues the W3C trace context of its request. The query string is not
+ * recorded, because it contains pin names and metadata.
  */
 export function tracedApi (api: Api, tracer: Tracer | undefined, prefix = ''): Api {
   if (tracer === undefined) return api

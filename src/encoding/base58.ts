@@ -1,6 +1,6 @@
 /**
- * Fast base58 encoder for CIDv0. The library is several times slower, and a directory of small files has thousands of
- * CIDs.
+ * Fast base58 encoder for CIDv0. It is several times faster than the library's encoder, which matters because a
+ * directory of small files has thousands of CIDs.
  */
 const alphabet = '123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz'
 /** Lookup table of all two-digit strings. */
@@ -8,7 +8,7 @@ const pairs = Array.from(
   { length: 58 * 58 },
   (_, index) => `${alphabet[Math.floor(index / 58)] ?? ''}${alphabet[index % 58] ?? ''}`
 )
-/** The radix for groups of four digits. Multiplied by 65,536, it is still a safe integer. */
+/** The radix for groups of four base58 digits (58^4). Its product with 65,536 is still a safe integer. */
 const base = pairs.length ** 2
 
 export function base58 (bytes: Uint8Array): string {

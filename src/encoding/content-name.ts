@@ -38,15 +38,21 @@ const bases = [
   base8
 ]
 const decoders = new Map(bases.map(({ prefix, decoder }) => [prefix as string, decoder]))
-/** Prefixes of case-insensitive bases. QR codes and host names change the case of a CID. */
+/**
+ * Matches the multibase prefixes of case-insensitive bases. CIDs in these bases are accepted in any case, because QR
+ * codes and host names change the case.
+ */
 const caseless = /^[bcftvkh]/i
-/** Prefixes of the bases that use padding. */
+/** Matches the multibase prefixes of the bases that use `=` padding. */
 const padded = /^[ctMU]/
 
-/** A generous limit on the length of a CID string. Decoding some bases takes quadratic time. */
+/** Maximum length of a CID string. The limit is needed because decoding takes quadratic time in some bases. */
 const maxCidLength = 1024
 
-/** Describes the first non-ASCII character of an identifier, if any. Such characters often look like ASCII letters. */
+/**
+ * Returns an error message that identifies the first non-ASCII character in `text`, or undefined if there is none. Such
+ * characters often look like ASCII letters.
+ */
 export function foreignCharacter (text: string): string | undefined {
   const match = /\P{ASCII}/u.exec(text)
   if (match === null) return undefined
@@ -55,8 +61,9 @@ export function foreignCharacter (text: string): string | undefined {
 }
 
 /**
- * Parses a bare CID in any base, as strictly as the Go implementation does. The result prints in its canonical form.
- * Use it instead of `CID.parse` for all external input: that accepts stray padding and prints the input back verbatim.
+ * Parses a bare CID in any base, as strictly as the Go implementation does. `toString()` on the result returns the
+ * canonical form. Use this function for all external input, because `CID.parse` accepts stray padding and its result
+ * prints the input verbatim.
  */
 export function plainCid (given: string): CID {
   if (given.length < 2) throw new DecodeError('invalid cid: cid too short')
@@ -67,7 +74,7 @@ export function plainCid (given: string): CID {
   const text = !isV0 && caseless.test(given) ? given.toLowerCase() : given
   const decoder = decoders.get(text.charAt(0))
   try {
-    // Base58 has only one spelling, and CID.parse saves encoding it again.
+    // A CIDv0 has only one valid spelling, so `CID.parse` is safe here, and it avoids encoding the string again later.
     if (isV0) return CID.parse(text)
     if (decoder !== undefined) {
       if (text.endsWith('=') && !padded.test(text)) throw new Error('unexpected padding')
@@ -148,11 +155,12 @@ export function readContentName (given: string): ContentName {
   if (kind === 'http' || kind === 'https') return inAddress(text)
   if (isNamespace(kind)) {
     const [first = '', ...below] = rest.replace(/[?#].*$/s, '').split('/').filter((segment) => segment !== '')
-    // ipfs://ipfs/<CID> is an old form.
+    // Also accept the legacy form ipfs://ipfs/<CID>.
     return isNamespace(first) ? named(first, below, text) : named(kind, [first, ...below], text)
   }
   if (kind === 'dweb') return inPath(rest)
-  // Browsers omit the scheme when they display a URL.
+  // Detect a gateway URL without a scheme, as browsers display it: a host name or IPv4 address, with `/ipfs/`,
+  // `/ipns/`, `.ipfs.` or `.ipns.` in the text.
   const isHost = /^(?:localhost|[\w.-]+\.[a-z]{2,}|\d+(?:\.\d+){3})(?::\d+)?\//i.test(`${text}/`)
     && /\/ip[fn]s\/|\.ip[fn]s\./.test(text)
   return isHost ? inAddress(`https://${text}`) : inPath(text)

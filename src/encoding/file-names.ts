@@ -1,6 +1,7 @@
 /**
- * File names that are not UTF-8, as in old archives and on some network drives. Each invalid byte becomes a lone
- * surrogate (U+DC80 to U+DCFF), which valid text never has. So names are always strings, and keep their bytes.
+ * Converts file names between bytes and strings, including names that are not valid UTF-8, as found in old archives and
+ * on some network drives. Each invalid byte becomes a lone surrogate (U+DC80 to U+DCFF), which never occurs in valid
+ * text. Every name can therefore be held in a string without losing bytes.
  */
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 const encoder = new TextEncoder()

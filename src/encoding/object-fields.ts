@@ -1,6 +1,6 @@
 /**
- * JSON field names are case-insensitive, as in Go, and the last of several spellings wins. User-chosen keys (metadata,
- * headers, credentials) are case-sensitive.
+ * Helpers for reading parsed JSON objects. As in Go, field names are case-insensitive, and if a field appears in
+ * several spellings, the last one wins. User-defined keys (in metadata, headers and credentials) are case-sensitive.
  */
 
 /** Checks for an object that is neither null nor an array. */

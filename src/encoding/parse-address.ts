@@ -5,17 +5,17 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
 import { foreignCharacter } from './content-name.ts'
 
-/** Generous length limits, because base58 decoding takes quadratic time. */
+/** Maximum input lengths, in characters. The limits are needed because base58 decoding takes quadratic time. */
 const maxLength = 4096
 const maxIdLength = 128
 const maxHashLength = 256
 
-/** Maximum size of a public key inlined in a peer ID. Longer keys are hashed. */
+/** Maximum size in bytes of a public key that is inlined in a peer ID. Longer keys are hashed. */
 const maxInlineKey = 42
 
 /**
- * Checks that a peer ID identifies a public key. libp2p also accepts URLs, padded keys and hashes of the wrong length,
- * whose string form cannot be parsed again.
+ * Checks that a peer ID identifies a public key. libp2p also accepts URLs, padded keys and hashes of the wrong length
+ * as peer IDs, but cannot parse such IDs back from their string form.
  */
 export function namesKey (peer: PeerId): boolean {
   const { size } = peer.toMultihash()
@@ -27,7 +27,10 @@ export function withKey (peer: PeerId): PeerId {
   return peer
 }
 
-/** Rejects characters that the library ignores, such as padding, and that the Go implementation cannot parse. */
+/**
+ * Throws if a peer ID contains anything but letters and digits. libp2p ignores some such characters, such as padding,
+ * but the Go implementation cannot parse them.
+ */
 export function checkIdCharacters (id: string): void {
   if (/[^\dA-Za-z]/.test(id)) throw new Error(foreignCharacter(id) ?? 'a peer ID contains only letters and digits')
 }
@@ -40,8 +43,8 @@ export function peerIdOfText (text: string): PeerId {
 }
 
 /**
- * Parses a multiaddr, and throws if it has no binary form. The library validates values only when the bytes are
- * accessed.
+ * Parses a multiaddr, and throws if it cannot be encoded as bytes. The check is needed because the multiaddr library
+ * validates values only when the bytes are accessed.
  */
 export function encodableAddress (text: string, checkId = checkIdCharacters): Multiaddr {
   if (text.length > maxLength) throw new Error(`an address of ${text.length} characters`)
@@ -70,7 +73,8 @@ export const addressOfText = (text: string): Multiaddr =>
   })
 
 /**
- * Parses the valid multiaddrs and skips the rest. Other implementations may use transports that pinswarm does not know.
+ * Parses each value as a multiaddr and skips the values that fail to parse, because other implementations may use
+ * transports that pinswarm does not know.
  */
 export const addressesAmong = (values: readonly unknown[]): Multiaddr[] =>
   values.flatMap((value) => {

@@ -10,7 +10,10 @@ import { DecodeError } from '../errors.ts'
 import { encodableAddress, namesKey, peerIdOfText, withKey } from './parse-address.ts'
 
 const maxShared = 2048
-/** Longer inputs are not cached: binary peer IDs have 38 bytes, and addresses rarely more than 100. */
+/**
+ * Inputs longer than this many bytes are not cached. Binary peer IDs have 38 bytes, and addresses rarely have more than
+ * 100.
+ */
 const maxSharedBytes = 128
 
 /** Builds a cache key with one character per byte, which is cheaper than any text encoding. */
@@ -51,8 +54,8 @@ export const peerIdFromBytes = peerIdReader(withKey)
 const anyPeerId = peerIdReader((peer) => peer)
 
 /**
- * Decodes allocations. Skips IDs that identify no key, so that a stored pin with such an ID can still be read and
- * removed.
+ * Decodes the peer IDs in a pin's allocations. Skips IDs that do not identify a public key, so that a stored pin with
+ * such an ID can still be read and removed.
  */
 export const allocationsFromBytes = (list: readonly Uint8Array[]): PeerId[] => list.map(anyPeerId).filter(namesKey)
 

@@ -1,6 +1,9 @@
 /** Escapes untrusted strings, such as pin, peer and file names, for terminals and line-based text. */
 
-/** Control characters, line separators, bidirectional controls, and the lone surrogates of `encoding/file-names.ts`. */
+/**
+ * Matches control characters, line separators, bidirectional controls and lone surrogates. Lone surrogates stand for
+ * invalid UTF-8 bytes in file names (see `encoding/file-names.ts`).
+ */
 const unsafe = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}\p{Cs}]/gu
 const short: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' }
 
@@ -11,7 +14,10 @@ function escaped (character: string): string {
     ?? (isByte ? `\\x${(code & 0xff).toString(16).padStart(2, '0')}` : `\\u${code.toString(16).padStart(4, '0')}`)
 }
 
-/** Returns the string as one line without effect on a terminal, using escapes such as `\n`, `\x1b` and `\u202e`. */
+/**
+ * Replaces unsafe characters with escapes such as `\x1b` and `\u202e`, so that the string prints as one line and cannot
+ * control the terminal. Line breaks are escaped too.
+ */
 export const printable = (text: string): string => text.replace(unsafe, escaped)
 
 /** Like `printable`, but keeps line feeds and tabs. For output that is already laid out. */

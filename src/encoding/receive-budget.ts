@@ -24,8 +24,8 @@ export class HeldBytes {
   }
 
   /**
-   * Adds `bytes` (negative to release) to a peer's count. Throws DecodeError if a limit is exceeded; the bytes still
-   * count.
+   * Adds `bytes` to the number of bytes buffered for a peer; pass a negative number to release bytes. Throws
+   * DecodeError if a limit is exceeded. The bytes are added even when it throws.
    */
   hold (peer: PeerId, bytes: number): void {
     const name = peer.toString()

@@ -4,8 +4,8 @@ import { Tokenizer, TokenParser } from '@streamparser/json'
 const pieceBytes = 4096
 
 /**
- * Finds the first byte that a parser refuses, to within `step` bytes. For a misplaced word it finds the first byte of
- * the word. The bytes before `from` are known to be valid.
+ * Returns the offset of the first byte that the JSON parser rejects, accurate to `step` bytes. For an unexpected token,
+ * returns the offset at which the token starts. The bytes before `from` must be known to be valid.
  */
 function refusedIn (bytes: Uint8Array, from: number, step: number): number {
   const tokenizer = new Tokenizer()
@@ -35,8 +35,8 @@ export interface Place {
 }
 
 /**
- * Returns the position of the error in invalid JSON, such as `line 3 column 17`. `isEnd` means that the text is valid
- * so far, but ends too soon. `start` is the position of the text in its file.
+ * Returns the position of the syntax error in invalid JSON, such as `line 3 column 17`. `isEnd` is true if the only
+ * error is that the text ends too soon. `start` is the position at which the text starts in its file.
  */
 export function faultIn (
   text: string,

@@ -1,6 +1,6 @@
 /**
- * Parses user-supplied peer IDs: base58, the CID of a key, or a multiaddr that ends in a peer ID. Avoids libp2p, which
- * is slow to load.
+ * Parses user-supplied peer IDs: base58, the CID of a key, or a multiaddr that ends in a peer ID. This module does not
+ * import libp2p, which is slow to load.
  */
 import { base58btc } from 'multiformats/bases/base58'
 import { decode } from 'multiformats/hashes/digest'

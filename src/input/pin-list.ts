@@ -1,6 +1,6 @@
 /**
- * Reads a list of pins: CIDs in text, a table, or the export of a pinning service. Every CID in the input is taken,
- * ignored for a stated reason, or reported as unexplained. docs/pins.md describes the rules.
+ * Parses a list of pins: CIDs in text, a table, or the export of a pinning service. Every CID in the input is either
+ * accepted as a pin, ignored for a stated reason, or reported as unexplained. docs/pins.md describes the rules.
  */
 import type { PinRequest } from '../pin/pin.ts'
 import type { FoundCid } from './list/cids.ts'
@@ -12,12 +12,15 @@ import { FieldChoice } from './list/field-choice.ts'
 import { countLines } from './list/table.ts'
 
 export interface ListedPin {
-  /** The line of the entry, from 1. For JSON, the line on which the enclosing top-level value begins. */
+  /** The entry's line number, starting at 1. For JSON, the line on which the enclosing top-level value begins. */
   readonly number: number
   readonly cid: string
-  /** Empty if the list has none. */
+  /** The pin's name, or an empty string if the list gives no name. */
   readonly name: string
-  /** The pin's mode, and in a cluster's own JSON listing all other options. */
+  /**
+   * The pin options found in the list. A cluster's own JSON listing provides all options; other formats provide only
+   * the mode.
+   */
   readonly options?: PinRequest | undefined
 }
 
@@ -28,7 +31,7 @@ export interface RefusedRow {
 }
 
 export interface UnexplainedCid extends RefusedRow {
-  /** Set if choosing this field would take the CID. */
+  /** The field that contains the CID. Set only if selecting that field would make the CID part of the pin list. */
   readonly field: string | undefined
 }
 
@@ -45,40 +48,46 @@ const ignoreReasons = {
 type IgnoreReason = keyof typeof ignoreReasons
 
 export interface PinList {
-  /** Each CID once, in the order of the list. */
+  /** The pins in list order, without duplicate CIDs. */
   readonly pins: readonly ListedPin[]
-  /** Entries with a damaged or missing CID, and syntax errors. Holds at most `maxRefused`. */
+  /** Entries with a damaged or missing CID, and syntax errors. Limited to the first `maxRefused` entries. */
   readonly refused: readonly RefusedRow[]
   /** The number of refused entries, including those beyond `maxRefused`. */
   readonly refusedCount: number
-  /** CIDs that were neither taken nor ignored. */
+  /** CIDs that occur in the input but were neither accepted as pins nor ignored for a known reason. */
   readonly unexplained: readonly UnexplainedCid[]
   /** The number of distinct CIDs that were ignored, by reason. */
   readonly ignored: ReadonlyArray<readonly [reason: string, count: number]>
-  /** The number of times that a CID was listed again. */
+  /** The number of duplicate occurrences of CIDs that were already in the list. */
   readonly repeated: number
-  /** The number of paths whose root was taken. */
+  /** The number of paths in the list. For each path, its root CID is used. */
   readonly paths: number
   /** The number of entries without a CID that precede the first CID. */
   readonly leading: number
-  /** The fields from which CIDs and names were taken, such as `column 2 (ipfs_pin_hash)`. */
+  /**
+   * The fields that the CIDs and the names were read from, formatted for display, such as `column 2 (ipfs_pin_hash)`.
+   */
   readonly columns: { readonly cid: string | undefined, readonly name: string | undefined }
-  /** The fields from which CIDs were taken. */
+  /** The names of all fields that CIDs were read from. */
   readonly fields: readonly string[]
-  /** Requested fields that hold no CID. */
+  /** The entries of the `fields` option that match no field containing a CID. */
   readonly unknownFields: readonly string[]
 }
 
 export interface PinListOptions {
   /** The fields to take CIDs from: column titles, column numbers or JSON keys. @default chosen automatically */
   readonly fields?: readonly string[] | undefined
-  /** With `remove`, CIDs are taken from one field only, and ambiguous ones are skipped. @default 'add' */
+  /**
+   * Whether the list is for pinning or unpinning. With `remove`, CIDs are read from one field only, and ambiguous CIDs
+   * are skipped.
+   * @default 'add'
+   */
   readonly purpose?: 'add' | 'remove' | undefined
 }
 
 const maxRefused = 100_000
 const maxExcerpt = 200
-/** Terminal colors in captured program output. */
+/** Matches the ANSI color codes that captured program output may contain. */
 const colorCode = /\p{Cc}(?<![\t\n])\[[\d;]{0,20}m/gu
 const direct: PinRequest = { mode: 'direct' }
 
@@ -91,14 +100,14 @@ interface Doubt {
 const describe = (fields: ReadonlySet<string>): string | undefined =>
   fields.size === 0 ? undefined : [...fields].slice(0, 3).join(', ') + (fields.size > 3 ? ', …' : '')
 
-/** Records whether each CID is taken, ignored or rejected. */
+/** Records for each CID in the list whether it is accepted, ignored or rejected. */
 class Ledger {
   readonly #choice: FieldChoice
   readonly #isRemoval: boolean
   readonly #pins = new Map<string, ListedPin>()
   readonly #ignored = new Map<string, IgnoreReason>()
   readonly #doubts = new Map<string, Doubt>()
-  /** Damaged CIDs that are reported with their entry. */
+  /** Damaged CIDs that have already been reported as part of a rejected entry. */
   readonly #damaged = new Set<string>()
   readonly #refused: RefusedRow[] = []
   readonly #cidFields = new Set<string>()
@@ -139,7 +148,7 @@ class Ledger {
     if (!isExpected || entry.error !== undefined || (state !== undefined && state !== 'direct')) return
     const { text = '', key = '', field = '' } = first ?? {}
     const isDamaged = looksLikeCid(text) || (text !== '' && field !== 'text' && isCidKey(key))
-    // Titles and planned entries precede the first CID.
+    // Entries without a CID are not errors before the first CID, where they are usually titles or planned entries.
     if (!this.#hasSeenCid && !isDamaged) this.#counts.leading++
     else this.#refuse(entry, reasonWithoutCid(text))
   }
@@ -172,7 +181,7 @@ class Ledger {
     const known = this.#pins.get(cid)
     if (known !== undefined) {
       if (kind !== 'path') this.#counts.repeated++
-      // A recursive pin includes a direct one.
+      // If a CID is listed as both direct and recursive, keep the recursive pin, which covers both.
       if (known.options?.mode === 'direct' && options?.mode !== 'direct') this.#pins.set(cid, { ...known, options })
       return
     }
@@ -212,7 +221,7 @@ class Ledger {
       const reason = doubt?.reason ?? error ?? 'outside any readable entry'
       result.set(cid, { number: line, text: cid.slice(0, maxExcerpt), reason, field: doubt?.field })
     }
-    // JSON escapes can hide a CID from the scan.
+    // Add the unresolved CIDs that the raw scan missed, which can happen if they contain JSON escapes.
     for (const [cid, { line: number, reason, field }] of this.#doubts) {
       if (!isSettled(cid)) result.set(cid, { number, text: cid.slice(0, maxExcerpt), reason, field })
     }
@@ -243,7 +252,7 @@ class Ledger {
   }
 }
 
-/** Returns the value that names the pin. A top-level name precedes one in the metadata. */
+/** Returns the value that holds the pin's name. A top-level name takes precedence over a name in the metadata. */
 function nameOf ({ values }: Entry, own: ReadonlySet<Value>): Value | undefined {
   const names = values.filter((value) =>
     value.text !== '' && !own.has(value) && (value.isLabel === true || isNameKey(value.key))
@@ -251,12 +260,16 @@ function nameOf ({ values }: Entry, own: ReadonlySet<Value>): Value | undefined 
   return names.find(({ key }) => !/^meta/i.test(key)) ?? names[0]
 }
 
-/** Reads a list in time and memory proportional to its length. Problems are part of the result, and are not thrown. */
+/**
+ * Parses a pin list in linear time and memory. Problems in the list are reported in the result instead of being thrown.
+ */
 export function readPinList (input: string, { fields = [], purpose = 'add' }: PinListOptions = {}): PinList {
-  // Concatenated files can have different line breaks, and a byte-order mark each.
+  // Normalize line breaks and remove byte-order marks and color codes. In concatenated files, each part can have its
+  // own line breaks and byte-order mark.
   const text = input.replaceAll(/\r\n?/g, '\n').replaceAll(/(?<=^|[\n\]}])\uFEFF/g, '').replaceAll(colorCode, '')
   const isRemoval = purpose === 'remove'
-  // The entries are read twice, so that they need not all be held in memory.
+  // Parse the entries twice, first to choose the CID fields and then to collect the pins, so that the entries are not
+  // all held in memory.
   const ledger = new Ledger(new FieldChoice(entriesIn(text), fields, isRemoval), isRemoval)
   for (const entry of entriesIn(text)) ledger.add(entry)
   return ledger.close(text)

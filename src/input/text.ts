@@ -40,8 +40,8 @@ function linesBeforeFault (bytes: Uint8Array): number {
 }
 
 /**
- * Returns the offset of the last character if it is multi-byte, since it may continue in the next chunk. Otherwise
- * returns the length.
+ * If `bytes` ends in a multi-byte UTF-8 character, which may continue in the next chunk, returns that character's
+ * offset. Returns `bytes.length` if not.
  */
 function lastCharacter (bytes: Uint8Array): number {
   let at = bytes.length - 1
@@ -64,8 +64,8 @@ export class TextPieces {
   /** Decodes the next chunk. Throws InvalidValueError with the line number if it is not valid UTF-8. */
   next (piece: Uint8Array): string {
     const bytes = this.#waiting.length === 0 ? piece : concat([this.#waiting, piece])
-    // A UTF-16 byte-order mark needs two bytes. Any other first byte is decoded immediately, since it may be all that a
-    // user types.
+    // Wait for a second byte only if the first could start a UTF-16 byte-order mark. Any other single byte is decoded
+    // immediately, because it may be all that a user types.
     if (bytes.length > 1 || (bytes[0] ?? 0xff) < 0xfe) this.#decoder ??= decoderOf(bytes)
     const end = this.#decoder === undefined
       ? 0

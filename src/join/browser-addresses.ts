@@ -16,14 +16,14 @@ const isUseless = (address: Multiaddr): boolean =>
     address.toString()
   ) || /\/(tcp|udp)\/0(\/|$)/.test(address.toString())
 /**
- * Ranks an address by transport, best first. TLS works from any page. Plain WebSocket works from plain HTTP pages and
- * to localhost. WebRTC Direct works from any page, but is slower.
+ * Returns the sort order of an address's transport; lower is better. WebSocket over TLS (0) works from any page. Plain
+ * WebSocket (1) works from plain HTTP pages and to localhost. WebRTC Direct (2) works from any page, but is slower.
  */
 const kindOf = (address: Multiaddr): number => has(address, 'wss', 'tls') ? 0 : has(address, 'webrtc-direct') ? 2 : 1
 
 /**
- * Ranks an address for invitations, lowest first: public IPv4, others, loopback. Public IPv6 is not preferred, because
- * home networks have many such addresses, usually behind a firewall.
+ * Returns the sort order of an address in a join link: 0 for public IPv4, 2 for loopback, and 1 for any other address.
+ * Public IPv6 is not preferred, because home networks have many IPv6 addresses, usually behind a firewall.
  */
 export const reachRank = (address: Multiaddr): number =>
   isLoopback(address) ? 2 : isLocal(address) || has(address, 'ip6') ? 1 : 0
@@ -41,8 +41,8 @@ export function browserAddresses (
   const sorted = [...unique.values()].filter((address) => isDialable(address) && !isUseless(address)).toSorted((a, b) =>
     placeOf(a) - placeOf(b) || kindOf(a) - kindOf(b)
   )
-  // Pick round-robin by transport. On a host with many networks, one transport could otherwise crowd out the only one
-  // that a page can dial.
+  // Pick addresses from each transport in turn. On a host with many networks, one transport could otherwise fill the
+  // link and exclude the only transport that a page can dial.
   const kinds = [0, 1, 2].map((kind) => sorted.filter((address) => kindOf(address) === kind))
   const chosen = new Set(sorted.flatMap((_, turn) => kinds.flatMap((same) => same[turn] ?? [])).slice(0, maxAddresses))
   return sorted.filter((address) => chosen.has(address))

@@ -7,7 +7,10 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import { base64url } from 'multiformats/bases/base64'
 import { addressOfText, peerIdOfText } from '../encoding/parse-address.ts'
 
-/** A `member` may change the pinset if it is trusted; a `reader` only follows it. */
+/**
+ * The role of a joining peer. A `member` may change the pinset if it is a trusted peer. A `reader` only receives the
+ * pinset.
+ */
 export type JoinRole = 'member' | 'reader'
 
 export interface JoinLink {
@@ -23,7 +26,7 @@ export interface JoinLink {
   readonly allowLightPeers: boolean
   /** The cluster has Raft consensus, so only servers can join. @default false */
   readonly isRaft?: boolean | undefined
-  /** The `rewards.payer` setting. Absent if the cluster has no rewards. */
+  /** The `rewards.payer` setting: the ID of the peer that pays the rewards. Absent if the cluster has no rewards. */
   readonly payer?: string | undefined
 }
 
@@ -39,7 +42,7 @@ const prefix = 'join='
 const begin = 'eyJ2Ijo'
 const maxLength = 2 ** 20
 const maxAddresses = 64
-/** Maximum number of trusted peers. More would make a link longer than `maxLength`. */
+/** Maximum number of trusted peers in a link. A link with more would exceed `maxLength`. */
 const maxTrusted = 12_000
 
 /**
@@ -54,7 +57,7 @@ export function encodeJoinFragment (
     )
   }
   const fields = {
-    // Releases without Raft support reject version 2.
+    // Links to Raft clusters use version 2, so that releases without Raft support reject them.
     v: isRaft === true ? 2 : 1,
     n: clusterName,
     ...secret === undefined ? {} : { s: secret },
@@ -68,12 +71,13 @@ export function encodeJoinFragment (
 }
 
 /**
- * Decodes the join link, or its fragment with or without `#`, in a string. Returns undefined if there is none. Ignores
- * text and line breaks that chat and mail programs add. With `isMeant`, the string is treated as a link even without
- * `join=`. Throws InvalidJoinLinkError.
+ * Finds and decodes a join link in `text`. Accepts the whole link, or its fragment with or without `#`, and ignores
+ * surrounding text and line breaks that chat and mail programs add. Returns undefined if there is no link, and throws
+ * InvalidJoinLinkError if the link is invalid. If `isMeant` is true, `text` is treated as a link even without `join=`.
  */
 export function decodeJoinLink (text: string, isMeant = false): JoinLink | undefined {
-  // Remove escapes and all characters outside base64url. The digits of escapes such as `=3D` remain.
+  // Remove percent escapes, HTML entities and all characters outside the base64url alphabet. Of a quoted-printable
+  // escape such as `=3D`, the `3D` remains.
   const letters = text.replace(/%[\da-f]{2}|&\w+;|[^\w-]/gi, '')
   const at = letters.indexOf(begin)
   if (!isMeant && (at < 0 ? !/(?:^|#)join=/.test(text) : !/join[-\dD]*$/i.test(letters.slice(0, at).slice(-16)))) {
@@ -113,7 +117,7 @@ function parse (letters: string): Readonly<Record<string, unknown>> {
     const [object = ''] = /^\{(?:"(?:[^"\\]|\\.)*"|[^"}])*\}/s.exec(text) ?? []
     if (!object.includes('\uFFFD')) return JSON.parse(object) as Readonly<Record<string, unknown>>
   } catch {
-    // Drop the cause, because it may quote the secret.
+    // Discard the parse error instead of passing it on as the cause, because its message may quote the secret.
   }
   throw new InvalidJoinLinkError(
     letters.length < maxLength ? damaged : `the join link is longer than ${maxLength} characters`

@@ -9,7 +9,10 @@ import { peerIdToBytes } from '../encoding/peer-ids.ts'
 
 const hash = (bytes: Uint8Array): Uint8Array => blake2b(bytes, { dkLen: 32 })
 
-/** XOR of the blake2b-256 of the binary CID and of the binary peer ID; compare big-endian. */
+/**
+ * Returns the distance between a CID and a peer: the XOR of the blake2b-256 hashes of their binary forms. Distances
+ * compare as big-endian numbers.
+ */
 export function distance (cid: CID, peer: PeerId): Uint8Array {
   const of = hash(peerIdToBytes(peer))
   const to = hash(cid.bytes)
@@ -26,8 +29,8 @@ function notFarther (to: Uint8Array, a: Uint8Array, b: Uint8Array): boolean {
 }
 
 /**
- * Returns a function that checks whether `self` is closer to a CID than all `others`. Peer IDs are hashed only once.
- * Ties count as closest.
+ * Returns a function that checks whether `self` is the peer closest to a CID, compared with `others`. `self` wins ties.
+ * The peer IDs are hashed once, not on every call.
  */
 export function closestAmong (self: PeerId, others: readonly PeerId[]): (cid: CID) => boolean {
   const own = hash(peerIdToBytes(self))

@@ -7,7 +7,10 @@ import { DecodeError } from '../errors.ts'
 
 const maxKeyLength = 1024
 
-/** Returns a pin's key: `/` followed by the CID's bytes, exactly as pinned, in uppercase unpadded base32. */
+/**
+ * Returns the pinset key for a CID: `/` followed by the CID's bytes in uppercase, unpadded base32. The CID is used
+ * exactly as it was pinned, without normalization.
+ */
 export const cidKey = (cid: CID): string => '/' + base32upper.baseEncode(cid.bytes)
 
 /** Decodes the CID in a pin's key. Throws DecodeError. */

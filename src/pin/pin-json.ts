@@ -39,8 +39,8 @@ const texts = (list: ReadonlyArray<{ toString: () => string }>): readonly string
   list === nilList ? null : list.map(String)
 
 /**
- * Checks that an address string can be parsed again. Some binary addresses fail this, and a single one would abort a
- * list of all pins.
+ * Checks that the string form of a multiaddr can be parsed back. This fails for some binary addresses, and one such
+ * address would abort the listing of all pins.
  */
 function isAddress (text: string): boolean {
   try {
@@ -73,7 +73,7 @@ export const pinToJson = (pin: Pin): PinJson => ({
   cid: pin.cid.toString(),
   type: pin.type,
   allocations: texts(pin.allocations),
-  // All negative depths are equivalent, and clients expect -1.
+  // All negative depths mean recursive, and clients expect -1.
   max_depth: Math.max(-1, pin.maxDepth),
   reference: pin.reference?.toString() ?? null,
   timestamp: formatGoTime(pin.timestamp)
@@ -83,8 +83,8 @@ const wholeSeconds = (ms: number | undefined): number | undefined =>
   ms === undefined || ms < 1000 ? undefined : ms - ms % 1000
 
 /**
- * Returns the pin as it would be read back from the state: without the fields that are not stored, and with empty
- * instead of nil origins and allocations.
+ * Returns the pin as it would be read back from the pinset. Fields that are not stored are reset, and nil `origins` and
+ * `allocations` become empty lists.
  */
 export const asStored = (pin: Pin): Pin => ({
   ...pin,
@@ -100,7 +100,8 @@ export const asStored = (pin: Pin): Pin => ({
 const textEncoder = new TextEncoder()
 
 /**
- * Encodes a pin as one line of a list or export, without the newline. `fromState` encodes only what the state stores.
+ * Encodes a pin as one JSON line for a listing or export, without the newline. With `fromState`, the line contains only
+ * the data that the pinset stores.
  */
 export const encodePinLine = (pin: Pin, { fromState = false }: { readonly fromState?: boolean } = {}): Uint8Array =>
   textEncoder.encode(stringifyGo(pinToJson(fromState ? asStored(pin) : pin)))

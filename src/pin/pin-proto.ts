@@ -19,7 +19,7 @@ import {
 
 const maxPinBytes = 2 * 1024 * 1024
 const maxEntries = 65_536
-/** Last second of year 9999: later times have no RFC 3339 form. */
+/** The last second of the year 9999, in Unix seconds. Later times cannot be written in RFC 3339. */
 const maxSeconds = Math.floor(maxTime / 1000)
 
 const noBytes = new Uint8Array(0)
@@ -64,7 +64,10 @@ export function encodePin (pin: Pin): Uint8Array {
 }
 
 export interface DecodePinOptions {
-  /** The CID from the pin's key. It overrides the CID in the value, which may then be invalid or absent. */
+  /**
+   * The CID from the key under which the pin is stored. If given, it is used instead of the CID in the encoded pin,
+   * which may then be invalid or absent.
+   */
   readonly cid?: CID | undefined
 }
 
@@ -130,7 +133,10 @@ function safeNumber (value: bigint, max: number, what: string): number {
 const milliseconds = (value: bigint, what: string): number | undefined =>
   value === 0n ? undefined : safeNumber(value, maxSeconds, what) * 1000
 
-/** Merges the metadata. Entries of the sorted list override those of the deprecated map. */
+/**
+ * Merges the two metadata fields of a protobuf pin. Entries in `SortedMetadata` override entries in the deprecated
+ * `Metadata` map.
+ */
 function metadataOf (options: PinOptionsMessage): Readonly<Record<string, string>> {
   const entries: Array<[string, string]> = Object.entries(options.Metadata)
   for (const { Key, Value } of options.SortedMetadata) entries.push([Key, Value])

@@ -42,7 +42,7 @@ export interface Pin extends PinOptions {
   readonly type: PinType
   /** The peers allocated to hold the pin. Empty means everywhere. */
   readonly allocations: readonly PeerId[]
-  /** -1 recursive, 0 direct, 1 or 2 for shards. */
+  /** How deep the DAG is pinned: -1 for a recursive pin, 0 for a direct pin, and 1 or 2 for shards. */
   readonly maxDepth: number
   readonly reference?: CID | undefined
   /** The time at which the pin was submitted, in Unix ms. Stored with second precision. */
@@ -61,7 +61,7 @@ export const defaultPinOptions: PinOptions = {
 }
 
 export const depthOf = (mode: PinMode): number => mode === 'direct' ? 0 : -1
-/** Mode is derived from depth when a pin comes from the state. */
+/** Derives the pin mode from the depth. Stored pins need this, because the pinset does not store the mode. */
 export const modeOf = (maxDepth: number): PinMode => maxDepth === 0 ? 'direct' : 'recursive'
 
 /** Creates a data pin for `cid` with these options. */
@@ -70,7 +70,7 @@ export const pinWith = (cid: CID, options: Partial<PinOptions> = {}): Pin => {
   return { ...merged, cid, type: 'pin', allocations: [], maxDepth: depthOf(merged.mode) }
 }
 
-/** Checks whether a pin is replicated on every peer, which is the case if both factors are negative. */
+/** Checks whether a pin is replicated on every peer, which is the case if both replication factors are negative. */
 export const isEverywhere = (pin: Pick<Pin, 'replicationFactorMin' | 'replicationFactorMax'>): boolean =>
   pin.replicationFactorMin < 0 && pin.replicationFactorMax < 0
 

@@ -19,7 +19,7 @@ export interface PinRange extends PinConditions {
   readonly after?: CID | undefined
 }
 
-/** One page of a pin list. The next page starts after its last pin. */
+/** Selects one page of a pin list. To get the next page, set `after` to the CID of the last pin. */
 export interface PinSelection extends PinRange {
   /** Maximum number of pins. @default unlimited */
   readonly limit?: number | undefined
@@ -44,12 +44,12 @@ export function meets ({ name, namePrefix = '', metadata = {} }: PinConditions, 
 const decoder = new TextDecoder()
 
 /**
- * Returns a predicate like `meets` for stored JSON lines. A substring search rejects most lines without parsing.
- * Invalid JSON never matches.
+ * Returns a predicate that checks whether a pin's stored JSON line meets the conditions. A substring search rejects
+ * most lines without parsing them. Invalid JSON never matches.
  */
 export function lineTest (conditions: PinConditions): (line: Uint8Array) => boolean {
   const { name, namePrefix = '', metadata = {} } = conditions
-  /** A matching line contains at least one string from each group. */
+  /** Groups of substrings to search for. A matching line must contain at least one substring from each group. */
   const texts = Object.entries(metadata).map(([key, value]) => [`${stringifyGo(key)}:${stringifyGo(value)}`])
   if (name !== undefined) texts.push(spellings(name).map((text) => `"name":${stringifyGo(text)}`))
   if (namePrefix !== '') texts.push(spellings(namePrefix).map((text) => `"name":${stringifyGo(text).slice(0, -1)}`))

@@ -1,6 +1,6 @@
 /**
- * Builds pin status JSON directly as strings, for lists of millions of pins. The pin's fields come from its stored
- * line, and each peer's status is appended without intermediate objects.
+ * Builds pin status JSON directly as strings, which is fast enough for lists of millions of pins. The pin's fields come
+ * from its stored JSON line, and each peer's status is appended without creating intermediate objects.
  */
 import { stringifyGo } from '../encoding/go/stringify.ts'
 import { formatGoTime } from '../encoding/go/time.ts'
@@ -15,7 +15,10 @@ export interface StatusText {
   readonly summary: string
   /** The JSON object of one entry in `peer_map`. */
   readonly short: string
-  /** True if the peer could not report a status. Another peer's summary is then preferred. */
+  /**
+   * True if the peer could not report a status. When statuses are merged, the `summary` from another peer is then
+   * preferred.
+   */
   readonly isError?: boolean | undefined
 }
 
@@ -50,7 +53,10 @@ export function summaryText ({ cid, name, allocations, origins, created, metadat
   }))
 }
 
-/** One entry of `peer_map`, in the order in which it is printed; undefined fields are left out. */
+/**
+ * Converts one peer's status to an entry of `peer_map`, with the fields in output order. Undefined fields are omitted
+ * from the JSON.
+ */
 export const shortToJson = (info: PinInfoShort) => ({
   peername: info.peerName,
   // Omit an unknown ID, because the Go decoder rejects an empty string.
@@ -66,8 +72,8 @@ export const shortToJson = (info: PinInfoShort) => ({
 export const shortText = (info: PinInfoShort): string => stringifyGo(shortToJson(info))
 
 /**
- * Builds the `peer_map` entries of one peer. They differ only in status, error and time, so the rest is serialized
- * once.
+ * Builds one peer's `peer_map` entries for many pins. The entries differ only in status, error and timestamp, so the
+ * peer's own fields are serialized once.
  */
 export class ShortTexts {
   readonly #before: string

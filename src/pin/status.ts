@@ -1,4 +1,4 @@
-/** Tracker statuses: the state of one pin on one peer. RPC uses the bit values. */
+/** Tracker statuses, which describe the state of one pin on one peer. RPC messages encode them as these bit values. */
 export const trackerStatusBits = {
   undefined: 0,
   cluster_error: 2,
@@ -32,12 +32,15 @@ export const matchesFilter = (status: TrackerStatus, filter: StatusFilter): bool
 /** The statuses of pins that have no pending or failed operation. */
 const settledBits = trackerStatusBits.pinned | trackerStatusBits.unexpectedly_unpinned | trackerStatusBits.sharded
   | trackerStatusBits.remote
-/** Checks whether a filter matches only statuses of operations, so that trackers need not scan the pinset. */
+/**
+ * Checks whether a filter matches only the statuses of pending or failed operations. For such a filter, a tracker does
+ * not need to scan the pinset.
+ */
 export const isOfOperations = (filter: StatusFilter): boolean => filter !== 0 && (filter & settledBits) === 0
 
 /**
- * Parses a comma-separated list of status names, `error` and `queued`. Spaces and unknown names are ignored. Returns 0
- * if no name is known.
+ * Parses a comma-separated list of status names, which may include the groups `error` and `queued`. Spaces and unknown
+ * names are ignored. Returns 0 if no name is known.
  */
 export function parseStatusFilter (text: string): StatusFilter {
   let filter = 0

@@ -1,4 +1,4 @@
-/** API authentication with Basic credentials or with tokens signed with a user's password. */
+/** Authenticates API requests. Accepts Basic credentials, and tokens that are signed with a user's password. */
 import { decode, sign, verify } from 'hono/jwt'
 import { base64pad } from 'multiformats/bases/base64'
 import type { Clock } from '../../component.ts'
@@ -40,7 +40,8 @@ export interface Auth {
 }
 
 /**
- * Creates the authenticator of an API. It is injected so that browser tabs, which need none, do not bundle the code.
+ * A factory for the authenticator of an API. The factory is injected so that browser tabs, which do not authenticate
+ * requests, do not bundle the authentication code.
  */
 export type Login = (
   problem: Problem,
@@ -48,8 +49,8 @@ export type Login = (
 ) => Auth
 
 /**
- * Creates an authenticator that accepts these credentials and tokens issued for them. A function is called on each
- * request, so the credentials can change.
+ * Creates an authenticator that accepts the given credentials and the tokens issued for them. If `given` is a function,
+ * it is called on each request, so the credentials can change at run time.
  */
 export const loginWith = (given: Credentials | (() => Credentials)): Login => (problem, { tokens, clock }) => {
   const refused = (message: string, challenges: readonly string[]): ApiResponse =>

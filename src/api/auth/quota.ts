@@ -9,13 +9,16 @@ import { ApiError } from '../errors.ts'
 import { ownerKey } from './tokens.ts'
 
 interface Owned {
-  /** CIDs in the pinset. */
+  /** The CIDs of the owner's pins that are in the pinset. */
   readonly pinned: Set<string>
   /** Reservations for pins that are in progress or queued. */
   readonly coming: Map<symbol, string | undefined>
 }
 
-/** Checks whether these CIDs fit within the quota. CIDs that are already counted need no additional slot. */
+/**
+ * Checks whether the owner can pin `cids` without exceeding `max` pins. A CID that the owner has already pinned or
+ * reserved needs no additional slot.
+ */
 function fitsQuota ({ pinned, coming }: Owned, max: number, cids: ReadonlyArray<string | undefined>): boolean {
   const named = new Set([...coming.values()].flatMap((each) => each === undefined || pinned.has(each) ? [] : [each]))
   const unnamed = [...coming.values()].filter((each) => each === undefined).length
@@ -25,11 +28,14 @@ function fitsQuota ({ pinned, coming }: Owned, max: number, cids: ReadonlyArray<
 
 /** The quota slots reserved by one request. */
 export interface QuotaReservation {
-  /** Reserves slots for these CIDs, replacing any slot reserved for an unknown CID. Throws like `reserve`. */
+  /**
+   * Reserves a slot for each CID, replacing any slot that was reserved before its CID was known. Throws a 403 ApiError
+   * if the quota would be exceeded.
+   */
   readonly take: (cids: readonly CID[]) => void
   /**
-   * Releases the slots immediately. If a created pin is passed, waits until it appears in the pinset, since it may
-   * still be queued.
+   * Releases the reserved slots. Pass `made`, the CID of the created pin, to hold the slots until that pin has left the
+   * write queue and is in the pinset. Without `made`, they are released immediately.
    */
   readonly release: (made?: CID) => void
 }
@@ -51,7 +57,10 @@ export class Quota {
     })
   }
 
-  /** Reserves a quota slot, or throws ApiError 403 if none is left. A CID that is already pinned needs no slot. */
+  /**
+   * Reserves one pin in the owner's quota, or throws a 403 ApiError if the quota is full. A CID that the owner has
+   * already pinned is not counted again.
+   */
   async reserve (owner: string, max: number, cid: CID | undefined): Promise<QuotaReservation> {
     let entry = this.#owners.get(owner)
     if (entry === undefined) {
@@ -69,7 +78,7 @@ export class Quota {
     const take = (cids: ReadonlyArray<CID | undefined>): void => {
       for (const place of places) if (coming.get(place) === undefined) coming.delete(place)
       const texts = cids.map((each) => each?.toString())
-      // Run the exact check only near the limit, because the queue may be long.
+      // Call `fitsQuota` only near the limit, because it scans all reservations and there may be many.
       if (pinned.size + coming.size + texts.length > max && !fitsQuota(owned, max, texts)) {
         throw new ApiError(403, `forbidden: quota: ${owner} may have ${max} pins`)
       }

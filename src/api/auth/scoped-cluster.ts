@@ -15,7 +15,9 @@ import { ownerKey } from './tokens.ts'
 
 const forbidden = (message: string): ApiError => new ApiError(403, `forbidden: ${message}`)
 
-/** Wraps the cluster so that `pin`, `pinPath`, `unpin`, `unpinPath` and `add` enforce the grant. */
+/**
+ * Wraps the cluster so that `pin`, `pinPath`, `unpin`, `unpinPath` and `add` enforce the token's permissions (`grant`).
+ */
 export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
   const { owner, namePrefix, maxPins } = grant
 
@@ -47,8 +49,8 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
     metadata: { ...options.metadata, [ownerKey]: owner }
   })
   /**
-   * Resolves the options of a pin update. An update would keep the owner of the source pin, so if that is a different
-   * owner, this returns options for a new pin with the same settings.
+   * Returns the options to use for a pin update. An update keeps the owner of the source pin. If the source pin belongs
+   * to another owner, the returned options therefore create a new pin with the same settings instead.
    */
   const updating = async (options: Partial<PinOptions>, { signal }: AbortOptions): Promise<Partial<PinOptions>> => {
     if (options.pinUpdate === undefined) return options

@@ -1,4 +1,7 @@
-/** Connects scoped tokens to an API. The gate is injected so that browser tabs do not bundle the token code. */
+/**
+ * The interface through which an API checks and enforces scoped tokens. It is injected so that browser tabs do not
+ * bundle the token code.
+ */
 import type { Cluster } from '../../cluster/cluster.ts'
 import { scopedCluster } from './scoped-cluster.ts'
 import type { Grant, TokenSource } from './tokens.ts'
@@ -7,7 +10,7 @@ import { checkToken } from './tokens.ts'
 export interface TokenGate {
   /** Returns the token's permissions, or undefined if the string is not a token that is valid at `now` (Unix ms). */
   readonly check: (text: string, now: number) => Promise<Grant | undefined>
-  /** Returns a view of the cluster restricted to the grant. */
+  /** Returns a view of the cluster that allows only what the token's permissions (`grant`) allow. */
   readonly limit: (cluster: Cluster, grant: Grant) => Cluster
 }
 
@@ -16,7 +19,10 @@ export const tokenGate = (source: TokenSource): TokenGate => ({
   limit: scopedCluster
 })
 
-/** Returns the cluster, restricted to the caller's grant if there is one. */
+/**
+ * Returns a view of the cluster limited to the permissions of the caller's scoped token, or the unrestricted cluster if
+ * the caller used no scoped token.
+ */
 export function clusterOf (cluster: Cluster, tokens: TokenGate | undefined, grant: Grant | undefined): Cluster {
   if (grant === undefined) return cluster
   if (tokens === undefined) throw new Error('a grant without a gate')

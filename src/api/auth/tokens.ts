@@ -14,7 +14,7 @@ export interface Grant {
   /** The owner of the token, stored as `owner` in the metadata of pins created with it. */
   readonly owner: string
   readonly scopes: readonly Scope[]
-  /** Required prefix for the names of pins that the token pins or unpins. If omitted, any name is allowed. */
+  /** The token may only pin and unpin pins whose name starts with this prefix. If omitted, any name is allowed. */
   readonly namePrefix?: string | undefined
   /** Maximum number of pins that the owner may have. @default unlimited */
   readonly maxPins?: number | undefined
@@ -36,7 +36,7 @@ export interface TokenSource {
   readonly find: (id: string) => Promise<TokenRecord | undefined>
 }
 
-/** The pin metadata key that holds the owner of the token that created the pin. */
+/** The key in a pin's metadata under which the owner is stored when a scoped token creates the pin. */
 export const ownerKey = 'owner'
 
 const form = /^pwt_([0-9a-f]{16})_([A-Za-z0-9_-]{43})$/

@@ -20,12 +20,12 @@ export interface ContentOptions extends AbortOptions {
 
 export interface DirectoryEntry {
   /**
-   * One path segment: never empty, `.`, `..` or with a slash. A byte that is not UTF-8 is a lone surrogate from U+DC80
-   * to U+DCFF.
+   * The entry's name as a single path segment. It is never empty, `.` or `..`, and contains no slash. A byte that is
+   * not valid UTF-8 is represented as a lone surrogate from U+DC80 to U+DCFF.
    */
   readonly name: string
   readonly cid: string
-  /** Length of the file or of the link target; 0 for a directory. */
+  /** Length in bytes of the file or of the symlink target; 0 for a directory. */
   readonly size: bigint
   readonly type: 'file' | 'directory' | 'symlink' | 'raw'
 }

@@ -34,8 +34,8 @@ export interface ClientOptions {
   /** Credentials for servers that require authentication. A token takes precedence over a password. @default none */
   readonly credentials?: { readonly user: string, readonly password: string } | { readonly token: string } | undefined
   /**
-   * Sends the requests. Defaults to fetch, which in Node times out if no response starts within five minutes; `repoGc`
-   * may take longer.
+   * The transport that sends the requests. The default uses fetch. In Node, fetch times out if no response starts
+   * within five minutes, and `repoGc` may take longer than that.
    */
   readonly transport?: Transport | undefined
 }
@@ -166,7 +166,8 @@ export class JsonClient {
       query,
       headers: { Accept: statusLineType, ...call.headers }
     })
-    // Go peers support neither the closing status line nor selections, and always return the full list.
+    // Go peers always return the full list, so filter and page it here. They are recognized by their content type,
+    // which does not announce a closing status line.
     const isSelected = selecting.size === 0 || hasStatusLine(response.header('content-type'))
     try {
       const lines = isSelected ? linesOf(response) : selectLines(linesOf(response), selection)
@@ -345,8 +346,8 @@ export class JsonClient {
   }
 
   /**
-   * Uploads entries depth first, and yields each once it is added. The last one is the root. Content is read only as
-   * fast as it is sent.
+   * Uploads entries, which must be in depth-first order, and yields each entry once it is added. The root is yielded
+   * last. Content is read only as fast as it is sent.
    */
   async *add (
     entries: readonly UploadEntry[] | AsyncIterable<UploadEntry>,

@@ -10,7 +10,10 @@ const codeOf = (error: unknown): number | undefined =>
 /** Whether the error would affect every other call too: the server is unreachable or denies access. */
 const isFatal = (error: unknown): boolean => [0, 401, 403].includes(codeOf(error) ?? -1)
 
-/** Yields the outcome of each item in input order. Throws errors that would affect all other items too. */
+/**
+ * Runs `work` on the items concurrently and yields each result or error in input order. An error that would affect
+ * every item, such as an unreachable server, is thrown instead.
+ */
 export async function* outcomes<I, O> (
   items: Iterable<I>,
   work: (item: I) => Promise<O>,
@@ -24,7 +27,7 @@ export async function* outcomes<I, O> (
   signal.throwIfAborted()
 }
 
-/** Returns undefined for a 404 error (not in the pinset), and rethrows any other error. */
+/** Ignores a 404 error, which means that the CID is not in the pinset, and rethrows any other error. */
 export function absent (error: unknown): undefined {
   if (codeOf(error) !== 404) throw error
 }

@@ -77,11 +77,11 @@ export interface SelectionRequest {
   readonly namePrefix?: string | undefined
   /** Match pins whose metadata contains these entries. */
   readonly metadata?: Readonly<Record<string, string>> | undefined
-  /** Match pins created with a token of this owner. */
+  /** Match pins that were created with a scoped token belonging to this owner. */
   readonly owner?: string | undefined
   /** Start after this CID, usually the last one of the previous page. The CID need not be pinned any more. */
   readonly after?: Identifier | undefined
-  /** Page size. A shorter page is the last one. @default unlimited */
+  /** Maximum number of pins per page. A page with fewer pins is the last page. @default unlimited */
   readonly limit?: number | undefined
 }
 
@@ -109,11 +109,11 @@ export interface InviteRequest {
 /** Event filters. An omitted or empty filter matches all events. */
 export interface EventsRequest {
   readonly types?: ReadonlyArray<ApiEvent['type']> | undefined
-  /** Match only events about these CIDs. Peer events, alerts and `sync:progressed` have no CID. */
+  /** Match only events about these CIDs. This excludes peer events, alerts and `sync:progressed`, which have no CID. */
   readonly cids?: readonly Identifier[] | undefined
   /**
-   * Match only events about these peers. `pin:added` and `pin:removed` have no peer. Status and progress events refer
-   * to the queried peer.
+   * Match only events about these peers. This excludes `pin:added` and `pin:removed`, which have no peer. Status and
+   * progress events are about the peer that the client is connected to.
    */
   readonly peers?: readonly Identifier[] | undefined
 }

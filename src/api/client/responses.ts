@@ -30,7 +30,10 @@ const candidatesOf = (value: Json | undefined): readonly Candidates[] | undefine
 const errorOf = ({ code, message, candidates }: JsonObject): ApiError =>
   new ApiError(asInteger(code, 'code'), asText(message, 'message'), { candidates: candidatesOf(candidates) })
 
-/** Converts an error response to an ApiError. A body in another format, such as a proxy's, becomes the message. */
+/**
+ * Converts an error response to an ApiError. If the body is not an API error (for example, a proxy's error page), its
+ * text becomes the message.
+ */
 async function failureOf ({ status, body }: ClientResponse): Promise<ApiError> {
   const text = await textOf(body)
   try {
@@ -40,7 +43,7 @@ async function failureOf ({ status, body }: ClientResponse): Promise<ApiError> {
   return new ApiError(status, text.trim() === '' ? `HTTP status ${status}` : text.trim().slice(0, 2000))
 }
 
-/** Throws unless the response status is 2xx or `also`. */
+/** Returns the response if its status is 2xx or equals `also`. Throws an ApiError for any other status. */
 export async function checked (response: ClientResponse, also?: number): Promise<ClientResponse> {
   if ((response.status >= 200 && response.status < 300) || response.status === also) return response
   throw await failureOf(response)

@@ -1,4 +1,7 @@
-/** Client-side filtering and paging for Go peers, which support neither and list pins in arbitrary order. */
+/**
+ * Filters and pages pin lists on the client. This is needed for Go peers, which cannot filter or page and which list
+ * pins in arbitrary order.
+ */
 import type { Json, JsonObject } from '../../encoding/go/json.ts'
 import { asObject, asText } from '../../encoding/go/json.ts'
 import { textKey } from '../../pin/keys.ts'
@@ -11,7 +14,10 @@ interface Line {
   readonly line: JsonObject
 }
 
-/** Applies a selection to a list. Paging reads the entire list, but buffers at most twice the page size. */
+/**
+ * Yields the pins that match the filter and belong to the requested page. Paging reads the entire list, but buffers at
+ * most twice the page size.
+ */
 export async function* selectLines (
   lines: AsyncIterable<Json>,
   { name = '', namePrefix, metadata, owner = '', after, limit = Infinity }: SelectionRequest

@@ -1,4 +1,4 @@
-/** Waiting until enough peers report a status. */
+/** Polls the status of a CID until enough peers report it as pinned or unpinned. */
 import type { AbortOptions, Clock } from '../../component.ts'
 import { systemClock } from '../../component.ts'
 import type { JsonObject } from '../../encoding/go/json.ts'
@@ -8,8 +8,8 @@ export interface WaitOptions extends AbortOptions {
   /** Number of peers that must reach the status; 0 means all allocated peers. @default 0 */
   readonly limit?: number | undefined
   /**
-   * Count only copies on servers, not in browser tabs. One copy (or `limit` copies) is enough, regardless of the other
-   * peers' status.
+   * Count only copies on servers, and ignore copies in browser tabs. The wait ends once `limit` servers (at least one)
+   * reach the status, regardless of the status of the other peers.
    * @default false
    */
   readonly durable?: boolean | undefined
@@ -74,8 +74,8 @@ export function isReached (status: JsonObject, target: 'pinned' | 'unpinned', li
 }
 
 /**
- * Polls until the status is reached, and returns the last response. `tabs` returns the peers to ignore when only
- * durable copies count.
+ * Polls until the target status is reached, and returns the last response. To count only copies on servers, pass
+ * `tabs`, which returns the peer IDs of the browser tabs to ignore.
  */
 export async function waitForStatus (
   poll: () => Promise<JsonObject>,

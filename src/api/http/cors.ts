@@ -21,23 +21,24 @@ const defaultHeaders = ['accept', 'content-type', 'x-requested-with']
 export interface Cors {
   /** Returns the headers for a preflight response, or undefined if the request is not a preflight. */
   readonly preflight: (request: ApiRequest) => HeaderList | undefined
-  /** Returns the CORS headers for any other response. */
+  /** Returns the CORS headers for the response to a request that is not a preflight. */
   readonly headers: (request: ApiRequest) => HeaderList
   /**
-   * Checks whether this is a state-changing cross-origin request that the rules do not allow. Browsers send simple
-   * requests without a preflight, so any web page could otherwise pin on the visitor's machine. Non-browser clients
-   * send no origin. The rule matches Go's http.CrossOriginProtection.
+   * Returns true if the request must be refused: it changes state, comes from another origin, and is not allowed by the
+   * CORS rules. Browsers send simple requests without a preflight, so without this check any web page could pin on the
+   * visitor's machine. Non-browser clients send no origin and are not refused. The rule matches Go's
+   * http.CrossOriginProtection.
    */
   readonly refuses: (request: ApiRequest) => boolean
 }
 
 const reading = new Set(['GET', 'HEAD', 'OPTIONS'])
 
-/** Checks whether the request comes from a page served by this API, or from no page at all. */
+/** Checks whether the request comes from a page served by this API, or was not sent by a web page at all. */
 function isSameOrigin ({ headers }: ApiRequest): boolean {
   const site = headers.get('sec-fetch-site')
   if (site !== null) return site === 'same-origin' || site === 'none'
-  // Over plain HTTP, browsers send Sec-Fetch-Site only to localhost.
+  // Fall back to the Origin header, because over plain HTTP browsers send Sec-Fetch-Site only to localhost.
   const origin = headers.get('origin')
   return origin === null || origin.replace(/^https?:\/\//, '') === headers.get('host')
 }

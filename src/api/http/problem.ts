@@ -1,7 +1,7 @@
 import type { Candidates } from '../../errors.ts'
 import type { ApiResponse, HeaderList } from './response.ts'
 
-/** Builds an error response from a status, a message, extra headers, and details on peers that could not hold a pin. */
+/** Builds an error response. `candidates` gives the reason why each peer could or could not hold the pin. */
 export type Problem = (
   status: number,
   message: string,

@@ -1,4 +1,7 @@
-/** Parses a single-range `Range` header (RFC 9110 §14). Other forms are ignored, as the standard allows. */
+/**
+ * Parses a `Range` header that contains a single byte range (RFC 9110 §14). Any other `Range` header is ignored, as the
+ * standard allows.
+ */
 export interface ByteRange {
   readonly offset: bigint
   readonly length: bigint

@@ -15,7 +15,7 @@ export interface ApiRequest {
   /** Absolute URL. */
   readonly url: string
   readonly headers: { readonly get: (name: string) => string | null }
-  /** All headers as received, including repeated ones, if the server binding provides them. */
+  /** All request headers as received, including repeated headers. Not every HTTP server adapter provides this list. */
   readonly headerList?: HeaderList | undefined
   readonly body: AsyncIterable<Uint8Array> | null
   /** The client's IP address, for requests received over a network. */
@@ -37,12 +37,14 @@ interface ResponseParts {
   readonly trailers?: Promise<HeaderList> | undefined
 }
 
-/** An API response. Server bindings write its fields directly; other callers use `response`. */
+/**
+ * An API response. HTTP server adapters read its fields directly. Other callers use `response` to get a web Response.
+ */
 export class ApiResponse {
   readonly status: number
   readonly headers: HeaderList
   readonly body: Body | undefined
-  /** Settles when the body has ended. */
+  /** The HTTP trailers. The promise settles when the body has ended. */
   readonly trailers: Promise<HeaderList> | undefined
   #response: Response | undefined
 

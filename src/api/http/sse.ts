@@ -21,8 +21,8 @@ export const encodeComment = (text: string): Uint8Array => encoder.encode(`: ${t
 export async function* sentEvents (body: AsyncIterable<Uint8Array>): AsyncGenerator<SentEvent> {
   const decoder = new TextDecoder()
   /**
-   * The pieces of the unfinished line. They are joined only at its end, because a long line would otherwise be copied
-   * for every chunk.
+   * The chunks of the current, unfinished line. They are joined only when the line ends, which avoids copying a long
+   * line once per chunk.
    */
   let held: string[] = []
   let length = 0

@@ -1,6 +1,6 @@
 /**
- * Streaming responses with one JSON line per item. The first item determines the status code, and a trailer reports how
- * the stream ended.
+ * Streaming responses with one JSON line per item. The status code depends on whether the first item can be produced,
+ * and an HTTP trailer reports any later failure.
  *
  * Browsers cannot read trailers. A client that sends `Accept: application/x-ndjson; status=line` gets that content type
  * and one extra final line, `{"stream_status":"complete"}` or `{"stream_status":"failed","code":500,"message":"…"}`. A

@@ -10,8 +10,8 @@ export interface UploadResponseInit {
   /** Start the response while the upload is still in progress. */
   readonly isEarly: boolean
   /**
-   * Returns the error response to send if the upload failed before this response started. `error` is a failure from
-   * outside the response body.
+   * Returns the error response to send instead of this one, if the upload failed before this response started. Pass
+   * `error` for a failure that occurred outside the response body.
    */
   readonly instead: (error?: unknown) => ApiResponse | undefined
 }

@@ -102,7 +102,10 @@ export const addedToJson = (added: Added): JsonObject => ({
   allocations: added.allocations.length === 0 ? undefined : idsToJson(added.allocations)
 })
 
-/** Returns a fast string encoder equivalent to `addedToJson`. It serializes shared allocations only once. */
+/**
+ * Returns a faster version of `addedToJson` that produces JSON text. Consecutive entries with the same allocations
+ * reuse the serialized allocations.
+ */
 export function addedTexts (): (added: Added) => string {
   let [last, text]: readonly [Added['allocations'], string] = [[], '']
   return ({ name, cid, bytes = 0, size = 0, allocations }) => {

@@ -12,7 +12,8 @@ const ipfsToJson = (ipfs: IpfsId | undefined): JsonObject => ({
 })
 
 /**
- * Encodes peer info. For a peer that did not respond, all fields but `id` and `error` are null arrays or empty strings.
+ * Encodes peer info. For a peer that did not respond, only `id` and `error` have values: lists are null and other
+ * strings are empty.
  */
 export function peerInfoToJson (peer: PeerInfo): JsonObject {
   const lists = peer.error === ''
@@ -31,7 +32,8 @@ export function peerInfoToJson (peer: PeerInfo): JsonObject {
     error: peer.error,
     ipfs: ipfsToJson(peer.ipfs),
     peername: peer.peerName,
-    // Set only for light peers, so that the output for full peers matches the Go implementation.
+    // Omit this field unless the peer is a light peer (a browser tab), so that the output for other peers matches the
+    // Go implementation.
     light: peer.light === true ? true : undefined
   }
 }

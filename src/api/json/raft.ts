@@ -8,11 +8,14 @@ export type RaftVoterJson = {
   readonly term: number | null,
   readonly last_index: number | null,
   /**
-   * The term of the last log entry. Null if the voter does not respond, or runs Go or pinswarm 0.2.0. The 0.2.0 API
-   * omits this field.
+   * The term of the voter's last log entry. Null if the voter does not respond, or if it runs the Go implementation or
+   * pinswarm 0.2.0. The field is absent in responses from a pinswarm 0.2.0 peer.
    */
   readonly last_term?: number | null,
-  /** Number of entries that the voter is behind the leader, or behind the newest log if no leader responds. */
+  /**
+   * Number of log entries by which the voter is behind the leader. If no leader responds, the voter with the newest log
+   * is the reference.
+   */
   readonly lag: number | null
 }
 
@@ -50,8 +53,8 @@ export function raftToJson (status: RaftStatus, names: ReadonlyMap<string, strin
 }
 
 /**
- * Selects the responding voter whose log Raft would prefer: the highest term of the last entry, then the highest index.
- * Returns undefined if one of them does not report that term.
+ * Returns the responding voter with the most up-to-date log by Raft's rule: the highest term of the last entry, then
+ * the highest index. Returns undefined if any voter with a non-empty log does not report the term of its last entry.
  */
 function newestLog<T extends Omit<RaftVoterJson, 'lag'>> (voters: readonly T[]): T | undefined {
   const logs = voters.filter(({ last_index: last }) => (last ?? 0) > 0)

@@ -4,7 +4,10 @@ import { encodeJson } from '../../encoding/go/json.ts'
 import type { RepoGcKey } from '../../ipfs/ipfs.ts'
 import type { RepoGc } from '../../rpc/methods.ts'
 
-/** A batch of removed keys from one peer. A peer's batches are consecutive, and the last one carries its error. */
+/**
+ * A batch of keys that garbage collection removed on one peer. The batches of a peer are consecutive, and its last
+ * batch carries the peer's error, if any.
+ */
 export interface GcPart {
   readonly peer: string
   readonly peername: string

@@ -1,4 +1,7 @@
-/** JSON timestamps in RFC 3339 format. Go's zero time and null mean unset. */
+/**
+ * Encodes and decodes JSON timestamps in RFC 3339 format. Both null and Go's zero time mean that the timestamp is not
+ * set.
+ */
 import type { Json } from '../../encoding/go/json.ts'
 import { asText } from '../../encoding/go/json.ts'
 import { formatGoTime, isZeroTime, parseGoTime } from '../../encoding/go/time.ts'

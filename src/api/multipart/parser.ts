@@ -147,7 +147,10 @@ class MultipartReader {
     return whole
   }
 
-  /** Skips the preamble. Then yields all complete parts together, and the others one by one. */
+  /**
+   * Skips the preamble, then yields the parts. Consecutive parts that are fully buffered are yielded as one group. A
+   * part that is still arriving is yielded as a group of its own.
+   */
   async *groups (): AsyncGenerator<readonly Part[]> {
     let skipped = 0
     for await (const chunk of this.#untilDelimiter()) {

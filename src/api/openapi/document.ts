@@ -29,8 +29,8 @@ interface Path {
 }
 
 /**
- * Expands a route pattern to paths. `:name` and `:name{.+}` become variables; `:name{(?:a|b)}` yields one path per
- * choice.
+ * Expands a route pattern to OpenAPI paths. `:name` and `:name{.+}` become path variables. `:name{(?:a|b)}` produces
+ * one path for `a` and one for `b`.
  */
 function pathsOf (pattern: string): readonly Path[] {
   const [whole = '', choices = ''] = /:\w+\{\(\?:([\w|]+)\)\}/.exec(pattern) ?? []

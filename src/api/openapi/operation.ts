@@ -76,7 +76,7 @@ export const streamOf = (name: ValueName, description: string, headers?: Headers
   description: `${description}, a JSON value a line`,
   ...lines(name, headers)
 })
-/** Describes a JSON Lines response that is 204 if there are no items. */
+/** Describes the responses of a list route: 200 with JSON Lines, or 204 if there are no items. */
 export const listing = (name: ValueName, description: string): Readonly<Record<number, Answer>> => ({
   200: streamOf(name, description),
   204: { description: 'there are none', headers: { Trailer: 'X-Stream-Error' } }

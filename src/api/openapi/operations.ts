@@ -1,6 +1,6 @@
 /**
- * The description of each endpoint, by route name. Routes import these names only as types, so the descriptions are
- * bundled only by peers that serve them.
+ * The OpenAPI description of each endpoint, keyed by operation name. Routes import the names only as types, so the
+ * descriptions are bundled only by peers that serve `/openapi.json`.
  */
 import type { Operation } from './operation.ts'
 import { contentOperations } from './operations/content.ts'

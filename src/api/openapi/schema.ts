@@ -13,7 +13,7 @@ export const integer = (description?: string, more: Schema = {}): Schema => ({
   ...description === undefined ? {} : { description },
   ...more
 })
-/** Describes an int64. Clients that parse numbers as doubles lose its last digits. */
+/** Describes an int64. Clients that parse numbers as doubles lose precision for large values. */
 export const int64 = (description?: string): Schema => integer(description, { format: 'int64' })
 export const boolean = (description?: string): Schema => ({
   type: 'boolean',

@@ -14,7 +14,7 @@ import type { ApiRequest } from '../http/response.ts'
 import { metadataOf } from '../json/status.ts'
 import { isLongName, maxNameLength } from './query.ts'
 
-/** Maximum body size: enough for a thousand `meta` entries, and well below the pinset's limit. */
+/** Maximum size of a request body. It fits a thousand `meta` entries and is well below the size limit of the pinset. */
 const maxBodyBytes = 256 * 1024
 
 export interface PinBody {

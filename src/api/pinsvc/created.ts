@@ -1,14 +1,14 @@
 /**
- * Pin creation times for the Pinning Service API. The pinset stores whole seconds, so the fraction is derived from the
- * CID. Pins created in the same second then sort identically on every peer and in every response, and a client can
- * resume paging after any of them.
+ * Creation timestamps for the Pinning Service API. The pinset stores only whole seconds, so the fractional part is
+ * derived from a hash of the CID. Pins created in the same second therefore sort identically on every peer and in every
+ * response, and a client can resume paging after any pin.
  */
 import { formatGoTime, parseGoTime } from '../../encoding/go/time.ts'
 
 const fractionLength = 9
 const secondsLength = '0000-00-00T00:00:00'.length
 
-/** Number of trailing CID characters to hash. They are part of the CID's digest. */
+/** Number of characters at the end of a CID string that are hashed. These characters belong to the CID's digest. */
 const hashedLength = 16
 
 /** Computes FNV-1a with a final mixing step, so that similar strings get very different hashes. */
@@ -24,7 +24,10 @@ function hash (text: string): number {
 
 const withFraction = (time: string, fraction: string): string => `${time.slice(0, secondsLength)}.${fraction}Z`
 
-/** Formats a UTC time as `2026-11-25T12:00:00.123456789Z`. These strings sort chronologically. */
+/**
+ * Returns a pin's creation timestamp, such as `2026-11-25T12:00:00.123456789Z`, with the fraction derived from the CID.
+ * These strings sort chronologically.
+ */
 export const createdOf = (time: string, cid: string): string =>
   withFraction(time, String(hash(cid) % 1e9).padStart(fractionLength, '0'))
 

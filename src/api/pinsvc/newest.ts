@@ -1,4 +1,4 @@
-/** Selects the newest entries of a list that may have millions, in bounded memory. */
+/** Selects the newest entries of a list in bounded memory, even if the list has millions of entries. */
 import { millisecondOf } from './created.ts'
 
 interface Created {
@@ -12,9 +12,9 @@ const newestFirst = (a: Created, b: Created): number =>
 /** Counts all added items and keeps the newest ones. */
 export class Newest<T extends Created> {
   readonly #limit: number
-  /** The current candidates, at most about twice the limit. */
+  /** The items that may end up on the page. Holds at most about twice the page size. */
   #kept: T[] = []
-  /** Items older than this cannot be on the page. */
+  /** The cutoff creation time: items older than this cannot be on the page. */
   #oldest = ''
   #count = 0
 
@@ -34,9 +34,10 @@ export class Newest<T extends Created> {
   }
 
   /**
-   * Returns the page, newest first. A client continues by setting `before` to the time of the last entry, and must not
-   * miss other entries with that time. A page therefore never splits entries of the same nanosecond, and if possible
-   * not those of the same millisecond, since some clients have no finer precision.
+   * Returns the page, newest first. A client requests the next page by setting `before` to the timestamp of the last
+   * entry, which would skip any remaining entries with the same timestamp. The page is therefore shortened so that
+   * entries of the same nanosecond stay together. If possible, entries of the same millisecond stay together too,
+   * because some clients have no finer precision.
    */
   page (): readonly T[] {
     this.#trim()

@@ -39,8 +39,9 @@ const listFilter = /^(cid|status)(?:\[\d*\])?$/
 const metaEntry = /^meta\[([^[\]]+)\]$/
 
 /**
- * Normalizes filter names: libraries send lists as `cid[]=…` and objects as `meta[key]=…`. An unrecognized filter is
- * rejected, because ignoring it would also list unrelated pins, and some programs delete everything that is listed.
+ * Returns the filter parameters under their standard names. Some client libraries send lists as `cid[]=…` and objects
+ * as `meta[key]=…`. Throws for a parameter that looks like a filter but is not recognized: ignoring it would list
+ * unrelated pins, and some programs delete every pin that is listed.
  */
 function filtersOf (query: URLSearchParams): URLSearchParams {
   const filters = new URLSearchParams()
@@ -67,7 +68,7 @@ export interface ListOptions {
   readonly cids: readonly CID[]
   readonly statuses: ReadonlySet<Status>
   readonly limit: number
-  /** The filters that the pinset applies itself: exact name and metadata. */
+  /** The filters that are passed down to the pinset query: exact name and metadata. */
   readonly conditions: PinConditions
   /** Checks whether a pin matches the request's filters, including `status`. */
   readonly matches: (pin: PinView) => boolean
@@ -81,7 +82,10 @@ function cidsOf (query: URLSearchParams): readonly CID[] {
   return texts.map((item) => attempt(`error decoding cid ${shown(item)}`, () => decodeCid(item)))
 }
 
-/** Parses the `status` filter, which defaults to all statuses. Unknown names are ignored if at least one is known. */
+/**
+ * Parses the `status` filter, which defaults to all statuses. Unknown status names are ignored, but at least one name
+ * must be valid.
+ */
 function statusesOf (query: URLSearchParams): ReadonlySet<Status> {
   const text = query.get('status') ?? ''
   if (text === '') return new Set(statuses)

@@ -91,7 +91,10 @@ const add: Handler = async (context) => {
   return accepted(context, await context.cluster.pin(cid, options, context.request))
 }
 
-/** Pins the same CID again with the options that the request sets, keeping all other options. */
+/**
+ * Handles a replace request for an unchanged CID. Pins the CID again with the options from the request, and keeps the
+ * old pin's other options.
+ */
 async function renew ({ cluster, request }: PinsvcContext, old: Pin, { cid, options }: PinBody): Promise<Pin> {
   const { replicationFactorMin, replicationFactorMax, mode, expireAt } = old
   return await cluster.pin(cid, {
@@ -112,7 +115,7 @@ const replace: Handler = async (context) => {
   const old = await cluster.pinGet(from, request)
   if (body.cid.equals(from)) return accepted(context, await renew(context, old, body))
   const pin = await cluster.pin(body.cid, { ...body.options, pinUpdate: from }, request)
-  // Unpin even if the client has disconnected, or both pins would remain.
+  // Unpin the old CID without the request's abort signal, so that a client disconnect cannot leave both pins in place.
   await cluster.unpin(from)
   return accepted(context, pin)
 }

@@ -8,8 +8,9 @@ import { metadataOf, metadataToJson } from '../json/status.ts'
 import { createdOf } from './created.ts'
 
 /**
- * Maps API statuses to tracker statuses, in order of precedence: one failed peer makes the pin `failed`. A lost copy is
- * pinned again, so it counts as `queued`.
+ * Maps each Pinning Service API status to its tracker statuses. If peers report different statuses, the first entry
+ * that matches wins, so one failed peer makes the pin `failed`. `unexpectedly_unpinned` maps to `queued`, because a
+ * lost copy is pinned again.
  */
 const trackerStatuses = {
   failed: 'error',
@@ -24,15 +25,15 @@ const bits: ReadonlyMap<Status, StatusFilter> = new Map(
 )
 
 /**
- * Returns the tracker filter needed to identify pins with these statuses. It also includes all statuses of higher
- * precedence.
+ * Returns the tracker status filter for finding pins with the `wanted` API statuses. The filter also includes every
+ * status that takes precedence over a wanted one, because such a status changes how a pin is reported.
  */
 export function trackerFilter (wanted: ReadonlySet<Status>): StatusFilter {
   const last = statuses.findLastIndex((status) => wanted.has(status))
   return statuses.slice(0, last + 1).reduce((filter, status) => filter | (bits.get(status) ?? 0), 0)
 }
 
-/** A pin as this API reports it. An undefined `status` means that the pin is treated as absent. */
+/** A pin as the Pinning Service API reports it. If `status` is undefined, the API treats the pin as nonexistent. */
 export interface PinView {
   readonly cid: string
   readonly name: string

@@ -1,6 +1,6 @@
 /**
- * Handles kubo's `add` by adding to the cluster, with kubo-style responses. A complete upload is added in full even if
- * the client disconnects.
+ * Handles kubo's `add` command by adding the files to the cluster, and responds in kubo's format. Once an upload has
+ * been fully received, adding continues even if the client disconnects.
  */
 import type { Added } from '../../adder/adder.ts'
 import type { Cluster } from '../../cluster/cluster.ts'

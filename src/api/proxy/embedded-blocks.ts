@@ -40,8 +40,8 @@ const stat: EmbeddedCommand = async (context) => {
 }
 
 /**
- * Supported codecs: those whose links can be parsed, and those without links. Like kubo, this also accepts numeric
- * codes.
+ * The codecs that `block/put` supports: codecs whose links pinswarm can parse, and codecs that have no links. As in
+ * kubo, a request may give a codec by name or by numeric code.
  */
 const codecs = new Map<string, number>([
   ['raw', raw.code],

@@ -59,7 +59,7 @@ const ls: EmbeddedCommand = async (context) => {
   const links = async function* (): AsyncGenerator<JsonObject> {
     if (node.kind !== 'directory') return
     for await (const { name, cid, size, kind, target = '' } of node.entries()) {
-      // Like kubo, this replaces bytes that are not UTF-8.
+      // Like kubo, replace bytes that are not valid UTF-8 with U+FFFD.
       yield {
         Name: name.toWellFormed(),
         Hash: cid.toString(),

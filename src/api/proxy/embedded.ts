@@ -1,4 +1,7 @@
-/** Serves kubo RPC calls from the embedded store if the result would be the same. Other calls get 501. */
+/**
+ * Serves kubo RPC commands from the embedded IPFS store. Only commands that give the same result as kubo are supported;
+ * all other commands get a 501 response.
+ */
 import { abortWith, startTimer, TimeoutError, withTimeout } from '../../async/signals.ts'
 import { longestTimer, systemClock } from '../../component.ts'
 import { parseDuration } from '../../encoding/go/duration.ts'
@@ -51,7 +54,8 @@ function signalOf (request: ApiRequest, query: URLSearchParams): AbortSignal {
     throw new KuboApiError(400, `invalid timeout ${JSON.stringify(text.slice(0, 64))}`, { cause })
   }
   if (ms <= 0 || ms > longestTimer) return request.signal
-  // The timer is never cancelled: the response may be read long after it starts, and its end is not visible here.
+  // The timer is never cancelled, because the client may read the response long after it starts and this function
+  // cannot tell when the response ends.
   const limit = new AbortController()
   startTimer(systemClock, ms, () => {
     limit.abort(new TimeoutError())

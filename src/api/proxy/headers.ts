@@ -15,7 +15,7 @@ export interface HeaderOptions {
 }
 
 const corsNames = ['Access-Control-Allow-Origin', 'Vary', 'Access-Control-Allow-Credentials']
-/** Timeout for fetching headers from kubo, in ms. After it, responses are sent without them. */
+/** Timeout for fetching headers from kubo, in ms. If it expires, the proxy responds without kubo's headers. */
 const headerTimeout = 5000
 
 const valuesOf = (headers: HeaderList, names: readonly string[]): HeaderList =>
@@ -73,7 +73,10 @@ export class KuboHeaders {
     )
   }
 
-  /** Refreshes the cached headers, one request at a time. Keeps the old ones on failure. */
+  /**
+   * Refreshes the cache of kubo's headers if it has expired. Concurrent callers share one request. If that request
+   * fails, the old headers are kept.
+   */
   async #extract (): Promise<void> {
     if (this.#extracted !== undefined && (this.#ttl === 0 || timeSince(this.#clock, this.#extracted.at) < this.#ttl)) {
       return

@@ -12,7 +12,7 @@ const maxNameBytes = 255
 /** Upper bound for `max-file-links`, which keeps a file node well below the block size limit. */
 const maxLinks = 8192
 
-/** Returns the pin name in this option, or an empty string if it is not set. */
+/** Returns the pin name from the query parameter `option`, or an empty string if the parameter is not set. */
 export function nameIn (query: URLSearchParams, option: string): string {
   const name = query.get(option) ?? ''
   if (new TextEncoder().encode(name).length > maxNameBytes) {
@@ -28,8 +28,9 @@ const isSet = (value: string): boolean => value !== ''
 const atKubo = 'add it with the kubo of a member, then `pin add` the CID here'
 
 /**
- * Unsupported options, each with a test for the values that have an effect, and a suggested alternative. Other options
- * (`silent`, `fscache`, `fast-provide-root`…) affect neither the CID nor the pin.
+ * The options of kubo's `add` that are rejected. Each entry has the option name, a test for whether a value enables the
+ * option, and an alternative to suggest to the user. The remaining unsupported options (`silent`, `fscache`,
+ * `fast-provide-root`…) are ignored, because they affect neither the CID nor the pin.
  */
 const refused: ReadonlyArray<readonly [option: string, asks: (value: string) => boolean, instead: string]> = [
   ['inline', isTrue, atKubo],

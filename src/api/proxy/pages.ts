@@ -1,11 +1,15 @@
 /**
- * Cross-origin protection for the proxy. Kubo rejects requests from other sites unless its CORS headers allow their
- * origin, and the commands that the cluster handles must do the same. Non-browser clients are always allowed.
+ * Cross-origin protection for the IPFS proxy. Kubo rejects requests from other sites unless its CORS headers allow
+ * their origin. The proxy applies the same rule to the commands that it intercepts. Non-browser clients are always
+ * allowed.
  */
 import type { ApiRequest } from '../http/response.ts'
 import { ApiResponse } from '../http/response.ts'
 
-/** Checks for localhost or an IP address, which DNS rebinding cannot point at this machine. */
+/**
+ * Checks whether a Host header is `localhost` or an IP address, with an optional port. Such hosts cannot be used for
+ * DNS rebinding.
+ */
 const isOwnName = (host: string): boolean => /^(localhost|\d{1,3}(\.\d{1,3}){3}|\[[0-9a-f:.]+\])(:\d+)?$/i.test(host)
 
 /** Builds the same 403 response as kubo. */

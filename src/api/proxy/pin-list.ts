@@ -81,8 +81,8 @@ async function* allListed ({ cluster, request }: ProxyContext, { isListed }: Lis
 }
 
 /**
- * Looks up the pins given as arguments, without duplicates. Like kubo, fails if one is not pinned with the requested
- * type, and ignores the name filter.
+ * Looks up the pins given as arguments, without duplicates. Like kubo, throws if an argument is not pinned with the
+ * requested type, and ignores the name filter.
  */
 async function named (context: ProxyContext, args: readonly string[], { mode }: Listing): Promise<readonly Pin[]> {
   const pins = new Map<string, Pin>()
@@ -101,8 +101,8 @@ const notPinned = (arg: string, cause?: unknown): KuboApiError =>
   new KuboApiError(500, `Error: path '${arg}' is not pinned`, { cause })
 
 /**
- * Streams a list of any length. A failure before the first chunk produces an error response; a later one closes the
- * connection.
+ * Streams a list of any length. A failure before the first chunk produces an error response. A failure after the first
+ * chunk closes the connection.
  */
 async function whole (texts: AsyncGenerator<string>): Promise<ApiResponse> {
   const encoder = new TextEncoder()

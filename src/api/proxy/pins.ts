@@ -1,4 +1,4 @@
-/** `pin/add`, `pin/rm` and `pin/update` on the pinset. */
+/** Implements `pin/add`, `pin/rm` and `pin/update` on the cluster's pinset. */
 import type { CID } from 'multiformats/cid'
 import type { Pin, PinOptions } from '../../pin/pin.ts'
 import type { ApiResponse } from '../http/response.ts'
@@ -67,7 +67,8 @@ export const pinUpdate: ProxyHandler = async (context) => {
   if (cid.equals(old)) await cluster.pinGet(old, request)
   else {
     await cluster.pin(cid, { pinUpdate: old }, request)
-    // Unpin even if the client has disconnected, or both pins would remain.
+    // Unpin the old CID without the request's abort signal, so that a client disconnect cannot leave both pins in
+    // place.
     if (query.get('unpin') !== 'false') await cluster.unpin(old)
   }
   return kuboJson({ Pins: [old.toString(), cid.toString()] })

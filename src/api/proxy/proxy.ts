@@ -55,8 +55,9 @@ const decoded = (text: string): string => {
 }
 
 /**
- * Returns the handler if the cluster intercepts this command. Old clients send `pin/add/<arg>`, and kubo also accepts
- * `pin%2Fadd`. Both must be recognized, or kubo would pin without the cluster.
+ * Returns the handler for a command that the cluster intercepts, or undefined for any other command. Also recognizes
+ * `pin/add/<arg>`, which old clients send, and `pin%2Fadd`, which kubo accepts. If these forms were forwarded, kubo
+ * would pin without the cluster.
  */
 function hijacked (method: string, escaped: string): Hijacked | undefined {
   const path = decoded(escaped)

@@ -44,7 +44,7 @@ const putting =
       for await (const chunk of lineChunks(bytesOf(answer.body))) {
         for (const line of chunk) {
           const stored = decode(parseJson(line))
-          // Record a failure and continue with the remaining blocks.
+          // If pinning fails, record the error and continue with the remaining blocks.
           await cluster.pin(stored.cid, {}, request).catch((error: unknown) => {
             log.error(`pinning ${stored.cid.toString()}:`, errorText(error))
             failures.push(errorText(error))

@@ -34,7 +34,8 @@ export function parseTarget (text: string): Target {
   try {
     return parsePath(text)
   } catch (error) {
-    // Try the other notations, but keep the original error, which quotes the input as given.
+    // Try the other notations, such as a bare CID or a gateway URL. If they fail too, throw the original error, because
+    // it quotes the input as given.
     try {
       return parsePath(contentPathOf(readContentName(text)))
     } catch {

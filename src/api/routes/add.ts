@@ -62,7 +62,10 @@ export function addOptions (
   }
 }
 
-/** Converts the parts to entries, starting with the group that was already read. */
+/**
+ * Converts the parts of a multipart upload to entries. `first` holds the parts that have already been read from
+ * `parts`.
+ */
 function entriesOf (first: readonly Part[], parts: AsyncIterable<readonly Part[]>): AddEntries {
   const made = async (group: readonly Part[]): Promise<readonly AddEntry[]> => {
     const entries: AddEntry[] = []
@@ -121,8 +124,8 @@ export async function addUpload (
 const maxBatch = 256
 
 /**
- * Merges `added` with the entries reported through the channel, and yields them in batches, so that thousands of small
- * files need few writes.
+ * Yields the entries from both `added` and the `reported` channel in batches, so that the response for thousands of
+ * small files needs few writes.
  */
 async function* inBatches (added: AsyncIterable<Added>, reported: Channel<Added>): AsyncGenerator<readonly Added[]> {
   const passOn = async (): Promise<void> => {

@@ -12,12 +12,19 @@ import { ApiError, badRequest } from '../errors.ts'
 
 interface CarFormat {
   readonly name: 'car'
-  /** `block`: only the blocks on the path. `all`: also the DAG below its end. */
+  /**
+   * Which blocks the CAR file contains. `block`: only the blocks along the path. `all`: also the whole DAG that the
+   * path points to.
+   */
   readonly scope: 'block' | 'all'
 }
 export type Format = { readonly name: 'raw' } | CarFormat
 
-/** Media types that select a gateway format. Others, such as `application/json`, are sent by clients as a default. */
+/**
+ * Matches the media types that select a gateway format (`application/vnd.ipld.*`, `application/vnd.ipfs.*` and
+ * `application/x-tar`), and captures the format name. Types such as `application/json` do not match, because clients
+ * send them by default.
+ */
 const gatewayType = /^application\/(?:vnd\.ip(?:ld|fs)\.|x-(?=tar$))(.+)$/
 
 interface MediaRange {
@@ -51,14 +58,15 @@ function carFormat (query: URLSearchParams, accepted = new URLSearchParams()): C
 }
 
 /**
- * Selects the format by the `format` parameter, or else by the Accept header. Returns undefined for the plain file or
- * listing. Throws ApiError if the request asks only for formats that are not supported.
+ * Returns the format requested by the `format` parameter or, if that is absent, by the Accept header. Returns undefined
+ * if the client wants the plain file or directory listing. Throws ApiError if none of the requested formats is
+ * supported.
  */
 export function formatOf (query: URLSearchParams, accept: string | null): Format | undefined {
   const ranges = mediaRanges(accept ?? '')
   const given = query.get('format') ?? ''
   const usable = ranges.filter(({ format }) => format === undefined || format === 'raw' || format === 'car')
-  // A format that is named is more specific than a wildcard of the same quality.
+  // Among media types with the same quality value, prefer an explicit format to a wildcard.
   const best = usable.filter(({ parameters }) => parameters.get('q') === usable[0]?.parameters.get('q'))
   const name = given !== ''
     ? given
@@ -74,7 +82,7 @@ export function formatOf (query: URLSearchParams, accept: string | null): Format
   )
 }
 
-/** Prefixes the parts with their total length. */
+/** Builds a CAR section: the total length of the parts as a varint, followed by the parts. */
 function section (...parts: readonly Uint8Array[]): Uint8Array {
   const length = parts.reduce((sum, part) => sum + part.length, 0)
   return concat([varint.encodeTo(length, new Uint8Array(varint.encodingLength(length))), ...parts])
@@ -111,8 +119,8 @@ async function* blocksBelow (
 }
 
 /**
- * Resolves the path, and returns a CAR file (version 1) whose root is the CID at its end. The blocks on the path come
- * first, so that the client can verify the path too. The body throws if a block is unavailable.
+ * Returns a CAR file (version 1) whose root is the CID that `path` resolves to. The blocks along the path come first,
+ * so that the client can verify the path too. Reading the body throws if a block is unavailable.
  */
 export async function carOf (
   path: string,
@@ -130,7 +138,7 @@ export async function carOf (
   const body = async function* (): AsyncGenerator<Uint8Array> {
     yield section(dagCbor.encode({ version: 1, roots: [cid] }))
     for (const blocks of [onPath, scope === 'all' ? blocksBelow(root, blockGet, options) : [root]]) {
-      // Identity CIDs contain their block, and the specification excludes them.
+      // Skip identity CIDs. They contain their block inline, and the specification excludes them from CAR files.
       for await (const block of blocks) {
         if (inlineBlock(block.cid) === undefined) yield section(block.cid.bytes, block.bytes)
       }

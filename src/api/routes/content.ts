@@ -30,14 +30,15 @@ import { carOf, formatOf } from './content-formats.ts'
 import type { Handler, RestRoute, RouteContext } from './route.ts'
 
 /**
- * Returns the content type for a name, with scripts served as plain text. The dashboard, and content opened from it,
- * may load scripts from this origin.
+ * Returns the content type for a file name, except that JavaScript is served as plain text. This matters because the
+ * dashboard, and content opened from it, are allowed to load scripts from this origin.
  */
 const typeOf = (name: string): string => contentTypeOf(name).replace('javascript', 'plain')
 
 /**
- * Returns the headers of every content response. `type` is a file's content type. PDFs are not sandboxed, since PDF
- * viewers would stay blank; without type sniffing, a PDF never runs as a page.
+ * Returns the headers that every content response has. `type` is the file's content type. PDFs get no sandbox header,
+ * because it makes PDF viewers show a blank page. This is safe because type sniffing is disabled, so a PDF never runs
+ * as a web page.
  */
 const commonHeaders = (type?: string): HeaderList => [
   ['Vary', 'Accept'],
@@ -71,7 +72,8 @@ const etagOf = ({ cid }: ContentNode, suffix = ''): string => `"${cid.toString()
 const isCached = (etag: string, { headers }: ApiRequest): boolean => headers.get('if-none-match') === etag
 
 /**
- * Builds a file response. `isBlock` means that the node holds a raw block, a different representation of the same CID.
+ * Builds the response for a file. Set `isBlock` if `node` holds the raw block (`format=raw`) instead of the file
+ * content for its CID.
  */
 function fileResponse (
   node: Extract<ContentNode, { kind: 'file' }>,
@@ -187,7 +189,10 @@ async function unixFsResponse (path: string, context: RouteContext, signal: Abor
 const isStream = (body: ApiResponse['body']): body is AsyncIterable<Uint8Array> =>
   typeof body === 'object' && Symbol.asyncIterator in body
 
-/** Reads the first chunk before the status is sent, so that a file with only its root block is reported as missing. */
+/**
+ * Reads the first chunk of the body before the status is sent. This way, a file whose root block is available but whose
+ * data blocks are not is reported as missing.
+ */
 async function withFirstChunk (answer: ApiResponse): Promise<ApiResponse> {
   const { status, headers, body } = answer
   if (!isStream(body)) return answer

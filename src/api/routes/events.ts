@@ -90,9 +90,9 @@ const encode = (event: ApiEvent): Uint8Array =>
 
 interface EventFilter {
   readonly types: ReadonlySet<string>
-  /** CID filter. Undefined matches all events, including those without a CID. */
+  /** Send only events about these CIDs. If undefined, all events match, including events that have no CID. */
   readonly cids: ReadonlySet<string> | undefined
-  /** Peer filter. Undefined matches all events, including those without a peer. */
+  /** Send only events about these peers. If undefined, all events match, including events that have no peer. */
   readonly peers: ReadonlySet<string> | undefined
 }
 

@@ -25,7 +25,10 @@ const collect: Handler = ({ cluster, clock, request, query }) => {
   })
 }
 
-/** Verifies pins. The first step or error arrives within a second and determines the response status. */
+/**
+ * Handles `POST /ipfs/verify`. The response status is decided by the first result or error, which arrives within a
+ * second.
+ */
 const verify: Handler = async ({ cluster, request, query }) => {
   const options = { signal: request.signal, full: flag(query, 'full'), repair: flag(query, 'repair') }
   if (cluster.verify === undefined) throw new ApiError(404, 'this peer cannot verify its pins')

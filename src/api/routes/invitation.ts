@@ -7,12 +7,12 @@ import type { Invitation } from './route.ts'
 import type { RouteContext } from './route.ts'
 
 /**
- * Checks whether the response may include the secret. The remote address proves nothing: a reverse proxy on this
- * machine forwards external requests from a local address.
+ * Checks whether the caller may receive the cluster secret. A local remote address is not enough, because a reverse
+ * proxy on this machine makes external requests appear local.
  */
 async function mayHaveSecret ({ request, isAuthenticated, grant, tokens, clock }: RouteContext): Promise<boolean> {
   if (isAuthenticated || request.isInProcess === true) return true
-  // If the API has no authentication, the token has not been checked yet.
+  // If the API has no authentication, the bearer token has not been checked yet, so check it here.
   const [, token = ''] = /^bearer\s+(\S+)\s*$/i.exec(request.headers.get('authorization') ?? '') ?? []
   const found = grant ?? await tokens?.check(token, clock.now())
   return found?.scopes.some((scope) => scope === 'invite' || scope === 'admin') === true

@@ -1,4 +1,4 @@
-/** Routes that require rewards. They are not bundled for browser tabs. */
+/** Routes for the rewards feature. They are not bundled for browser tabs. */
 import { errorText } from '../../component.ts'
 import type { Json } from '../../encoding/go/json.ts'
 import { readPeerId } from '../../input/peer-id.ts'

@@ -24,7 +24,8 @@ export interface RequestParts {
   /** True if the API requires credentials and the request had valid ones. */
   readonly isAuthenticated: boolean
   /**
-   * The permissions of the request's scoped token. Undefined if none was used, in which case access is unrestricted.
+   * The permissions of the request's scoped token. Undefined if the request used no scoped token, in which case access
+   * is unrestricted.
    */
   readonly grant: Grant | undefined
   readonly query: URLSearchParams
@@ -46,9 +47,9 @@ export type Route<C> = readonly [
 /** The context passed to REST API handlers. */
 export interface RouteContext extends RequestParts {
   readonly cluster: Cluster
-  /** Provides the contents of join links. Undefined if this API does not create them. */
+  /** Returns the contents of a join link. Undefined if this API does not create join links. */
   readonly invitation: (() => Invitation | Promise<Invitation>) | undefined
-  /** Validates scoped tokens. Undefined if this API does not accept them. */
+  /** Validates scoped tokens. Undefined if this API does not accept scoped tokens. */
   readonly tokens: TokenGate | undefined
   /** Returns the OpenAPI document. Undefined if this API has none. */
   readonly openApi: (() => JsonObject) | undefined

@@ -1,6 +1,6 @@
 /**
- * Go distinguishes nil from empty. Nil is left out on the wire, and is `null` in JSON. These two values stand for nil
- * in the encoders. All other code sees them as empty.
+ * Sentinel values for nil Go slices and maps. Go distinguishes nil from empty: nil is omitted on the wire and is `null`
+ * in JSON. Only the encoders recognize the sentinels; all other code sees an empty list or map.
  */
 
 /** Sentinel for a nil Go slice. */

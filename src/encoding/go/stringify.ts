@@ -9,7 +9,7 @@ const escapes: Readonly<Record<string, string>> = {
 }
 const special = /[<>&\u2028\u2029]/
 
-/** `JSON.stringify`, with `<`, `>`, `&` and the two line separators escaped as Go does. */
+/** Like `JSON.stringify`, but escapes `<`, `>`, `&`, U+2028 and U+2029, as Go does. */
 export function stringifyGo (value: unknown): string {
   const text = JSON.stringify(value)
   return special.test(text) ? text.replace(/[<>&\u2028\u2029]/g, (character) => escapes[character] as string) : text

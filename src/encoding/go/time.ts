@@ -11,9 +11,12 @@ export const isZeroTime = (ms: number | undefined): boolean => ms === undefined 
 
 const unset = '0001-01-01T00:00:00Z'
 
-/** Formats a time as RFC 3339 in UTC, without trailing zeros in the fraction. Unset becomes `0001-01-01T00:00:00Z`. */
+/**
+ * Formats a time as RFC 3339 in UTC, without trailing zeros in the fraction. An unset time is formatted as
+ * `0001-01-01T00:00:00Z`.
+ */
 export function formatGoTime (ms: number | undefined): string {
-  // Fast path: most pins never expire, and a list can contain a million of them.
+  // Fast path for unset times: most pins have no expiry, and a list can contain a million pins.
   if (isZeroTime(ms)) return unset
   const text = new Date(Math.max(zeroTime, Math.min(maxTime, ms ?? zeroTime))).toISOString()
   if (text.endsWith('.000Z')) return text.slice(0, -5) + 'Z'
@@ -22,7 +25,10 @@ export function formatGoTime (ms: number | undefined): string {
 
 const rfc3339 = /^(\d{4})-(\d\d)-(\d\d)[Tt](\d\d):(\d\d):(\d\d)(?:[.,](\d{1,18}))?([Zz]|[+-]\d\d:\d\d)$/
 
-/** Parses an RFC 3339 time in any zone to Unix ms, dropping finer digits. Throws InvalidValueError for `field`. */
+/**
+ * Parses an RFC 3339 time in any zone to Unix ms, dropping sub-millisecond digits. Throws an InvalidValueError that
+ * names `field` if the text is invalid.
+ */
 export function parseGoTime (text: string, field = 'time'): number {
   const invalid = (): InvalidValueError =>
     new InvalidValueError(field, `${JSON.stringify(text.slice(0, 64))} is not an RFC 3339 time`)

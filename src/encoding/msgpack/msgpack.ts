@@ -15,9 +15,12 @@ import { Writer } from './writer.ts'
 export interface Schema<T> {
   readonly write: (writer: Writer, value: T) => void
   readonly read: (reader: Reader) => T
-  /** The result of decoding nil or an absent field. If omitted, the value is required. */
+  /** The value to return when decoding nil or an absent field. A schema without `zero` describes a required value. */
   readonly zero?: { readonly value: T }
-  /** Checks for Go's zero value, which omitempty struct fields leave out. */
+  /**
+   * Checks whether the value is Go's zero value for this type. Struct fields with a zero value are omitted, as with
+   * Go's `omitempty`.
+   */
   readonly isZero: (value: T) => boolean
 }
 
@@ -41,7 +44,7 @@ export function encodeParts<T> (schema: Schema<T>, value: T): readonly Uint8Arra
   return writer.takeParts()
 }
 
-/** Encodes a value after `prefix`, producing a header and its body in one buffer. */
+/** Encodes a value and prepends `prefix`, so that a message header and its body end up in one buffer. */
 export function encodeAfter<T> (prefix: Uint8Array, schema: Schema<T>, value: T): Uint8Array {
   writer.reset()
   writer.raw(prefix)
@@ -234,7 +237,7 @@ export const empty: Schema<Record<string, never>> = {
 
 /** A struct field: its wire key, its schema, and whether to encode it even if it is zero. */
 export type Field<T> = readonly [key: string, schema: Schema<T>, rule?: 'always']
-/** A field for each property, in wire order. */
+/** The wire field for each property of `T`, listed in the order in which the fields are encoded. */
 export type Fields<T> = { readonly [K in keyof T]-?: Field<T[K]> }
 
 interface StructField {
@@ -245,7 +248,10 @@ interface StructField {
   readonly always: boolean
 }
 
-/** Creates the schema of a Go struct: a map by field key that omits zero values. Unknown keys are skipped. */
+/**
+ * Creates the schema of a Go struct. It is encoded as a map from field key to value, without the fields that have zero
+ * values. Decoding skips unknown keys.
+ */
 export function struct<T extends object> (title: string, fields: Fields<T>): Schema<T> {
   const all: readonly StructField[] = Object.entries<Field<unknown>>(fields as Record<string, Field<unknown>>).map((
     [name, [key, schema, rule]]

@@ -192,7 +192,7 @@ export class Reader {
     throw unexpected(tag, 'a list')
   }
 
-  /** Reads the size of a map. An empty array counts as an empty map, as in Go. */
+  /** Reads the size of a map. An empty array is accepted as an empty map, as in Go. */
   mapHeader (): number {
     const tag = this.#tag()
     if (tag >= 0x80 && tag <= 0x8f) return this.#count(tag & 15)

@@ -1,5 +1,6 @@
 /**
- * Finds where a msgpack value ends, without decoding it. It can stop in the middle, and continue with the next chunk.
+ * Finds where a msgpack value ends, without decoding it. A scan can pause in the middle of a value and resume with the
+ * next chunk.
  */
 import { DecodeError } from '../../errors.ts'
 
@@ -57,7 +58,7 @@ export class ValueScanner {
   #lengthBytes = 0
   #length = 0
 
-  /** A lower bound on the number of bytes still needed. */
+  /** The minimum number of bytes still needed to complete the value. */
   get owed (): number {
     return this.#values + this.#skip + this.#lengthBytes
   }

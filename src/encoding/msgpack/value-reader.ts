@@ -38,8 +38,8 @@ export class ValueReader {
   }
 
   /**
-   * Opens a list or a map, so that its items, or its keys and values, are the next values. Returns the number of items
-   * or pairs; nil has none.
+   * Reads only the header of a list or map, and returns its number of items or key-value pairs (0 for nil). Subsequent
+   * reads return the items, or the keys and values, one at a time.
    */
   async open (kind: 'list' | 'map'): Promise<number> {
     const [short, long] = kind === 'list' ? [0x90, 0xdc] : [0x80, 0xde]

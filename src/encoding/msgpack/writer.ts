@@ -1,4 +1,7 @@
-/** Writes msgpack as the Go peers do: old-spec raw strings, signed widths for signed integers. */
+/**
+ * Writes msgpack as Go peers do: strings and bytes use the raw type of the old msgpack specification, and signed
+ * integers use the signed integer formats.
+ */
 
 import { concat } from '../bytes.ts'
 
@@ -133,7 +136,7 @@ export class Writer {
     else this.#tagged(0xdb, 4, length)
   }
 
-  /** Writes bytes as an old-spec raw string, which Go uses for all binary data. */
+  /** Writes bytes with the raw type of the old msgpack specification, which Go uses for all binary data. */
   bytes (value: Uint8Array): void {
     this.#rawHeader(value.length)
     this.raw(value)

@@ -1,4 +1,4 @@
-/** Finds the CIDs in arbitrary text, including damaged ones. */
+/** Finds the CIDs in arbitrary text, including damaged CIDs: words that look like a CID but cannot be decoded. */
 import type { CID } from 'multiformats/cid'
 import { errorText } from '../../component.ts'
 import { decodeCid } from '../../encoding/content-name.ts'
@@ -9,15 +9,18 @@ export interface FoundCid {
   /** Offset in the text. */
   readonly start: number
   /**
-   * `path`: the root of a longer path. `fragment`: part of a longer word, such as a file name. `peer`, `shard` and
-   * `deal` are not content.
+   * What the CID refers to. `content` is a plain content CID, `path` is the root of a longer path, and `fragment` is
+   * part of a longer word, such as a file name. `peer` (a peer ID or IPNS key), `shard` (a CAR file) and `deal` (a
+   * Filecoin commitment) are not content to pin. `damaged` is not a usable CID.
    */
   readonly kind: 'content' | 'path' | 'fragment' | 'peer' | 'shard' | 'deal' | 'damaged'
   /** Why a damaged CID cannot be used. */
   readonly error?: string
 }
 
-/** By multicodec: libp2p-key, car and the two Filecoin commitments. */
+/**
+ * Maps the multicodecs that do not identify content to their kind: libp2p-key, car and the two Filecoin commitments.
+ */
 const kindByCodec: ReadonlyMap<number, FoundCid['kind']> = new Map([
   [0x72, 'peer'],
   [0x0202, 'shard'],
@@ -26,14 +29,20 @@ const kindByCodec: ReadonlyMap<number, FoundCid['kind']> = new Map([
 ])
 const filecoinPieceHash = 0x1011
 
-/** Valid dag-pb, raw and dag-cbor CIDs with SHA-256, and valid CIDv0. These need no decoding. */
+/**
+ * These two patterns match the most common valid CIDs, which then need no decoding: base32 CIDv1 with SHA-256 and the
+ * dag-pb, raw or dag-cbor codec, and CIDv0.
+ */
 const commonV1 = /^baf(?:ybei|krei|yrei)[a-h][a-z2-7]{50}[aeimquy4]$/
 const commonV0 = /^Qm[P-Za-e][1-9A-HJ-NP-Za-km-z]{43}$/
-/** Prefixes of a CID in the usual bases. */
+/** Matches the first characters of a CID in the commonly used bases. */
 const prefix = /^(?:qm|ba[fg]|z[bdD]|k[25]|f01|[um]A[XVY]|v05|c[a]f)/i
 const embedded = /Qm[1-9A-HJ-NP-Za-km-z]{44}|ba(?:fy|fk)[a-z2-7]{55}/g
 
-/** Returns true for most valid CIDs, without decoding them. */
+/**
+ * Checks without decoding whether the text is a valid CID in one of the most common forms. Returns false for valid CIDs
+ * in other forms.
+ */
 export const isCommonCid = (text: string): boolean => commonV1.test(text) || commonV0.test(text)
 
 /** Returns true if the whole string was probably meant as a CID or a link to one. */
@@ -43,7 +52,9 @@ export const looksLikeCid = (text: string): boolean =>
 const kindOf = ({ code, multihash }: CID): FoundCid['kind'] =>
   multihash.code === filecoinPieceHash ? 'deal' : kindByCodec.get(code) ?? 'content'
 
-/** Decodes one word. The result holds strings only, because a million CID objects take too much memory. */
+/**
+ * Decodes one word as a CID. The result holds the CID as a string, because a million CID objects take too much memory.
+ */
 function decodeWord (word: string, start: number): FoundCid {
   if (isCommonCid(word)) return { cid: word, start, kind: 'content' }
   try {
@@ -54,11 +65,17 @@ function decodeWord (word: string, start: number): FoundCid {
   }
 }
 
-/** Returns the reason why `text`, in which no CID was found, is not a CID. */
+/**
+ * Returns the error message for a `text` in which no CID was found: the decoding error if it looks like a CID, or else
+ * a generic message.
+ */
 export const reasonWithoutCid = (text: string): string =>
   (looksLikeCid(text) ? decodeWord(text, 0).error : undefined) ?? 'there is no CID'
 
-/** Refines the kind of a valid CID by the characters around it. */
+/**
+ * Adjusts the `kind` of a valid CID based on the surrounding text, which can show that it is an IPNS name, a peer ID,
+ * the root of a path or part of a longer word.
+ */
 function inContext (found: FoundCid, text: string, end: number): FoundCid {
   if (found.start === 0 && end === text.length) return found
   const before = text.slice(Math.max(0, found.start - 24), found.start)
@@ -81,7 +98,7 @@ function inContext (found: FoundCid, text: string, end: number): FoundCid {
 export function* cidsIn (text: string): Generator<FoundCid> {
   if (text.length < 8) return
   if (isCommonCid(text)) return yield { cid: text, start: 0, kind: 'content' }
-  // Only a value that stands alone can use the alphabets that include punctuation.
+  // Recognize bases such as base64, whose alphabets can include punctuation, only if the CID is the entire text.
   if (/^[um]A[\w+/=-]{40,200}$|^[079hv][a-z\d]{40,400}$/i.test(text)) {
     const whole = decodeWord(text, 0)
     if (whole.kind !== 'damaged') return yield whole
@@ -90,7 +107,7 @@ export function* cidsIn (text: string): Generator<FoundCid> {
     if (word.length < 24 && !word.startsWith('bafkq')) continue
     const found = prefix.test(word) ? decodeWord(word, index) : undefined
     if (found !== undefined && found.kind !== 'damaged') yield inContext(found, text, index + word.length)
-    // A hexadecimal checksum can begin with "baf".
+    // Report a word that starts like a CID as damaged, unless it is hexadecimal: a checksum can also begin with "baf".
     else if (found !== undefined && /^(?:qm|baf)/i.test(word) && /[g-z]/i.test(word)) yield found
     else if (word.length > 46) {
       for (const part of word.matchAll(embedded)) {

@@ -1,16 +1,22 @@
-/** Splits a list into JSON values and other text, which may follow each other in any order, and yields their entries. */
+/**
+ * Splits a pin list into JSON values and non-JSON text, which may be mixed in any order, and yields the entries of
+ * each.
+ */
 import { isObject } from '../../encoding/object-fields.ts'
 import { faultIn } from '../json-place.ts'
 import type { Entry } from './entry.ts'
 import { recordsIn } from './records.ts'
 import { countLines, tableEntries } from './table.ts'
 
-/** The start of a JSON object or array, as opposed to a Markdown link, a log prefix or a name in brackets. */
+/** Matches the start of a JSON object or array. Does not match a Markdown link, a log prefix or a name in brackets. */
 const opener = String.raw`(?:\[\s{0,200}){0,32}(?:\{\s{0,200}(?:["'}]|\w{1,200}\s?:)|\[\s{0,200}(?:["\]]|null\b))`
 const jsonHere = new RegExp(String.raw`[\s,]*(?=${opener})`, 'y')
 const jsonOnLaterLine = new RegExp(String.raw`\n(?=${opener})`, 'g')
 
-/** Returns the offset after the value that begins at `start`, or the offset at which it is certainly broken. */
+/**
+ * Returns the offset just after the JSON value that begins at `start`. For a malformed value, returns the offset at
+ * which it clearly cannot continue.
+ */
 function valueEnd (text: string, start: number): number {
   let depth = 0
   let isString = false
@@ -37,16 +43,22 @@ function parsed (json: string): unknown {
   }
 }
 
-/** Returns the offset after the match of `pattern` from `start`. */
+/**
+ * Searches for `pattern` from offset `start`, and returns the offset just after the match, or undefined if there is no
+ * match.
+ */
 function matchEnd (pattern: RegExp, text: string, start: number): number | undefined {
   pattern.lastIndex = start
   return pattern.test(text) ? pattern.lastIndex : undefined
 }
 
-/** The rest of a line on which a table row or a sentence continues after brackets. */
+/**
+ * Matches further text on the same line after a closing bracket. Such text suggests that the brackets belong to a table
+ * row or a sentence, not to JSON.
+ */
 const moreText = /[ \t,;|]*[^\s,[\]{}]/y
 
-/** Yields the entries of a list whose line breaks are LF. */
+/** Yields the entries of a pin list. Line breaks in `text` must already be normalized to LF. */
 export function* entriesIn (text: string): Generator<Entry> {
   let [line, lineStart] = [1, 0]
   /** The text before this offset has been read. */
@@ -70,7 +82,8 @@ export function* entriesIn (text: string): Generator<Entry> {
       const { place, isEnd } = faultIn(json, { line, column: start - lineStart + 1 })
       const error = `not valid JSON: ${isEnd ? 'it ends too soon, at' : 'syntax error at'} ${place}`
       yield { line, group: '', values: [], error }
-      // The rest of a broken value must not be read as a table. The final scan reports its CIDs.
+      // Skip to the next JSON value, so that the rest of the invalid JSON is not read as a table. Any CIDs in the
+      // skipped text are later reported as unexplained.
       at = matchEnd(jsonOnLaterLine, text, at) ?? text.length
     } else if (isObject(value) && Boolean(value['error']) && !('cid' in value)) {
       yield { line, group: '', values: [], error: `an error response instead of a list: ${json.slice(0, 200)}` }

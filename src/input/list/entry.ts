@@ -1,4 +1,7 @@
-/** The common form of a table row, a JSON record and a line of text, and the meaning of their field names. */
+/**
+ * Defines `Entry`, the common representation of a table row, a JSON record or a line of text in a pin list, and
+ * classifies its fields by name.
+ */
 import type { PinRequest } from '../../pin/pin.ts'
 
 export interface Value {
@@ -7,9 +10,12 @@ export interface Value {
   /** The name of the field within its entry: `cid` or `pin.cid`. Empty for a column without a title. */
   readonly key: string
   readonly text: string
-  /** The value serves as the name of the pin, although its key does not say so. */
+  /** True if this value is used as the pin's name even though its key is not a recognized name field. */
   readonly isLabel?: boolean
-  /** `add`: its CIDs are pinned by default, but unpinned only if the field is chosen. `never`: only if it is chosen. */
+  /**
+   * Restricts the use of this value's CIDs when the user has not selected its field. `add`: they are used for pinning
+   * but not for unpinning. `never`: they are not used.
+   */
   readonly byDefault?: 'add' | 'never'
 }
 
@@ -17,14 +23,19 @@ export interface Entry {
   /** The line on which the entry, or the JSON value that contains it, begins. */
   readonly line: number
   readonly values: readonly Value[]
-  /** Identifies the table or JSON array. An entry without a CID is an error only if its group has CIDs. */
+  /**
+   * Identifies the table or JSON array that contains the entry. An entry without a CID is an error only if other
+   * entries in the same group have CIDs.
+   */
   readonly group: string
-  /** `maybe`: the line begins with `#`, but has the form of an entry. */
+  /**
+   * Whether the entry is commented out. `maybe` means that the line begins with `#` but otherwise looks like an entry.
+   */
   readonly comment?: 'yes' | 'maybe' | undefined
-  /** The entry describes a pin of a cluster, so its CID can be unpinned whatever its codec. */
+  /** True if the entry comes from a cluster's own pin listing. Its CID can then be unpinned regardless of its codec. */
   readonly isClusterPin?: boolean | undefined
   readonly options?: PinRequest | undefined
-  /** A syntax error. */
+  /** The error message if the entry could not be parsed. */
   readonly error?: string | undefined
 }
 
@@ -39,16 +50,24 @@ export const isMainCidKey = (key: string): boolean => mainCidKey.test(key)
 export const isCidKey = (key: string): boolean => mainCidKey.test(key) || otherCidKey.test(key)
 export const isNameKey = (key: string): boolean => nameKey.test(key)
 
-/** Returns true for a name or a member of a metadata object. A field that is itself called `metadata` is neither. */
+/**
+ * Returns true if the value only describes a pin: it is the pin's name or part of a metadata object. A field that is
+ * itself called `metadata` counts only if its text starts with `{`.
+ */
 export const isDescriptive = ({ key, text, isLabel }: Value): boolean =>
   nameKey.test(key) || metadataKey.test(key) || (isLabel === true && /[ .]/.test(text) && !/\n|:\/\//.test(text))
   || (/^(?:meta|metadata|key_?values)$/i.test(key) && text.startsWith('{'))
 
-/** Returns true for a field that holds peer IDs, which in their older form cannot be told from a CIDv0. */
+/**
+ * Returns true if the field name indicates peer IDs. The name is needed because legacy peer IDs (`Qm…`) look exactly
+ * like a CIDv0.
+ */
 export const isPeerKey = (key: string): boolean =>
   /(?:^|\.)(?:(?:ipfs[\s_]?|cluster[\s_]?)?peer(?:s|[\s_]?ids?|_map)?|(?:user_)?allocations)(?:\.|$)/i.test(key)
 
-/** Returns the kind of storage detail that a field describes, if any. */
+/**
+ * Returns `shard` or `deal` if the field name refers to shards or Filecoin deals, and undefined for any other field.
+ */
 export const storageKindOf = (key: string): 'shard' | 'deal' | undefined =>
   /(?:^|\.)shards?(?:\.|$)/i.test(key) ? 'shard' : /(?:^|\.)deals\./i.test(key) ? 'deal' : undefined
 
@@ -64,10 +83,13 @@ const states: ReadonlyMap<string, PinState> = new Map([
 ])
 const stateKey = /^(?:pin[\s._]?)?(?:type|status|state)$/i
 const removalKey = /^(?:date[\s_]?|is[\s_]?)?(?:unpinned|deleted)(?:[\s_]?(?:at|on|date))?$/i
-/** A date or a flag. Zero dates mean "never". */
+/**
+ * Matches a date or a true flag in an "unpinned" or "deleted" field. Does not match zero dates (year 0000, 0001 or
+ * 1970), which mean that the pin was never removed.
+ */
 const removalValue = /^(?!0000|0001|1970)(?:\d{1,4}[./-]\d|\d{5,13}$|[a-z]{3,9},? (?:[a-z]{3} )?\d|true$|yes$|1$)/i
 
-/** Returns the state that an entry reports for its pin, unless that is an ordinary recursive pin. */
+/** Returns the pin state given in the entry's fields, or undefined for an ordinary recursive pin. */
 export function stateOf ({ values }: Entry): PinState | undefined {
   let state: PinState | undefined
   for (const { key, text } of values) {
@@ -77,7 +99,10 @@ export function stateOf ({ values }: Entry): PinState | undefined {
   return state
 }
 
-/** Returns true for numbers, dates, media types and the status words that programs print beside a CID. */
+/**
+ * Returns true if the text is unlikely to be a pin name: a number, a date, a media type, or a status word that programs
+ * print next to a CID.
+ */
 export const isNoName = (text: string): boolean =>
   /^(?:[\d\s.,:+/TZ-]*|recursive|direct|indirect|pinned|pinning|queued|failed|true|false|null|pin|[a-z]+\/[\w.+-]+)$/i
     .test(text)

@@ -3,7 +3,10 @@ import { cidsIn } from './cids.ts'
 import type { Entry, Value } from './entry.ts'
 import { isCidKey, isDescriptive, isMainCidKey, isPeerKey, storageKindOf } from './entry.ts'
 
-/** Ranks how clearly a field's name identifies it as the entry's own CID. Lower is better. */
+/**
+ * Scores for how clearly a field's name marks it as holding the CID to pin. The field with the lowest score is
+ * preferred.
+ */
 const ranks = { main: 0, cid: 1, other: 2, descriptive: 3, none: 4 } as const
 
 function rankOf (value: Value): number {
@@ -14,10 +17,11 @@ function rankOf (value: Value): number {
 
 interface Field {
   rank: number
-  /** The number of values with a CID. */
+  /** The number of values in this field that contain a CID. */
   count: number
   /**
-   * True if some entry also has a CID in a better field. This field is then not used as a fallback for a missing CID.
+   * True if some entry has a CID both in this field and in a preferred field. This field is then never used as a
+   * fallback when an entry lacks a CID in the preferred field.
    */
   isSecondary: boolean
 }
@@ -25,7 +29,10 @@ interface Field {
 const isBetter = (a: Field, b: Field | undefined): boolean =>
   b === undefined || a.rank < b.rank || (a.rank === b.rank && a.count > b.count)
 
-/** Returns true if `wanted` is the whole name of the field, its column number or title, or the end of its JSON path. */
+/**
+ * Checks whether the user's field selector `wanted` refers to `field`: by full name, column number, column title, or
+ * the end of the JSON path.
+ */
 function matches (field: string, wanted: string): boolean {
   const [name, given] = [field.toLowerCase(), wanted.trim().toLowerCase()]
   const [, number, title] = /^column (\d+)(?: \((.*)\))?$/s.exec(name) ?? []
@@ -53,7 +60,8 @@ export class FieldChoice {
     for (const entry of entries) if (entry.comment !== 'yes') this.#count(entry)
     for (const field of this.#fields.values()) if (isBetter(field, this.#best)) this.#best = field
     for (const given of wanted) {
-      // `cid` means the record's own field if there is one, and not also `parent.cid`.
+      // If several fields match, prefer the least nested: `cid` selects the record's own `cid` field and not also
+      // `parent.cid`.
       const names = [...this.#fields.keys()].filter((name) => matches(name, given))
       const depthOf = (name: string): number => name.startsWith('column ') ? 0 : name.split('.').length
       const depth = names.reduce((least, name) => Math.min(least, depthOf(name)), Infinity)
@@ -78,22 +86,24 @@ export class FieldChoice {
     }
   }
 
-  /** Whether the user chose the fields. */
+  /** True if the user selected the CID fields explicitly, so that they are not detected automatically. */
   get isExplicit (): boolean {
     return this.#wanted.length > 0
   }
 
-  /** Returns true if any entry of the group has a CID that can be taken. */
+  /** Returns true if any entry in the group (a table or JSON array) has a usable CID. */
   hasCids (group: string): boolean {
     return this.#groups.has(group)
   }
 
-  /** Returns the requested fields that hold no CID. */
+  /** Returns the user's field selectors that match no field containing a CID. */
   unknownFields (): readonly string[] {
     return this.#wanted.filter((given) => ![...this.#chosen].some((name) => matches(name, given)))
   }
 
-  /** Returns the values of the entry that should hold its CIDs, even if they are empty. */
+  /**
+   * Returns the entry's values from the fields that are expected to hold the CIDs to pin. Empty values are included.
+   */
   ownValues ({ values }: Entry): ReadonlySet<Value> {
     if (this.isExplicit) return new Set(values.filter(({ field }) => this.#chosen.has(field)))
     const allowed = values.filter(({ byDefault }) =>

@@ -1,4 +1,4 @@
-/** Reads single lines: the listings that kubo and cluster peers print, and free text. */
+/** Parses single lines of a pin list: either the output of kubo and cluster commands, or free text. */
 import { cidsIn, hasCid, isCid } from './cids.ts'
 import type { Entry, Value } from './entry.ts'
 import { isNoName } from './entry.ts'
@@ -7,13 +7,19 @@ const group = 'text'
 const cidValue = (text: string): Value => ({ field: 'text', key: 'cid', text })
 const nameValue = (text: string): Value => ({ field: 'name', key: 'name', text })
 
-/** The end of a line of `ipfs-cluster-ctl pin ls`. The name before it can contain anything, including `|` and CIDs. */
+/**
+ * Matches the columns after the name in a line of `ipfs-cluster-ctl pin ls`. The name itself can contain anything,
+ * including `|` and CIDs.
+ */
 const clusterTail =
   /^ \| ([A-Z-]+?)(-DIRECT)? \| Repl\. Factor: [-\d]+ \| Allocations: \[([^\]|]*)\] \| [\w-]+(?: \| (?:Metadata|Exp|Added): [^|]*)*$/
-/** `ipfs pin ls`, `ipfs pin remote ls`, and `add` of kubo or a cluster peer. */
+/** Matches an output line of `ipfs pin ls`, `ipfs pin remote ls`, or the `add` command of kubo or a cluster peer. */
 const kuboLine =
   /^(\w{8,200})[ \t]+(recursive|direct|(?<= )indirect|pinned|pinning|queued|failed)(?:[ \t]+(.*))?$|^added (\w{8,200})(?: (.*))?$/s
-/** The heading of a named pin, and the line of one peer, in `ipfs-cluster-ctl status`. */
+/**
+ * These two patterns match the output of `ipfs-cluster-ctl status`: the heading of a named pin, and the status line of
+ * one peer.
+ */
 const statusHeading = /^(\w{8,200}) \| (.*):$/
 const statusLine = /^ {4}> .* \| Attempts: \d+ \| Priority: \w+$/
 
@@ -35,11 +41,12 @@ function clusterValues (text: string): Pick<Entry, 'values'> | undefined {
   }
 }
 
-/** Returns the entry for a line in the output format of a known program. */
+/** Parses a line printed by kubo or `ipfs-cluster-ctl`. Returns undefined if the line has none of the known formats. */
 export function listingEntry (text: string, line: number): Entry | undefined {
   if (isClusterLine(text)) {
     const read = clusterValues(text)
-    // Without a name column, this is the rest of a name that contained a line break.
+    // If the line has no name column, it is the continuation of a pin name that contained a line break, so its CIDs are
+    // not used by default.
     return { line, group, isClusterPin: true, values: [{ ...cidValue(text), byDefault: 'never' }], ...read }
   }
   if (statusLine.test(text)) return { line, group: 'status', values: [{ field: 'peer', key: 'peer', text }] }
@@ -52,7 +59,10 @@ export function listingEntry (text: string, line: number): Entry | undefined {
   return { line, group, values: [cidValue(cid), name, { field: 'type', key: 'type', text: type }] }
 }
 
-/** Returns the words beside a CID as a name, without list markers and separators. */
+/**
+ * Joins the words next to a CID into a pin name, removing list markers and separators. Returns an empty string if they
+ * do not look like a name.
+ */
 function labelOf (words: readonly string[]): string {
   const text = words.join(' ')
   if (text.length > 255 || /<\/?\w+[ >]|^<\w+$/.test(text)) return ''
@@ -63,8 +73,8 @@ function labelOf (words: readonly string[]): string {
 const markdownLink = /\[([^[\]]{0,1000})\]\(([^()\s]{1,2000})\)/g
 
 /**
- * Yields an entry for each CID in a line of free text. `isOnlyLine` means that no other line has CIDs, so several CIDs
- * on this one are a list and not columns.
+ * Yields an entry for each CID in a line of free text. Set `isOnlyLine` if no other line has CIDs: several CIDs on this
+ * line are then treated as a list instead of as table columns.
  */
 export function* textEntries (text: string, line: number, isOnlyLine: boolean): Generator<Entry> {
   const links: Array<readonly [target: string, name: string]> = []
@@ -81,7 +91,7 @@ export function* textEntries (text: string, line: number, isOnlyLine: boolean): 
   const name = targets.length === 1 && links.length === 0 && [...cidsIn(rest)].length === 1 ? labelOf(others) : ''
   let isFirst = true
   for (const [target, label] of [...links, ...targets.map((word) => [word, name] as const)]) {
-    // After a leading CID and other words, a bare CID may be part of a name.
+    // If the line starts with a CID and also has ordinary words, a later bare CID may just be part of the pin's name.
     const mayBeName = !isFirst && startsWithCid && !isPlainList && !target.includes('/')
     const isSingle = [...cidsIn(target)].length === 1
     const isCertain = (isFirst && isSingle) || (isPlainList && isOnlyLine)

@@ -9,9 +9,12 @@ import { isCidKey, isNameKey, isNoName } from './entry.ts'
 
 type Fields = Readonly<Record<string, unknown>>
 
-/** CIDs below this depth are not taken. The final scan of the input reports them. */
+/** Maximum nesting depth that is searched for entries. CIDs that are nested deeper are reported as unexplained. */
 const maxDepth = 32
-/** Longer paths keep their end, so that one long key does not multiply in memory. */
+/**
+ * Maximum length of a JSON path, in characters. Longer paths are cut at the start, so that a long key is not copied
+ * into the path of every nested value.
+ */
 const maxPath = 200
 
 const join = (path: string, key: string): string =>
@@ -45,7 +48,10 @@ const hasOwnCid = (object: Fields): boolean =>
     return text !== undefined && (key.toLowerCase() === 'cid' || hasCid(text))
   })
 
-/** Returns true if the object describes one pin, directly or in a single member such as `pin`. */
+/**
+ * Returns true if the object describes one pin: the CID is either in one of its own fields or in exactly one nested
+ * object, such as `pin`.
+ */
 function isRecord (object: Fields, isItem: boolean): boolean {
   if (hasOwnCid(object)) return true
   const inner = Object.entries(object).filter(([key, value]) => isObject(value) && !isCid(key) && hasOwnCid(value))
@@ -58,7 +64,7 @@ function clusterOptions (record: Fields): PinRequest {
   return {
     replicationFactorMin: pin.replicationFactorMin,
     replicationFactorMax: pin.replicationFactorMax,
-    // The root of a sharded add has depth 0, but stands for all of its content.
+    // The root pin of a sharded add has depth 0, but represents all of the content, so treat it as recursive.
     mode: pin.type === 'meta-pin' ? 'recursive' : pin.mode,
     shardSize: pin.shardSize,
     userAllocations: (pin.userAllocations.length > 0 ? pin.userAllocations : pin.allocations).map(String),
@@ -71,7 +77,7 @@ function clusterOptions (record: Fields): PinRequest {
 function recordEntry (record: Fields, path: string, line: number): Entry {
   const entry = { line, group: path, values: flatten(record, path, '', []) }
   if (!('replication_factor_min' in record)) return entry
-  // The `reference` of a sharded pin links to its other parts.
+  // The `reference` field of a sharded pin holds the CID of another part of that pin, so classify it as a shard.
   const values = entry.values.map((value) => value.key === 'reference' ? { ...value, key: 'shard' } : value)
   try {
     return { ...entry, values, isClusterPin: true, options: clusterOptions(record) }
@@ -80,7 +86,10 @@ function recordEntry (record: Fields, path: string, line: number): Entry {
   }
 }
 
-/** Returns the entry for a member whose key is a CID. Its value is a name, a pin type or a record. */
+/**
+ * Returns the entry for an object property whose key is a CID. The property's value can be a name, a pin type or a
+ * record.
+ */
 function keyEntry (cid: string, member: unknown, path: string, line: number): Entry {
   const text = scalarOf(member)
   const values: Value[] = [{ field: join(path, 'keys'), key: 'cid', text: cid }]
@@ -109,7 +118,8 @@ function* objectEntries (object: Fields, path: string, line: number, depth: numb
   const hasName = scalars.some(([key, text]) => isNameKey(key) && !isCid(text))
   const hasList = nested.some(([, value]) => Array.isArray(value) && value.some(isObject))
   if (cids > 0 && !isItem && hasList) {
-    // Beside a list, a CID is more likely a page cursor or a summary than an entry.
+    // A CID in a field next to an array of objects is probably a page cursor or a summary, so it is not used by
+    // default.
     const values = scalars.map(([key, text]) => ({ field: join(path, key), key, text, byDefault: 'never' as const }))
     yield { line, group: join(path, '*'), values }
   } else if (cids > 1 && !isItem && !hasName && cids * 2 >= scalars.length) {
@@ -147,7 +157,7 @@ export function* recordsIn (value: unknown, line: number, path = '', depth = 0, 
   } else if (depth === maxDepth) return
   else if (!Array.isArray(value)) yield* objectEntries(value as Fields, path, line, depth, isItem)
   else if (isItem && value.every((cell) => typeof cell !== 'object') && !value.every((cell) => isCid(String(cell)))) {
-    // A row of a table.
+    // Treat a nested array of scalars as a table row, unless all of its items are CIDs.
     const values = value.map((cell, index) => ({ field: `column ${index + 1}`, key: '', text: String(cell) }))
     yield { line, group: path, values }
   } else for (const item of value) yield* recordsIn(item, line, path, depth + 1, true)

@@ -1,4 +1,4 @@
-/** Combines the options that a list gives for a pin with those that the user gives for the whole list. */
+/** Merges the options of one entry in a pin list with the options that the user specifies for the whole list. */
 import type { PinRequest } from '../../pin/pin.ts'
 
 const isSet = (value: unknown): boolean =>
@@ -6,7 +6,7 @@ const isSet = (value: unknown): boolean =>
 
 /** Returns the request for one pin. The user's options take precedence, and metadata is merged. */
 export function listedRequest (listed: PinRequest, given: PinRequest): PinRequest {
-  // The two factors must stay consistent, so they come from the same source.
+  // Take the minimum and maximum replication factors from the same source, so that they stay consistent.
   const { replicationFactorMin, replicationFactorMax } =
     isSet(given.replicationFactorMin) || isSet(given.replicationFactorMax) ? given : listed
   return {

@@ -1,8 +1,8 @@
 /**
- * Reads text that is not JSON, line by line: tables with any usual delimiter, program output and free text.
+ * Parses the non-JSON text of a pin list line by line: tables with any common delimiter, program output and free text.
  *
- * CSV libraries treat a stray quotation mark as the start of a field that runs over the following rows. Here a field is
- * quoted only if it is also closed correctly.
+ * No CSV library is used, because they treat a stray quotation mark as the start of a field that swallows the following
+ * rows. This parser treats a field as quoted only if it also has a valid closing quote.
  */
 import { hasCid, isCid, isCommonCid, looksLikeCid } from './cids.ts'
 import type { Entry, Value } from './entry.ts'
@@ -11,10 +11,13 @@ import { isClusterLine, listingEntry, textEntries } from './lines.ts'
 import { isYaml, yamlEntries } from './yaml.ts'
 
 const delimiters = ['\t', ',', ';', '|']
-/** The layout is inferred from this many lines with CIDs, and from this many characters of each. */
+/**
+ * The table layout is inferred from a sample: up to `sampleLines` lines that contain CIDs, each cut to `sampleWidth`
+ * characters.
+ */
 const sampleLines = 200
 const sampleWidth = 4096
-/** Titles of columns that hold text, but not names. */
+/** Matches the titles of text columns that do not hold pin names, such as `status` or `owner`. */
 const otherTitle = /(?:^|[\s._-])(?:id|requestid|key|user|type|status|date|time|created|size|region|service|owner)$/i
 
 function lineEnd (text: string, from: number): number {
@@ -52,7 +55,10 @@ function splitRow (text: string, start: number, delimiter: string): { cells: str
   }
 }
 
-/** Returns the delimiter that isolates a CID in the most lines, if it does so in half of them. */
+/**
+ * Detects the table delimiter: the one that puts a CID in a cell of its own in the most lines. Returns undefined if
+ * that happens in fewer than half of the lines.
+ */
 function delimiterOf (lines: readonly string[]): string | undefined {
   const scores = delimiters.map((delimiter) =>
     lines.filter((line) => {
@@ -83,7 +89,7 @@ function sampleOf (text: string): string[] {
 /** The columns of a table, and the header that currently applies to them. */
 class Columns {
   readonly cid: number
-  /** No cell of the sample holds anything but CIDs. */
+  /** True if every non-empty cell in the sampled rows is a CID. */
   readonly hasOnlyCids: boolean
   /** Columns that may hold names, best first. */
   readonly #labels: readonly number[]
@@ -98,7 +104,7 @@ class Columns {
     this.hasOnlyCids = rows.every((cells) => cells.every((cell) => cell === '' || isCid(cell)))
     const scores = columns.map((cells) => {
       const names = cells.filter((cell) => !isNoName(cell) && !looksLikeCid(cell))
-      // The same word in every row is not a name.
+      // A column with the same value in every row does not hold names.
       return names.length > 2 && new Set(names).size === 1 ? 0 : names.length
     })
     this.#labels = [...scores.keys()].filter((column) => column !== this.cid && scores[column] !== 0)
@@ -110,7 +116,10 @@ class Columns {
     return this.#header.length > 0
   }
 
-  /** Adopts a row without CIDs as the header if it is one. A header can recur where files were concatenated. */
+  /**
+   * Checks whether a row without CIDs is a header row, and if so makes it the current header. Concatenated files can
+   * contain several header rows.
+   */
   takeHeader (cells: readonly string[], isAboveData: boolean): boolean {
     const title = cells[this.cid] ?? ''
     const isHeader = cells.some(isMainCidKey)
@@ -132,9 +141,11 @@ class Columns {
       const title = this.#header[column] ?? ''
       if (text === '' && title === '' && column !== this.cid) continue
       const field = `column ${column + 1}${title === '' ? '' : ` (${title})`}`
-      // A row of another width may come from another table, so its titles must not hide a CID.
+      // A row whose width differs from the header's may come from another table. Ignore a name title in that case, so
+      // that a CID is not mistaken for a name.
       const key = cells.length !== this.#header.length && isNameKey(title) && isCid(text) ? '' : title
-      // Two stray quotation marks can enclose whole rows, so CIDs in a multi-line cell are never taken for a name.
+      // Two stray quotation marks can turn several rows into one multi-line cell. Never treat such a cell as a name,
+      // because that would hide its CIDs.
       const mayHideRows = text.includes('\n') && hasCid(text) && !text.split(/\s+/).every(isCid)
       values.push(
         mayHideRows
@@ -149,7 +160,10 @@ class Columns {
 /** Returns true if the line is a CID, or begins with one, after optional `#` signs or a list marker. */
 const startsWithCid = (line: string): boolean => isCid(/^[\s#*-]*([^\s,;|]*)/.exec(line)?.[1] ?? '')
 
-/** Yields the entries of a text that begins on `firstLine`. Its line breaks are LF. */
+/**
+ * Yields the entries of non-JSON text. `firstLine` is the line number at which `text` starts in the input. Line breaks
+ * must be LF.
+ */
 export function* tableEntries (text: string, firstLine: number): Generator<Entry> {
   const all = sampleOf(text)
   if (all.length > 0 && isYaml(all, text.slice(0, sampleWidth))) return yield* yamlEntries(text, firstLine)
@@ -157,7 +171,7 @@ export function* tableEntries (text: string, firstLine: number): Generator<Entry
   const delimiter = delimiterOf(sample)
   const columns = new Columns(delimiter === undefined ? [] : sample.map((line) => splitRow(line, 0, delimiter).cells))
   const isClusterListing = all.some(isClusterLine)
-  // Running text has many lines without a CID. In a list, such a line is an error.
+  // Decide whether the text is a list or prose. A line without a CID is an error in a list, but normal in prose.
   const isList = sample.every((line) => startsWithCid(line) && !line.includes(']('))
   let isAboveData = true
   for (let at = 0, next = firstLine; at < text.length;) {
@@ -193,10 +207,10 @@ export function* tableEntries (text: string, firstLine: number): Generator<Entry
         yield { line, group: 'text', values: [asText] }
       }
     } else if (/^\s*#+\s/.test(raw) && !raw.includes('/')) {
-      // A remark that mentions a CID, or a heading that lists one.
+      // The line is a comment or a heading that mentions a CID. The CID is not used by default.
       yield { line, group: 'comments', values: [{ ...asText, byDefault: 'never' }] }
     } else {
-      // A line from another table may have been appended.
+      // The line may come from an appended table with a different delimiter, so detect its delimiter separately.
       const other = /[\t,;|]/.test(raw) ? delimiterOf([clipped(raw)]) : undefined
       const words = other === undefined ? raw : splitRow(raw, 0, other).cells.join(' ')
       for (const entry of textEntries(words, line, all.length === 1)) {

@@ -1,6 +1,6 @@
 /**
- * Reads the block mappings and sequences of YAML, and `Key: value` reports of the same form. Other YAML syntax is not
- * interpreted: the final scan of the input reports any CID that is lost in it.
+ * Parses YAML block mappings and sequences, and `Key: value` reports that have the same form. Other YAML syntax is not
+ * interpreted; any CID inside it is later reported as unexplained.
  */
 import { isCid } from './cids.ts'
 import type { Entry } from './entry.ts'
@@ -12,7 +12,10 @@ const pair = /^("[^"]*"|[^\s:"#][^:|\t]{0,200}):(?:\s+(.*))?$/s
 const unquoted = (text: string): string =>
   /^"([^"]*)"|^'(.*)'$/s.exec(text)?.slice(1).join('') ?? (text.split(' #', 1)[0] ?? '').trim()
 
-/** Returns true if the lines, which contain CIDs, include a field of a record. `head` is the start of the text. */
+/**
+ * Checks whether the text looks like YAML records. `lines` is a sample of the lines that contain CIDs, and `head` is
+ * the start of the text.
+ */
 export const isYaml = (lines: readonly string[], head: string): boolean =>
   lines.every((line) => /^\s*(?:- |#)/.test(line) || pair.test(line.trim()))
   && (/^ *- [\w-]+:.*\n +[\w-]+:/m.test(head) || lines.some((line) => {
@@ -27,7 +30,7 @@ interface Level {
 
 const newMapping = (): Record<string, unknown> => Object.create(null) as Record<string, unknown>
 
-/** Yields the entries of a text that begins on `firstLine`. */
+/** Yields the entries of YAML text. `firstLine` is the line number at which `text` starts in the input. */
 export function* yamlEntries (text: string, firstLine: number): Generator<Entry> {
   let stack: Level[] = []
   let start = firstLine
@@ -58,7 +61,7 @@ export function* yamlEntries (text: string, firstLine: number): Generator<Entry>
     if (rest === '' || rest === '---' || rest.startsWith('#')) continue
     const dash = /^-(?: +|$)/.exec(rest)?.[0]
     if (dash !== undefined) {
-      // Each top-level item is its own document, so that errors name its line.
+      // Treat each top-level sequence item as a separate document, so that errors report the item's own line number.
       if (stack[0]?.indent === indent && Array.isArray(stack[0].value) && line > start) stack = []
       const items = levelAt(indent, true, line) as unknown[]
       rest = rest.slice(dash.length)
