@@ -13,7 +13,8 @@ const runs = (command: string, ...args: string[]): boolean =>
   spawnSync(command, args, { stdio: ['ignore', 'inherit', 'inherit'] }).status === 0
 
 /**
- * Debian's headless Chromium. The full build creates a window per profile, which is a quarter of the page tests' work.
+ * The path of Debian's headless Chromium. It is faster than the full build, which spends a quarter of the page tests'
+ * work on creating a window for each profile.
  */
 const headlessShell = '/usr/lib/chromium/chromium-headless-shell'
 
@@ -33,8 +34,8 @@ function findBrowser (prefersShell: boolean): string | undefined {
 }
 
 /**
- * Returns the path of Chromium, installing it with Playwright or, as root on Debian, with apt. Throws with instructions
- * on failure.
+ * Returns the path of Chromium. If Chromium is missing, installs it with Playwright or, when running as root on Debian,
+ * with apt. Throws an error with instructions if that fails.
  */
 export function needBrowser ({ prefersShell = false } = {}): string {
   const found = findBrowser(prefersShell)
@@ -46,7 +47,7 @@ export function needBrowser ({ prefersShell = false } = {}): string {
   if (process.getuid?.() === 0 && existsSync('/usr/bin/apt-get')) {
     log('Trying to install chromium with apt-get…')
     if (runs('apt-get', 'update', '-q')) {
-      // Install separately, because not every Debian release has the headless shell.
+      // Install the packages one at a time, because not every Debian release has the headless shell.
       for (const name of ['chromium', 'chromium-headless-shell']) {
         runs('apt-get', 'install', '-q', '-y', '--no-install-recommends', name)
       }

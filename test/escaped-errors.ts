@@ -1,5 +1,6 @@
 /**
- * A vitest reporter that records errors raised outside of tests. The JSON reporter only indicates that some occurred.
+ * A vitest reporter that writes errors raised outside of tests to a file. It is needed because the JSON reporter
+ * indicates only that such errors occurred.
  */
 import { writeFileSync } from 'node:fs'
 import { relative } from 'node:path'

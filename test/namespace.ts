@@ -4,7 +4,10 @@
  */
 import { spawnSync } from 'node:child_process'
 
-/** Root needs no user namespace, which some systems do not allow. */
+/**
+ * The command that creates the namespaces. As root, it omits the user namespace, because some systems do not allow user
+ * namespaces.
+ */
 const unshare = process.getuid?.() === 0 ? ['unshare', '-nm'] : ['unshare', '-rnm']
 const script = 'ip link set lo up && exec "$@"'
 

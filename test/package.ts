@@ -2,7 +2,7 @@
  * npm run check:package: checks the package as it would be published.
  *
  * - publint and arethetypeswrong report no problems.
- * - Declarations need only installed packages, and code only the tested versions.
+ * - Type declarations import only dependencies, and the code imports only packages with exact versions.
  * - All programs start and all entry points can be imported.
  * - A consumer project type-checks for Node and for bundlers.
  * - The smoke test passes for this clone, the README's global installation and an installation from git.
@@ -113,8 +113,8 @@ async function typeCheck (consumer: string, module: 'nodenext' | 'preserve'): Pr
   command(process.execPath, [join(root, 'node_modules/typescript/bin/tsc'), '-p', 'tsconfig.json'], consumer)
 }
 
-// Start the git installation first and run the other checks meanwhile. It is the slowest, because npm installs all dev
-// dependencies in its own clone and builds there.
+// Start the installation from git first, and run the other checks while it runs. It is the slowest step, because npm
+// clones the repository, installs all dev dependencies and builds there.
 const fromGit = install(folder, `git+${pathToFileURL(root).href}`, { name: 'from-git', flags: ['--prefer-offline'] })
 fromGit.catch(() => {})
 try {

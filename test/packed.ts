@@ -68,7 +68,8 @@ const globally = (line: string, prefix: string): { readonly status: number | nul
   spawnSync(line, { shell: true, cwd: root, encoding: 'utf8', env: { ...process.env, npm_config_prefix: prefix } })
 
 /**
- * Runs the README's install command with this prefix, then removes the copy of `tarball` that it creates in the clone.
+ * Runs the README's install command with `prefix` as npm's global prefix, then removes the copy of `tarball` that the
+ * command creates in the repository.
  */
 export async function installAsDocumented (prefix: string, tarball: string): Promise<void> {
   const [, line] = /^## Install\n[^]*?```sh\n([^]*?)```/m.exec(await readFile(join(root, 'README.md'), 'utf8')) ?? []
@@ -78,7 +79,10 @@ export async function installAsDocumented (prefix: string, tarball: string): Pro
   if (status !== 0) throw new Error(`${line} ended with ${String(status)}: ${stderr}`)
 }
 
-/** npm cannot build a git URL for a global installation. It must fail, and name the command that works. */
+/**
+ * Checks that a global installation from a git URL, which npm cannot build, fails with a message that names the command
+ * to use instead.
+ */
 export function refuseGlobalFromGit (prefix: string): void {
   const { status, stderr } = globally(
     `npm install --global --allow-git=root --loglevel=error "git+${pathToFileURL(root).href}"`,

@@ -1,6 +1,6 @@
 /**
- * Programs and privileges that some tests need. A test whose prerequisite is missing is skipped, unless the environment
- * variable TEST_REQUIRES (a comma-separated list) names that prerequisite: then it is an error.
+ * Programs and privileges that some tests need. A test whose prerequisite is missing is skipped. If the environment
+ * variable TEST_REQUIRES (a comma-separated list) names that prerequisite, the test fails instead.
  *
  * @example
  * describe.runIf(has('kubo'))(`a peer with kubo${needs('kubo')}`, () => {})
@@ -63,10 +63,10 @@ function missing (names: readonly Prerequisite[]): readonly Prerequisite[] {
   return absent
 }
 
-/** Checks that all of these prerequisites are met. Throws if a required one is missing. */
+/** Returns true if all of these prerequisites are met. Throws if a missing prerequisite is listed in TEST_REQUIRES. */
 export const has = (...names: readonly Prerequisite[]): boolean => missing(names).length === 0
 
-/** Returns the suffix for the title of a test: the missing prerequisites, or '' if all are met. */
+/** Returns a suffix for a test title that lists the missing prerequisites, or an empty string if all are met. */
 export function needs (...names: readonly Prerequisite[]): string {
   const absent = missing(names)
   return absent.length === 0 ? '' : ` [missing: ${absent.join(', ')}]`

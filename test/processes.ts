@@ -14,19 +14,25 @@ import { isPackageCurrent } from '../node/build/up-to-date.ts'
 
 const root = join(import.meta.dirname, '..')
 /**
- * The folder and file extension of the programs. Uses the build if it is current, since it starts in half the time, and
- * the sources otherwise.
+ * The folder and file extension of the project's programs. If the build is up to date, it is used, because it starts in
+ * half the time. If not, the TypeScript sources are used.
  */
 export const programs = await isPackageCurrent()
   ? { folder: join(root, 'dist/bin'), extension: '.js' }
   : { folder: join(root, 'node/bin'), extension: '.ts' }
 export const programPath = (name: string): string => join(programs.folder, name + programs.extension)
 
-/** Selects this worker's own port range, so that another worker cannot take a port between the check and its use. */
+/**
+ * The index of this test worker's port range. Each worker has its own range, so that another worker cannot take a port
+ * between the availability check and its use.
+ */
 const slice = Number(process.env['VITEST_POOL_ID'] ?? process.env['TEST_PARALLEL_INDEX'] ?? 0) % 4
 const given = new Set<number>()
 
-/** Returns a free TCP port below the ephemeral range, so that the system does not assign it before it is used. */
+/**
+ * Returns a free TCP port. The port is below the ephemeral range, so that the operating system does not assign it to
+ * another socket before it is used.
+ */
 export async function freePort (): Promise<number> {
   for (;;) {
     const port = randomInt(16_384 + 4096 * slice, 16_384 + 4096 * (slice + 1))
@@ -87,7 +93,7 @@ export interface PeerProcess {
   /** Multiaddr of the REST API, for `ctl --host`. */
   readonly host: string
   readonly pid: () => number
-  /** Returns the time from spawn until the peer responded with a live IPFS identity, in ms. */
+  /** Returns the daemon's startup time in ms: from spawning it until `/id` reported a working IPFS node. */
   readonly readyAfter: () => number
   readonly start: (args?: readonly string[]) => Promise<void>
   readonly stop: (signal?: NodeJS.Signals) => Promise<void>
@@ -102,7 +108,7 @@ export interface PeerProcess {
 export interface PeerSettings {
   readonly name: string
   readonly secret: string
-  /** `helia` or the API port of a kubo. */
+  /** `helia` for the embedded store, or the API port of a kubo daemon. */
   readonly ipfs: 'helia' | number
   /** @default 'crdt' */
   readonly consensus?: 'crdt' | 'raft'

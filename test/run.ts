@@ -1,10 +1,11 @@
 /**
- * npm test [-- arguments]: runs the vitest projects in Node and Chromium, real tabs with Playwright, then the network
- * suite. Arguments select tests: names that end in `.spec.ts` go to Playwright, all others to vitest.
+ * npm test [-- arguments]: runs the vitest projects in Node and Chromium, the browser tab tests with Playwright, and
+ * then the network suite. Arguments select tests: names that end in `.spec.ts` go to Playwright, and all other
+ * arguments go to vitest.
  *
- * With TEST_REQUIRES set, a skipped test fails the run, unless it lacks a prerequisite that the list does not name. The
- * last line gives the totals: `N passed, N failed, N skipped`. The exit code is 0 only if no test failed and at least
- * one passed.
+ * If TEST_REQUIRES is set, a test may be skipped only for a missing prerequisite that TEST_REQUIRES does not list; any
+ * other skip fails the run. The last line gives the totals: `N passed, N failed, N skipped`. The exit code is 0 only if
+ * no test failed and at least one passed.
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -77,14 +78,17 @@ async function report (
   env: NodeJS.ProcessEnv,
   file: string
 ): Promise<{ readonly code: number | null, readonly json: unknown }> {
-  // An earlier step may have written this file.
+  // Remove any report that an earlier step wrote to this file.
   await rm(file, { force: true })
   const child = spawn(process.execPath, args, { cwd: root, env, stdio: 'inherit' })
   const [code] = await once(child, 'exit') as [number | null]
   return { code, json: JSON.parse(await readFile(file, 'utf8')) as unknown }
 }
 
-/** Names a skipped test by the suite that lacks a prerequisite, if there is one: its tests then share one line. */
+/**
+ * Returns the name under which a skipped test is listed. If its suite lacks a prerequisite, this is the suite's title,
+ * so that all tests of that suite share one line.
+ */
 const skippedTitle = (titles: readonly string[]): string =>
   titles.find((title) => missingIn(title).length > 0) ?? titles.join(': ')
 

@@ -1,7 +1,10 @@
-/** Mounts small file systems for tests, such as one that can be filled up. */
+/** Mounts small file systems for tests, for example to simulate a full disk. */
 import { spawnSync } from 'node:child_process'
 
-/** Mounts a tmpfs of this size on an empty folder. Returns false if the user may not mount. */
+/**
+ * Mounts a tmpfs of this size on an empty folder. Returns false if mounting fails, as it does without the necessary
+ * privileges.
+ */
 export const mountSmall = (folder: string, mebibytes: number): boolean =>
   spawnSync('mount', ['-t', 'tmpfs', '-o', `size=${mebibytes}m`, 'tmpfs', folder]).status === 0
 

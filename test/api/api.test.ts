@@ -122,7 +122,7 @@ test('streams a list on demand and stops when the client disconnects', async () 
   expect(await answer.trailers).toEqual([['X-Stream-Error', '']])
 })
 
-test('reports the failure of one of several status queries in the trailer', async () => {
+test('reports the error in the trailer if the status query fails for one of several CIDs', async () => {
   const { cluster, call } = setup()
   const status = cluster.status.bind(cluster)
   cluster.status = async (asked) => {
@@ -349,7 +349,7 @@ test('allocates a pin to the peers in user-allocations', async () => {
   const pin = JSON.parse(
     await (await call('POST', `/pins/${cid}?mode=direct&replication=1&user-allocations=${alpha.toString()}`)).text()
   ) as Record<string, unknown>
-  // The Go implementation has a bug here: this route ignores `direct`.
+  // The Go implementation has a bug here and ignores `mode=direct` on this route. pinswarm applies it.
   expect(pin).toMatchObject({ mode: 'direct', max_depth: 0, allocations: [alpha.toString()] })
 })
 

@@ -84,7 +84,7 @@ test('filters lists on the server, or in the client if the server does not suppo
     )
   }
   const pinned = [...cluster.pinset.values()]
-  // Emulates a Go peer: it ignores the filters, sends no closing line, and uses a different order.
+  // Emulates a Go peer: it ignores the filters, sends no closing status line, and lists pins in a different order.
   const inProcess = localTransport(createApi(cluster))
   const go = new ClusterClient({
     transport: async (request) => {
@@ -190,7 +190,7 @@ test('throws errors with the status code and message from the API', async () => 
   await expect(down.id()).rejects.toEqual(new ApiError(0, 'GET "http://127.0.0.1:9094/id": fetch failed: ECONNREFUSED'))
 })
 
-test('includes the candidate peers in an allocation error, also at the end of an add', async () => {
+test('includes the candidate peers in a "not enough peers" error from both pin and add', async () => {
   const { cluster, client } = setup()
   cluster.candidates = candidates
   const error = { code: 500, message: expect.stringContaining('not enough peers') as string, candidates }
@@ -216,7 +216,8 @@ test('throws if a list is truncated', async () => {
     transport: responding(200, '{"id":"x"}\n{"stream_status":"complete"}\n', withLine)
   })
   expect(await all(complete.json.peers())).toEqual([{ id: 'x' }])
-  // A server without closing line support reports failures in trailers, if the transport can read them.
+  // A server that does not send a closing status line reports failures in trailers. The client uses them if the
+  // transport can read trailers.
   const trailed: Transport = async (request) => ({
     ...await responding(200, '{"id":"x"}\n')(request),
     trailers: Promise.resolve([['X-Stream-Error', ''], ['X-Stream-Error', 'one'], ['X-Stream-Error', 'two']])
@@ -273,7 +274,7 @@ const calls: Readonly<Record<string, (client: ClusterClient, signal?: AbortSigna
 }
 
 test.each(Object.entries(calls))(
-  'rejects with the abort reason, or with an ApiError if the response is truncated: %s',
+  'a call rejects with the abort reason if aborted, and with an ApiError if the response is truncated: %s',
   async (_, call) => {
     const reason = new Error('enough')
     await expect(call(setup().client, AbortSignal.abort(reason))).rejects.toBe(reason)
@@ -330,7 +331,7 @@ test('waits until a pin reaches a status', async () => {
   await expect(client.waitFor(cid, 'pinned', { signal })).rejects.toThrow('enough')
 })
 
-test('waits for durable copies: ignores tabs, needs one server, and tolerates offline servers', async () => {
+test('waitFor with `durable` ignores browser tabs, needs a copy on one server, and tolerates offline servers', async () => {
   const { cluster, client } = setup()
   await client.pin(cid)
   const status = cluster.status.bind(cluster)
@@ -356,7 +357,7 @@ test('waits for durable copies: ignores tabs, needs one server, and tolerates of
     await client.waitFor(cid, 'pinned', { durable: true, limit, clock: { now: () => 0, sleep: async () => {} } })
     return asked
   }
-  // Go peers have no member list that identifies tabs.
+  // Without a member list, as on Go peers, every peer counts as a server.
   expect(await waited([['pinning', 'cluster_error'], ['pinned', 'pin_error']])).toBe(2)
   expect(await waited([['pinned', 'pinning'], ['pinned', 'pinned']], 2)).toBe(2)
   Object.assign(cluster, {
@@ -369,8 +370,8 @@ test('waits for durable copies: ignores tabs, needs one server, and tolerates of
 })
 
 test('prevents Vue from wrapping the client in a reactive proxy', async () => {
-  // Vue proxies plain objects, arrays and collections, which it identifies by this tag. Private members do not work
-  // through a proxy.
+  // Vue proxies plain objects, arrays and collections, which it identifies by their `Object.prototype.toString` tag.
+  // Private members do not work through a proxy.
   const wrapped: ReadonlySet<string> = new Set(['[object Object]', '[object Array]'])
   const { client } = setup()
   for (const part of [client, client.json]) expect(wrapped.has(Object.prototype.toString.call(part))).toBe(false)

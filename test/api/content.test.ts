@@ -23,7 +23,7 @@ const file = (path: string, text: string): AddEntry => ({
   path,
   content: each([new TextEncoder().encode(text)])
 })
-/** Two equal chunks and a different one. */
+/** File content that splits into two identical 100-byte chunks and a third, different chunk. */
 const chunked = `${'a'.repeat(200)}end`
 const oddNames = ['M\udcfcller.txt', 'M\udcf6ller.txt', 'twin', '\ufefftwin']
 
@@ -39,7 +39,7 @@ async function served (more: readonly AddEntry[] = []) {
   const added = await collect(peer.add(each(entries), { pin: defaultPinOptions, chunker: 'size-100' }))
   const cidOf = (path: string): CID => CID.parse(String(added.find(({ name }) => name === path)?.cid))
   const clock = new ManualClock()
-  /** Blocks that are never found, and blocks that are reported as missing. */
+  /** `stalled` holds the CIDs whose lookup never finishes. `absent` holds the CIDs that are reported as missing. */
   const [stalled, absent] = [new Set<string>(), new Set<string>()]
   const searching = Promise.withResolvers<AbortSignal | undefined>()
   const block: BlockGet = async (cid, { signal }) => {
@@ -83,7 +83,7 @@ describe('formats', () => {
     }
   })
 
-  test('returns a CAR with the path blocks, then the DAG depth first with each block once', async () => {
+  test('returns a CAR file with the blocks along the path, followed by the DAG in depth-first order without duplicates', async () => {
     const { send, cidOf, root, stored } = await served()
     const big = cidOf('d/big')
     const blocksOf = async (response: Response): Promise<readonly string[]> => {
@@ -103,10 +103,10 @@ describe('formats', () => {
     expect(await blocksOf(await send('/big?format=car&dag-scope=block'))).toEqual(all.slice(0, 2))
   })
 
-  test('a CAR with a missing block fails instead of ending early', async () => {
+  test('the CAR stream fails with an error if a block is missing, instead of just ending', async () => {
     const { send, cidOf, absent } = await served()
     absent.add(cidOf('d/sub/x').toString())
-    // Chromium's `arrayBuffer()` would replace the error of the stream with its own.
+    // Use `pipeTo`, because Chromium's `arrayBuffer()` would replace the stream's error with its own.
     await expect((await send('?format=car')).body?.pipeTo(new WritableStream())).rejects.toThrow('was not found')
   })
 
@@ -148,7 +148,7 @@ describe('missing content', () => {
     ['GET', '/big?format=raw', 20_000],
     ['GET', '/big?format=car&timeout=3s', 3000]
   ])(
-    '%s %s is a 504 after %d ms, and the search ends',
+    '%s %s responds with 504 after %d ms and aborts the block lookup',
     async (method, path, timeout) => {
       const { send, cidOf, stalled, clock, searching } = await served()
       stalled.add(cidOf('d/big').toString())
@@ -177,7 +177,7 @@ describe('missing content', () => {
 })
 
 test.each([['plain', 0], ['sharded', 1000]])(
-  'a %s directory keeps the bytes of names and lists file sizes',
+  'a %s directory preserves non-UTF-8 file names and lists file sizes',
   async (_, count) => {
     const filler = Array.from({ length: count }, (_, index) => file(`d/${String(index).padEnd(250, '-')}`, ''))
     const { send, stored, root } = await served(filler)

@@ -111,7 +111,7 @@ describe('kubo RPC API of the embedded store', () => {
     ] as Array<Record<string, string>>) expect((await ask('version', { headers })).status).toBe(403)
   })
 
-  test('stores valid blocks and nothing from invalid requests', async () => {
+  test('block/put stores a valid block, and stores nothing if the request is invalid', async () => {
     const { connector, ask } = setup()
     const before = connector.blockCount
     const put = async (query: string, asked: Call = { headers: multipart, body: upload(['data', 'a block']) }) =>

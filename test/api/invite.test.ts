@@ -74,7 +74,7 @@ describe('join links', () => {
     await expect(without.invite()).rejects.toMatchObject({ code: 404 })
   })
 
-  test('rejects invalid parameters, and clusters without a secret or a browser address', async () => {
+  test('rejects invalid parameters, and responds with 409 if the cluster has no secret or no address that browsers can dial', async () => {
     expect(await send({ query: '?role=king' })).toMatchObject({ status: 400 })
     expect(await send({ query: '?secret=maybe' })).toMatchObject({ status: 400 })
     expect(await send({ options: { invitation: () => ({ ...invitation, secret: '' }) } })).toMatchObject({
@@ -161,7 +161,7 @@ describe('cluster secret in join links', () => {
       .toMatchObject({ hasSecret: true })
   })
 
-  test('with authentication, gives the secret only for valid credentials or the invite token, which grants nothing else', async () => {
+  test('if authentication is enabled, gives the secret only for valid credentials or the invite token, and that token allows no other route', async () => {
     const options = { login: loginWith({ ana: 'pass' }), tokens }
     const far: Call = {
       options,
@@ -217,7 +217,7 @@ test('lists only addresses that a browser can dial, best first', () => {
   ])
 })
 
-test('keeps addresses for HTTPS pages when a host has many networks', () => {
+test('keeps the addresses that HTTPS pages can dial when a host has many networks', () => {
   const listed = ['tcp/2/ws', `udp/3/webrtc-direct/certhash/${hash}`].flatMap((transport) =>
     Array.from({ length: 10 }, (_, network) => multiaddr(`/ip4/172.${17 + network}.0.1/${transport}${peer}`))
   )

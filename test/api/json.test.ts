@@ -25,8 +25,8 @@ const linesOf = (name: string): readonly string[] =>
 const inMs = (line: string): string =>
   line.replaceAll(/(\.\d{3})\d*Z/g, (_, ms: string) => `${ms.replace(/0+$/, '').replace(/^\.$/, '')}Z`)
 /**
- * Replaces null lists with empty ones. Clients treat them alike, and pinswarm never writes null if the state holds a
- * list.
+ * Replaces null `origins` and `allocations` with empty lists. Clients treat null and empty alike, and pinswarm never
+ * writes null for a list that the pinset holds.
  */
 const nilAsEmpty = (line: string): string => line.replaceAll(/"(origins|allocations)":null/g, '"$1":[]')
 
@@ -54,7 +54,7 @@ test.each([
   for (const line of linesOf(name)) expect(again(line)).toBe(nilAsEmpty(inMs(line)))
 })
 
-test('encodes added entries identically as a string and as JSON', () => {
+test('addedTexts produces the same JSON as addedToJson', () => {
   const textOf = addedTexts()
   for (const line of ['add cidv1 raw leaves progress', 'add wrap', 'add directory'].flatMap(linesOf)) {
     const added = addedFromJson(parseJson(line))
@@ -89,7 +89,7 @@ const json = fc.letrec<{ value: Json }>((tie) => ({
   )
 })).value
 
-test('keeps int64 values exact, and matches JSON.stringify with Go escapes', () => {
+test("JSON encoding keeps int64 values exact, and matches JSON.stringify except for Go's escapes", () => {
   fc.assert(fc.property(json, (value) => {
     expect(parseJson(encodeJson(value))).toEqual(value)
   }))

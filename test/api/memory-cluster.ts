@@ -75,7 +75,7 @@ export class MemoryCluster implements Cluster {
   readonly contents = new Map<string, Stored>()
   /** The status that allocated peers report for every pin. */
   statusOfPins: TrackerStatus = 'pinned'
-  /** Lists throw after this many items. */
+  /** Makes pin and status listings throw after this many items. */
   breakAfter = Number.POSITIVE_INFINITY
   /** Number of calls that were aborted by their signal. */
   aborted = 0
@@ -469,8 +469,8 @@ export class MemoryCluster implements Cluster {
 }
 
 /**
- * Returns the signal of a client that disconnects right after its next pin is created. The cluster rejects later unpins
- * that use this signal.
+ * Simulates a client that disconnects right after its next pin is created, and returns that client's abort signal. The
+ * cluster then rejects any unpin that uses this signal.
  */
 export function leaveOncePinned (cluster: MemoryCluster): AbortSignal {
   const leaving = new AbortController()

@@ -93,7 +93,7 @@ test('round-trips entries across arbitrary chunk boundaries', async () => {
   )
 })
 
-test('parses arbitrary bytes or throws a DecodeError', async () => {
+test('given arbitrary bytes, the parser either succeeds or throws a DecodeError', async () => {
   const noise = fc.array(
     fc.oneof(
       fc.constantFrom(
@@ -153,7 +153,7 @@ test('decodes escaped, UTF-8 and quoted file names, and rejects path traversal',
   }
 })
 
-test('parses the next part correctly after a part is abandoned', async () => {
+test('parses the next part correctly if the caller stops reading a part early', async () => {
   const body = `--B\r\nContent-Disposition: form-data; name="file"; filename="a"\r\n\r\n${
     'x'.repeat(500)
   }\r\n--B\r\nContent-Disposition: form-data; name="file"; filename="b"\r\n\r\nyes\r\n--B--`

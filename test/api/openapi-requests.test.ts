@@ -1,6 +1,6 @@
 /**
  * Sends valid and invalid requests generated from the OpenAPI document. Every response must match the document, and
- * every server error must be a known one.
+ * every 5xx response must have one of the expected error messages.
  */
 import fc from 'fast-check'
 import { CID } from 'multiformats/cid'
@@ -18,7 +18,7 @@ import { MemoryCluster } from './memory-cluster.ts'
 const description = JSON.parse(encodeJson(openApiOf(endpoints, { isSecured: false }))) as OpenApi
 const described = new ResponseValidator(description)
 
-/** The documented server errors, as the mock cluster words them. */
+/** Patterns for the error messages that the mock cluster is expected to return with a 5xx status. */
 const named = [
   /^cluster\.replication_factor_min is larger than max$/,
   /^pin\.ExpireAt set before current time$/,

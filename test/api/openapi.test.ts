@@ -57,7 +57,10 @@ const calls: Readonly<Record<Exclude<keyof ClusterClient, 'json'>, (client: Clus
   token: (client) => client.token()
 }
 
-/** The client pins CIDs by path, as the Go client does. */
+/**
+ * Endpoints that the client never calls, because it pins and unpins CIDs through the path endpoints, as the Go client
+ * does.
+ */
 const byPath = new Set(['POST /pins/:cid', 'DELETE /pins/:cid'])
 const matcher = (pattern: string): RegExp =>
   new RegExp(`^${pattern.replaceAll(/:\w+(?:\{(.+?)\})?(?=\/|$)/g, (_, choices?: string) => choices ?? '[^/]+')}$`)
@@ -112,7 +115,7 @@ test('gives every operation a unique name and lists each path once', () => {
   expect(Object.values(paths).flatMap((each) => Object.keys(each))).toHaveLength(serverEndpoints.length + 4)
 })
 
-test('documents authentication if it is enabled, and requires it for the document itself', async () => {
+test('if authentication is enabled, the OpenAPI document describes it and is served only to authenticated clients', async () => {
   const described = async (credentials?: Record<string, string>) => {
     const client = new ClusterClient({
       transport: localTransport(

@@ -78,7 +78,10 @@ const infoOf = (given: Given, index: number): GlobalPinInfo => {
   }
 }
 
-/** Creates an API over these pins. Like real trackers, the mock omits statuses that the filter does not match. */
+/**
+ * Creates an API that serves these pin statuses, and returns a function that lists them. Like a real tracker, the mock
+ * omits the statuses that do not match the filter.
+ */
 function over (infos: readonly GlobalPinInfo[]) {
   const cluster = new MemoryCluster()
   cluster.statusLines = async function* (filter) {
@@ -187,7 +190,8 @@ test('lists the matching pins newest first, with their total count', async () =>
       expect(results.map(({ requestid, status, created }) => ({ requestid, status, created }))).toEqual(
         wanted.slice(0, results.length).map(({ requestid, status, created }) => ({ requestid, status, created }))
       )
-      // A page may be short only to avoid splitting pins of the same millisecond.
+      // A page may have fewer results than the limit only if a full page would split pins created in the same
+      // millisecond.
       if (results.length < Math.min(limit, wanted.length)) {
         expect(wanted[limit]?.created.slice(0, 23)).toBe(wanted[limit - 1]?.created.slice(0, 23))
       }
@@ -244,7 +248,7 @@ test('normalizes client timestamps of any zone and precision', () => {
   }
 })
 
-test('does not split entries with the same time across pages, unless they fill the page', () => {
+test('keeps entries with the same timestamp on one page, unless they alone exceed the page size', () => {
   const page = (limit: number, ...fractions: readonly string[]): string[] => {
     const newest = new Newest(limit)
     for (const fraction of fractions) newest.add({ created: `2026-11-25T12:00:00.${fraction}Z`, key: fraction })

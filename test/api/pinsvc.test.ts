@@ -116,7 +116,7 @@ test('omits unset pin fields, and formats errors as the Pinning Service API spec
   expect((await call('DELETE', '/pins', undefined, basic)).status).toBe(405)
 })
 
-test('requires valid credentials on every endpoint, and changes nothing without them', async () => {
+test('every endpoint except /health rejects invalid credentials and leaves the pinset unchanged', async () => {
   const { cluster, call } = setup({ login: loginWith({ ada: 'analytical' }) })
   await cluster.pin(CID.parse(cid))
   for (const [method, path] of pinsvcRoutes.filter(([, pattern]) => pattern !== '/health')) {
@@ -398,7 +398,7 @@ test('responds to an arbitrary query with 200 or 400', async () => {
   )
 })
 
-test('matches field names case-insensitively with the last one winning, but preserves meta keys', async () => {
+test('matches JSON field names case-insensitively, uses the last of several spellings, and keeps the case of meta keys', async () => {
   const { cluster, call } = setup()
   const answer = await call(
     'POST',

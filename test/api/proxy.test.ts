@@ -1,5 +1,6 @@
 /**
- * Tests the IPFS proxy on an in-memory cluster, against recorded responses of the Go implementation and its known bugs.
+ * Tests the IPFS proxy on an in-memory cluster. Compares it with recorded responses of the Go implementation, and
+ * covers that implementation's known bugs.
  */
 import fc from 'fast-check'
 import { CID } from 'multiformats/cid'
@@ -95,7 +96,7 @@ test('matches the recorded Go response for every command', async () => {
     })
     expect(answer.status, each.name).toBe(each.status)
     expect(comparable(answer.headers), each.name).toEqual(comparable(each.headers))
-    // The pinset, repo size and hashes differ from those in the recording.
+    // Compare bodies exactly only where possible: the pinset, repo size and hashes differ from the recording.
     if (/^(?:pin add|pin rm|pin ls (?:one|missing)|pin update)/.test(each.name)) {
       expect(answer.text, each.name).toBe(each.body)
     } else if (/^(?:add|repo stat)/.test(each.name)) {
@@ -112,7 +113,7 @@ test('matches the recorded Go response for every command', async () => {
 })
 
 describe('commands handled by the cluster', () => {
-  test('pins every argument with the requested mode, and lists that mode', async () => {
+  test('pin/add pins every argument with the requested mode, and pin/ls reports that mode', async () => {
     const { cluster, call } = open()
     expect((await call(`/api/v0/pin/add?arg=${cid}&arg=${other}&recursive=false&name=two`)).text).toBe(
       JSON.stringify({ Pins: [cid, other] })
@@ -272,7 +273,7 @@ describe('commands handled by the cluster', () => {
     })
   })
 
-  test('reports a failed list in the trailer or as an error response', async () => {
+  test('reports a pin/ls failure in the trailer when streaming, and as an error response when not', async () => {
     const { cluster, call } = open()
     await call(`/api/v0/pin/add?arg=${cid}&arg=${other}`)
     cluster.breakAfter = 1
@@ -526,7 +527,7 @@ describe('requests forwarded to kubo', () => {
     expect(await fetch(`/api/v0/pin/add?arg=${cid}`)).toEqual([200, JSON.stringify({ Pins: [cid] })])
   })
 
-  test("copies kubo's headers with caching, and CORS headers for the request's origin", async () => {
+  test("copies and caches kubo's headers, and adds kubo's CORS headers for the request's origin", async () => {
     let now = 0
     const { call, seen } = open(undefined, {
       extractHeadersExtra: ['x-extra', 'Server'],
@@ -553,14 +554,14 @@ describe('requests forwarded to kubo', () => {
     now = 1000
     await get()
     expect(seen).toEqual(['POST /api/v0/version', 'POST /api/v0/version'])
-    // Set the clock back.
+    // Setting the clock back must also expire the cache.
     now = -100_000
     await get()
     expect(seen).toHaveLength(3)
   })
 })
 
-test('parses an arbitrary pin/add argument or returns an error, and pins nothing on error', async () => {
+test('given an arbitrary argument, pin/add either pins it or returns an error and pins nothing', async () => {
   const { cluster, call } = open()
   await fc.assert(
     fc.asyncProperty(

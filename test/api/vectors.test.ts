@@ -1,5 +1,6 @@
 /**
- * Replays recorded requests against the API on an in-memory cluster, and compares the status, headers and body shape.
+ * Replays requests recorded from the Go implementation against the API on an in-memory cluster, and compares the
+ * status, headers and body shape.
  */
 import { expect, test } from 'vitest'
 import type { Api } from '../../src/api/api.ts'
@@ -10,14 +11,17 @@ import { MemoryCluster } from './memory-cluster.ts'
 
 type Recorded = typeof recorded[number]
 
-/** Skipped recordings that depend on sharding, which the mock cluster does not implement. */
+/** Recordings that are skipped because they need sharding, which the mock cluster does not implement. */
 const sharded = new Set(['add sharded', 'allocations after shard'])
-/** Recorded while a pin was in error. */
+/** Recordings that were made while a pin had the status `pin_error`. */
 const inError = new Set(['recover all', 'recover all local', 'status filter error,queued'])
-/** Recordings of a Go bug: the error is followed by a second document, the pin that was created anyway. */
+/**
+ * Recordings that show a Go bug: the pin is created despite the error, and follows the error in the response body. Only
+ * the error is compared.
+ */
 const oneDocument = new Set(['bad expire', 'bad shard size'])
 
-/** Headers that the server binding adds, not the API. */
+/** Headers that are added by the HTTP server, not by the API. */
 const ofTheBinding = new Set(['content-length', 'connection', 'transfer-encoding', 'date'])
 const headersOf = (headers: Iterable<readonly string[]>): string[] =>
   [...headers].map(([name = '', value = '']) => `${name.toLowerCase()}: ${value}`).filter((line) =>
@@ -27,7 +31,8 @@ const headersOf = (headers: Iterable<readonly string[]>): string[] =>
 const elements = (values: readonly unknown[]): unknown =>
   values.length === 0 ? 'empty' : ['of', ...new Set(values.map((value) => JSON.stringify(shape(value))))]
 /**
- * Returns the keys and types of a JSON value, with maps as lists. Null equals empty, since clients treat them alike.
+ * Reduces a JSON value to its keys and types. Objects that are used as maps are treated as lists. Null and empty values
+ * get the same shape, because clients treat them alike.
  */
 function shape (value: unknown): unknown {
   if (Array.isArray(value)) return elements(value)

@@ -62,7 +62,10 @@ it('rejects an overlong certhash before decoding its base58', () => {
   expect(() => addressOfText(`/certhash/z${'2'.repeat(4000)}`)).toThrow('its certhash is too long')
 })
 
-/** Returns a pin as a status and as a client would see it after a round trip through the log. */
+/**
+ * Encodes and decodes a pin as the pinset does, and returns two views of the result: the status summary, and the pin as
+ * a client parses it.
+ */
 const listed = (pin: Pin) =>
   parseLines([encodePinLine(decodePin(encodePin(pin)))]).flatMap((
     json

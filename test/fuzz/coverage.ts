@@ -1,6 +1,6 @@
 /**
- * Branch coverage for the fuzzer: inserts a counter into each branch of project modules as they load. Reading V8's own
- * coverage takes milliseconds, a thousand times longer than running an input.
+ * Branch coverage for the fuzzer: inserts a counter into each branch of the project's modules as they load. V8's own
+ * coverage is not used, because reading it takes milliseconds, a thousand times longer than running one input.
  */
 import { registerHooks } from 'node:module'
 import { join } from 'node:path'
@@ -14,11 +14,11 @@ const size = 1 << 17
 
 /** Hit count of each branch since the last check. */
 const hits = new Uint8Array(size)
-/** The hit counts as 32-bit words, to skip zeros four at a time. */
+/** A view of the hit counts as 32-bit words, so that a scan can skip four zero counts at a time. */
 const words = new Uint32Array(hits.buffer)
 /** The hit count buckets seen so far for each branch, one bit per bucket. */
 const seen = new Uint8Array(size)
-/** Maps a hit count to its bucket: 1, 2, 3, up to 7, 15, 31, 127, and more. */
+/** Maps a hit count to the bit of its bucket. The buckets are 1, 2, 3, 4–7, 8–15, 16–31, 32–127, and 128 or more. */
 const rangeOf = Uint8Array.from(
   { length: 256 },
   (_, count) =>
@@ -98,7 +98,8 @@ function counted (source: string): string {
   visit(parseAst(source, { lang: 'ts' }) as unknown as Node)
   let text = ''
   let from = 0
-  // Insertions found earlier belong to outer nodes, so at the same offset they open first and close last.
+  // Sort the insertions by offset. Earlier insertions belong to outer nodes, so at equal offsets their opening brackets
+  // come first and their closing brackets last.
   const ordered = inserted.map(([at, added], index) => ({
     at,
     added,

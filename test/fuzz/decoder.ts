@@ -35,7 +35,9 @@ const textOf = (error: unknown): string =>
     }`
     : `${String(error)}, which is no error`
 
-/** Describes the violation if the error is not a declared one. Otherwise returns undefined. */
+/**
+ * Returns a description of the contract violation if the decoder does not declare this error, or undefined if it does.
+ */
 function errorFault (decoder: Decoder, error: unknown): string | undefined {
   return decoder.errors.includes((error as Error | undefined)?.name ?? '')
     ? undefined
@@ -57,7 +59,10 @@ function encodedAgain (decoder: Decoder, value: unknown): readonly [Encode, Uint
 const sameAgain = (encode: Encode, once: Uint8Array, value: unknown): string | undefined =>
   equals(encode(value), once) ? undefined : `what it decodes is another value once it was encoded: ${toHex(once)}`
 
-/** Runs the decoder on one input and describes any violation. Returns a promise for stream decoders. */
+/**
+ * Runs the decoder on one input, and returns a description of the contract violation, or undefined if there is none.
+ * Returns a promise for stream decoders.
+ */
 export function faultOf (decoder: Decoder, bytes: Uint8Array): string | undefined | Promise<string | undefined> {
   let value: unknown
   try {

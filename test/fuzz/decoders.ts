@@ -190,7 +190,8 @@ const wire: readonly Decoder[] = [
     encode: encodePin
   },
   {
-    // A pin from the log becomes a stored line, which statuses, clients and `state import` then read and pass on.
+    // Follows a pin through its conversions: from protobuf to a stored JSON line, and from there to a status summary, a
+    // parsed pin and protobuf again.
     name: 'pin-line',
     errors: decodeError,
     seeds: () => pins.map(({ hex }) => fromHex(hex)),
@@ -452,7 +453,8 @@ const files: readonly Decoder[] = [
   ...(['block', 'index'] as const).map((kind): Decoder => ({
     name: `level-${kind}`,
     errors: decodeError,
-    // Two entries, whose keys share one byte, then one restart point at 0. The values are also valid block handles.
+    // A LevelDB block with two entries, followed by one restart point at offset 0. The entries' values are valid block
+    // handles, so the block also works as an index.
     seeds: () => [fromHex('000902610100000000000000000001090262010000000000000000050000000001000000')],
     decode: (bytes) => [...readLevelTable(tableAround(bytes, kind)).entries()].length
   })),

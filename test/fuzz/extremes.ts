@@ -1,12 +1,12 @@
 /**
- * Generates valid inputs with one number at or beyond the end of its range. Random mutation needs millions of tries to
- * find these.
+ * Generates inputs by replacing one number in a valid input with a value at or beyond the end of its range. Random
+ * mutation needs millions of tries to find such inputs.
  */
 import { concat } from '../../src/encoding/bytes.ts'
 
-/** JSON parses 1e999 as Infinity. The range of Date ends below 1e16. */
+/** Extreme JSON numbers. 1e999 parses as Infinity, and 1e16 is beyond the range of Date. */
 const texts = ['1e999', '-1e999', '1e300', '1e16', '-1', '0.5'].map((text) => new TextEncoder().encode(text))
-/** 2^53, and 2^63 - 1, which a double rounds up. */
+/** Extreme varints: 2^53, and 2^63 - 1, which is rounded up when converted to a double. */
 const varints = [[...Array<number>(7).fill(0x80), 0x10], [...Array<number>(8).fill(0xff), 0x7f]]
   .map((bytes) => Uint8Array.from(bytes))
 /** Number of leading byte positions at which varints are substituted. */

@@ -42,8 +42,8 @@ const handleOf = (...numbers: readonly number[]): readonly number[] =>
   numbers.flatMap((number) => [...varint.encodeTo(number, new Uint8Array(varint.encodingLength(number)))])
 
 /**
- * Wraps the bytes in a valid table, as its only block or as its index. Otherwise almost no mutated block would pass the
- * checksum.
+ * Builds a valid LevelDB table that has `bytes` as its only data block or as its index. The table gets fresh checksums,
+ * because almost no mutated block would pass the checksum test.
  */
 export function tableAround (bytes: Uint8Array, kind: 'block' | 'index'): Uint8Array {
   const block = sealed(bytes)

@@ -27,7 +27,9 @@ const texts = [
 ]
 const numbers = [0, 1, 0x80, 0x81, 0x91, 0xff]
 
-/** Returns inputs of about `length` bytes, each alone and appended to a valid seed. */
+/**
+ * Returns inputs of about `length` bytes. Each input appears twice: on its own, and appended to the first valid seed.
+ */
 export function longInputs (seeds: readonly Uint8Array[], length: number): readonly Uint8Array[] {
   const times = (text: string): string => text.repeat(Math.ceil(length / text.length))
   const half = Math.ceil(length / 2)

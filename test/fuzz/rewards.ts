@@ -1,4 +1,7 @@
-/** Fuzz targets for ledger records and the messages between auditors and owners. */
+/**
+ * Fuzz targets for the rewards feature: ledger records, and the messages between auditors and the peers that they
+ * audit.
+ */
 import * as dagCbor from '@ipld/dag-cbor'
 import { readRecord } from '../../src/rewards/ledger/records.ts'
 import { decodeAnswer, decodeRequest } from '../../src/rewards/protocol.ts'

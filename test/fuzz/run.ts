@@ -81,10 +81,13 @@ const showProgress = (text: string): void => {
 /** Time after which an input counts as a hang, in ms. */
 const timeout = 10_000
 const checkInterval = 250
-/** Memory limit for the whole process, in bytes. Exceeding it is blamed on the current input. */
+/** Memory limit for the whole process, in bytes. If it is exceeded, the current input is reported as a finding. */
 const maxMemory = 2 ** 30
 
-/** Runs inputs in a worker thread, and terminates it if one hangs. Returns false if an input ended the thread. */
+/**
+ * Runs inputs in a worker thread, and terminates the thread if an input hangs. Returns false if the thread crashed or
+ * was terminated because of an input.
+ */
 async function inThread (task: Omit<WorkerTask, 'buffer'>, shared: Shared, { tell, show, stopped }: {
   readonly tell: (finding: Finding) => void,
   readonly show: () => void,
@@ -111,7 +114,7 @@ async function inThread (task: Omit<WorkerTask, 'buffer'>, shared: Shared, { tel
       failed(isSlow ? `it does not end within ${timeout / 1000} s` : `it takes more than ${maxMemory / 2 ** 30} GiB`)
       ending = setTimeout(() => {
         print('This thread cannot be ended: the decoders behind it did not run.')
-        // Any other way to exit would wait for the thread.
+        // Use SIGKILL, because any other way to exit would wait for the stuck thread.
         process.kill(process.pid, 'SIGKILL')
       }, 3000)
     }
@@ -134,7 +137,10 @@ async function inThread (task: Omit<WorkerTask, 'buffer'>, shared: Shared, { tel
   return isWhole
 }
 
-/** Fuzzes one decoder and returns the number of findings. If an input ends the thread, a new thread continues. */
+/**
+ * Fuzzes one decoder and returns the number of findings. If an input crashes or hangs the worker thread, fuzzing
+ * continues in a new thread.
+ */
 async function fuzz ({ name }: Decoder, { inputs, seed }: Options, stopped: AbortSignal): Promise<number> {
   let [before, findings, ran] = [0, 0, 0]
   const begun = performance.now()

@@ -1,6 +1,6 @@
 /** Shared memory through which a busy fuzzer thread exposes its progress and current input. */
 
-/** Maximum length of a mutated input, and of any input. */
+/** Maximum input lengths in bytes: `maxInput` for mutated inputs, and `maxLongInput` for all inputs. */
 export const maxInput = 4096
 export const maxLongInput = 65_536
 

@@ -20,7 +20,10 @@ export interface WorkerTask {
 /** Limits per input: time in ms and memory in bytes. */
 const maxTime = 200
 const maxMemory = 64 * 2 ** 20
-/** Number of retries for a slow input, since the machine may have been busy. */
+/**
+ * Number of times to rerun an input that was slow or used too much memory, because the first measurement may be wrong
+ * on a busy machine.
+ */
 const tries = 3
 /** Maximum number of distinct faults to report. Thousands of inputs often trigger the same fault. */
 const maxReported = 20
@@ -33,7 +36,10 @@ const memory = (): number => {
   return heap + external
 }
 
-/** Reruns a slow input and reports it if its CPU time is too high. Wall time may include waiting for other threads. */
+/**
+ * Reruns a slow input, and returns a fault description if its CPU time is too high. CPU time is used because wall time
+ * may include waiting for other threads.
+ */
 async function slowness (decoder: Decoder, bytes: Uint8Array): Promise<string | undefined> {
   let least = Infinity
   for (let left = tries; left > 0; left--) {
@@ -46,7 +52,8 @@ async function slowness (decoder: Decoder, bytes: Uint8Array): Promise<string | 
 }
 
 /**
- * Reruns an input during which the heap grew, and reports it if that recurs. Heap size can jump for unrelated reasons.
+ * Reruns an input during which the heap grew too much, and returns a fault description if that happens again. The rerun
+ * is needed because the heap size can jump for unrelated reasons.
  */
 async function memoryFault (decoder: Decoder, bytes: Uint8Array): Promise<string | undefined> {
   for (let left = tries; left > 0; left--) {
@@ -71,7 +78,7 @@ async function run ({ decoder: name, inputs, skipped, seed, buffer }: WorkerTask
   const reported = new Set<string>()
   const { stackTraceLimit } = Error
   forgetHits()
-  // Most inputs throw, and capturing the stack trace would dominate the run time.
+  // Disable stack traces. Most inputs throw, and capturing the traces would dominate the run time.
   Error.stackTraceLimit = 0
   let [time, held] = [performance.now(), memory()]
   for (let left = inputs; left > 0; left--) {

@@ -9,5 +9,5 @@ export function utf16 (text: string, order: 'little' | 'big'): Uint8Array {
   return new Uint8Array(bytes.buffer)
 }
 
-/** Encodes text as ISO 8859-1, which Windows-1252 matches for these letters. */
+/** Encodes text as ISO 8859-1. For the characters used in the tests, this is the same as Windows-1252. */
 export const latin1 = (text: string): Uint8Array => Uint8Array.from(text, (character) => character.charCodeAt(0))

@@ -1,4 +1,7 @@
-/** Property test: in any combination of the supported shapes, each CID is either taken or reported. */
+/**
+ * Property test for the pin list parser: in any combination of the supported formats, each CID is either accepted as a
+ * pin or reported as a problem.
+ */
 import fc from 'fast-check'
 import { CID } from 'multiformats/cid'
 import { expect, it } from 'vitest'
@@ -91,13 +94,13 @@ const parts = fc.array(
     lineEnd: fc.constantFrom('\n', '\r\n', '\r'),
     prefix: fc.constantFrom('', '\n', '\uFEFF'),
     isV0: fc.boolean(),
-    /** Characters missing at the end, as after an interrupted download. */
+    /** Number of characters to cut from the end, which simulates an interrupted download. */
     cut: fc.oneof({ weight: 5, arbitrary: fc.constant(0) }, { weight: 1, arbitrary: fc.integer({ min: 1, max: 80 }) })
   }),
   { minLength: 1, maxLength: 4 }
 )
 
-it.each([24, 25, 26, 27])('takes or reports each CID, and no other, in random mixes of shapes (seed %d)', (seed) => {
+it.each([24, 25, 26, 27])('accepts or reports every listed CID, and never accepts a decoy CID, in random mixes of formats (seed %d)', (seed) => {
   fc.assert(
     fc.property(parts, fc.constantFrom('add' as const, 'remove' as const), (drawn, purpose) => {
       const wanted: string[] = []
@@ -122,7 +125,8 @@ it.each([24, 25, 26, 27])('takes or reports each CID, and no other, in random mi
       const taken = pins.map(({ cid }) => cid)
       const reported = [...unexplained, ...refused].map((row) => row.text).join(' ')
       expect(wanted.filter((cid) => !taken.includes(cid) && !reported.includes(cid)), text).toEqual([])
-      // A cut can remove the word that marks a decoy.
+      // Check for decoy CIDs only in complete lists, because truncation can remove the word that marks a CID as not to
+      // be pinned.
       if (drawn.every(({ cut }) => cut === 0)) expect(taken.filter((cid) => !wanted.includes(cid)), text).toEqual([])
     }),
     { seed, numRuns: 500 }
@@ -130,7 +134,7 @@ it.each([24, 25, 26, 27])('takes or reports each CID, and no other, in random mi
 })
 
 it.each(Object.entries(shapes).filter(([, { hasSecond }]) => hasSecond !== true))(
-  'takes every CID of the shape %s',
+  'accepts every CID in the format %s',
   (_, { write }) => {
     const rows = ['photo', '#1 fox', '"Heroes" live'].map((name, row) => {
       const [cid = '', second = '', decoy = ''] = [0, 1, 2].map((column) => testCid(row * 3 + column).toString())

@@ -1,4 +1,7 @@
-/** Exports of other programs and services, and the accounting for every CID in them. */
+/**
+ * Tests the pin list parser on the exports of other programs and services, and checks that every CID in them is
+ * accounted for.
+ */
 import { base36 } from 'multiformats/bases/base36'
 import { base64url } from 'multiformats/bases/base64'
 import { CID } from 'multiformats/cid'
@@ -135,7 +138,7 @@ describe('problem reports', () => {
   })
 })
 
-it('takes the chosen fields by title, number or key', () => {
+it('reads CIDs from the fields that the user selects by column title, column number or JSON key', () => {
   const table = `name,Image,meta\nx,${a},${b}\n`
   expect(read(table, { fields: ['3'] })).toEqual({ pins: [`${b} x`], problems: [] })
   expect(read(table, { fields: ['image', 'meta'] }).pins).toEqual([`${a} x`, `${b} x`])
@@ -149,13 +152,13 @@ describe('lists of pins to remove', () => {
   const purpose = 'remove'
 
   it.each([c, `old\\n${c}`, `x | ${c} | PIN`, `"x,${c}`, `[x](/ipfs/${c})`, pinLs(c, 'x').trim()])(
-    'takes one CID per line of pin ls with the name %s',
+    'reads only the first CID of each `pin ls` line when the pin name is %s',
     (name) => {
       expect(read(pinLs(a, name) + pinLs(b, ''), { purpose })).toEqual({ pins: [`${a} ${name}`, b], problems: [] })
     }
   )
 
-  it('takes a shard or peer ID that was pinned by mistake from pin ls', () => {
+  it('accepts a shard CID or peer ID from `pin ls` output, so that it can be unpinned if it was pinned by mistake', () => {
     expect(read(pinLs(car, '') + pinLs(key, ''), { purpose }).pins).toEqual([car, withCodec(0x72).toString()])
   })
 
@@ -167,14 +170,14 @@ describe('lists of pins to remove', () => {
     ['a path', `${a}\nipfs://${c}/1.json\n`],
     ['a row that may be a comment', `name,cid\nx,${a}\n#y,${c}\n`],
     ['a CID after a name', `${a} copy of ${c}\n`]
-  ])('does not take %s', (_, text) => {
+  ])('reports an ambiguous CID instead of unpinning it: %s', (_, text) => {
     const { pins, unexplained } = readPinList(text, { purpose })
     expect(pins.map(({ cid }) => cid)).not.toContain(c)
     expect(unexplained.map(({ text: cid }) => cid)).toContain(c)
   })
 })
 
-it('keeps direct pins direct, unless they are also listed as recursive', () => {
+it('keeps the direct mode of a pin, unless its CID is also listed as recursive', () => {
   const { pins } = readPinList(`${a} direct\n${b} direct\n${b} recursive\n${pinLs(c, '', 'PIN-DIRECT')}`)
   expect(pins.map(({ options }) => options?.mode)).toEqual(['direct', undefined, 'direct'])
 })

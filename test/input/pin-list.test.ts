@@ -5,7 +5,7 @@ import { testCid } from '../contract/values.ts'
 
 const [one, two, three] = [1, 2, 3].map((number) => testCid(number).toString()) as [string, string, string]
 const old = 'QmRN6wdp1S2A5EtjW9A3M1vKSBuQQGcgvuhoMUoEz4iiT5'
-/** Returns the CIDs in a list with their names. */
+/** Parses a pin list and returns its pins as [CID, name] pairs. */
 const found = (text: string): ReadonlyArray<readonly [string, string]> =>
   readPinList(text).pins.map(({ cid, name }) => [cid, name] as const)
 const named = [[one, 'photos'], [two, 'letters'], [old, 'talks']]
@@ -107,7 +107,7 @@ describe('lists of CIDs with names', () => {
 })
 
 describe('invalid entries', () => {
-  it('rejects an invalid entry with its line and reason, and keeps the valid ones', () => {
+  it('reports each invalid entry with its line number and reason, and keeps the valid entries', () => {
     const list = readPinList(`cid,name\n${one},a\n${two.slice(0, -3)},b\n,c\n\n${old.toLowerCase()},d\n${three},e\n`)
     expect(list.pins.map(({ number, name }) => [number, name])).toEqual([[2, 'a'], [7, 'e']])
     expect(list.refused.map(({ number, reason }) => [number, reason])).toEqual([

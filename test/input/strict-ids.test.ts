@@ -35,7 +35,7 @@ describe.each(Object.entries(cidReaders))('%s', (_, read) => {
   })
 })
 
-it('names the character that is not ASCII', () => {
+it('reports the position and code point of a non-ASCII character in a CID', () => {
   expect(() => decodeCid(v0.replace('o', '\u043e'))).toThrow('character 39 (U+043E) is not ASCII')
 })
 
@@ -47,7 +47,7 @@ const peerReaders: Record<string, (text: string) => unknown> = {
   'a peer ID in a configured address': (id) => multiaddrKind.decode(`/ip4/10.0.0.1/tcp/1/p2p/${id}`)
 }
 
-it.each(Object.entries(peerReaders))('rejects foreign characters and padding in %s', (_, read) => {
+it.each(Object.entries(peerReaders))('rejects non-ASCII characters and padding in %s', (_, read) => {
   expect(() => read(peer)).not.toThrow()
   for (const text of [`${peer.slice(0, -1)}…`, peer.replace('KooW', 'K\u043eoW'), `${peerAsCid}=`]) {
     expect(() => read(text), text).toThrow(/peer ID|not ASCII|padding/)

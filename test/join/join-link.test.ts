@@ -105,7 +105,7 @@ describe('join links', () => {
     ['the command that invite prints', (url) => `  ipfs-cluster-service join ${url.split('join=')[1] ?? ''}`],
     ['invisible characters', (url) => url.replaceAll(/.{40}/g, '$&\u200B')]
   ])('decodes a link with %s', (_, change) => {
-    // Cover each length modulo 3, since each ends differently in base64url.
+    // The cluster names cover each JSON length modulo 3, because base64url ends differently for each remainder.
     for (const clusterName of ['c', 'cc', 'Zürich 🦆']) {
       const given = { ...link, clusterName }
       expect(plain(decodeJoinLink(change(`https://node.example/webui/#${encodeJoinFragment(given)}`)))).toEqual(
@@ -123,7 +123,7 @@ describe('join links', () => {
     }
   })
 
-  it('holds the maximum number of trusted peers, and throws if there are more', () => {
+  it('encodes a link with the maximum number of trusted peers, and throws if there are more', () => {
     const trustedPeers = Array.from({ length: 12_000 }, () => testPeer(1))
     expect(decodeJoinLink(encodeJoinFragment({ ...link, trustedPeers }))?.trustedPeers).toHaveLength(12_000)
     expect(() => encodeJoinFragment({ ...link, trustedPeers: [...trustedPeers, testPeer(2)] })).toThrow(

@@ -59,7 +59,7 @@ describe('distance', () => {
     )
   })
 
-  it('finds the closest peer, counting ties as closest', () => {
+  it('finds the peer closest to a CID, and treats the local peer as closest on a tie', () => {
     expect(closestAmong(near.peer, [far.peer])(near.cid)).toBe(true)
     expect(closestAmong(far.peer, [near.peer])(near.cid)).toBe(false)
     expect(closestAmong(far.peer, [])(near.cid)).toBe(true)

@@ -51,7 +51,7 @@ describe('pin JSON', () => {
     expect(line([], {})).toMatchObject({ user_allocations: [], metadata: {} })
   })
 
-  it('encodes a depth below -1, which the log may contain, as -1', () => {
+  it('encodes a max depth below -1, which a stored pin may have, as -1', () => {
     expect(pinFromJson(pinToJson({ ...testPin(1), maxDepth: -7 })).maxDepth).toBe(-1)
   })
 

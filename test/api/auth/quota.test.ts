@@ -1,4 +1,7 @@
-/** Pin quotas hold whether pins are committed one by one or acknowledged first and committed in batches. */
+/**
+ * Tests that pin quotas are enforced both when pins are committed one by one and when they are acknowledged first and
+ * committed later in batches.
+ */
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import type { AddOptions } from '../../../src/adder/adder.ts'
@@ -44,7 +47,7 @@ const upload = async (
     })
   )
 
-it('counts every pin of an upload, and creates none if they would exceed the quota', async () => {
+it('counts every pin that an upload creates against the quota, and creates no pin if they do not all fit', async () => {
   const cluster = new TestCluster()
   const { peer } = cluster.create()
   await cluster.start()
@@ -62,7 +65,7 @@ it('counts every pin of an upload, and creates none if they would exceed the quo
   expect(peer.pinCount()).toBe(2)
 })
 
-it('counts uploads whose pins are still queued', async () => {
+it('counts uploads against the quota while their pins are still queued', async () => {
   const cluster = new TestCluster()
   const { peer } = cluster.create({ crdt: { batching: { maxBatchSize: 100, maxBatchAge: 5_000 } } })
   await cluster.start()
@@ -75,7 +78,7 @@ it('counts uploads whose pins are still queued', async () => {
   })
 })
 
-it("assigns an update of another owner's pin to the token's owner and counts it against the quota", async () => {
+it("when a token updates another owner's pin, the new pin belongs to the token's owner and counts against that quota", async () => {
   const cluster = new TestCluster()
   const { peer } = cluster.create()
   await cluster.start()
@@ -111,7 +114,7 @@ const step = fc.oneof(
   fc.record({ kind: fc.constant('wait' as const), ms: fc.constantFrom(10, 1000) })
 )
 
-it('never exceeds the quota or leaks a slot in any sequence of pins and unpins', async () => {
+it('never exceeds the quota or leaks a reservation in any sequence of pins and unpins', async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.array(step, { maxLength: 16 }),

@@ -75,7 +75,7 @@ async function opened (grant: Partial<Grant> = {}, expiresAt?: number) {
   }
 }
 
-test('rejects a token without the required scope on every endpoint but health, and names the missing scope', async () => {
+test('rejects a token that has no scopes on every endpoint except the health checks, and names the missing scope', async () => {
   const { rest, cluster, token } = await opened({ scopes: [] })
   for (const [method, pattern, operation] of endpoints) {
     const needed = restScopes[operation]
@@ -222,7 +222,7 @@ test("counts the owner's existing and in-progress pins against the quota", async
     JSON.stringify({ cid: both[0] === 200 ? cids[1] : cids[0] })
   )
   expect(JSON.parse(refused.text)).toEqual({ error: { reason: 'forbidden: quota: ana may have 2 pins' } })
-  // Pinning an already pinned CID needs no quota.
+  // Pinning a CID that is already pinned does not count against the quota again.
   expect((await ask(rest, 'POST', `/pins/${cids[2]}?name=new`, token)).status).toBe(200)
   expect((await ask(rest, 'DELETE', `/pins/${cids[2]}`, token)).status).toBe(200)
   expect(
@@ -231,7 +231,7 @@ test("counts the owner's existing and in-progress pins against the quota", async
   expect((await ask(rest, 'POST', `/pins/${cids[2]}`, token)).status).toBe(403)
 })
 
-test('releases the quota slot of a failed pin', async () => {
+test('releases the quota reservation if a pin fails', async () => {
   const { rest, token } = await opened({ scopes: ['pin'], maxPins: 1 })
   expect((await ask(rest, 'POST', `/pins/${cids[0]}?replication-min=9&replication-max=9`, token)).status).toBe(500)
   expect((await ask(rest, 'POST', `/pins/${cids[0]}`, token)).status).toBe(200)
@@ -249,7 +249,7 @@ test('round-trips token records without storing their secrets', async () => {
   expect(await checkToken({ find: async () => made.record }, made.token, 1_700_000_000_001)).toBe(made.record)
 })
 
-test('either rejects an arbitrary token file or returns valid records', () => {
+test('decoding an arbitrary token file either throws or returns valid records', () => {
   const texts = fc.oneof(
     fc.string(),
     fc.json(),

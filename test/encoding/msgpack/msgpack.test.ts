@@ -66,7 +66,7 @@ const codecs: Readonly<Record<string, Codec>> = {
   }))
 }
 
-/** Types used only by closed RPC methods, which never cross the network. */
+/** Types that are skipped because only local ("closed") RPC methods use them, so they never cross the network. */
 const closed = new Set([
   'api.PinPath',
   'api.GlobalPinInfo',
@@ -79,7 +79,7 @@ const closed = new Set([
   'api.BandwidthByProtocol'
 ])
 
-/** Vectors that lack their required CID or peer ID, which pinswarm rejects. */
+/** Test vectors that pinswarm rejects because they lack a required CID or peer ID. */
 const refused = new Set(['peer-id-empty', 'metric-zero', 'id-zero', 'pin-zero'])
 
 const keptJson = (json: unknown): unknown =>

@@ -29,7 +29,7 @@ it('resolves announced dnsaddr names for join links, because a page cannot resol
   expect((await configuredAddresses(announcing, self, {}, resolve)).map(String)).toEqual([found.toString()])
 })
 
-it('keeps addresses that need no lookup, and omits names that do not resolve', async () => {
+it('keeps addresses that need no DNS lookup, and omits dnsaddr names that do not resolve', async () => {
   const refuse = async (): Promise<never> => {
     throw new Error('no such name')
   }
@@ -39,7 +39,7 @@ it('keeps addresses that need no lookup, and omits names that do not resolve', a
   ])
 })
 
-it('names the address with a truncated peer ID in an invitation given as addresses', () => {
+it('rejects an invitation address with a truncated peer ID, and quotes the address in the error', () => {
   const address = `/ip4/10.0.0.1/tcp/9096/p2p/${testPeer(1).toString()}`
   expect(readInvitation(address).addresses.map(String)).toEqual([address])
   expect(() => readInvitation(address.slice(0, -1))).toThrow(

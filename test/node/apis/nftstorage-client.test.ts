@@ -173,7 +173,7 @@ test('supports pin, status, statusAll, allocation, recover and unpin', async () 
   await expect(client.allocation(cid)).rejects.toMatchObject({ response: { status: 404 } })
 })
 
-test('reports the HTTP status in errors, and aborts requests by signal', async () => {
+test('reports the HTTP status in errors, and supports aborting a request with an AbortSignal', async () => {
   await expect(client.pin('no-cid')).rejects.toMatchObject({ response: { status: 400 } })
   await expect(client.unpin(hello)).rejects.toMatchObject({ response: { status: 404 } })
   await expect(new Cluster(peer.base).version()).rejects.toMatchObject({ response: { status: 401 } })

@@ -1,4 +1,7 @@
-/** Sends the requests that test/api generates from the OpenAPI document to a real daemon with an embedded store. */
+/**
+ * Generates requests from the OpenAPI document, as the tests in test/api do, and sends them to a real daemon with an
+ * embedded store.
+ */
 import fc from 'fast-check'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { openApiOf } from '../../../src/api/openapi/document.ts'
@@ -15,7 +18,7 @@ import { ask } from '../http/ask.ts'
 const secret = 'c0ffee'.repeat(10) + 'c0fe'
 const description = JSON.parse(encodeJson(openApiOf(serverEndpoints, { isSecured: false }))) as OpenApi
 
-/** The documented server errors. */
+/** Patterns for the error messages that the daemon is expected to return with a 5xx status. */
 const named = [
   /^cluster\.replication_factor_m(?:in|ax) is (?:larger than max|wrong)$/,
   /^cluster\.replication_factor_min and max must be -1 when one of them is$/,
@@ -35,8 +38,8 @@ beforeAll(async () => {
   peer = await createPeerProcess({ name: 'described', secret, ipfs: 'helia' })
   await peer.start()
 })
-// Add the content before each test: a search for missing content runs until the client disconnects, and unpinned
-// content is garbage collected.
+// Add the content again before each test. Unpinned content is garbage collected, and a request for missing content
+// would search until the client disconnects.
 beforeEach(async () => {
   const body = upload(['d/a.txt', 'abc'], ['d/a/b', 'x'])
   const answer = await fetch(`${peer.base}/add?stream-channels=false`, { method: 'POST', headers: multipart, body })

@@ -84,7 +84,7 @@ test('a browser that opens / is redirected to the dashboard, without credentials
   expect((await fetch(`${base}/`)).status).toBe(401)
 })
 
-test('revalidates the page on every load, and caches hashed assets as immutable', async () => {
+test('makes browsers revalidate index.html on every load, and marks hashed assets as immutable', async () => {
   const { base, folder } = await serve()
   const page = await fetch(`${base}/webui/index.html`)
   expect(page.headers.get('cache-control')).toBe('no-cache')
