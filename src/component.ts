@@ -33,8 +33,8 @@ export interface Clock {
 }
 
 /**
- * Returns the ms elapsed since `then`, as an absolute value. If the clock is set back, timeouts therefore expire early
- * instead of stalling.
+ * Returns the absolute difference in ms between now and `then`. Using the absolute value makes timeouts expire early
+ * instead of stalling when the clock is set back.
  */
 export const timeSince = (clock: Pick<Clock, 'now'>, then: number): number => Math.abs(clock.now() - then)
 
@@ -112,8 +112,8 @@ export interface EveryOptions {
 }
 
 /**
- * Waits and then runs the task, repeatedly, until the signal aborts. `wait` is a delay in ms or a function that returns
- * one. Runs never overlap.
+ * Runs `task` repeatedly until the signal aborts, waiting before each run. `wait` is the delay in ms, or a function
+ * that returns the delay. Runs never overlap.
  */
 export async function every (
   clock: Clock,

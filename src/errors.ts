@@ -1,7 +1,7 @@
 /** Errors shared between modules. Check them by `name`. Their messages are part of the REST and RPC contract. */
 import { listText } from './format-list.ts'
 
-/** A CID that is not in the pinset; the REST API maps this text to 404. */
+/** A CID is not in the pinset. The REST API recognizes this error by its message, and responds with 404. */
 export class PinNotFoundError extends Error {
   override name = 'PinNotFoundError'
   constructor (options?: ErrorOptions) {
@@ -62,7 +62,7 @@ export class InsufficientAllocationsError extends Error {
   }
 }
 
-/** Returns the candidates of a failed allocation, or undefined for any other error. */
+/** Returns the `candidates` of an InsufficientAllocationsError, or undefined for any other error. */
 export const candidatesIn = (error: unknown): readonly Candidates[] | undefined =>
   error instanceof Error && 'candidates' in error ? error.candidates as readonly Candidates[] | undefined : undefined
 

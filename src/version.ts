@@ -2,7 +2,7 @@
 
 /** The Go IPFS Cluster version whose wire format, API and files this peer implements. */
 export const referenceVersion = '1.1.6'
-/** Must match package.json; a test compares them. */
+/** The pinswarm version. A test checks that it matches package.json. */
 export const ownVersion = '0.2.0'
 /** The version that the command-line programs and `/version` report. */
 export const version = `${referenceVersion}+pinswarm.${ownVersion}`

@@ -17,7 +17,9 @@ export interface AllocationRequest {
 }
 
 export interface Allocator {
-  /** Metrics a peer must have to be considered, in order of partitioning. */
+  /**
+   * Names of the metrics that a peer must have to receive allocations, in the order in which they partition the peers.
+   */
   readonly metricNames: readonly string[]
   /**
    * Returns the peers that should hold the pin, best first. An empty list means every peer. Throws

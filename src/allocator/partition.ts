@@ -1,8 +1,8 @@
-/** Nested partitions of peers by metric, and the round robin over them. */
+/** Orders peers for allocation: groups them by each metric in turn, then picks from the groups round-robin. */
 import type { PeerId } from '@libp2p/interface'
 import type { Metric } from '../monitor/metric.ts'
 
-/** A peer with one metric per level, in order of partitioning. */
+/** A peer with its metrics, one for each level of partitioning, outermost first. */
 export interface RankedPeer {
   readonly peer: PeerId
   readonly metrics: readonly Metric[]

@@ -1,4 +1,4 @@
-/** Buffers items from a source into batches while the consumer is busy. The source is paused at `limit`. */
+/** Buffers items from a source into batches while the consumer is busy. Reading pauses when the buffer is full. */
 
 /** A source that can return already buffered items synchronously, which makes thousands of small items cheap. */
 interface Ready<T> {
@@ -14,7 +14,8 @@ interface Buffered<T> {
 }
 
 /**
- * Yields the available items (at least one) without waiting to fill a batch. `sizeOf` and `limit` use the same unit.
+ * Yields all buffered items as one batch, as soon as there is at least one. Reading from the source pauses while the
+ * total `sizeOf` of the buffered items is `limit` or more.
  */
 export async function* batches<T> (
   source: AsyncIterable<T> & Ready<T>,

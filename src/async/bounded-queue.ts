@@ -8,11 +8,11 @@ export class Channel<T> implements AsyncIterable<T> {
   #held = 0
   #taken = 0
   #end: { readonly error?: unknown } | undefined
-  /** Wake the reader when an item arrives, and the writer when capacity becomes free. */
+  /** `#arrived` wakes the reader when an item arrives. `#space` wakes the writer when capacity becomes free. */
   #arrived: PromiseWithResolvers<void> | undefined
   #space: PromiseWithResolvers<void> | undefined
 
-  /** `sizeOf` and `limit` use the same unit. By default each item has size 1. */
+  /** `limit` is the capacity, measured as the total `sizeOf` of the queued items. By default each item has size 1. */
   constructor (limit: number, sizeOf: (item: T) => number = () => 1) {
     this.#limit = limit
     this.#sizeOf = sizeOf

@@ -1,7 +1,8 @@
 /**
- * Time limits and abort signals. These helpers remove their listeners and timers when the work ends, because most
- * signals live as long as their component. Use them instead of `AbortSignal.any`, which leaks about 2 KB on such a
- * signal in Node 22 (nodejs/node#54614). `AbortSignal.timeout` cannot use the injected clock.
+ * Helpers for timeouts and abort signals. They remove their listeners and timers when the work ends, because most
+ * signals live as long as their component. Use them instead of `AbortSignal.any`, which leaks about 2 KB on a
+ * long-lived signal in Node 22 (nodejs/node#54614), and instead of `AbortSignal.timeout`, which cannot use the injected
+ * clock.
  */
 import { anySignal } from 'any-signal'
 import { raceSignal } from 'race-signal'
@@ -22,7 +23,7 @@ export class TimeoutError extends Error {
 }
 
 /**
- * Shared abort reason for cancelled timers. Creating an error, or aborting without a reason, captures a stack trace.
+ * The abort reason that all cancelled timers share. Reusing one error avoids capturing a stack trace on every abort.
  */
 const cancelled = new Error('the work has ended')
 

@@ -33,7 +33,7 @@ export interface ClusterEvents {
 }
 
 export interface RemoveOptions extends AbortOptions {
-  /** With Raft: remove the peer even if the remaining reachable voters lack a majority. @default false */
+  /** Raft only: removes the peer even if the remaining reachable voters would not form a majority. @default false */
   readonly force?: boolean | undefined
 }
 
@@ -45,7 +45,10 @@ export interface Cluster {
   version: () => string
   /** Yields each peer as it responds, with an overall timeout of 15 s. */
   peers: (options?: AbortOptions) => AsyncIterable<PeerInfo>
-  /** Lists all known peers, including unresponsive ones. Optional: custom implementations may offer only `peers`. */
+  /**
+   * Lists all known peers, including unresponsive ones. This method is optional: a custom implementation may offer only
+   * `peers`.
+   */
   members?: (() => readonly Member[]) | undefined
   peerAdd: (peer: PeerId, options?: AbortOptions) => Promise<PeerInfo>
   peerRemove: (peer: PeerId, options?: RemoveOptions) => Promise<void>
@@ -67,7 +70,10 @@ export interface Cluster {
   /** Yields the pinset as pre-serialized lines of REST API JSON, in chunks. */
   pinLines: (filter?: PinsFilter) => AsyncIterable<readonly Uint8Array[]>
   pinCount: () => number
-  /** Resolves when all acknowledged pins and unpins are in the pinset. With batching, they are acknowledged earlier. */
+  /**
+   * Resolves when all acknowledged pins and unpins are in the pinset. With batching, a change is acknowledged before it
+   * is written to the pinset.
+   */
   settled: () => Promise<void>
 
   status: (cid: CID, options?: LocalOptions) => Promise<GlobalPinInfo>
@@ -75,20 +81,26 @@ export interface Cluster {
   /** Yields the status of all or selected pins as chunks of JSON lines without newlines. Suited to millions of pins. */
   statusLines: (filter: StatusFilter, options?: PinSelection & LocalOptions) => AsyncIterable<readonly string[]>
   /**
-   * Retries a failed pin or unpin. An unknown CID rejects with PinNotFoundError if `local` is set; otherwise every peer
-   * reports `unpinned`.
+   * Retries a failed pin or unpin. If the CID is unknown, the call rejects with PinNotFoundError when `local` is set,
+   * and reports `unpinned` for every peer when it is not.
    */
   recover: (cid: CID, options?: LocalOptions) => Promise<GlobalPinInfo>
   recoverAll: (options?: LocalOptions) => AsyncIterable<GlobalPinInfo>
-  /** Lists the copies that this peer keeps of pins that were moved to others. Optional: custom implementations may omit it. */
+  /**
+   * Lists the retained copies: content that this peer still holds although its pin was reallocated to other peers. This
+   * method is optional.
+   */
   retained?: (() => Iterable<RetainedCopy>) | undefined
-  /** Unpins a retained copy on this peer, even if no other peer has the content. Returns false if it is not retained. */
+  /**
+   * Unpins a retained copy on this peer, even if no other peer has the content. Returns false if this peer has no
+   * retained copy of the CID.
+   */
   release?: ((cid: CID, options?: AbortOptions) => Promise<boolean>) | undefined
 
   add: (entries: AsyncIterable<AddEntry>, options: AddOptions) => AsyncIterable<Added>
   /** Reads the content at /ipfs/<cid>[/path]. */
   content: (path: string, options?: AbortOptions) => Promise<ContentNode>
-  /** Reads one block. Without it, the REST API refuses the `raw` and `car` formats. */
+  /** Reads one block. This method is optional: if it is missing, the REST API refuses the `raw` and `car` formats. */
   block?: ((cid: CID, options?: AbortOptions) => Promise<Uint8Array>) | undefined
 
   graph: (options?: AbortOptions) => Promise<ConnectGraph>
@@ -104,13 +116,14 @@ export interface Cluster {
   metrics: (name: string) => readonly Metric[]
   repoGc: (options?: RepoGcOptions) => Promise<ReadonlyMap<string, RepoGc>>
   /**
-   * Checks that the local IPFS holds every pin allocated to this peer, and repairs it on request. Optional: custom
-   * implementations may omit it.
+   * Checks that the local IPFS node holds every pin allocated to this peer. With `repair`, also repairs damaged pins.
+   * This method is optional.
    */
   verify?: ((options?: VerifyOptions) => AsyncIterable<VerifyStep>) | undefined
   /**
-   * Streams the result of `repoGc` in parts, for millions of blocks. The parts of one peer are consecutive, and the
-   * last one carries its error. Optional: if omitted, callers wait for the result of `repoGc`.
+   * Streams the result of `repoGc` in parts, because it can list millions of blocks. The parts of one peer are
+   * consecutive, and the last part carries that peer's error, if any. This method is optional: if it is missing,
+   * callers use `repoGc`.
    */
   repoGcParts?: ((options?: RepoGcOptions) => AsyncIterable<RepoGc>) | undefined
 

@@ -33,15 +33,21 @@ export interface PeerAdderComponents {
   readonly self: PeerId
   readonly rpc: RpcClient
   readonly connector: IpfsConnector
-  /** Returns the peers that receive the blocks: the allocations, or all live peers. */
+  /**
+   * Returns the peers that receive the added blocks: the pin's allocations, or all live peers if it is pinned
+   * everywhere.
+   */
   readonly allocate: (options: PinOptions) => readonly PeerId[]
   /**
-   * Commits a pin whose allocations are set. If too few of those peers have the blocks, it still commits, and then
-   * rejects with FewerCopiesError.
+   * Commits a pin whose allocations are already set. If too few of the allocated peers have the blocks, the pin is
+   * still committed, and the call then rejects with FewerCopiesError.
    */
   readonly pin: (pin: Pin, options?: AddedPinOptions) => Promise<Pin>
   readonly isPinned: (cid: CID, options?: AbortOptions) => Promise<boolean>
-  /** Unpins a shard or cluster DAG. Given a committed pin, does nothing if that pin has changed since. */
+  /**
+   * Unpins a shard or cluster DAG. If `part` is a committed pin that has since been changed in the pinset, does
+   * nothing.
+   */
   readonly unpinPart: (part: CID | Pin) => Promise<void>
   readonly logger: ComponentLogger
   readonly clock: Clock
@@ -58,7 +64,9 @@ export interface Bootstrapping extends Startable {
 export interface PeerComponents {
   readonly transport: Transport
   readonly connector: IpfsConnector
-  /** Started and stopped by the peer. By default, the peer creates one from its `monitor` options. */
+  /**
+   * The monitor, which the peer starts and stops. By default, the peer creates a monitor from its `monitor` options.
+   */
   readonly monitor?: Monitor | undefined
   /** Persists the state of this peer's storage budget. If omitted, that state is not persisted. */
   readonly store?: Store | undefined
@@ -67,7 +75,10 @@ export interface PeerComponents {
     readonly kind: StorageState['kind'],
     readonly persisted?: (() => Promise<boolean>) | undefined
   } | undefined
-  /** A factory that the peer calls, because the consensus hooks lead to the peer's tracker. */
+  /**
+   * Creates the consensus. This is a factory because the consensus needs hooks that call the tracker, which the peer
+   * creates.
+   */
   readonly consensus: (components: ConsensusComponents) => Consensus
   readonly informers: readonly InformerFactory[]
   /** @default balanced by `tag:group` and `freespace` */
@@ -83,11 +94,11 @@ export interface PeerComponents {
    */
   readonly services?: ReadonlyArray<Startable | ((peer: PeerContext) => Startable)> | undefined
   /**
-   * Counters of this peer's work. The connector and the consensus must be given theirs separately. If omitted, the
-   * counters are not exposed.
+   * Counters of this peer's work, for Prometheus metrics. The peer does not pass them on to the connector or the
+   * consensus, so the caller must. If omitted, no counters are exposed.
    */
   readonly measures?: Measures | undefined
-  /** Traces this peer's operations. The consensus is given it too. If omitted, tracing is disabled. */
+  /** Traces this peer's operations and those of its consensus. If omitted, tracing is disabled. */
   readonly tracing?: PeerTracing | undefined
   readonly clock?: Clock | undefined
   readonly logger?: ComponentLogger | undefined
@@ -95,7 +106,7 @@ export interface PeerComponents {
   readonly random?: (() => number) | undefined
 }
 
-/** Options of a peer; the names are those of the `cluster` section. Times in ms. */
+/** Options of a peer, named as in the `cluster` section of the configuration. Times are in ms. */
 export interface PeerOptions {
   readonly peername: string
   /** @default -1 */
@@ -114,23 +125,27 @@ export interface PeerOptions {
   readonly pinOnlyOnUntrustedPeers?: boolean | undefined
   /** @default true */
   readonly disableRepinning?: boolean | undefined
-  /** Pins may be allocated to light peers (browser tabs), and count there. @default false */
+  /** Allows pins to be allocated to light peers (browser tabs), whose copies then count as replicas. @default false */
   readonly allowLightPeers?: boolean | undefined
   /** @default false */
   readonly followerMode?: boolean | undefined
   /** Delay before the local IPFS is connected to the IPFS nodes of other peers. 0 disables this. @default 30_000 */
   readonly connectSwarmsDelay?: number | undefined
-  /** Publishes informer metrics after this many pins, unpins and block puts. With 0, only timers do. @default 0 */
+  /**
+   * Publishes the informer metrics after this many pins, unpins and block puts. With 0, they are published only on a
+   * timer.
+   * @default 0
+   */
   readonly informerTriggerInterval?: number | undefined
   /**
-   * Returns the minimum TTL, in ms, of the metrics that this peer publishes. Called each time, because a page with
-   * throttled timers needs a longer TTL.
+   * Returns the minimum TTL, in ms, of the metrics that this peer publishes. It is called for each publication, because
+   * a page needs a longer TTL while the browser throttles its timers.
    * @default () => 0
    */
   readonly leastMetricTtl?: (() => number) | undefined
   /**
-   * Makes this a light peer (a browser tab), which other peers do not rely on. It stores either as much as it can of
-   * the content pinned everywhere, or none of it. If omitted, this is a full peer.
+   * Makes this a light peer (a browser tab), which other peers do not rely on. `keepEverywhere` selects whether it
+   * stores the content that is pinned everywhere, as far as space allows. If omitted, this is a full peer.
    */
   readonly lightPeer?: Pick<LightOptions, 'keepEverywhere' | 'pace' | 'room'> | undefined
   readonly tracker?: Omit<StatelessTrackerOptions, 'light'> | undefined

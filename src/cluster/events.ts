@@ -6,9 +6,9 @@ type Detail<K extends keyof ClusterEvents> = ClusterEvents[K] extends CustomEven
 /** A typed event emitter built on `EventTarget`. */
 export class ClusterEmitter {
   /**
-   * One EventTarget per event type and listener. Node.js warns of a leak above ten listeners on one target, and each
-   * `GET /events` client is a listener. Events without a listener are never created, because an initial sync emits very
-   * many.
+   * One EventTarget per event type and listener, because Node.js warns of a leak when one target has more than ten
+   * listeners, and each `GET /events` client is a listener. An event object is created only if its type has a listener,
+   * because an initial sync emits very many events.
    */
   readonly #targets = new Map<string, Map<unknown, EventTarget>>()
 

@@ -1,7 +1,7 @@
 /**
- * Pins of a cluster that this peer has left, stored beside the new pinset. Their content stays pinned in the local IPFS
- * until the user decides to keep or drop them, because content that the new cluster unpins or moves may be the old
- * cluster's only copy.
+ * Former pins: the pins of a cluster that this peer has left, stored beside the new pinset. Their content stays pinned
+ * in the local IPFS node until the user runs `join --keep-pins` or `join --drop-pins`. Without this, the new cluster
+ * could unpin or move content that is the old cluster's only copy.
  */
 import type { CID } from 'multiformats/cid'
 import { backoffTime } from '../async/backoff.ts'
@@ -24,7 +24,7 @@ export type FormerChoice = 'keep' | 'drop'
 const prefix = '/former/pin'
 const choiceKey = '/former/choice'
 const keyOf = (cid: CID): string => `${prefix}${cidKey(cid)}`
-/** Number of records per write batch, and number of pins processed concurrently. */
+/** `batchSize` is the number of records per write batch. `concurrency` is the number of pins processed at a time. */
 const batchSize = 1000
 const concurrency = 32
 /** Interval in ms between checks for whether the new cluster's pinset has synced. */
@@ -61,7 +61,7 @@ export async function* formerPins (store: Store, options: AbortOptions = {}): As
   }
 }
 
-/** Stores the user's choice, to be applied at the next start. */
+/** Stores whether to keep or drop the former pins. The choice is applied at the next start. */
 export async function chooseForFormer (store: Store, choice: FormerChoice): Promise<void> {
   await store.batch([{ type: 'put', key: choiceKey, value: new TextEncoder().encode(choice) }], { sync: true })
 }
@@ -101,7 +101,10 @@ export class FormerPins {
     this.connector = replacing(components.connector, { unpin })
   }
 
-  /** Returns a service that applies the user's choice in the background. Pins that fail stay pinned and are retried. */
+  /**
+   * Returns a service that keeps or drops the former pins in the background, as the user chose. If that fails for a
+   * pin, its content stays pinned and the service retries it.
+   */
   settling (peer: Peer): Startable {
     const abort = new AbortController()
     let running = Promise.resolve()
@@ -135,7 +138,7 @@ export class FormerPins {
     }
   }
 
-  /** Applies the choice to every former pin. Returns true if none failed. */
+  /** Keeps or drops every former pin, according to `choice`. Returns true if this succeeded for all pins. */
   async #round (peer: Peer, choice: FormerChoice, signal: AbortSignal): Promise<boolean> {
     const { store, log } = this.#components
     let settled = 0
@@ -160,8 +163,8 @@ export class FormerPins {
   }
 
   /**
-   * Waits for the new cluster's pinset, because its pins take precedence over former pins. An empty pinset announces no
-   * heads.
+   * Waits until the new cluster's pinset has synced, because its pins take precedence over former pins. Peers with an
+   * empty pinset announce no heads, so the wait for heads ends after `headsTimeout`.
    */
   async #untilSynced (peer: Peer, signal: AbortSignal): Promise<void> {
     const { clock } = this.#components

@@ -83,7 +83,8 @@ class ClusterPeer implements Peer {
   async stop (): Promise<void> {
     if (this.#state !== 'started') return
     this.#state = 'stopped'
-    // Wait for the start to finish, or a component started later would never stop. `start()` reports its own errors.
+    // Wait for `start()` to finish, so that no component is started after the stop. Its errors are ignored here,
+    // because `start()` reports them.
     await this.#starting.catch(() => {})
     await stopAll(this.#parts.startables)
   }
@@ -149,8 +150,8 @@ class ClusterPeer implements Peer {
   }
 
   /**
-   * Checks for a leader first. Without one, peers publish no metrics, and allocation would fail with a misleading
-   * error.
+   * Rejects if the consensus has no leader. Without a leader, peers publish no metrics, so allocation would fail with a
+   * misleading error.
    */
   async #writable (options?: AbortOptions): Promise<void> {
     await this.#context.consensus.log.writable?.(options)
@@ -235,7 +236,7 @@ class ClusterPeer implements Peer {
   async graph (options?: AbortOptions): Promise<ConnectGraph> {
     return await connectGraph({ ...this.#context, peers: this.#parts.peers }, options)
   }
-  /** Returns recent alerts. Followers report none. */
+  /** Returns recent alerts. In follower mode, the list is always empty. */
   alerts (): readonly Alert[] {
     return this.#context.options.followerMode ? [] : this.#context.monitor.alerts()
   }

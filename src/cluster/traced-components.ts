@@ -13,7 +13,9 @@ import { traced, tracedEach, tracedNow } from '../observations/tracer.ts'
 import type { RpcCallName, RpcStreamName } from '../rpc/methods.ts'
 import type { RpcClient } from '../rpc/rpc.ts'
 
-/** Maximum number of pinset changes whose span context is kept until their IPFS request. */
+/**
+ * Maximum number of stored span contexts. One is kept per pinset change until the IPFS request for that change is made.
+ */
 const maxRemembered = 10_000
 
 /** Links a pinset change to the IPFS request that a worker later makes for it. */

@@ -9,14 +9,19 @@ export interface Member {
   readonly id: PeerId
   /** The peer name, or an empty string if it is unknown. */
   readonly name: string
-  /** Tabs can close at any moment, so their copies are not durable. Only pinswarm tabs identify themselves as tabs. */
+  /**
+   * `server` is a full peer, and `tab` is a browser tab. A tab can close at any moment, so its copies are not durable.
+   * Only pinswarm peers report themselves as tabs.
+   */
   readonly kind: 'server' | 'tab'
   /**
-   * `present`: the peer's ping is valid. `awaited`: the peer is known from before, but the local peer has not run long
-   * enough to receive its ping. `gone`: the final state, which appears only in `member:changed` events.
+   * - `present`: the peer's ping is valid.
+   * - `awaited`: the peer was known earlier, and the local peer has not run long enough to receive its ping.
+   * - `silent`: the peer has stopped responding.
+   * - `gone`: the peer was dropped from the list. This state appears only in `member:changed` events.
    */
   readonly state: 'present' | 'awaited' | 'silent' | 'gone'
-  /** Unix time in ms. Undefined if the local peer has never received a ping from this one. */
+  /** Unix time in ms of this member's last ping. Undefined if no ping from it was ever received. */
   readonly lastSeen?: number | undefined
 }
 
@@ -25,7 +30,10 @@ export interface ConnectGraph {
   readonly idToPeerName: ReadonlyMap<string, string>
   /** Maps each IPFS peer ID to the IPFS peers it is connected to. */
   readonly ipfsLinks: ReadonlyMap<string, readonly PeerId[]>
-  /** Maps each cluster peer ID to the peers it sees. Every listed ID is also a key. */
+  /**
+   * Maps each cluster peer ID to the cluster peers that it can reach. Every peer ID in a value is also a key of this
+   * map.
+   */
   readonly clusterLinks: ReadonlyMap<string, readonly PeerId[]>
   readonly clusterTrustLinks: ReadonlyMap<string, boolean>
   readonly clusterToIpfs: ReadonlyMap<string, PeerId>
@@ -46,7 +54,7 @@ export type Lacking = 'consensus' | 'ipfs' | 'sync'
 
 /** The kind and the capacity of this peer's content store. */
 export interface StorageState extends RepoStat {
-  /** `helia`: the embedded store, `kubo`: a kubo of this peer, `tab`: the browser's storage. */
+  /** `helia` is the embedded store, `kubo` is this peer's kubo node, and `tab` is the browser's storage. */
   readonly kind: 'helia' | 'kubo' | 'tab'
   /** True if the browser granted persistent storage. Undefined for stores that are never evicted. */
   readonly persisted?: boolean | undefined
@@ -58,6 +66,9 @@ export interface LocalOptions extends AbortOptions {
 }
 
 export interface RepoGcOptions extends LocalOptions {
-  /** Do not wait for adds in progress on peers with kubo. Their content may be lost. @default false */
+  /**
+   * On peers with kubo, runs without waiting for adds in progress. The content of those adds may be lost.
+   * @default false
+   */
   readonly force?: boolean | undefined
 }

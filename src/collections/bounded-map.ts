@@ -1,4 +1,7 @@
-/** A Map of limited size. A new entry evicts the one that was set longest ago. Reading does not count as use. */
+/**
+ * A Map of limited size. When it is full, a new entry evicts the least recently set entry. `get` does not affect the
+ * eviction order.
+ */
 export class LruMap<K, V> extends Map<K, V> {
   readonly #capacity: number
 

@@ -1,6 +1,6 @@
 /**
- * Wraps an object and replaces some of its methods. All other members pass through, also optional ones and those added
- * later.
+ * Wraps an object and replaces some of its methods. All other members are forwarded to the object, including optional
+ * members and members added later.
  */
 export const replacing = <T extends object>(inner: T, methods: Partial<T>): T =>
   new Proxy(inner, {
@@ -8,7 +8,7 @@ export const replacing = <T extends object>(inner: T, methods: Partial<T>): T =>
       const own: unknown = Reflect.get(methods, name)
       if (own !== undefined) return own
       const value: unknown = Reflect.get(target, name, target)
-      // Methods of classes with private fields need their own `this`.
+      // Bind methods to the wrapped object, because private fields are not accessible through a proxy.
       return typeof value === 'function' ? (value as (...values: unknown[]) => unknown).bind(target) : value
     }
   })

@@ -4,8 +4,8 @@ export interface Ranked {
 }
 
 /**
- * A binary heap of keys, highest rank first. Entries cannot be removed from the middle, so the caller must skip stale
- * ones.
+ * A binary max-heap of keys, ordered by their numeric `rank`. Only the top entry can be removed, so the caller must
+ * skip entries that have become stale.
  */
 export class PriorityQueue {
   readonly #heap: Ranked[] = []

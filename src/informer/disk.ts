@@ -8,22 +8,28 @@ import type { Informer, MetricValue } from './informer.ts'
 export interface DiskInformerOptions {
   /** Metric TTL in ms. @default 30_000 */
   readonly metricTtl?: number | undefined
-  /** `freespace` prefers peers with much space left, `reposize` those that hold little. @default 'freespace' */
+  /**
+   * `freespace` prefers the peers with the most free space. `reposize` prefers the peers with the smallest repository.
+   * @default 'freespace'
+   */
   readonly metricType?: 'freespace' | 'reposize' | undefined
 }
 
 export interface DiskInformerComponents {
   readonly connector: Pick<IpfsConnector, 'repoStat'>
   /**
-   * Returns the bytes left in the storage budget for new allocations. Omitted, or returns undefined, if there is no
-   * budget.
+   * Returns the bytes left in the storage budget for new allocations, or undefined if there is no budget. This function
+   * is optional: omitting it also means that there is no budget.
    */
   readonly budgetLeft?: (() => number | undefined) | undefined
   /** Counters for Prometheus metrics. If omitted, they are not exposed. */
   readonly measures?: Measures | undefined
 }
 
-/** Weights are int64 on the wire, but a kubo without StorageMax reports a limit of 2^64 - 1 bytes. */
+/**
+ * The largest int64, which is the wire type of weights. The weight is capped because a kubo without StorageMax reports
+ * a limit of 2^64 - 1 bytes.
+ */
 const maxWeight = 2n ** 63n - 1n
 
 /**

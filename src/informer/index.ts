@@ -14,14 +14,14 @@ export interface InformerComponents {
   readonly connector: Pick<IpfsConnector, 'repoStat'>
   readonly pinQueueSize: () => number
   /**
-   * Returns the bytes left in the storage budget for new allocations. Omitted, or returns undefined, if there is no
-   * budget.
+   * Returns the bytes left in the storage budget for new allocations, or undefined if there is no budget. This function
+   * is optional: omitting it also means that there is no budget.
    */
   readonly budgetLeft?: (() => number | undefined) | undefined
   readonly measures?: Measures | undefined
 }
 
-/** Creates an informer. The peer calls it once its components exist. */
+/** Creates an informer. The peer calls this factory after it has created its components. */
 export type InformerFactory = (components: InformerComponents) => Informer
 
 export const informers = {

@@ -1,4 +1,4 @@
-/** Produces the metrics of one kind that allocation and monitoring use. */
+/** The informer interface. An informer produces one kind of metric for allocation and monitoring. */
 import type { AbortOptions } from '../component.ts'
 
 /** A metric before the peer stamps it with its ID and expiry. */

@@ -5,7 +5,11 @@ import type { Informer } from './informer.ts'
 export interface PinQueueInformerOptions {
   /** Metric TTL in ms. @default 30_000 */
   readonly metricTtl?: number | undefined
-  /** Queue lengths in the same bucket of this size get the same weight. 0 disables bucketing. @default 100_000 */
+  /**
+   * The queue length is divided by this number and rounded down, so that similar lengths get the same weight. 0
+   * disables the rounding.
+   * @default 100_000
+   */
   readonly weightBucketSize?: number | undefined
 }
 

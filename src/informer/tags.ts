@@ -9,7 +9,7 @@ export interface TagsInformerOptions {
   readonly tags?: Readonly<Record<string, string>> | undefined
 }
 
-/** Publishes one partitionable `tag:<key>` per tag. */
+/** Publishes one metric named `tag:<key>` per tag. The allocator groups peers that have the same value. */
 export function tagsInformer ({ metricTtl = 30_000, tags = { group: 'default' } }: TagsInformerOptions = {}): Informer {
   const values = Object.entries(tags).map(([key, value]): MetricValue => ({
     name: `tag:${key}`,

@@ -2,14 +2,17 @@
 import { isExpired } from './metric-store.ts'
 import type { Alert, Metric } from './metric.ts'
 
-/** Number of failed checks after which a metric that is still expired raises another alert. */
+/** Number of consecutive checks after which a metric that is still expired raises another alert. */
 const alertAgainAfter = 300
 
-/** Raises one alert per peer and metric name, until a valid value resets it. */
+/** Raises one alert when a peer's metric expires. A new valid value of that metric resets the alert. */
 export class FailureDetector {
   #failures = new Map<string, number>()
 
-  /** Returns alerts for metrics that have expired, and forgets those that are no longer among the newest. */
+  /**
+   * Returns alerts for the metrics in `newest` that have newly expired. Forgets earlier failures of metrics that are no
+   * longer in `newest`.
+   */
   check (newest: Iterable<Metric>, nowMs: number): readonly Alert[] {
     const alerts: Alert[] = []
     const failures = new Map<string, number>()

@@ -1,7 +1,7 @@
 /**
- * Detects two processes that use one identity, as on a cloned machine or with a copied folder. Each process puts an
- * instance ID in its pings. After a restart, the old ID stops appearing. With two running processes, both IDs keep
- * appearing.
+ * Detects two processes that use one peer identity, as happens with a cloned machine or a copied folder. Each process
+ * puts its own instance ID in its pings. After a restart, the old instance ID stops appearing, whereas two running
+ * processes keep sending both IDs.
  */
 import type { PeerId } from '@libp2p/interface'
 import { LruMap } from '../collections/bounded-map.ts'
@@ -13,7 +13,10 @@ interface Span {
 
 const maxPeers = 1024
 const maxInstances = 4
-/** Time in ms for which two instances must overlap. Pings from a stopped process can arrive seconds late. */
+/**
+ * Time in ms for which pings from two instances must overlap to count as a duplicate. A shorter overlap can be a
+ * restart, because pings from a stopped process can arrive seconds late.
+ */
 const overlap = 15_000
 /** Time in ms without a ping after which an instance counts as stopped. */
 const silence = 300_000

@@ -11,15 +11,21 @@ export interface MetricLimits {
   readonly peers: number
   /** Different metric names per peer. @default 128 */
   readonly namesPerPeer: number
-  /** Total number of metric names across all peers. Beyond it, each peer may have eight. @default 16_384 */
+  /**
+   * Maximum number of metric names across all peers. Once it is reached, each peer is limited to eight names.
+   * @default 16_384
+   */
   readonly names: number
   /** Maximum length of a name, in UTF-16 code units. @default 256 */
   readonly nameLength: number
   /** Maximum length of a value, in UTF-16 code units. @default 16_384 */
   readonly valueLength: number
-  /** Total UTF-16 length of one peer's names and values. Older values are evicted first. @default 131_072 */
+  /**
+   * Maximum total length of one peer's names and values, in UTF-16 code units. Older values are evicted first.
+   * @default 131_072
+   */
   readonly lengthPerPeer: number
-  /** Total UTF-16 length of the names and values of all peers. @default 16_777_216 */
+  /** Maximum total length of the names and values of all peers, in UTF-16 code units. @default 16_777_216 */
   readonly length: number
 }
 
@@ -34,7 +40,7 @@ export const defaultMetricLimits: MetricLimits = {
   length: 16_777_216
 }
 
-/** Number of names that a peer may always have, even when the limit for all peers is reached. */
+/** Number of metric names that a peer may always have, even when the `names` limit for all peers is reached. */
 const fewNames = 8
 
 interface PeerMetrics {
@@ -45,11 +51,11 @@ interface PeerMetrics {
   length: number
 }
 
-/** Returns true if the sender's expiry time has passed on the local clock. */
+/** Returns true if the metric's expiry time, which the sender set, has passed on the local clock. */
 export const isExpired = (metric: Metric, nowMs: number): boolean =>
   metric.expire < BigInt(Math.trunc(nowMs)) * 1_000_000n
 
-/** Stores metrics by peer and name. Queries use the latest value of each. */
+/** Stores metrics by peer and name. Queries return only the latest metric for each peer and name. */
 export class MetricStore {
   readonly #limits: MetricLimits
   readonly #peers = new Map<string, PeerMetrics>()
@@ -57,7 +63,10 @@ export class MetricStore {
   readonly #sorted: PeerMetrics[] = []
   #length = 0
   #names = 0
-  /** No peer's metrics can all have expired before this time (Unix ms), so a full store skips the search until then. */
+  /**
+   * The earliest Unix time in ms at which all metrics of some peer may have expired. Until then, a full store does not
+   * search for a peer to evict.
+   */
   #allCurrentUntil = -Infinity
   readonly #connected: () => readonly PeerId[]
 
@@ -120,8 +129,8 @@ export class MetricStore {
   }
 
   /**
-   * Adjusts expiries after a suspension or clock jump from `thenMs` to `nowMs`, which may be backwards. Metrics that
-   * were valid at `thenMs` get their full TTL again. Expired ones stay expired.
+   * Adjusts expiry times after the process was suspended or the clock jumped from `thenMs` to `nowMs`, in either
+   * direction. Metrics that were valid at `thenMs` get their full TTL again. Expired metrics stay expired.
    */
   renew (thenMs: number, nowMs: number): void {
     const now = BigInt(Math.trunc(nowMs)) * 1_000_000n
@@ -181,8 +190,8 @@ export class MetricStore {
   }
 
   /**
-   * Evicts a peer whose metrics have all expired. Failing that, a connected newcomer replaces the most recently added
-   * peer that is not connected.
+   * Makes space for a new peer by evicting a peer whose metrics have all expired. If there is no such peer and the new
+   * peer is directly connected, evicts the most recently added peer that is not connected.
    */
   #evict (newcomer: PeerId, nowMs: number): boolean {
     const gone = this.#findGone(nowMs)
@@ -194,7 +203,8 @@ export class MetricStore {
   }
 
   /**
-   * Returns a peer whose metrics have all expired. Skips the scan until the earliest time at which there can be one.
+   * Returns a peer whose metrics have all expired, if any. Skips the scan before `#allCurrentUntil`, because it could
+   * not find such a peer.
    */
   #findGone (nowMs: number): string | undefined {
     if (nowMs < this.#allCurrentUntil) return undefined

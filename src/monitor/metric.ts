@@ -11,16 +11,19 @@ export interface Metric {
   readonly valid: boolean
   /** Allocator weight, higher is better. */
   readonly weight: bigint
-  /** Equal values form one partition. */
+  /** If true, the allocator puts peers with the same value into one partition. */
   readonly partitionable: boolean
   /** Unix nanoseconds, set by the receiver when it stores the metric. */
   readonly receivedAt: bigint
 }
 
-/** Names of the alerts that are not caused by an expired metric. Their value describes the peer's problem. */
+/**
+ * Names of the alerts that are not caused by an expired metric. The `value` of such an alert describes the peer's
+ * problem.
+ */
 export const troubles: ReadonlySet<string> = new Set(['clock', 'identity'])
 
-/** An alert for a metric that expired without a new value, or for one of `troubles`. */
+/** An alert for a metric that expired without a new value, or for a clock or identity problem (see `troubles`). */
 export interface Alert extends Metric {
   /** Unix time in ms. */
   readonly triggeredAt: number
@@ -39,8 +42,8 @@ export interface PingValue {
   /** Distinguishes this process from others with the same identity. Go neither writes nor reads this field. */
   readonly instance?: string | undefined
   /**
-   * The TTL of this ping in ms, if it differs from the sender's other pings. Such a ping is not used to estimate clock
-   * skew. Go neither writes nor reads this field.
+   * The TTL of this ping in ms. Set only if it differs from the sender's usual ping TTL, in which case the ping is not
+   * used to estimate clock skew. Go neither writes nor reads this field.
    */
   readonly life?: number | undefined
 }

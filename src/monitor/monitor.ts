@@ -1,4 +1,7 @@
-/** Shares metrics with the cluster, stores those of other peers and detects their expiry. */
+/**
+ * The monitor interface. A monitor shares metrics with the cluster, stores the metrics of other peers and detects their
+ * expiry.
+ */
 import type { PeerId } from '@libp2p/interface'
 import type { AbortOptions, Startable } from '../component.ts'
 import type { Alert, Metric, PingValue } from './metric.ts'
@@ -7,20 +10,23 @@ import type { PeerClock } from './peer-clocks.ts'
 export interface Monitor extends Startable {
   /** Broadcasts a local metric and stores it. Invalid metrics are not published. */
   publish: (metric: Metric, options?: AbortOptions) => Promise<void>
-  /** Stores a metric without publishing it (fake pings of bootstrapped peers). */
+  /** Stores a metric without publishing it. Used for the placeholder pings of peers reached during bootstrap. */
   log: (metric: Metric) => void
   /** The latest metric of each peer that is valid and not expired, sorted by peer ID bytes. */
   latestValid: (name: string) => readonly Metric[]
-  /** The newest metric of each name and peer, expired ones too. */
+  /** Returns the newest metric for each name and peer, including expired metrics. */
   newest: () => Iterable<Metric>
-  /** The latest `ping` value of a peer, expired or not; undefined when none was seen. */
+  /** Returns the value of a peer's latest ping, even if it has expired. Returns undefined if no ping was received. */
   latestPing: (peer: PeerId) => PingValue | undefined
   /**
    * Returns the clock offsets of other peers. Returns undefined shortly after startup or after a jump of the local
    * clock.
    */
   clocks: () => readonly PeerClock[] | undefined
-  /** Records that a process with this identity exists, even if its pings do not arrive. */
+  /**
+   * Records that the process `instance` uses this peer ID. This helps to detect a duplicate identity when that
+   * process's pings do not arrive.
+   */
   met: (peer: PeerId, instance: string) => void
   /** Returns the peers whose identity is used by two processes. */
   doubled: () => readonly PeerId[]
@@ -30,7 +36,7 @@ export interface Monitor extends Startable {
    */
   raise: (trouble: Pick<Alert, 'peer' | 'name' | 'value'>) => void
   metricNames: () => readonly string[]
-  /** Returns the last 1000 alerts at most, newest first. */
+  /** Returns up to 1000 recent alerts, newest first. */
   alerts: () => readonly Alert[]
   /** Calls the listener once for each alert. Returns a function that unsubscribes it. */
   onAlert: (listener: (alert: Alert) => void) => () => void

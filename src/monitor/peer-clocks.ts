@@ -20,10 +20,13 @@ interface Sample {
   readonly heard: number
 }
 
-/** Number of pings kept per peer. The one with the lowest latency gives the best estimate. */
+/** Number of pings kept per peer. The estimate uses the ping with the lowest latency. */
 const samples = 5
 const maxPeers = 1024
-/** Ping TTL in ms that is assumed if only one ping was received: the default of all peers. */
+/**
+ * Ping TTL in ms that is assumed when only one ping was received. It is the TTL of a peer with the default
+ * configuration.
+ */
 const defaultTtl = 30_000
 /** Time in ms without a ping after which a peer is ignored. */
 const longestSilence = 900_000
@@ -63,8 +66,8 @@ export class PeerClocks {
 }
 
 /**
- * Estimates a clock offset. Extra pings for new connections can make the interval look too short, which understates how
- * far a clock is behind.
+ * Estimates how many ms a peer's clock is ahead. A peer sends extra pings for new connections, which can make its ping
+ * interval look too short. The estimate then understates how far its clock is behind.
  */
 function aheadBy (heard: readonly Sample[]): number {
   const expiries = heard.map(({ expire }) => expire).toSorted((one, other) => one - other)

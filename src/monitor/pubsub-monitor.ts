@@ -19,7 +19,8 @@ import { decodePingValue, maxInstance } from './ping-value.ts'
 export const metricsTopic = 'monitor.metrics'
 
 /**
- * Caps on the TTL of other peers' metrics and pings, in ms. Without them, a peer that left could stay in the peerset.
+ * Maximum TTL in ms accepted for other peers' metrics and pings. Without this cap, a peer that left could stay in the
+ * peerset indefinitely.
  */
 const maxTtl = 86_400_000
 const maxPingTtl = 3_600_000
@@ -27,7 +28,10 @@ const maxPingTtl = 3_600_000
 const lateInterval = 3_600_000
 const maxLate = 256
 
-/** Tolerated delay of a check on a busy machine, in ms. */
+/**
+ * Time in ms by which a periodic check may be late, as on a busy machine, before the delay counts as a suspension or
+ * clock jump.
+ */
 const lateness = 5000
 
 /** Maximum number of stored alerts. The oldest are dropped first. */
@@ -64,7 +68,7 @@ class PubsubMonitor implements Monitor {
   readonly #listeners = new Set<(alert: Alert) => void>()
   /** Caches parsed ping values, which are read often. */
   readonly #pings = new WeakMap<Metric, { readonly value: PingValue | undefined }>()
-  /** The time of the last late-metric warning, by peer ID. */
+  /** The time of the last warning that a peer's metric had expired on arrival, by peer ID. */
   readonly #late = new Map<string, number>()
   readonly #clocks: PeerClocks
   readonly #instances = new Instances()
@@ -182,7 +186,10 @@ class PubsubMonitor implements Monitor {
     }
   }
 
-  /** Accepts only a sender's own metrics, since Go peers send no others. Other messages are not forwarded. */
+  /**
+   * Validates a pubsub message: it must be a metric about its own sender, as all metrics from Go peers are. Rejected
+   * messages are not forwarded.
+   */
   #isMetric ({ from, data }: PubSubMessage): boolean {
     try {
       if (decodeMetric(data).peer.equals(from)) return true
@@ -195,7 +202,8 @@ class PubsubMonitor implements Monitor {
   }
 
   /**
-   * Stores a received metric. An expired one (replayed, or from a clock that is behind) must not replace a valid one.
+   * Stores a received metric, unless it has already expired. An expired metric (a replay, or from a peer whose clock is
+   * behind) must not replace a valid metric.
    */
   #receive (metric: Metric): void {
     const now = this.#wake()
@@ -213,8 +221,8 @@ class PubsubMonitor implements Monitor {
   }
 
   /**
-   * Records the sender's instance. Go peers send no instance ID, so the IPFS ID is used, which detects a clone with a
-   * different IPFS node.
+   * Records the instance ID in the sender's ping, to detect duplicate identities. Go peers send no instance ID, so
+   * their IPFS ID is used instead. This still detects a clone that has a different IPFS node.
    */
   #noteInstance (peer: PeerId, now: number): void {
     const { instance, ipfsId } = this.latestPing(peer) ?? {}
@@ -249,8 +257,8 @@ class PubsubMonitor implements Monitor {
   }
 
   /**
-   * Returns the current time, and renews metrics after a suspension or a clock jump in either direction. Expiries would
-   * otherwise count a period in which no metrics could be received.
+   * Returns the current time. If the process was suspended or the clock jumped, first renews the stored metrics, so
+   * that they do not expire over a period in which no metrics could be received.
    */
   #wake (): number {
     const now = this.#clock.now()

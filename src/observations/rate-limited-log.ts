@@ -1,6 +1,6 @@
 /**
- * A rate-limited log, for events that remote parties can trigger at will. It writes the first lines of a burst, and the
- * next line written reports how many were dropped.
+ * A rate-limited log, for events that remote parties can trigger at will. It writes the first lines of a burst and
+ * drops the excess. The next line that it writes reports how many lines were dropped.
  */
 import { TokenBucket } from '../async/token-bucket.ts'
 import type { Logger } from '../component.ts'

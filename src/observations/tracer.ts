@@ -1,4 +1,7 @@
-/** The interface of a tracer, and helpers that run work in a span. Without a tracer they cost one comparison. */
+/**
+ * The tracer interface, and helpers that run work in a span. When tracing is disabled, the helpers call the work
+ * directly.
+ */
 
 export type SpanAttributes = Readonly<Record<string, string | number | boolean>>
 
@@ -16,8 +19,8 @@ export interface SpanOptions {
   /** Request headers. If they contain a W3C trace context, the span continues that trace. */
   readonly headers?: { readonly get: (name: string) => string | null } | undefined
   /**
-   * The spans that caused this one. The first is its parent, and the others are linked. An empty list begins a new
-   * trace.
+   * The spans that caused the new span. The first becomes its parent, and the others become span links. An empty list
+   * begins a new trace.
    * @default the current span
    */
   readonly causes?: readonly TracePlace[] | undefined

@@ -15,7 +15,7 @@ export class FreshPins {
     return this.#cids.size
   }
 
-  /** Adds a CID. Returns false if that evicted another one. */
+  /** Adds a CID. Returns false if the stack was full, so that the oldest CID was evicted. */
   add (cid: CID): boolean {
     const key = cid.toString()
     const fits = this.#cids.size < this.#limit || this.#cids.has(key)

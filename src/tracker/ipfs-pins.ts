@@ -1,5 +1,6 @@
 /**
- * A compact set of an IPFS node's pins, used during listings. Takes 17 bytes per pin, because there can be millions.
+ * A compact set of an IPFS node's pins, used during status listings. It uses only 17 bytes per pin, because a node can
+ * have millions of pins.
  */
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../component.ts'
@@ -11,7 +12,10 @@ const words = 4
 const tailLength = words * 4
 /** Matches the keys of common SHA-256 CIDs (v0, or v1 with raw, dag-pb or dag-cbor), which need no decoding. */
 const commonKey = /^\/(?:CIQ[A-Z2-7]{53}|AF(?:KREI|YBEI|YREI)[A-Z2-7]{52})$/
-/** Maps the distinguishing prefix of each common key kind to the tag mixed into its fingerprint. */
+/**
+ * Maps the key prefix of each common CID type to a number. The number is mixed into the fingerprint, so that CIDs of
+ * different types with the same digest stay distinct.
+ */
 const kindLetters: Readonly<Record<string, number>> = { '/CIQ': 0, '/AFK': 1, '/AFYB': 2, '/AFYR': 3 }
 /** Number of base32 characters per word (30 bits). */
 const charactersPerWord = 6
@@ -40,12 +44,17 @@ export class IpfsPins {
     this.#insert(this.#scratch, kind)
   }
 
-  /** Returns true if the key is pinned in the mode that `maxDepth` requires. Partial depths count as recursive. */
+  /**
+   * Returns true if the key is pinned in the mode that `maxDepth` requires: direct for depth 0, and recursive for any
+   * other depth.
+   */
   has (key: string, maxDepth: number): boolean {
     return (this.#kindOf(key) & (maxDepth === 0 ? bits.direct : bits.recursive)) !== 0
   }
 
-  /** True when the IPFS has any record of the pin. The embedded store lists an incomplete pin as `indirect`. */
+  /**
+   * Returns true if the IPFS node lists the key in any mode. The embedded store lists an incomplete pin as `indirect`.
+   */
   includes (key: string): boolean {
     return this.#kindOf(key) !== 0
   }
@@ -54,7 +63,10 @@ export class IpfsPins {
     return (this.#loadKey(key) ? this.#kinds[this.#slot(this.#scratch)] : this.#fullKeys.get(key)) ?? 0
   }
 
-  /** Writes the key's fingerprint to the scratch words. Returns false if the key must be stored in full. */
+  /**
+   * Writes the key's 16-byte fingerprint to `#scratch`. Returns false if the key has no fingerprint and must be stored
+   * in full.
+   */
   #loadKey (key: string): boolean {
     if (!commonKey.test(key)) return this.#fingerprint(keyToCid(key))
     const kind = kindLetters[key.slice(0, 4)] ?? kindLetters[key.slice(0, 5)] ?? 0
@@ -70,7 +82,9 @@ export class IpfsPins {
     return true
   }
 
-  /** Writes a CID's fingerprint to the scratch words. Returns false for identity digests and digests under 16 bytes. */
+  /**
+   * Writes a CID's 16-byte fingerprint to `#scratch`. Returns false for identity digests and digests under 16 bytes.
+   */
   #fingerprint ({ bytes, multihash, version, code }: CID): boolean {
     if (multihash.code === 0 || multihash.size < tailLength) return false
     const view = new DataView(bytes.buffer, bytes.byteOffset + bytes.length - tailLength, tailLength)
@@ -81,7 +95,7 @@ export class IpfsPins {
     return true
   }
 
-  /** Returns the slot that holds the key, or the free slot for it. */
+  /** Returns the hash table slot that holds the key. If the key is absent, returns the free slot where it belongs. */
   #slot (key: Uint32Array): number {
     const mask = this.#capacity - 1
     let slot = (key[3] ?? 0) & mask

@@ -19,8 +19,8 @@ export type Task = 'pin' | 'remote'
 
 export interface Keeper {
   /**
-   * True if the cluster relies on this peer for content pinned everywhere. If false, such a pin is `remote` until it is
-   * stored locally, and never in error.
+   * True if the cluster relies on this peer to store content that is pinned everywhere. If false, such a pin has the
+   * status `remote` until it is stored locally, and never has an error status.
    */
   readonly isCountedOn: boolean
   /** Bytes that can still be allocated to this peer. Undefined if it has no storage budget. */
@@ -29,7 +29,7 @@ export interface Keeper {
    * Returns true if this peer stores the pin or intends to. `cid` is the CID string of a pin allocated to this peer.
    */
   has: (cid: string) => boolean
-  /** Returns the error for a pin that is allocated to this peer, but for which `has` is false. */
+  /** Returns the error message for a pin that is allocated to this peer, but that the keeper will not store. */
   refusal?: (cid: CID) => string
   /** Handles a new or changed pin. Returns the tracker's task, or undefined if the keeper handles the pin itself. */
   offer: (pin: Pin) => Task | undefined
@@ -39,15 +39,21 @@ export interface Keeper {
   run: (signal: AbortSignal) => Promise<void>
   /** Loads the persisted state. Called before `run`. */
   load?: () => Promise<void>
-  /** Hands a pin over to the tracker. The promise resolves when the keeper's own work on it has ended. */
+  /**
+   * Cancels the keeper's work on a pin, so that the tracker can take over. The promise resolves when that work has
+   * ended.
+   */
   makeWay?: (cid: CID) => Promise<void> | undefined
-  /** Reports the bytes that the tracker has fetched so far. Returns false if the pin turns out not to fit. */
+  /**
+   * Tells the keeper how many bytes of a pin the tracker has fetched so far. Returns false if the pin does not fit in
+   * the storage budget.
+   */
   takes?: (cid: CID, bytes: number) => boolean
   /** Called when the tracker has pinned or unpinned a CID. */
   ended?: (cid: CID, result: 'pinned' | 'unpinned') => void
-  /** Retries a `remote` pin on request, if the keeper is responsible for it. */
+  /** Retries a pin with the status `remote` when a recovery is requested, if the keeper is responsible for that pin. */
   retry?: (cid: CID, options?: AbortOptions) => Promise<void>
-  /** Returns the CIDs that the keeper still has to pin, as far as it tracks them. */
+  /** Returns the CIDs that the keeper has yet to pin. The list may be incomplete. */
   awaited?: () => Iterable<CID>
   /** Called when this peer has a connection again, so that failed fetches can be retried. */
   reconnected?: () => void
@@ -63,7 +69,7 @@ export interface KeeperComponents {
   >
   /** Persists the set of stored pins. If omitted, it is not persisted. */
   readonly store?: Store | undefined
-  /** Shared with the tracker, which pins into the same store. */
+  /** Frees space when the content store is full. It is shared with the tracker, which pins into the same store. */
   readonly roomMaker: SpaceReclaimer
   readonly clock: Clock
   readonly log: Logger

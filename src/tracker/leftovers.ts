@@ -1,6 +1,6 @@
 /**
- * Finds out which remote pins the local IPFS holds. A new peer can receive a million pins allocated to others, and one
- * listing shows that it need not unpin them.
+ * Finds out which of the pins allocated to other peers are still in the local IPFS node. A new peer can receive a
+ * million such pins. One listing of the IPFS pins avoids an unpin request for each of them.
  */
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions, Clock, Logger } from '../component.ts'
@@ -16,18 +16,26 @@ export interface LeftoversComponents {
   readonly log: Logger
 }
 
-/** Number of queued operations at which listing the IPFS pins pays off. */
+/** Minimum number of queued operations for which one listing of the IPFS pins is cheaper than individual requests. */
 const many = 1000
-/** Fraction of the time that listings may take, and delay in ms after a failed listing. */
+/**
+ * `share` is the maximum fraction of time spent on listings. `failureDelay` is the delay in ms after a failed listing.
+ */
 const share = 0.1
 const failureDelay = 60_000
 
 export class Leftovers {
   readonly #components: LeftoversComponents
-  /** The listed IPFS pins, plus the CIDs queued since. The tracker never pins a CID while its removal is queued. */
+  /**
+   * The IPFS pins from the last listing, plus the CIDs queued since then. This stays accurate because the tracker never
+   * pins a CID while its removal is queued.
+   */
   #held: IpfsPins | undefined
   #added = 0
-  /** When the last listing ended, and the delay in ms until the next one. */
+  /**
+   * `#listedAt` is the time at which the last listing ended. `#delay` is the minimum delay in ms before the next
+   * listing.
+   */
   #listedAt = -Infinity
   #delay = 0
 
@@ -35,7 +43,10 @@ export class Leftovers {
     this.#components = components
   }
 
-  /** Records a newly queued operation. Its CID counts as held, because it may have been pinned after the listing. */
+  /**
+   * Records a newly queued operation. Its CID is assumed to be pinned in IPFS, because it may have been pinned after
+   * the listing.
+   */
   add (cid: CID): void {
     this.#added++
     this.#held?.add(cidKey(cid), 'recursive')
@@ -50,7 +61,8 @@ export class Leftovers {
     const held = this.#held
     if (waiting === 0) this.#held = undefined
     const key = cidKey(cid)
-    // A cancelled earlier operation may have pinned the CID after the listing.
+    // Do not trust the listing if an earlier operation on the CID was cancelled, because that operation may have pinned
+    // it since.
     return after === undefined && held !== undefined && !held.includes(key)
   }
 

@@ -2,7 +2,7 @@
 import type { PinJson } from '../pin/pin-json.ts'
 import type { OperationState } from './operation.ts'
 
-/** The status of a pin that has no operation. */
+/** The status of a pin that has no tracker operation. It is derived from the pinset and the IPFS pins. */
 export interface Derived {
   readonly status: 'sharded' | 'remote' | 'pin_queued' | 'pinned' | 'unexpectedly_unpinned'
   readonly error: string
@@ -20,7 +20,7 @@ export const isOperation = (state: OperationState | Derived): state is Operation
 
 export const sharded: Derived = { status: 'sharded', error: '' }
 export const remote: Derived = { status: 'remote', error: '' }
-/** Allocated to a peer with a storage budget that has not determined the pin's size yet. */
+/** The status of a pin whose size a peer with a storage budget has not determined yet. */
 export const unsized: Derived = { status: 'pin_queued', error: '' }
 export const pinned: Derived = { status: 'pinned', error: '' }
 export const lost: Derived = { status: 'unexpectedly_unpinned', error: 'the item should be pinned but it is not' }

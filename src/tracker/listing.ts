@@ -1,6 +1,6 @@
 /**
- * Lists the status of all pins. A pin's operation takes precedence; otherwise the status is derived from the pinset and
- * the IPFS pins. Only the IPFS pins are held in memory, at 17 bytes each.
+ * Lists the status of all pins. If a pin has a tracker operation, its status comes from that operation. If not, the
+ * status is derived from the pinset and the IPFS pins. Only the IPFS pins are held in memory, at 17 bytes each.
  */
 import type { PeerId } from '@libp2p/interface'
 import type { AbortOptions, Logger } from '../component.ts'
@@ -34,13 +34,19 @@ export interface ListingComponents {
 const ipfsBits = trackerStatusBits.pinned | trackerStatusBits.unexpectedly_unpinned
 const lostBits = trackerStatusBits.pin_error | trackerStatusBits.unexpectedly_unpinned
 
-/** Results of the operations that ended after a listing began, by key. They override its snapshot of the IPFS pins. */
+/**
+ * Results of the operations that ended after a listing began, by key. They override the listing's snapshot of the IPFS
+ * pins.
+ */
 type Recent = Map<string, 'pinned' | 'unpinned'>
 
 export class StatusListing {
   readonly #components: ListingComponents
   readonly #self: string
-  /** One map per running listing, so that a paused reader cannot affect later listings. */
+  /**
+   * The recent operation results of each running listing. Each listing has its own map, so that a paused reader cannot
+   * affect later listings.
+   */
   readonly #running = new Set<Recent>()
 
   constructor (components: ListingComponents) {
@@ -54,8 +60,8 @@ export class StatusListing {
   }
 
   /**
-   * Yields chunks of the pins that match the filter, in key order. Each status is determined when the pin is read from
-   * its chunk, because the reader may be slow.
+   * Yields chunks of the pins that match the filter, in key order. A pin's status is computed only when the caller
+   * iterates to that pin, so that it is current even for a slow caller.
    */
   async *pins (filter: StatusFilter, options: PinRange & AbortOptions): AsyncGenerator<Iterable<Listed>> {
     if (isOfOperations(filter)) {
@@ -99,7 +105,8 @@ export class StatusListing {
   }
 
   /**
-   * Derives a pin's status. Returns undefined if that needs the IPFS pins and the filter did not require listing them.
+   * Derives the status of a pin that has no operation. Returns undefined if the status depends on the IPFS pins, but
+   * `held` is undefined.
    */
   #derived (pin: PinJson, key: string, held: IpfsPins | undefined, recent: Recent): Derived | undefined {
     if (pin.type === 'meta-pin') return sharded

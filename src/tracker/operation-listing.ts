@@ -1,6 +1,6 @@
 /**
- * Lists the pins that have an operation, in key order. A few are looked up individually; for many, the pinset is
- * scanned.
+ * Lists the pins that have a tracker operation, in key order. If there are few operations, their pins are looked up
+ * individually. If there are many, the pinset is scanned.
  */
 import type { AbortOptions } from '../component.ts'
 import { cidKey, keyToCid, textKey } from '../pin/keys.ts'
@@ -26,7 +26,10 @@ const few = 5000
 const chunkSize = 256
 const pinStatuses = ['pin_queued', 'pinning', 'pin_error'] as const
 
-/** Yields the matching operations in chunks. A scan omits queued pins that have left the pinset. */
+/**
+ * Yields the operations that match the filter, in chunks. When the pinset is scanned, queued pins that are no longer in
+ * the pinset are omitted.
+ */
 export async function* listOperations (
   { pinset, operations }: OperationListingComponents,
   filter: StatusFilter,

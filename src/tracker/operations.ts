@@ -1,6 +1,6 @@
 /**
- * The in-flight and failed operations, one per CID, with counts by status. Operations without a worker are stored
- * compactly, and their pins are read from the pinset.
+ * Holds the queued, running and failed operations, one per CID, and counts them by status. Operations that no worker
+ * has taken are stored compactly, without their pins, which are read from the pinset when needed.
  */
 import { CID } from 'multiformats/cid'
 import { onAbort } from '../async/signals.ts'
@@ -30,7 +30,7 @@ export interface Enqueued {
 const queueFull = 'pin/unpin operation queue is full. Try increasing max_pin_queue_size'
 /** Maximum number of pins cached for queued operations, to avoid reading them again. */
 const maxPins = 1000
-/** Placeholder for the CID in stored error messages, so that most are identical and can be interned. */
+/** Replaces the CID in stored error messages. Most messages are then identical, so they can share one string. */
 const cidMark = '\u0000'
 
 export class Operations {
@@ -40,7 +40,7 @@ export class Operations {
   readonly #waiting = new WaitingOperations()
   readonly #pins = new Map<string, Pin>()
   readonly #after = new Map<string, Promise<void>>()
-  /** CIDs that must not be batched again. */
+  /** CIDs whose operations must run individually, not in a batch. */
   readonly #alone = new Set<string>()
   readonly #counts = new Map<TrackerStatus, number>()
   /** Wake-up callbacks of idle workers. */
@@ -112,8 +112,8 @@ export class Operations {
   }
 
   /**
-   * Queues an operation, replacing any other for the CID. If one of the same type is pending, only updates its pin and
-   * returns undefined.
+   * Queues an operation, replacing any other operation for the CID. If an operation of the same type is already queued
+   * or running, only updates that operation's pin and returns undefined.
    */
   enqueue (type: OperationType, pin: Pin, { now, priority: isPriority, after }: Enqueued): OperationState | undefined {
     const key = pin.cid.toString()
@@ -147,8 +147,8 @@ export class Operations {
   }
 
   /**
-   * Takes the next operation of this type, or returns undefined once the signal aborts. After waiting on an empty
-   * queue, awaits `gather` so that more operations can arrive.
+   * Takes the next operation of this type, or returns undefined once the signal aborts. If the queue was empty, also
+   * awaits `gather` after an operation arrives, so that more operations can arrive for a batch.
    */
   async take (type: OperationType, signal: AbortSignal, gather?: () => Promise<void>): Promise<Operation | undefined> {
     while (!signal.aborted) {

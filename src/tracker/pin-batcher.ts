@@ -15,14 +15,20 @@ export interface PinBatcherComponents {
   readonly pinLocal: (cids: readonly CID[], options: AbortOptions) => Promise<void>
   /** Returns the operation's current pin, or undefined if it is no longer wanted. */
   readonly wanted: (operation: Operation) => Promise<Pin | undefined>
-  /** False for a pin outside the storage budget, which must fail on its own. */
+  /**
+   * Returns false for a pin that does not fit in the storage budget. Such a pin is left out of the batch, so that it
+   * fails individually.
+   */
   readonly keeps: (pin: Pin) => boolean
   readonly pinned: (operation: Operation) => void
   readonly clock: Clock
   readonly log: Logger
 }
 
-/** Time in ms that an idle worker waits for more pins to batch. A call costs more than a pin. */
+/**
+ * Time in ms that an idle worker waits for more pins to batch. Batching pays off because the overhead of an IPFS call
+ * exceeds the cost of one pin.
+ */
 const batchDelay = 3
 export const gather = async (): Promise<void> => {
   await new Promise((resolve) => {
@@ -73,7 +79,10 @@ export class PinBatcher {
     }
   }
 
-  /** Starts the operations that can be batched. Cancelling one aborts the call, and the others are re-queued. */
+  /**
+   * Starts the operations that can be batched. If one of them is cancelled, the whole IPFS call is aborted and the
+   * other operations are re-queued.
+   */
   async #begin (group: readonly Operation[], abort: AbortController): Promise<readonly Operation[]> {
     const { operations, wanted, keeps, clock } = this.#components
     const known = await Promise.all(group.map(async (operation) => ({ operation, pin: await wanted(operation) })))
@@ -101,7 +110,10 @@ const isPlain = ({ maxDepth, pinUpdate, origins }: Pin): boolean =>
 const maxBatchSize = 32
 /** Minimum queue length for batching. */
 const minQueued = 4
-/** Initial and maximum number of pins sent individually after a failed batch. Doubles with each further failure. */
+/**
+ * Initial and maximum number of pins sent individually after a failed batch. The number doubles with each further
+ * failure.
+ */
 const firstAlone = 32
 const mostAlone = 4096
 

@@ -1,6 +1,7 @@
 /**
  * Retains the content of pins that were moved to other peers until enough of those peers have it. A peer that was
- * offline may return with the only copy. If it unpinned that at once, the next garbage collection would delete it.
+ * offline may return with the only copy. If it unpinned that copy at once, the next garbage collection would delete the
+ * content.
  */
 import { CID } from 'multiformats/cid'
 import { backoffTime } from '../async/backoff.ts'
@@ -15,7 +16,8 @@ import type { RetainedCopy } from './tracker.ts'
 export interface RetentionComponents {
   readonly connector: Pick<IpfsConnector, 'pinStatus'>
   /**
-   * Returns why this peer must keep its copy of a pin that is allocated to others. If omitted, no copies are retained.
+   * Returns the reason why this peer must keep its copy of a pin that is allocated to other peers, or undefined if it
+   * may unpin the copy. This function is optional: without it, no copies are retained.
    */
   readonly reasonToRetain?: ((pin: Pin, options: AbortOptions) => Promise<string | undefined>) | undefined
   /** Keeps the list of retained copies across restarts. */
@@ -26,7 +28,7 @@ export interface RetentionComponents {
   readonly log: Logger
 }
 
-/** The copy must stay. The message gives the reason. */
+/** Thrown when the local copy of a pin must not be unpinned yet. The message gives the reason. */
 export class RetainedError extends Error {
   override name = 'RetainedError'
 }
@@ -84,7 +86,10 @@ export class Retention {
     throw new RetainedError(reason)
   }
 
-  /** Called when the copy is unpinned, or is wanted on this peer again. */
+  /**
+   * Removes a CID from the retained copies. Called when the copy is unpinned, or when the pin is allocated to this peer
+   * again.
+   */
   forget (cid: CID): void {
     if (!this.has(cid)) return
     this.#copies.delete(cid.toString())

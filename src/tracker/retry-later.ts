@@ -56,7 +56,8 @@ export class RetryLater {
   }
 
   /**
-   * Retries pins that lacked space sooner: immediately after one failure, and a minute later for each further failure.
+   * Brings forward the retries of pins that failed for lack of space. A pin that failed once is due immediately, and
+   * each further failure adds a minute.
    */
   spaceFreed (): void {
     for (const [key, failed] of this.#failed) {
@@ -65,7 +66,7 @@ export class RetryLater {
     }
   }
 
-  /** Resets all backoffs and makes every pin due, because the cause of the failures has gone. */
+  /** Resets all backoffs and makes every pin due now. Call this when the cause of the failures has gone. */
   resetBackoff (): void {
     for (const [key, failed] of this.#failed) this.#failed.set(key, { ...failed, attempts: 0, at: this.#clock.now() })
   }
@@ -85,7 +86,10 @@ export class RetryLater {
     return next === undefined ? undefined : this.#left(next)
   }
 
-  /** Returns the pins that are due, and postpones them until they are deleted or fail again. */
+  /**
+   * Returns the pins that are due. Each is postponed by the maximum delay, so that it is not returned again while it is
+   * being retried.
+   */
   due (): readonly Pin[] {
     const now = this.#clock.now()
     const due = [...this.#failed].filter(([, { at }]) => this.#left(at) === 0)
@@ -94,8 +98,8 @@ export class RetryLater {
   }
 
   /**
-   * Returns the time in ms until `at`. Returns 0 if that exceeds the maximum delay, because the clock was then set
-   * back.
+   * Returns the time in ms until `at`. A wait longer than the maximum delay means that the clock was set back, so it
+   * returns 0 in that case.
    */
   #left (at: number): number {
     const left = at - this.#clock.now()

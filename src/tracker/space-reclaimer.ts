@@ -24,16 +24,16 @@ export class SpaceReclaimer {
   readonly #lackedSpace = new Set<string>()
   readonly #mutex = new Mutex()
   #reclaiming: Promise<void> | undefined
-  /** Number of consecutive rounds in which nothing fit. */
+  /** Number of consecutive attempts to reclaim space after which no pin fit. */
   #failures = 0
   #triedAgain = false
   /** True if something was unpinned and its blocks may not have been collected yet. */
   #isFreed = false
 
   /**
-   * `pause` is the initial delay in ms. It doubles while nothing fits, up to 128 times its value. It starts short
-   * because the disk may be cleaned up, and because browsers keep refusing writes for half a minute after space is
-   * freed.
+   * `pause` is the initial delay in ms before pins are retried. The delay doubles while no pin fits, up to 128 times
+   * the initial value. It starts short because space may be available soon: the user may clean up the disk, and
+   * browsers accept writes again half a minute after space is freed.
    */
   constructor (components: SpaceReclaimerComponents, pause = 60_000) {
     this.#components = components
@@ -56,8 +56,8 @@ export class SpaceReclaimer {
   }
 
   /**
-   * Runs a pin attempt. Pins that lacked space before run one at a time, because together they would fill the store
-   * again and none would complete.
+   * Runs a pin attempt. Pins that failed for lack of space run one at a time, because running them together would fill
+   * the store again before any of them completes.
    */
   async fit (key: string, make: () => Promise<void>): Promise<void> {
     try {
@@ -69,7 +69,7 @@ export class SpaceReclaimer {
     }
   }
 
-  /** Resets the backoff after a pin has fit. */
+  /** Resets the backoff after a pin was stored successfully. */
   fitted (): void {
     this.#failures = 0
     this.#triedAgain = false
@@ -85,7 +85,8 @@ export class SpaceReclaimer {
   async #reclaim (signal: AbortSignal): Promise<void> {
     this.#isFreed = false
     const removed = await this.#tidy(signal)
-    // Retry once after removing the leftovers of failed attempts. After that, only waiting or an unpin helps.
+    // If blocks of failed attempts were removed, retry once without a delay. Later retries wait for the backoff or for
+    // an unpin.
     if (removed > 0 && !this.#triedAgain) this.#triedAgain = true
     else if (!this.#isFreed) {
       const pause = backoffTime(++this.#failures, this.#pause, 128 * this.#pause)

@@ -54,15 +54,19 @@ export interface StatelessTrackerComponents {
   /** Returns this peer's name, IPFS ID and IPFS addresses. */
   readonly identity: () => PingValue
   /**
-   * Signals when this peer has a connection again, so that failed fetches are retried. If omitted, reconnections are
-   * not detected.
+   * Used to detect when this peer regains a connection, so that failed fetches are retried. If omitted, reconnections
+   * are not detected.
    */
   readonly transport?: Pick<Transport, 'connectedPeers' | 'onConnect'> | undefined
   /**
-   * Returns why this peer must keep its copy of a pin that is allocated to others. If omitted, no copies are retained.
+   * Returns the reason why this peer must keep its copy of a pin that is allocated to other peers, or undefined if it
+   * may unpin the copy. This function is optional: without it, no copies are retained.
    */
   readonly reasonToRetain?: ((pin: Pin, options: AbortOptions) => Promise<string | undefined>) | undefined
-  /** Stores the retained copies, and the pins within a storage budget. If omitted, they are kept in memory. */
+  /**
+   * Persists the list of retained copies and the list of pins that fit in the storage budget. If omitted, both lists
+   * are kept only in memory.
+   */
   readonly store?: Store | undefined
   readonly clock?: Clock | undefined
   readonly logger?: ComponentLogger | undefined
@@ -79,14 +83,14 @@ export interface StatelessTrackerOptions {
   /** Number of attempts after which a pin loses its priority. @default 5 */
   readonly priorityPinMaxRetries?: number | undefined
   /**
-   * Keeps pins within a storage budget (`shareWithin`). A pin that does not fit has the status `pin_error` if it is
-   * allocated to this peer, and `remote` if its replication factor is -1. It is injected so that its code stays out of
-   * the browser bundle. Ignored on a light peer. If omitted, there is no limit.
+   * Limits the stored pins to a storage budget; pass the result of `shareWithin`. A pin that does not fit has the
+   * status `pin_error` if it is allocated to this peer, and `remote` if its replication factor is -1. The keeper is
+   * injected so that its code stays out of the browser bundle. Ignored on a light peer. If omitted, there is no limit.
    */
   readonly share?: ((components: KeeperComponents) => Keeper) | undefined
   /**
-   * Makes this a light peer, which stores as much as it can of the content pinned everywhere, and reports the rest as
-   * `remote`. If omitted, this is a full peer.
+   * Makes this a light peer. A light peer stores as much as it can of the content that is pinned everywhere, and
+   * reports `remote` for such content that it does not store. If omitted, this is a full peer.
    */
   readonly light?: LightOptions | undefined
 }
@@ -212,7 +216,8 @@ class StatelessTracker implements PinTracker {
     }
     const task = this.#keeper.offer(pin)
     if (task === undefined) {
-      // The keeper decides again, so an earlier refusal no longer applies.
+      // The keeper now handles this pin, so drop any pin operation, such as a failure recorded when the pin did not
+      // fit.
       if (this.#operations.get(pin.cid)?.type === 'pin') void this.#operations.drop(pin.cid)
     } else if (task === 'remote' && this.#hasNothingOf(pin.cid)) this.#reports.announce(pin, 'remote')
     else this.#workers.enqueue(task, pin)
@@ -339,7 +344,10 @@ class StatelessTracker implements PinTracker {
     return this.#reports.listen(listener)
   }
 
-  /** Reports a pin that lost a block, and fetches it again. Never rejects: the periodic recovery retries. */
+  /**
+   * Reports a pin that lost a block, and fetches the pin again. Never rejects, because the periodic recovery retries
+   * after a failure.
+   */
   async #refetch (cid: CID, reason: string): Promise<void> {
     try {
       const pin = await this.#components.pinset.get(cid)
@@ -351,13 +359,18 @@ class StatelessTracker implements PinTracker {
     }
   }
 
-  /** Yields the CIDs still to be pinned on this peer. Their content may have been added locally. */
+  /**
+   * Yields the CIDs that this peer has yet to pin. The connector needs them because their content may have been added
+   * locally.
+   */
   *#awaited (): Generator<CID> {
     yield* this.#operations.awaited()
     yield* this.#keeper.awaited?.() ?? []
   }
 
-  /** Returns true if the CID is neither held nor being worked on, so there is nothing to unpin. */
+  /**
+   * Returns true if there is nothing to unpin: the CID is not in the local IPFS node, and no work on it is in progress.
+   */
   #hasNothingOf (cid: CID): boolean {
     return this.#components.connector.mayHold?.(cid) === false && this.#operations.get(cid) === undefined
       && this.#keeper.makeWay?.(cid) === undefined

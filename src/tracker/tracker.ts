@@ -15,10 +15,13 @@ export interface PinProgress {
   readonly totalBytes?: number | undefined
 }
 
-/** Content that a peer keeps although its pin is now allocated to others, because too few of them confirm a replica. */
+/**
+ * Content that a peer keeps although its pin is now allocated to other peers, because too few of those peers have
+ * confirmed that they store it.
+ */
 export interface RetainedCopy {
   readonly cid: CID
-  /** The number of confirmed replicas, and the state of each other holder. */
+  /** Describes how many replicas are confirmed, and why each remaining holder has not confirmed. */
   readonly reason: string
 }
 
@@ -40,9 +43,9 @@ export interface PinTracker extends Startable {
   statusAll: (filter: StatusFilter, options?: AbortOptions) => AsyncIterable<PinInfo>
   /** Like `statusAll`, but yields chunks of JSON strings, for listings of millions of pins. */
   statusTexts: (filter: StatusFilter, options?: PinRange & AbortOptions) => AsyncIterable<readonly StatusText[]>
-  /** Re-queues one pin in error or unexpectedly unpinned and returns the status after that. */
+  /** Re-queues a pin if it is in error or unexpectedly unpinned. Returns the pin's resulting status. */
   recover: (cid: CID, options?: AbortOptions) => Promise<PinInfo>
-  /** Re-queues all pins that are in error or unexpectedly unpinned, and yields only those. */
+  /** Re-queues all pins that are in error or unexpectedly unpinned, and yields the status of each re-queued pin. */
   recoverAll: (options?: RecoverOptions) => AsyncIterable<PinInfo>
   retained: () => Iterable<RetainedCopy>
   /** Unpins a retained copy, even if no other peer has the content. Returns false if the CID is not retained. */
@@ -51,7 +54,7 @@ export interface PinTracker extends Startable {
   pinQueueSize: () => number
   /** Returns the bytes left in the storage budget for new allocations, or undefined if there is no budget. */
   budgetLeft: () => number | undefined
-  /** Operation counts for gauges. */
+  /** Returns the numbers of queued, running and failed pin operations, for Prometheus gauges. */
   counts: () => { readonly pinQueued: number, readonly pinning: number, readonly pinError: number }
   /** Returns the Unix time in ms at which the oldest queued pin was queued, or undefined if the queue is empty. */
   oldestQueued: () => number | undefined

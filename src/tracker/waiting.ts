@@ -1,6 +1,6 @@
 /**
- * Compact storage for queued and failed operations. Each takes about 70 bytes outside the JavaScript heap, because a
- * new peer can have a million of them.
+ * Compact storage for queued and failed operations, because a new peer can have a million of them. Each operation takes
+ * about 70 bytes outside the JavaScript heap.
  */
 import type { OperationState, OperationType } from './operation.ts'
 
@@ -161,7 +161,7 @@ export class WaitingOperations {
     return text
   }
 
-  /** Returns the table position of this CID, or the free position for it. */
+  /** Returns the hash table position of this CID. If the CID is absent, returns the free position where it belongs. */
   #position (id: Uint8Array): number {
     const mask = this.#table.length - 1
     let position = this.#hash(id, 0, id.length) & mask
@@ -183,7 +183,10 @@ export class WaitingOperations {
     return true
   }
 
-  /** Hashes all bytes with a random seed, because the authors of pins can choose their digests. */
+  /**
+   * Hashes all CID bytes with a random seed. The digest itself is not a safe hash, because the author of a pin can
+   * choose it to cause collisions.
+   */
   #hash (bytes: Uint8Array, start: number, end: number): number {
     let hash = this.#seed
     for (let index = start; index < end; index++) hash = Math.imul(hash ^ (bytes[index] ?? 0), 0x01000193) ^ hash >>> 15
@@ -247,7 +250,7 @@ export class WaitingOperations {
     }
   }
 
-  /** Frees all slots once no operation is left, and releases the memory that a burst needed. */
+  /** Resets the storage once it is empty, and shrinks the arrays back to their initial size. */
   #clear (): void {
     this.#end = 0
     this.#free = none

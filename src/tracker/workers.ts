@@ -1,6 +1,6 @@
 /**
- * The tracker's workers, which pin the content that this peer should store and unpin the rest. An operation completes,
- * fails, or is replaced by a newer one for its CID.
+ * The tracker's workers, which pin the content that this peer should store and unpin the content that it should not. An
+ * operation completes, fails, or is replaced by a newer operation for the same CID.
  */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
@@ -31,7 +31,10 @@ export interface WorkersComponents {
   readonly retention: Retention
   /** Called when a pin or unpin has completed. */
   readonly onEnded: (operation: Operation, result: 'pinned' | 'unpinned') => void
-  /** Called when space may be available again for a pin that the cluster relies on. */
+  /**
+   * Called to retry a pin that failed for lack of space, once space may be available again. Only called if the cluster
+   * relies on this peer.
+   */
   readonly onSpace: (cid: CID, options: AbortOptions) => Promise<void>
   readonly clock: Clock
   readonly log: Logger
@@ -85,7 +88,9 @@ export class Workers {
     ])
   }
 
-  /** Queues and returns a new operation. Returns undefined if one of this type is already pending. */
+  /**
+   * Queues and returns a new operation. Returns undefined if an operation of this type is already pending for the CID.
+   */
   enqueue (type: OperationType, pin: Pin): OperationState | undefined {
     const now = this.#components.clock.now()
     const { priorityPinMaxAge, priorityPinMaxRetries } = this.#options
@@ -118,7 +123,10 @@ export class Workers {
     if (pin !== undefined && this.keeps(pin)) this.enqueue('pin', pin)
   }
 
-  /** Whether the pin's allocations name this peer. Such a pin is never `remote`, even outside the storage budget. */
+  /**
+   * Returns true if the pin's allocations explicitly name this peer. Such a pin never has the status `remote`, even if
+   * it does not fit in the storage budget.
+   */
   owes (pin: Pin): boolean {
     return !isEverywhere(pin) && isAllocatedTo(pin, this.#components.peerId)
   }
@@ -220,9 +228,12 @@ export class Workers {
   }
 
   /**
-   * Unpins a CID unless the pinset wants it again, since hooks can arrive late. A sent unpin is awaited even if a new
-   * pin replaces the operation. During garbage collection, kubo delays an unpin and runs it later even if the client
-   * has disconnected, which would remove the new pin.
+   * Unpins a CID. Does nothing if the pinset now assigns the CID to this peer, which can happen because pinset hooks
+   * can arrive late.
+   *
+   * Once the unpin request is sent, it is awaited even if a new pin replaces the operation. During garbage collection,
+   * kubo delays an unpin and runs it later even if the client has disconnected. An abandoned unpin could therefore
+   * remove the new pin.
    */
   async #unpin (operation: Operation, signal: AbortSignal, stopped: AbortSignal): Promise<'unpinned' | undefined> {
     const { cid, type } = operation
@@ -231,7 +242,8 @@ export class Workers {
     if (current !== undefined && current.type !== 'meta-pin') {
       if (this.keeps(current)) return undefined
       if (this.owes(current)) {
-        // Outside the storage budget. The content stays, and the pin operation fails with the reason.
+        // The pin is allocated to this peer but does not fit in the storage budget. Keep the content, and queue a pin
+        // operation that fails with that reason.
         this.enqueue('pin', current)
         return undefined
       }

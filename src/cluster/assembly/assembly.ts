@@ -1,7 +1,7 @@
 /**
- * Builds the components of a peer in dependency order. Two links are filled in late: the pinset hooks passed to the
- * consensus, and the handler table for RPC calls to the local peer. Both are connected here, and neither is used before
- * the peer starts.
+ * Builds the components of a peer in dependency order. Two objects are created empty and filled in later in this file:
+ * the pinset hooks passed to the consensus, and the handler table for RPC calls to the local peer. Neither is used
+ * before the peer starts.
  */
 import type { Adder } from '../../adder/adder.ts'
 import { balancedAllocator } from '../../allocator/balanced.ts'
@@ -145,7 +145,7 @@ export function assemblePeer (components: PeerComponents, chosen: PeerOptions): 
   }
 }
 
-/** Builds the context that all other components share, the metrics publisher and the replica check. */
+/** Builds the metrics publisher, the replica check, and the context that all other components share. */
 function foundation (
   components: PeerComponents,
   options: ResolvedPeerOptions,
@@ -215,7 +215,8 @@ const adderComponents = (
   isPinned: async (cid, options) => await log.pinset.has(cid, options),
   unpinPart: async (part) => {
     if (!('cid' in part)) return await log.delete(part)
-    // Only a committed pin has a timestamp and can be compared with the pinset.
+    // Skip the unpin if the pin has changed. That check needs a committed pin, because only committed pins have a
+    // timestamp.
     await log.delete(part.cid, { unlessChanged: part.timestamp === undefined ? undefined : part })
   }
 })

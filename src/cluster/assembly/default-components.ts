@@ -16,14 +16,14 @@ import type { MemberNetwork } from './network-components.ts'
 
 export interface MemberComponents {
   readonly network: MemberNetwork
-  /** Stores the CRDT state. The caller keeps ownership. */
+  /** Stores the CRDT state. The caller is responsible for opening and closing this store. */
   readonly store: Store
   /** Drives this peer's IPFS. Fetches content from other peers through `network.content`. */
   readonly connector: IpfsConnector
   readonly contentStore: NonNullable<PeerComponents['contentStore']>
   readonly informers: readonly InformerFactory[]
   readonly bootstrap: Bootstrapping
-  /** Started before any component that fetches blocks. */
+  /** Services to start before any component that fetches blocks. */
   readonly services?: PeerComponents['services']
   /** Counters for Prometheus metrics. If omitted, they are not exposed. */
   readonly measures?: Measures | undefined

@@ -1,4 +1,6 @@
-/** The components that a peer creates before its IPFS: the private network, the monitor and the block exchanges. */
+/**
+ * The components that a peer creates before its IPFS node: the private network, the monitor and the block exchanges.
+ */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { ComponentLogger } from '../../component.ts'
 import { bitswapExchange } from '../../exchange/bitswap.ts'

@@ -11,14 +11,16 @@ import { type RemovalComponents, removePeer } from '../pins/remove-peer.ts'
 import type { StatusService } from '../status/status.ts'
 import type { Background } from '../tasks/background.ts'
 
-/** The services behind the handlers. */
+/** The services that the RPC handlers call. */
 export interface ServedComponents extends RemovalComponents {
   readonly background: Background
   readonly peers: PeersService
   readonly status: StatusService
 }
 
-/** Returns the handlers of all open and trusted RPC methods. */
+/**
+ * Returns the handlers of all RPC methods that other peers may call, whether open to any peer or only to trusted peers.
+ */
 export function rpcHandlers (components: ServedComponents): RpcHandlers {
   const { context: { connector, consensus, monitor, tracker }, peers, status } = components
   return {

@@ -3,7 +3,7 @@ import type { CID } from 'multiformats/cid'
 import { errorText } from '../../component.ts'
 import type { Block, IpfsConnector } from '../../ipfs/ipfs.ts'
 
-/** Bytes of intact copies that are held in memory. */
+/** Maximum size, in bytes, of the replacement blocks held in memory before they are written. */
 const maxBatch = 256 * 1024 * 1024
 
 export class BlockRepair {
@@ -26,7 +26,7 @@ export class BlockRepair {
     await (this.#bytes < maxBatch ? this.#replacing : this.flush())
   }
 
-  /** Replaces the queued blocks. Never rejects: `failure` returns the errors. */
+  /** Replaces the queued blocks. Never rejects; call `failure()` to get the errors. */
   async flush (): Promise<void> {
     const batch = this.#batch
     this.#batch = []
@@ -40,7 +40,7 @@ export class BlockRepair {
     }))
   }
 
-  /** Returns the reason why one of these blocks was not replaced, if any. */
+  /** Returns the error of the first of `cids` that could not be replaced, or undefined if none failed. */
   failure (cids: readonly CID[]): string | undefined {
     return cids.map((cid) => this.#failures.get(cid.toString())).find((reason) => reason !== undefined)
   }

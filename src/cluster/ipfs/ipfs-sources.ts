@@ -13,7 +13,7 @@ const known = new WeakMap<Metric, readonly Multiaddr[]>()
 export const ipfsSources = (monitor: Pick<Monitor, 'latestValid'>, self: PeerId): readonly Multiaddr[] =>
   monitor.latestValid('ping').flatMap((ping) => ping.peer.equals(self) ? [] : ipfsAddressesIn(ping))
 
-/** Returns the IPFS addresses in a ping, each ending in /p2p/<id>. Returns none if the ping is malformed. */
+/** Returns the IPFS addresses in a ping, each ending in /p2p/<id>. Returns an empty list if the ping is malformed. */
 export function ipfsAddressesIn (ping: Metric): readonly Multiaddr[] {
   const addresses = known.get(ping) ?? decodeAddresses(ping.value)
   known.set(ping, addresses)

@@ -1,7 +1,7 @@
 /**
- * Lets the kubo nodes of Go peers fetch from an embedded store, which kubo cannot discover by itself (docs/design.md).
- * Once a pin is allocated to a Go peer, the feeder connects to its kubo, stays connected and serves blocks. pinswarm
- * peers request content themselves.
+ * Lets the kubo nodes of Go peers fetch content from this peer's embedded store, which kubo cannot discover by itself
+ * (docs/design.md). Once a pin is allocated to a Go peer, the feeder connects to that peer's kubo, stays connected and
+ * serves blocks. pinswarm peers do not need this, because they request content themselves.
  */
 import type { PeerId } from '@libp2p/interface'
 import { within } from '../../async/signals.ts'
@@ -29,11 +29,11 @@ interface Member {
   /** The peer's ping value at the time of the ID request. */
   readonly ping: string
   readonly askedAt: number
-  /** The kubo node of a Go peer. `unknown` if the peer or its kubo did not respond. */
+  /** The kubo node of a Go peer. `none` for a pinswarm peer, and `unknown` if the peer or its kubo did not respond. */
   readonly kubo: IpfsId | 'none' | 'unknown'
   /** True if a pin is allocated to this peer. */
   isHolder: boolean
-  /** True once the pinset was scanned for this peer's pins. Later pins arrive through `pinned`. */
+  /** True once the pinset was scanned for pins allocated to this peer. Later pins are reported to `pinned()`. */
   isSearched: boolean
 }
 
@@ -99,9 +99,9 @@ export class KuboFeeder {
   }
 
   /**
-   * Returns the kubo node of a peer. Only possible Go peers are queried, because each request needs a connection and
-   * tabs should not connect to every peer. The request is needed because pings omit loopback addresses, which work when
-   * both peers run on one machine.
+   * Returns the kubo node of a peer. An ID request is needed because pings omit loopback addresses, which are usable
+   * when both peers run on one machine. Peers whose ping shows that they run pinswarm are not queried, because each
+   * request needs a connection and tabs should not connect to every peer.
    */
   async #kuboOf (peer: PeerId, ping: string, options: AbortOptions): Promise<Member['kubo']> {
     const { monitor, rpc, clock, log } = this.#components
@@ -128,7 +128,10 @@ export class KuboFeeder {
     }
   }
 
-  /** Scans the pinset for pins that predate newly seen peers. Stops once each of them has one. */
+  /**
+   * Scans the pinset for existing pins allocated to newly discovered Go peers. Stops once it has found a pin for each
+   * peer.
+   */
   async #search ({ signal }: AbortOptions): Promise<void> {
     const { consensus: { log: { pinset } } } = this.#components
     const searched = [...this.#members.values()].filter(({ kubo, isHolder, isSearched }) =>

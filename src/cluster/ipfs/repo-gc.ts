@@ -17,12 +17,15 @@ type Components = Pick<PeerContext, 'self' | 'options' | 'connector' | 'consensu
 
 /** Number of keys per report part. */
 const partKeys = 1000
-/** Maximum number of keys per peer in a non-streamed report (about 8 GB of memory). */
+/** Maximum number of keys per peer in a non-streamed report. This many keys use about 8 GB of memory. */
 const maxWholeKeys = 1 << 24
 
 type Waiting = Channel<readonly RepoGcKey[] | Uint8Array>
 
-/** Moves all keys into the queue. Batches that must wait behind others are packed. */
+/**
+ * Moves all keys into the queue in batches. If the reader has fallen behind, a batch is packed into bytes to save
+ * memory.
+ */
 async function takeAll (keys: AsyncIterable<RepoGcKey>, waiting: Waiting): Promise<void> {
   let pushed = 0
   let batch: RepoGcKey[] = []
@@ -69,8 +72,8 @@ export async function* repoGcHere (
 }
 
 /**
- * Runs garbage collection on every peer, or only locally. The parts of one peer are consecutive, and the last carries
- * its error. There is no timeout, because it can take hours.
+ * Runs garbage collection on every peer, or only locally. The parts of one peer are consecutive, and the last part
+ * carries that peer's error, if any. There is no timeout, because garbage collection can take hours.
  */
 export async function* repoGcParts (
   components: Components,
@@ -78,7 +81,7 @@ export async function* repoGcParts (
 ): AsyncGenerator<RepoGc, void> {
   const { self, consensus, monitor, rpc, log } = components
   const members = local ? [self] : await consensus.peerset.peers()
-  // Same order as in the Go implementation's response.
+  // Sort the peers by ID, as the Go implementation does in its response.
   for (const peer of members.toSorted((a, b) => a.toString() < b.toString() ? -1 : 1)) {
     signal?.throwIfAborted()
     try {

@@ -1,7 +1,7 @@
 /**
- * Checks that the local IPFS holds every pin allocated to this peer, and that its blocks match their CIDs. The check
- * fetches nothing. A repair pins what is not pinned, fetches missing blocks and replaces corrupt ones. It never removes
- * a pin.
+ * Checks that the local IPFS node holds every pin allocated to this peer, and that the blocks match their CIDs. The
+ * check alone fetches nothing. With `repair`, it also pins unpinned content, fetches missing blocks and replaces
+ * corrupt blocks. It never removes a pin.
  */
 import type { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
@@ -32,7 +32,7 @@ export interface PinCheck {
   readonly cid: CID
   readonly name: string
   readonly status: TrackerStatus
-  /** Number of missing blocks; more may be missing below them. Undefined if the blocks were not read. */
+  /** Number of blocks found missing. Their descendants may be missing too. Undefined if the blocks were not read. */
   readonly missing?: number | undefined
   /** Number of blocks whose stored bytes do not match their CID. Undefined if none were found. */
   readonly corrupt?: number | undefined
@@ -55,7 +55,7 @@ export type VerifyStep = { readonly pin: PinCheck } | { readonly progress: Verif
 
 /** The result of reading the blocks of a pin. */
 interface Damage extends Pick<PinCheck, 'missing' | 'corrupt' | 'error'> {
-  /** One of the bad blocks, if there are any. A block that may have links is preferred. */
+  /** One of the missing or corrupt blocks, if any. A block that may have links is preferred over a raw block. */
   readonly block?: CID | undefined
 }
 
@@ -187,7 +187,7 @@ class Verification {
     const isRecovering = repair && found.status !== 'pinned'
     // Recover immediately: until the content is pinned, garbage collection may remove the remaining blocks.
     if (isRecovering) await tracker.recover(pin.cid, { signal: this.#signal })
-    // Pinning is a complete repair only if the IPFS checks the blocks by itself.
+    // Skip reading the blocks if the pin is being recovered and the IPFS node checks blocks by itself when it pins.
     const damage: Damage = isRecovering && connector.markDamaged === undefined ? { error: '' } : await this.#read(pin)
     if (found.status === 'pinned' && damage.block === undefined) return
     this.#damaged++
@@ -208,7 +208,10 @@ class Verification {
     }
   }
 
-  /** Reports damage to an IPFS that does not notice it. Returns true if that turns its pin into a `pin_error`. */
+  /**
+   * Marks the pin as damaged in a connector that cannot detect damage by itself. Returns true if this changes the pin's
+   * status to `pin_error`.
+   */
   async #mark (pin: Pin, { block, corrupt }: Damage): Promise<boolean> {
     const { connector, tracker, consensus: { log: { pinset } } } = this.#components
     if (block === undefined || connector.markDamaged === undefined) return false
@@ -250,7 +253,10 @@ class Verification {
     }
   }
 
-  /** Returns the local block, or the error if it is corrupt or unreadable. Rejects if the IPFS is unreachable. */
+  /**
+   * Returns the local block, undefined if it is missing, or the error if it is corrupt or unreadable. Rejects if the
+   * IPFS node is unreachable.
+   */
   async #local (cid: CID, options: AbortOptions): Promise<Uint8Array | Error | undefined> {
     try {
       return await this.#components.connector.blockGetLocal(cid, options)
@@ -283,14 +289,17 @@ class Verification {
     return { missing, corrupt, error, block }
   }
 
-  /** Stores the missing blocks of a pin, and queues copies of the corrupt ones, whose CIDs it returns. */
+  /**
+   * Fetches and stores the missing blocks of a pin, and queues replacements for its corrupt blocks. Returns the CIDs of
+   * the corrupt blocks.
+   */
   async #fetch ({ cid: root, maxDepth }: Pin): Promise<readonly CID[]> {
     const { connector, clock } = this.#components
     const replaced: CID[] = []
     await walkDag(root, async (cid, options) => {
       const local = await this.#local(cid, options)
       if (local instanceof Uint8Array) return local
-      // Putting does not overwrite an unreadable block, and it may be intact.
+      // Give up on an unreadable block: a block put would not overwrite it, and the stored block may be intact.
       if (local !== undefined && !isCorrupt(local)) throw local
       const bytes = await within(clock, blockTimeout, options, async (abort) => await connector.blockGet(cid, abort))
         .catch((cause: unknown) => {

@@ -6,13 +6,13 @@ import type { PeerContext } from '../components.ts'
 
 type Components = Pick<PeerContext, 'self' | 'consensus' | 'monitor' | 'log'>
 
-/** Tolerated clock skew in ms. Ping latency and unknown ping TTLs can look like a smaller skew. */
+/** Tolerated clock skew in ms. A smaller apparent skew can be caused by ping latency or by an unknown ping TTL. */
 const tolerance = 60_000
 const kind = 'clock'
 
 /**
- * Returns the peers' clock offsets and their median (the lower one for an even count). Untrusted peers are ignored,
- * because they can report any time.
+ * Returns the peers' clock offsets and their median. For an even number of peers, the median is the lower middle value.
+ * Untrusted peers are ignored, because they could report a false time.
  */
 function clocksOf (
   { self, consensus: { trust }, monitor }: Components
@@ -24,8 +24,8 @@ function clocksOf (
 }
 
 /**
- * Returns how many ms this peer's clock is ahead of the median. Returns 0 if it is within tolerance or behind, and
- * undefined if it is too early to know.
+ * Returns how many ms this peer's clock is ahead of the median of all clocks. Returns 0 if the clock is behind or
+ * within the tolerance, and undefined if the other clocks are not known yet.
  */
 export function clockLead (components: Components): number | undefined {
   const known = clocksOf(components)
@@ -33,7 +33,7 @@ export function clockLead (components: Components): number | undefined {
   return -known.middle > tolerance ? -known.middle : 0
 }
 
-/** Reports each peer with a skewed clock once, until that clock is correct again. */
+/** Reports each peer with a skewed clock once. A peer is reported again only if its clock was correct in between. */
 export class ClockSkewReporter {
   readonly #components: Components
   #reported: ReadonlySet<string> = new Set()

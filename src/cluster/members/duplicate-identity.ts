@@ -1,6 +1,6 @@
 /**
- * Detects an identity that two machines use. The two cannot connect to each other, and gossip reaches only one of them,
- * so each queries other peers.
+ * Detects when two machines use the same peer identity. The two cannot connect to each other, and gossip reaches only
+ * one of them, so each machine asks other peers whether they have seen a second instance.
  */
 import { within } from '../../async/signals.ts'
 import { shuffled } from '../../collections/shuffle.ts'

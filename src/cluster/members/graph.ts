@@ -16,7 +16,7 @@ type Components = Pick<PeerContext, 'self' | 'connector' | 'consensus' | 'rpc' |
 /** One peer's view of the cluster. */
 interface View {
   readonly member: PeerId
-  /** The peers that it reported. Undefined if the request failed. */
+  /** The peers that this member reported. Undefined if the request failed. */
   readonly seen: readonly PeerInfo[] | undefined
   /** The peer's own entry in `seen`. */
   readonly own: PeerInfo | undefined
@@ -24,10 +24,16 @@ interface View {
   readonly swarm: readonly PeerId[] | undefined
 }
 
-/** Timeout in ms for a peer's view. The peer itself may wait a full RPC timeout for a hung peer before it responds. */
+/**
+ * Timeout in ms for requesting a peer's view. It is twice the RPC timeout, because the queried peer may itself wait
+ * that long for a hung peer.
+ */
 const viewTimeout = 2 * responseTimeout
 
-/** Queries every peer for the peers it sees. The result has only cluster peers, and each is a key of `clusterLinks`. */
+/**
+ * Queries every peer for the peers that it can reach. The graph includes only cluster members, and `clusterLinks` has a
+ * key for each member.
+ */
 export async function connectGraph (components: Components, options: AbortOptions = {}): Promise<ConnectGraph> {
   const members = await components.consensus.peerset.peers()
   const views = await Promise.all(members.map((member) => viewOf(components, member, options)))

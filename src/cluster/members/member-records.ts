@@ -24,7 +24,10 @@ export const encodeMember = ({ name, lastSeen, isHolder, isRemoved }: MemberReco
     })
   )
 
-/** Returns undefined for a malformed record. That is safe: the peer either pings again or is long gone. */
+/**
+ * Decodes a record, or returns undefined if it is malformed. Skipping a record is safe, because the next ping of a live
+ * peer recreates it.
+ */
 export function decodeMember (bytes: Uint8Array): MemberRecord | undefined {
   let value: unknown
   try {

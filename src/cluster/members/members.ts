@@ -1,7 +1,7 @@
 /**
  * Tracks current and recent peers for the API, its events and the dashboard. The Go implementation lists only peers
  * with a valid ping. Here, an unresponsive full peer stays listed for a week, or longer while pins are allocated to it.
- * A tab is removed immediately.
+ * An unresponsive browser tab is removed immediately.
  */
 import type { PeerId } from '@libp2p/interface'
 import { within } from '../../async/signals.ts'
@@ -20,7 +20,7 @@ import { decodeMember, encodeMember, maxName } from './member-records.ts'
 
 interface Known extends Member {
   readonly state: 'present' | 'awaited' | 'silent'
-  /** Unix time in ms since which the peer has been in this state. */
+  /** Unix time in ms at which the peer entered this state. */
   readonly since: number
   /** True if pins are known to be allocated to the peer. */
   readonly isHolder: boolean
@@ -48,7 +48,7 @@ const retention = 7 * 24 * 3_600_000
 const saveInterval = 3_600_000
 /** Interval in ms between pinset scans that check whether a lost peer still has pins. */
 const searchInterval = 24 * 3_600_000
-/** Bounds the list, because any peer can send pings under new peer IDs. */
+/** Maximum number of tracked peers. The limit is needed because any peer can send pings under new peer IDs. */
 const maxMembers = 4096
 
 export class Members {
@@ -92,7 +92,10 @@ export class Members {
     for (const peer of allocations) this.#holds(peer)
   }
 
-  /** Handles a closed connection. Probes the peer, because its ping stays valid for a while after it has gone. */
+  /**
+   * Handles a closed connection. Probes the peer with an RPC call, because the last ping of a peer stays valid for a
+   * while after the peer has gone.
+   */
   async left (peer: PeerId, options: AbortOptions = {}): Promise<void> {
     const { clock, rpc, transport } = this.#components
     const since = clock.now()
@@ -108,7 +111,7 @@ export class Members {
       )
     } catch (error) {
       options.signal?.throwIfAborted()
-      // The peer responded, but does not trust this one.
+      // An authorization error shows that the remote peer is alive, although it does not trust the local peer.
       if (isAuthorizationError(error)) return
       this.#missed(peer.toString(), { ...member, since })
       await this.#save(options)
@@ -275,7 +278,8 @@ export class Members {
     // Scan the pinset only if the store has no records, as after an upgrade from an older version.
     if (!isFirst) return
     await this.#search(options)
-    // Write a marker even if there are no peers. Otherwise a lone peer would scan all pins at every start.
+    // Write a marker record even if there are no other peers, so that a lone peer does not scan all pins at every
+    // start.
     this.#unsaved.set('', { type: 'put', key: prefix, value: new Uint8Array(0) })
   }
 }

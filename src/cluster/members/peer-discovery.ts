@@ -1,7 +1,7 @@
 /**
- * Connects a light peer to the full peers that its join link does not list. A light peer has no DHT, so it queries
- * connected peers for the addresses of the peers whose pings it receives, and dials them. Full peers cannot dial a tab.
- * Tabs discover each other in the transport.
+ * Connects a light peer to the full peers that its join link does not list. Full peers cannot dial a tab, and a light
+ * peer has no DHT. So when the light peer receives a ping from an unconnected peer, it asks its connected peers for
+ * that peer's addresses and dials them. Discovery between tabs is done by the transport.
  */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'

@@ -156,7 +156,10 @@ export class PeersService {
   }
 }
 
-/** Includes the remedy, because the user may see only the output of `peers ls`. */
+/**
+ * The error for a peer with a different cluster secret. It includes the remedy, because the user may see only the
+ * output of `peers ls`.
+ */
 const otherSecret =
   'it has another cluster secret than this peer, and they refuse each other. To be a member there, stop this peer and run `ipfs-cluster-service join` with what `ipfs-cluster-service invite` prints there'
 

@@ -1,4 +1,7 @@
-/** Detects which peers run pinswarm. Those peers list statuses in key order, and accept several pins in one call. */
+/**
+ * Detects which peers run pinswarm. Unlike Go peers, pinswarm peers list statuses in key order and accept several pins
+ * in one call.
+ */
 import type { PeerId } from '@libp2p/interface'
 import { within } from '../../async/signals.ts'
 import { LruMap } from '../../collections/bounded-map.ts'

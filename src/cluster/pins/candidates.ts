@@ -1,4 +1,4 @@
-/** Explains why each peer can or cannot hold a pin, for the error raised when too few peers can. */
+/** Explains why each peer can or cannot hold a pin. The explanation is attached to InsufficientAllocationsError. */
 import type { PeerId } from '@libp2p/interface'
 import type { AllocationRequest, Allocator } from '../../allocator/allocator.ts'
 import type { Candidates } from '../../errors.ts'
@@ -9,12 +9,12 @@ interface Components {
   readonly allocator: Pick<Allocator, 'metricNames'>
 }
 
-/** Maximum number of peers listed per reason. The rest are only counted. */
+/** Maximum number of peers listed by name for each reason. Further peers appear only in `count`. */
 const maxNamed = 20
 
 /**
- * Groups the known peers, and those in the request, by the reason why they can or cannot take the pin. `unfit` returns
- * the reason why the settings exclude a peer.
+ * Groups the known peers and the peers named in the request by the reason why they can or cannot take the pin. `unfit`
+ * returns the reason why the settings exclude a peer, or undefined if they do not.
  */
 export function candidatesFor (
   { monitor, allocator }: Components,

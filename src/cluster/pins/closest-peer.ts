@@ -5,8 +5,8 @@ import { closestAmong } from '../../pin/distance.ts'
 import type { PeerContext } from '../components.ts'
 
 /**
- * Returns a predicate that is true if this peer is the trusted peer closest to a CID, ignoring `except`. Light peers
- * are ignored, because a sleeping or read-only one would not do the work. A pinswarm Raft leader handles every CID.
+ * Returns a predicate that tests whether this peer is the trusted peer closest to a CID. Peers in `except` are ignored.
+ * Light peers are ignored too, because they may be asleep or read-only. With Raft, a pinswarm leader handles every CID.
  */
 export async function closestFor (
   { self, consensus, monitor }: Pick<PeerContext, 'self' | 'consensus' | 'monitor'>,

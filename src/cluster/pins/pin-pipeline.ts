@@ -29,7 +29,7 @@ type Components = Pick<
   'self' | 'options' | 'consensus' | 'monitor' | 'allocator' | 'connector' | 'clock' | 'log'
 >
 
-/** Pins, updates, unpins and allocates. */
+/** Handles pin, update and unpin requests, and allocates pins to peers. */
 export class PinPipeline {
   readonly #components: Components
   /** Rate-limited log for messages that users can trigger. */
@@ -40,7 +40,7 @@ export class PinPipeline {
     this.#limitedLog = limitedLog(components.log, components.clock.now)
   }
 
-  /** Pins a CID. With `pinUpdate`, copies the settings of that existing pin. */
+  /** Pins a CID. If `pinUpdate` names an existing pin, the new pin copies that pin's settings. */
   async pin (cid: CID, options: Partial<PinOptions> = {}, abort: AbortOptions = {}): Promise<Pin> {
     const pin = pinWith(cid, options)
     if (pin.pinUpdate === undefined || pin.pinUpdate.equals(cid)) return await this.submit(pin, abort)
@@ -66,7 +66,10 @@ export class PinPipeline {
     return peerName === '' ? peer.toString() : `${peerName} (${peer.toString()})`
   }
 
-  /** Returns the pin with holders other than `lost`, without committing it. Undefined if no change is needed. */
+  /**
+   * Returns a copy of the pin that is reallocated away from the `lost` peers, without committing it. Returns undefined
+   * if the allocations do not need to change.
+   */
   reallocate (existing: Pin, lost: readonly PeerId[]): Pin | undefined {
     this.#refuseFollower()
     const prepared = this.#prepare({ ...existing, allocations: [] }, existing)
@@ -115,7 +118,10 @@ export class PinPipeline {
     return await this.unpin(await this.#resolve(path, abort), abort)
   }
 
-  /** Returns the pin or throws. With Raft, first waits for writes that another member has just acknowledged. */
+  /**
+   * Returns the pin, or throws PinNotFoundError. With Raft, a missing pin is looked up again after waiting for the
+   * writes that other members have already acknowledged.
+   */
   async #existing (cid: CID, abort: AbortOptions): Promise<Pin> {
     const { log } = this.#components.consensus
     let pin = await log.pinset.get(cid, abort)
@@ -124,7 +130,7 @@ export class PinPipeline {
     return pin
   }
 
-  /** Creates a pin as a copy of the pin `from`, with the same allocations. The old pin stays. */
+  /** Creates a pin as a copy of the pin `from`, with the same allocations. The old pin stays in the pinset. */
   async #update (requested: Pin, from: CID, abort: AbortOptions): Promise<Pin> {
     this.#refuseFollower()
     const { consensus: { log }, clock } = this.#components
@@ -164,7 +170,8 @@ export class PinPipeline {
 
   #destinations (pin: Pin, existing: Pin | undefined): readonly PeerId[] {
     if (!isEverywhere(pin)) return this.#place(pin, existing)
-    // Skip other tabs, which fetch content themselves. The tab that adds keeps its own blocks.
+    // Do not send the blocks to other browser tabs, which fetch content themselves. A tab that adds content does store
+    // the blocks itself.
     const { monitor, self } = this.#components
     const alive = monitor.latestValid('ping').map(({ peer }) => peer).filter((peer) =>
       peer.equals(self) || !this.#isLight(peer)
@@ -246,7 +253,7 @@ export class PinPipeline {
     }
   }
 
-  /** Returns the shards and the cluster DAG of a meta pin, in unpin order. */
+  /** Returns the CIDs of a meta pin's shards and cluster DAG, in the order in which to unpin them. */
   async #partsOf (meta: Pin, abort: AbortOptions): Promise<readonly CID[]> {
     if (meta.reference === undefined) throw new PinRefusedError('metaPin.Reference is unset')
     const clusterDag = await this.#components.consensus.log.pinset.get(meta.reference, abort)

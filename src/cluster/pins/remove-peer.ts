@@ -19,8 +19,8 @@ export async function removePeer (
   const check = force ? undefined : consensus.peerset.checkRemoval
   await check?.(peer, options)
   if (!followerMode) await repinner.vacate(peer, options)
-  // Moving the pins can take long, and another voter may have failed meanwhile.
+  // Check again, because moving the pins can take a long time, and another voter may have failed meanwhile.
   await check?.(peer, options)
-  // With CRDT consensus, removing an unresponsive peer only means forgetting it.
+  // With CRDT consensus, an unresponsive peer is removed by deleting it from the local list of members.
   if (consensus.name === 'raft' || !await members.forget(peer, options)) await consensus.peerset.remove(peer, options)
 }

@@ -19,7 +19,7 @@ const concurrency = 64
 const progressInterval = 10_000
 /** Maximum number of lost peers to track. The oldest are evicted first. */
 const maxGone = 4096
-/** Maximum number of pin holders to track. Beyond it, every peer is assumed to hold pins. */
+/** Maximum number of pin holders to track. Once this limit is reached, every peer is assumed to hold pins. */
 const maxHolders = 4096
 /** Initial and maximum backoff, in ms, for retrying failed re-allocations. */
 const firstRetry = 60_000
@@ -34,7 +34,7 @@ type Components = Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor'
   readonly replicas: ReplicaCheck
 }
 
-/** The state of one pass over the pinset. `lost` returns the peers that are still offline, since some may return. */
+/** The state of one pass over the pinset. `lost` is a function, because offline peers may come back during the pass. */
 interface Round {
   readonly lost: () => readonly PeerId[]
   scanned: number
@@ -45,12 +45,18 @@ interface Round {
 
 export class Repinner {
   readonly #components: Components
-  /** The latest round; rounds run sequentially. Resolves to true if pins remain to be re-allocated. */
+  /**
+   * The most recently scheduled pass over the pinset. Passes run one at a time. Resolves to true if some pins still
+   * need to be re-allocated.
+   */
   #working: Promise<boolean> = Promise.resolve(false)
-  /** The queued round. It also covers peers that are lost before it starts. */
+  /** The pass that is scheduled but has not started. It also covers peers that go offline before it starts. */
   #next: Promise<boolean> | undefined
   #isRetrying = false
-  /** Lost peers that have not returned. Losing another peer may make this one the closest to their pins. */
+  /**
+   * Peers that went offline and have not returned. They are remembered because the loss of a further peer can make the
+   * local peer responsible for their pins.
+   */
   readonly #gone = new LruMap<string, PeerId>(maxGone)
   /** Peers that have or had allocations. Complete only after the first full scan of the pinset. */
   readonly #holders = new Set<string>()
@@ -66,8 +72,9 @@ export class Repinner {
   }
 
   /**
-   * Handles an expired ping by re-allocating the lost peer's pins for which this peer is the closest. All lost peers
-   * share one pass over the pinset. Pins that no peer can take are retried with backoff. Resolves when done.
+   * Re-allocates the pins of a peer whose ping has expired. Only pins for which the local peer is the closest peer are
+   * handled. All lost peers share one pass over the pinset. Pins that no peer can take are retried with backoff.
+   * Resolves when done.
    */
   async peerLost (peer: PeerId, options: AbortOptions): Promise<void> {
     const { self, options: { disableRepinning, followerMode }, clock, monitor } = this.#components
@@ -85,7 +92,7 @@ export class Repinner {
     this.#isRetrying = false
   }
 
-  /** Runs one round. Returns true if some pins could not be re-allocated. Never rejects. */
+  /** Runs one pass over the pinset. Returns true if some pins could not be re-allocated. Never rejects. */
   async #round (options: AbortOptions): Promise<boolean> {
     this.#next ??= this.#working = this.#working.then(async () => {
       this.#next = undefined
@@ -130,7 +137,7 @@ export class Repinner {
     return !this.#areAllRead || this.#holders.size >= maxHolders || this.#holders.has(peer.toString())
   }
 
-  /** Re-allocates the pins of the lost peers. Returns true if any of them failed. */
+  /** Re-allocates the pins of the lost peers. Returns true if any pin could not be re-allocated. */
   async #repinFrom (lost: Round['lost'], isMine: (cid: CID) => boolean, options: AbortOptions): Promise<boolean> {
     const { consensus: { log: { pinset } }, clock, log } = this.#components
     const names = new Set(lost().map(String))
@@ -180,8 +187,8 @@ export class Repinner {
       if (pin === undefined || !pin.allocations.some((holder) => lost.some((peer) => peer.equals(holder)))) return
       const moved = pipeline.reallocate(pin, lost)
       if (moved === undefined) return
-      // Without a reachable copy, new holders could not fetch the content, and a returning Go peer would unpin the only
-      // copy.
+      // Leave the pin as it is if no copy is reachable. New holders could not fetch the content, and the old holder, if
+      // it is a Go peer, would unpin the only copy when it returns.
       if (!await replicas.canReallocate(pin, options)) {
         throw new Error('no reachable holder confirms that it has the content')
       }

@@ -12,17 +12,20 @@ import { isAuthorizationError } from '../errors.ts'
 
 type Components = Pick<PeerContext, 'monitor' | 'rpc' | 'clock' | 'log'>
 
-/** A holder's response, or the reason why there is none. */
+/** Whether a holder has the pin, or the reason why that is unknown. */
 type Replica = { readonly pinned: boolean } | { readonly unknown: string }
 
-/** Time in ms before a peer is queried again after a failed request. Thousands of pins may have moved to that peer. */
+/**
+ * Time in ms before a peer is queried again after a failed request. This avoids one failing request for each of the
+ * possibly thousands of pins that moved to that peer.
+ */
 const failureBackoff = 60_000
 const maxPeers = 4096
 
 export class ReplicaCheck {
   readonly #components: Components
   readonly #failures = new LruMap<string, { readonly at: number, readonly unknown: string }>(maxPeers)
-  /** Peers without `PinTracker.Holds`: the Go implementation, and pinswarm up to 0.2.0. */
+  /** Peers that do not support the `PinTracker.Holds` RPC method: Go peers, and pinswarm up to 0.2.0. */
   readonly #legacy = new LruMap<string, true>(maxPeers)
 
   constructor (components: Components) {
@@ -49,8 +52,8 @@ export class ReplicaCheck {
   }
 
   /**
-   * Returns whether a pin can be moved to other peers without risk: a holder has the content, or all holders respond
-   * that they do not have it.
+   * Returns true if a pin can be moved to other peers without risk of data loss. That is the case if a reachable holder
+   * has the content, or if all holders respond that they do not have it.
    */
   async canReallocate ({ cid, allocations }: Pin, options: AbortOptions): Promise<boolean> {
     const replicas = await Promise.all(allocations.map(async (peer) => await this.#query(peer, cid, options)))
@@ -74,7 +77,7 @@ export class ReplicaCheck {
       log.debug('status request for %s to %s failed: %s', cid, peer, errorText(error))
       const unknown = isAuthorizationError(error) ? 'refuses status requests from this peer' : 'does not respond'
       this.#failures.set(key, { at: clock.now(), unknown })
-      // The peer may have been upgraded by the next attempt.
+      // Try `PinTracker.Holds` again next time, because the peer may have been upgraded by then.
       this.#legacy.delete(key)
       return { unknown }
     }

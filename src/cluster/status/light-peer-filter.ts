@@ -1,14 +1,14 @@
 /**
- * Omits unresponsive tabs from a pin's status if a full peer reports on the pin. Tabs close without notice, and the
- * cluster does not rely on them. Clients that wait for a pin, including the Go ones, would treat the missing response
- * as a failure.
+ * Omits unresponsive browser tabs from a pin's status, provided that a full peer reports on the pin. Tabs close without
+ * notice, and the cluster does not rely on them. If they were listed, clients that wait for a pin (including the Go
+ * clients) would treat their missing response as a failure.
  */
 import type { PeerId } from '@libp2p/interface'
 import type { PeerContext } from '../components.ts'
 
 type Monitor = Pick<PeerContext['monitor'], 'latestPing'>
 
-/** Statuses that give no information about a copy on the reporting peer. */
+/** Statuses that do not say whether the reporting peer stores the content. */
 const elsewhere: ReadonlySet<string | undefined> = new Set([undefined, 'remote', 'unpinned', 'cluster_error'])
 
 /** Returns the entries of `failed` that should be reported. `answers` gives the status on each peer that responded. */

@@ -87,8 +87,8 @@ class Cursor<T extends Keyed> {
 }
 
 /**
- * Yields chunks with one result per CID. A peer whose listing failed appears in every later result. Throws if all
- * listings fail.
+ * Merges the listings, and yields chunks with one result per CID. Once a peer's listing fails, that peer is reported as
+ * failed in every later result. Throws if all listings fail.
  */
 export async function* mergeListings<T extends Keyed, R> (
   listings: ReadonlyArray<Listing<T>>,

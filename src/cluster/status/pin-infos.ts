@@ -6,7 +6,9 @@ import type { GlobalPinInfo, PinInfo, PinInfoShort, PinSummary } from '../../pin
 import type { Pin } from '../../pin/pin.ts'
 import type { TrackerStatus } from '../../pin/status.ts'
 
-/** Collects the peers' statuses for one CID. The last one that is not an error provides the pin's details. */
+/**
+ * Collects the peers' statuses for one CID. The pin's details come from the last status that is not `cluster_error`.
+ */
 export class GlobalInfoBuilder {
   readonly #peers = new Map<string, PinInfoShort>()
   #summary: PinSummary | undefined

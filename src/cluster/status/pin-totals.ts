@@ -43,7 +43,7 @@ export class PinTotals {
     this.#components.spawn('reading a root', async (options) => {
       const root = await this.#components.connector.blockGetLocal(cid, options).catch(() => undefined)
       if (!this.#totals.has(key)) return
-      // The root may arrive later, so let the next progress event retry.
+      // The root block is not stored yet. Clear the entry so that the next progress event reads it again.
       if (root === undefined) this.#totals.delete(key)
       else this.#totals.set(key, dagSize(cid, root))
     })

@@ -19,11 +19,11 @@ export interface SelectedComponents {
   readonly list: (range: PinRange) => AsyncIterable<readonly string[]>
 }
 
-/** Number of pins that a listing covers in the time of one individual query. */
+/** Relative cost of a query: querying one pin takes as long as listing this many pins. */
 const listedPerQuery = 20
 const queryBatchSize = 100
 
-/** Yields JSON lines without newlines, in key order. */
+/** Yields the status of the selected pins as JSON lines without newlines, in key order. */
 export async function* selectedLines (
   { pinset, ask, list }: SelectedComponents,
   filter: StatusFilter,
@@ -33,10 +33,11 @@ export async function* selectedLines (
   let left = limit
   let queried = 0
   const maxQueries = Math.floor(pinset.count() / listedPerQuery)
-  // Skip the queries for operation statuses: operations are few, and listing them does not involve IPFS.
+  // If the filter selects only queued, running or failed operations, use a listing instead of individual queries.
+  // Operations are few, and listing them does not involve IPFS.
   while (!isOfOperations(filter)) {
-    // If few pins match the filter, many must be queried. Each round is therefore as large as all previous rounds
-    // together.
+    // Query at least as many pins as in all previous rounds together. When few pins match the filter, many must be
+    // queried, and doubling keeps the number of rounds small.
     const wanted = Math.min(Math.max(left, queried), maxQueries - queried + 1)
     const cids: CID[] = []
     for await (const pins of pinset.listed({ ...range, after, limit: wanted, signal })) {
@@ -63,8 +64,8 @@ export async function* selectedLines (
 }
 
 /**
- * Formats a status as a listing line. Omits peers that do not match the filter, but keeps those that failed. Returns no
- * line if the pin was removed in the meantime.
+ * Formats a status as a listing line. The line includes the peers that match the filter and the peers that did not
+ * respond. Returns no line if the pin was removed in the meantime.
  */
 function lineOf (info: GlobalPinInfo, filter: StatusFilter): readonly string[] {
   const peers = [...info.peerMap]

@@ -24,7 +24,7 @@ interface Query {
 }
 /** A peer's statuses for the pins it should hold, by CID, or the error of the request. */
 type PeerResponse = { readonly infos: ReadonlyMap<CID, PinInfo> } | { readonly error: unknown }
-/** The errors of peers that did not respond, by peer ID. They are not queried again in the same listing. */
+/** The errors of peers that did not respond, by peer ID. These peers are not queried again in the same listing. */
 export type LostPeers = Map<string, unknown>
 
 const has = (peers: readonly PeerId[], peer: PeerId): boolean => peers.some((each) => each.equals(peer))
@@ -72,7 +72,7 @@ export class StatusQueries {
       : has(pin.allocations, peer)
   }
 
-  /** Queries each peer for the pins it should hold. Its status for other pins is derived locally. */
+  /** Queries each peer about the pins allocated to it. A peer's status for all other pins is derived locally. */
   async #queryAll (
     method: Method,
     all: readonly Query[],

@@ -25,7 +25,10 @@ import { StatusQueries } from './status-queries.ts'
 
 type Components = Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'tracker' | 'rpc' | 'clock' | 'log'>
 
-/** Number of entries that a peer's listing may always have, however small the local pinset is. */
+/**
+ * Lower bound of the limit on entries in another peer's listing. The limit otherwise depends on the size of the local
+ * pinset.
+ */
 const minListed = 100_000
 
 /** Queries the local tracker and the trackers of other peers. */
@@ -160,7 +163,8 @@ export class StatusService {
       signals.push(signal)
       try {
         const sorted = await this.#versions.isPinswarm(peer, { signal })
-        // While the local pinset is incomplete, its size gives no limit. Sorted listings are not buffered anyway.
+        // Do not limit a sorted listing while the local pinset is still syncing, because the local pin count is then
+        // too low. This is safe because sorted listings are not buffered.
         return { peer, items: there(peer, { signal }), sorted, limit: sorted && synced < known ? Infinity : limit }
       } catch (error) {
         return { peer, items: failed(error), sorted: true, limit }
@@ -236,7 +240,10 @@ const placeholderFor = ({ monitor, clock }: Named, cid: CID, peer: PeerId, error
     now: clock.now()
   })
 
-/** Attributes each entry to the peer that was queried, regardless of the peer ID in the entry. */
+/**
+ * Combines the peers' entries for one CID. Each entry is attributed to the peer that was queried, regardless of the
+ * peer ID in the entry.
+ */
 const joinInfos =
   (parts: Named) => (answers: Answers<InfoItem>, failures: ReadonlyMap<PeerId, unknown>): GlobalPinInfo => {
     const cid = cidOf(answers)

@@ -14,7 +14,10 @@ import type { Maintenance } from './maintenance.ts'
 import type { MetricsPublisher } from './metrics-publisher.ts'
 import { waitForIpfs } from './readiness.ts'
 
-/** Delay in ms before an extra ping is published for new connections, so that they share one. */
+/**
+ * Delay in ms between a new connection and the extra ping that it triggers. Connections made within this delay share
+ * one ping.
+ */
 const greetingDelay = 1_000
 
 export interface BackgroundComponents {
@@ -71,7 +74,8 @@ export class Background implements Startable {
     const { bootstrap, members, metrics, context: { monitor, transport, tracker, options } } = this.#components
     this.#undo.push(
       monitor.onAlert(({ name, peer, value }) => {
-        // Ignore the expiry of a fake ping, which has no value: the peer's real ping may not have arrived yet.
+        // Ignore the expiry of a placeholder ping (see `logFakePing`), which has an empty value. The peer's real ping
+        // may not have arrived yet.
         if (name === 'ping' && value !== '') {
           this.spawn('repinning', async (abort) => {
             await this.#components.repinner.peerLost(peer, abort)
@@ -136,7 +140,8 @@ export class Background implements Startable {
     if (this.#triggers < informerTriggerInterval || this.#isPublishing) return
     this.#isPublishing = true
     this.spawn('metrics', async (abort) => {
-      // A slow IPFS may take long to report its free space. Changes during that time are published together afterwards.
+      // Publish in a loop, because a slow IPFS node may take a long time to report its free space. Changes made
+      // meanwhile are published together in the next iteration.
       while (this.#triggers >= informerTriggerInterval && !abort.signal.aborted) {
         this.#triggers = 0
         await this.publishInformers(abort)
@@ -150,7 +155,10 @@ export class Background implements Startable {
     await this.#components.metrics.publishInformers(this.#components.informers, options)
   }
 
-  /** Publishes this peer's metrics and ping immediately, or a farewell ping. No-op until the peer is ready. */
+  /**
+   * Publishes this peer's metrics and ping immediately. With `isLeaving`, publishes only a short-lived final ping.
+   * No-op until the peer is ready.
+   */
   async announce ({ isLeaving = false, ...options }: AnnounceOptions): Promise<void> {
     if (!this.#isReady) return
     if (isLeaving) return await this.#components.metrics.publishFarewell(options)
@@ -160,7 +168,7 @@ export class Background implements Startable {
 
   /** Announces this peer after it has joined a cluster, then connects its IPFS and recovers pins. */
   async joined (options: AbortOptions): Promise<void> {
-    // A peer that is not ready does all of this when it becomes ready.
+    // Nothing to do yet: the peer runs the same steps when it becomes ready.
     if (!this.#isReady) return
     const { maintenance: upkeep, peers, context: { clock, options: { monitorPingInterval } } } = this.#components
     await this.announce(options)
@@ -173,9 +181,12 @@ export class Background implements Startable {
     })
   }
 
-  /** Handles an IPFS restart: its connections are gone, and pins attempted in the meantime have failed. */
+  /**
+   * Recovers pins and reconnects the swarm after an IPFS restart. The restart closed the node's connections, and pins
+   * attempted during the downtime have failed.
+   */
   #ipfsIsBack (): void {
-    // A peer that is not ready does all of this when it becomes ready.
+    // Nothing to do yet: the peer runs the same steps when it becomes ready.
     if (!this.#isReady) return
     const { context: { log, options }, peers, maintenance: upkeep } = this.#components
     log.info('IPFS answers again')
@@ -201,7 +212,8 @@ export class Background implements Startable {
   async #becomeReady (signal: AbortSignal): Promise<void> {
     const { context, metrics } = this.#components
     const { consensus, tracker, log } = context
-    // Wait for both in parallel, so that a peer that is waiting for the consensus knows whether its IPFS responds.
+    // Wait for the consensus and for IPFS in parallel, so that the state of IPFS is known even while the consensus is
+    // not ready.
     const agreeing = consensus.ready({ signal }).then(() => this.#isConsensusReady = true)
     await Promise.all([agreeing, waitForIpfs(context, metrics, signal)])
     await tracker.start()

@@ -1,4 +1,4 @@
-/** Periodic maintenance: recovers failed pins and removes expired ones. The two never run concurrently. */
+/** Periodic maintenance: recovers failed pins and removes expired pins. These two tasks never run concurrently. */
 import { within } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
@@ -19,8 +19,8 @@ export interface MaintenanceOptions {
 /** Interval in ms between checks of the pin queue length. */
 const pollInterval = 5000
 /**
- * Timeout in ms for unpinning one expired pin, because its shard list may be unavailable. If the list turns up later,
- * the shards are removed then.
+ * Timeout in ms for unpinning one expired pin. Unpinning sharded content reads the block that lists the shards, which
+ * may be unavailable. If that block becomes available later, the shards are removed then.
  */
 const unpinTimeout = 15_000
 
@@ -29,7 +29,10 @@ export class Maintenance {
   readonly #recoveredAtOnce: number
   readonly #clocks: ClockSkewReporter
   #turn: Promise<unknown> = Promise.resolve()
-  /** The latest recovery, and the one that is queued. Recoveries run sequentially. */
+  /**
+   * `#recovery` is the most recently scheduled recovery, and `#nextRecovery` is set while a recovery waits to start.
+   * Recoveries run one at a time.
+   */
   #recovery: Promise<void> = Promise.resolve()
   #nextRecovery: Promise<void> | undefined
 
@@ -40,8 +43,8 @@ export class Maintenance {
   }
 
   /**
-   * Re-queues all local pins that failed or went missing, in batches if there are many. Calls share a recovery that has
-   * not started yet.
+   * Re-queues all local pins that failed or went missing, in batches if there are many. If a recovery is already
+   * waiting to start, the call waits for that recovery instead of scheduling another.
    */
   async recover (options: AbortOptions = {}): Promise<void> {
     if (this.#nextRecovery === undefined) {
@@ -70,7 +73,10 @@ export class Maintenance {
     }
   }
 
-  /** Recovers one batch, and returns true if more may remain. Later failures wait for the next recovery. */
+  /**
+   * Recovers one batch of pins, and returns true if more may remain. Pins that failed at or after `failedBefore` are
+   * left for the next recovery.
+   */
   async #recoverSome (failedBefore: number, options: AbortOptions): Promise<boolean> {
     const { tracker, consensus: { log: { pinset } } } = this.#components
     if (pinset.count() === 0) return false
@@ -82,8 +88,8 @@ export class Maintenance {
   }
 
   /**
-   * Unpins the expired pins for which this peer is the closest. If the local clock is ahead, waits until a pin has
-   * expired for the other peers too.
+   * Unpins the expired pins for which this peer is the closest peer. If the local clock is ahead, a pin is unpinned
+   * only once it has also expired by the clocks of the other peers.
    */
   async syncState (options: AbortOptions = {}): Promise<void> {
     const { options: { followerMode }, consensus, clock, pipeline, log } = this.#components

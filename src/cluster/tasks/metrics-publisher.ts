@@ -9,11 +9,14 @@ import { encodePingValue } from '../../monitor/ping-value.ts'
 import { isReachable } from '../../transport/addresses.ts'
 import type { PeerContext } from '../components.ts'
 
-/** Interval in ms for an informer that has no metric TTL. */
+/** TTL in ms that is assumed when scheduling an informer that has no metric TTL. */
 const defaultInformerInterval = 30_000
-/** TTL of the farewell ping, in ms. Long enough for it to arrive despite a small clock skew. */
+/**
+ * TTL in ms of the last ping before shutdown. It is long enough for the ping to arrive unexpired despite a small clock
+ * skew.
+ */
 const farewellTtl = 10_000
-/** Timeout in ms of the ID request to the local IPFS. After it, the previous identity is reused. */
+/** Timeout in ms of the ID request to the local IPFS node. On timeout, the last known IPFS identity is used. */
 const ipfsIdTimeout = 5_000
 
 type Components = Pick<PeerContext, 'self' | 'options' | 'connector' | 'monitor' | 'clock' | 'log'>
@@ -82,7 +85,7 @@ export class MetricsPublisher {
     await this.#publishPing(farewellTtl, options)
   }
 
-  /** Stores a fake ping, so that a peer counts as live until its real ping arrives. */
+  /** Stores a placeholder ping for a peer, so that the peer counts as live until its real ping arrives. */
   logFakePing (peer: PeerId): void {
     if (this.#components.monitor.latestValid('ping').some((metric) => metric.peer.equals(peer))) return
     this.#components.monitor.log(this.#ping(peer, '', this.#defaultTtl))
@@ -90,7 +93,8 @@ export class MetricsPublisher {
 
   async publishInformer (informer: Informer, options: AbortOptions = {}): Promise<void> {
     const metrics = await informer.metrics(options)
-    // Compute the expiry only now, because a busy IPFS may take long to report its free space.
+    // Compute the expiry after collecting the metrics, because a busy IPFS node may take a long time to report its free
+    // space.
     const expire = this.#after(Math.max(informer.metricTtl, this.#components.options.leastMetricTtl()))
     for (const { name, value, weight, partitionable, valid } of metrics) {
       if (valid) {

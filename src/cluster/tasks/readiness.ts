@@ -1,4 +1,4 @@
-/** A peer is ready once its IPFS has responded. */
+/** Waits for the local IPFS node to respond, which a peer needs before it is ready. */
 import { errorText } from '../../component.ts'
 import type { PeerContext } from '../components.ts'
 import type { MetricsPublisher } from './metrics-publisher.ts'

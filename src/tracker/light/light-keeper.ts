@@ -1,9 +1,9 @@
 /**
- * Stores content that is pinned everywhere on a light peer: as much as fits, a few pins at a time. The cluster does not
- * rely on light peers, so a pin that is not stored is not an error.
+ * The keeper of a light peer. It stores as much of the content that is pinned everywhere as fits, a few pins at a time.
+ * The cluster does not rely on light peers, so failing to store a pin is not an error.
  *
- * There is no list of missing pins. The pinset is compared with the IPFS pins, and only recent pins and recent failures
- * are tracked.
+ * The keeper has no list of all missing pins. It finds them by comparing the pinset with the IPFS pins, and remembers
+ * only recent pins and recent failures.
  */
 import { CID } from 'multiformats/cid'
 import { abortWith, pauseFor } from '../../async/signals.ts'
@@ -33,13 +33,13 @@ export interface LightOptions {
   /** An attempt is abandoned if it receives no block for this long. @default 20_000 */
   readonly patience?: number | undefined
   /**
-   * Called before each block is fetched. Waits while the machine is needed for other work, and throws StorageFullError
-   * once enough copies are stored. If omitted, fetching is not throttled.
+   * Called before each block is fetched, to throttle fetching. The function should wait while the machine is needed for
+   * other work, and throw StorageFullError once enough copies are stored. If omitted, fetching is not throttled.
    */
   readonly pace?: PinProgressOptions['pace']
   /**
-   * Returns the bytes available for more copies, so that larger DAGs are not started. Requires `pace`. If omitted, a
-   * lack of space shows only during the download.
+   * Returns the bytes available for more copies, so that the peer does not start to fetch a DAG that cannot fit.
+   * Requires `pace`. If omitted, a lack of space is detected only during the download.
    */
   readonly room?: (() => Promise<number>) | undefined
   /**
@@ -53,15 +53,21 @@ export interface LightOptions {
 const isVoluntary = (pin: Pin): boolean => isEverywhere(pin) && pin.type !== 'meta-pin'
 
 /**
- * Number of new pins that are tried immediately instead of being queued, and the time in ms without a block after which
- * such a pin is queued too.
+ * Up to `maxQuickChecks` new pins at a time are tried immediately, in case their content is already local. If such an
+ * attempt gets no block for `quickTimeout` ms, the pin joins the normal queue.
  */
 const maxQuickChecks = 16
 const quickTimeout = 1000
-/** Interval in ms between full pinset scans after the retry list overflowed, and after a failed scan. */
+/**
+ * Delay in ms before the next full pinset scan: `rescanInterval` after the retry list overflowed, and `failedInterval`
+ * after a failed scan.
+ */
 const rescanInterval = 3_600_000
 const failedInterval = 60_000
-/** Maximum delay in ms between checks for local content. The cap matters if the machine slept during a check. */
+/**
+ * Maximum delay in ms between checks for local content. The delay grows with the duration of the last check, which can
+ * be very long if the machine slept during it.
+ */
 const maxDelay = 10_000
 /** Number of consecutive oversized pins after which storage counts as full. */
 const maxMisfits = 16
@@ -90,7 +96,10 @@ export class LightKeeper implements Keeper {
       >
     }
     & Pick<LightOptions, 'pace'>
-  /** New pins that have not been checked yet, and checked pins that must be fetched. */
+  /**
+   * `#fresh` holds new pins that have not been checked for local content. `#recent` holds checked pins that must be
+   * fetched.
+   */
   readonly #fresh = new FreshPins()
   readonly #recent = new FreshPins()
   readonly #later: RetryLater
@@ -145,7 +154,7 @@ export class LightKeeper implements Keeper {
     if (pin !== undefined && isVoluntary(pin)) this.#add(pin)
   }
 
-  /** Queues a voluntary pin. `after` is earlier work on the pin that must finish first. */
+  /** Queues an optional pin (see `isVoluntary`). `after` is earlier work on the pin that must finish first. */
   #add (pin: Pin, after?: Promise<void>): void {
     if (!this.#options.keepEverywhere) return
     const running = this.#running.get(pin.cid.toString())
@@ -187,7 +196,9 @@ export class LightKeeper implements Keeper {
     for (const key of this.#running.keys()) yield CID.parse(key)
   }
 
-  /** Retries pins that lacked space after an unpin, which may have freed some. */
+  /**
+   * Handles a completed pin or unpin. An unpin may have freed space, so pins that failed for lack of space are retried.
+   */
   ended (_cid: CID, result: 'pinned' | 'unpinned'): void {
     if (result === 'pinned') return
     this.#later.spaceFreed()
@@ -211,7 +222,7 @@ export class LightKeeper implements Keeper {
     }
   }
 
-  /** Pins locally added content immediately, ahead of the queue. */
+  /** Immediately pins new pins whose content is already stored locally, ahead of the queue. */
   async #pinLocalContent (signal: AbortSignal): Promise<void> {
     const { connector, clock } = this.#components
     while (!signal.aborted) {
@@ -238,7 +249,7 @@ export class LightKeeper implements Keeper {
     this.#waiting.wake()
   }
 
-  /** Attempts a pin unless an attempt is already running. Returns true if this call pinned it. */
+  /** Tries to pin a CID, unless an attempt is already running. Returns true if this call pinned it. */
   async #try (pin: Pin, patience: number, signal: AbortSignal): Promise<boolean> {
     const key = pin.cid.toString()
     if (this.#running.has(key)) return false
@@ -335,7 +346,9 @@ export class LightKeeper implements Keeper {
     }
   }
 
-  /** Yields the current version of each pin that is due for a retry. Recent pins always come first. */
+  /**
+   * Yields the current version of each pin that is due for a retry. Newly added pins are yielded ahead of the retries.
+   */
   async *#known (): AsyncGenerator<Candidate, void> {
     yield* this.#newest()
     for (const { cid } of this.#later.due()) {
@@ -345,7 +358,7 @@ export class LightKeeper implements Keeper {
     }
   }
 
-  /** Yields recent pins, except those that have already failed and are waiting for a retry. */
+  /** Yields newly added pins, except pins that have already failed and are waiting for a retry. */
   async *#newest (): AsyncGenerator<Candidate, void> {
     for (let cid = this.#recent.pop(); cid !== undefined; cid = this.#recent.pop()) {
       const pin = await this.#current(cid)
@@ -353,7 +366,7 @@ export class LightKeeper implements Keeper {
     }
   }
 
-  /** Returns the current pin from the pinset, if it is voluntary. */
+  /** Reads the pin from the pinset. Returns undefined unless it is optional for this peer (see `isVoluntary`). */
   async #current (cid: CID): Promise<Pin | undefined> {
     try {
       const pin = await this.#components.pinset.get(cid)
@@ -381,12 +394,12 @@ export class LightKeeper implements Keeper {
     }
   }
 
-  /** Returns true if the pin is neither held nor waiting for a retry. */
+  /** Returns true if the pin is neither stored in IPFS nor waiting for a retry. */
   #isMissing ({ cid, maxDepth }: Pin): boolean {
     return this.#held?.has(cidKey(cid), maxDepth) !== true && !this.#later.has(cid.toString())
   }
 
-  /** Unpins all previously stored voluntary pins. Never rejects. */
+  /** Unpins all content that this peer stored only because it is pinned everywhere. Never rejects. */
   async #release (signal: AbortSignal): Promise<void> {
     const { connector, pinset, log } = this.#components
     try {

@@ -1,6 +1,7 @@
 /**
- * Chooses which pins this peer stores within its storage budget. The size of every pin is determined before its content
- * is fetched. For a pin that does not fit, only the root is read, and nothing once the budget is used up.
+ * Chooses which pins this peer stores within its storage budget. These pins are the peer's "share". The size of a pin
+ * is read from its root block before the rest of its content is fetched. Once the budget is used up, root blocks are no
+ * longer fetched either.
  */
 import { CID } from 'multiformats/cid'
 import { pauseFor, withTimeout } from '../../async/signals.ts'
@@ -18,27 +19,35 @@ import { taskOf } from '../keeper.ts'
 import { RetryLater } from '../retry-later.ts'
 import { StorageShare } from './storage-share.ts'
 
-/** Number of ranked candidates held in memory, and number sized concurrently. */
+/**
+ * `batchSize` is the number of candidate pins held in memory. `concurrency` is the number of root blocks read at a time
+ * to determine pin sizes.
+ */
 const batchSize = 4096
 const concurrency = 8
 /** Timeout in ms for fetching a root block. */
 const rootTimeout = 30_000
 /** The budget counts as used up after this many consecutive pins do not fit. */
 const maxMisfits = 32
-/** Fraction of the budget that triggers a rescan if it is free after an eviction. */
+/** If more than this fraction of the budget is free after an eviction, the pinset is scanned again. */
 const worthwhile = 0.05
 /**
- * Time in ms for which new pins are collected. Otherwise the first of many would be fetched and then displaced by
- * better-ranked ones.
+ * Time in ms to collect new pins before handling them. Without this delay, the first pins of a burst would be fetched
+ * and then evicted by later pins with a better rank (see `rankFor`).
  */
 const gathering = 500
 /** Minimum time in ms between two full pinset scans. */
 const scanDelay = 1000
-/** Interval in ms between scans if more roots were unreachable than the retry list can hold. */
+/**
+ * Interval in ms between pinset scans when the retry list has overflowed with pins whose root blocks are unreachable.
+ */
 const overflowDelay = 3_600_000
 const never = 2 ** 31 - 1
 
-/** Returns true for an owed pin: one with explicit allocations, for which the cluster relies on this peer. */
+/**
+ * Returns true if the pin has explicit allocations. Such a pin is called "owed", because the cluster relies on this
+ * peer to store it.
+ */
 const isOwed = (pin: Pin): boolean => !isEverywhere(pin)
 
 interface Candidate {
@@ -57,11 +66,14 @@ class ShareKeeper implements Keeper {
   readonly #fresh = new FreshPins()
   readonly #later: RetryLater
   readonly #waiting: Wakeable
-  /** CIDs being sized. Removed pins are deleted from this set, because fetching a root can take long. */
+  /**
+   * CIDs whose size is being determined. Fetching a root block can take a long time, so a CID is deleted from this set
+   * if its pin is removed meanwhile.
+   */
   readonly #considered = new Set<string>()
-  /** Known minimum sizes of pins that are larger than their roots state. */
+  /** Minimum size in bytes, by CID, of pins that turned out larger than their root blocks state. */
   readonly #larger = new Map<string, number>()
-  /** No pin with this rank or a higher one fits. */
+  /** The rank (see `rankFor`) at which the budget is used up. Pins with this rank or a higher one do not fit. */
   #closedAt = Infinity
   /** True if some pin did not fit, and may fit once space is freed. */
   #hasMissed = false
@@ -78,8 +90,9 @@ class ShareKeeper implements Keeper {
   }
 
   /**
-   * Bytes that can still be allocated to this peer. Content pinned everywhere does not count, because it can be
-   * evicted. The value is 0 once an allocated pin did not fit and less than the average pin size is left.
+   * Bytes that can still be allocated to this peer. Space used by content that is pinned everywhere counts as free,
+   * because that content can be evicted. The value is 0 if an allocated pin did not fit and the space left is less than
+   * the average pin size.
    */
   get budgetLeft (): number {
     const left = this.#share.budget - this.#share.owed
@@ -135,7 +148,7 @@ class ShareKeeper implements Keeper {
     }
     const key = cid.toString()
     if (this.#share.has(key)) {
-      // The pin is no longer owed, so other pins may now outrank it.
+      // The pin is no longer explicitly allocated to this peer, so pins that did not fit may now take its space.
       if (this.#share.owes(key) && !isOwed(pin)) this.#reopen()
       this.#write(this.#share.owe(cid, isOwed(pin)))
       return 'pin'
@@ -157,10 +170,13 @@ class ShareKeeper implements Keeper {
     if (this.#share.has(key)) this.#release(key)
   }
 
-  /** Accounts for the bytes fetched so far. Drops the pin and returns false if it turns out not to fit. */
+  /**
+   * Updates a pin's size with the bytes fetched so far. If the pin no longer fits in the budget, drops it and returns
+   * false.
+   */
   takes (cid: CID, bytes: number): boolean {
     const key = cid.toString()
-    // A pin that has left the share is cleaned up elsewhere.
+    // Ignore a pin that is no longer in this peer's share. It is cleaned up elsewhere.
     if (!this.#share.has(key)) return true
     const gone = this.#share.inTheWayOf(key, bytes)
     for (const each of gone) this.#write(this.#share.remove(each))
@@ -205,7 +221,7 @@ class ShareKeeper implements Keeper {
     this.#reopen()
   }
 
-  /** Unpins evicted CIDs. They may return once space is freed. */
+  /** Queues unpins for evicted CIDs. They may be pinned again once space is freed. */
   #giveUp (keys: readonly string[]): void {
     if (keys.length > 0) this.#hasMissed = true
     for (const key of keys) this.#leave(CID.parse(key))
@@ -233,11 +249,15 @@ class ShareKeeper implements Keeper {
       ...this.#fresh.take().toSorted((a, b) => rank(a) - rank(b)),
       ...this.#later.due().map(({ cid }) => cid)
     ], signal)
-    // Rescan, because a skipped pin may be owed and outrank all others.
+    // `#consider` stopped early, so scan the pinset again: a skipped pin may be allocated to this peer, and would take
+    // precedence.
     if (missed >= maxMisfits) this.#rescan = true
   }
 
-  /** Sizes and places the pins in order. Returns the number of consecutive pins at the end that did not fit. */
+  /**
+   * Determines the size of each pin in order, and adds the pins that fit to the share. Returns how many pins in a row
+   * have failed to fit at the end, starting the count at `before`.
+   */
   async #consider (cids: readonly CID[], signal: AbortSignal, before = 0): Promise<number> {
     let missed = before
     for (let at = 0; at < cids.length && missed < maxMisfits; at += concurrency) {
@@ -250,7 +270,7 @@ class ShareKeeper implements Keeper {
         const gone = await this.#share.place(found.pin.cid, found.size, isOwed(found.pin))
         if (gone === undefined) {
           this.#hasMissed = true
-          // A pin larger than the whole budget does not indicate how much space is left.
+          // Do not count a pin larger than the whole budget, because it says nothing about how much space is left.
           if (found.size <= this.#share.budget) missed++
           if (isOwed(found.pin)) {
             this.#owesMore = true
@@ -260,7 +280,7 @@ class ShareKeeper implements Keeper {
         }
         missed = 0
         this.#giveUp(gone)
-        // A small pin evicted a large one, so others may fit too.
+        // The eviction freed much more space than the new pin needs, so scan for other pins that fit now.
         if (gone.length > 0 && this.#share.budget - this.#share.used > this.#share.budget * worthwhile) {
           this.#rescan = true
         }
@@ -275,8 +295,8 @@ class ShareKeeper implements Keeper {
   }
 
   /**
-   * The pin from the pinset, and the size that its root block states. Undefined if the pin is not wanted, or the root
-   * cannot be fetched.
+   * Returns the pin and the size that its root block states. Returns undefined if this peer should not store the pin,
+   * or if the root block cannot be fetched.
    */
   async #sized (cid: CID, signal: AbortSignal): Promise<{ readonly pin: Pin, readonly size: number } | undefined> {
     const key = cid.toString()
@@ -305,7 +325,8 @@ class ShareKeeper implements Keeper {
   }
 
   /**
-   * Considers all pins outside the share in rank order until none fits. Then unpins local content outside the share.
+   * Tries to add the pins that are not yet in this peer's share, best rank first, until the budget is used up. Then
+   * unpins local content that is not in the share.
    */
   async #scan (signal: AbortSignal): Promise<void> {
     const held = await listIpfs(this.#components.connector, { signal })
@@ -332,14 +353,17 @@ class ShareKeeper implements Keeper {
       const key = pin.cid.toString()
       if (this.#share.has(key) || !this.#isWanted(pin)) continue
       if (isOwed(pin)) {
-        // The scan stopped before it reached this pin.
+        // Report the pin as refused, because the budget was used up before the scan reached it.
         if (missed >= maxMisfits && this.#owesMore && !this.#fresh.has(key)) this.#components.refuse(pin)
       } else if (held.includes(cidKey(pin.cid))) this.#leave(pin.cid)
     }
     this.#components.log.info('this peer keeps %d of %d bytes', this.#share.used, this.#share.budget)
   }
 
-  /** Removes unwanted pins from the share, because the pinset may have changed while the tracker was stopped. */
+  /**
+   * Removes pins from the share that this peer should no longer store. The pinset may have changed while the tracker
+   * was stopped.
+   */
   async #check (signal: AbortSignal): Promise<void> {
     for (const key of this.#share.keys()) {
       signal.throwIfAborted()
@@ -348,7 +372,9 @@ class ShareKeeper implements Keeper {
     }
   }
 
-  /** Returns the batch of candidates with the lowest ranks above `last`. */
+  /**
+   * Returns the next batch of candidate pins in order of preference (see `rankFor`), starting after the rank `last`.
+   */
   async #best (last: number, options: AbortOptions): Promise<readonly Candidate[]> {
     let best: Candidate[] = []
     let limit = Infinity

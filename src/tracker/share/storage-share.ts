@@ -1,7 +1,9 @@
 /**
- * Tracks which pins a peer with a storage budget stores, and their sizes. Owed pins (those allocated to this peer) come
- * first, because the cluster relies on them. Within each kind, pins are ranked by a hash of peer ID and CID (rendezvous
- * hashing). Peers with the same pinset therefore store different shares, and each peer's share is deterministic.
+ * Tracks the "share" of a peer with a storage budget: the pins that it stores, and their sizes. Pins that are
+ * explicitly allocated to this peer ("owed" pins) take precedence over pins that are pinned everywhere, because the
+ * cluster relies on this peer for them. Within each group, pins are ordered by their "rank", a hash of the peer ID and
+ * the CID (rendezvous hashing). Peers with the same pinset therefore store different shares, and each peer's share is
+ * deterministic.
  */
 import type { PeerId } from '@libp2p/interface'
 import { blake2b } from '@noble/hashes/blake2.js'
@@ -16,10 +18,13 @@ const prefix = '/storage-share/'
 const encoder = new TextEncoder()
 const decoder = new TextDecoder()
 
-/** Number of heap entries allowed beyond twice the number of stored pins. */
+/** The heap is compacted when its size exceeds twice the number of stored pins plus this number. */
 const spareEntries = 1024
 
-/** Returns a function that gives a CID's 48-bit rank for this peer. Lower ranks are preferred. */
+/**
+ * Returns a function that computes a CID's rank: a 48-bit hash of the peer ID and the CID. Pins with lower ranks are
+ * stored first.
+ */
 export function rankFor (peer: PeerId): (cid: CID) => number {
   const own = blake2b.create({ dkLen: 8 }).update(peerIdToBytes(peer))
   return (cid) => {
@@ -28,7 +33,7 @@ export function rankFor (peer: PeerId): (cid: CID) => number {
   }
 }
 
-/** Added to the rank of pins that are not owed, so that they sort last. */
+/** Offset added to the rank of pins that are not explicitly allocated to this peer, so that they sort last. */
 const last = 2 ** 48
 
 interface Kept {
@@ -58,7 +63,7 @@ export class StorageShare {
   get used (): number {
     return this.#used
   }
-  /** Total bytes of the owed pins in the share. */
+  /** Total bytes of the pins in the share that are explicitly allocated to this peer. */
   get owed (): number {
     return this.#owed
   }
@@ -69,7 +74,10 @@ export class StorageShare {
     return this.#used / Math.max(1, this.#kept.size)
   }
 
-  /** Number of heap entries in memory. Bounded by the number of stored pins, regardless of churn. */
+  /**
+   * Number of entries in the eviction heap. It stays proportional to the number of stored pins, however often pins are
+   * added and removed.
+   */
   get remembered (): number {
     return this.#worst.size
   }
@@ -119,8 +127,8 @@ export class StorageShare {
   }
 
   /**
-   * Adds a pin, and returns the CID strings evicted for it. Returns undefined and changes nothing if better-ranked pins
-   * need the space.
+   * Adds a pin, and returns the CID strings that were evicted to make space for it. If the pin does not fit without
+   * evicting pins that take precedence, changes nothing and returns undefined.
    */
   async place (cid: CID, size: number, owed = false): Promise<readonly string[] | undefined> {
     const key = cid.toString()
@@ -139,8 +147,8 @@ export class StorageShare {
   }
 
   /**
-   * Returns the worse-ranked CIDs that must be evicted for this pin to grow to `size`. Returns none if that would not
-   * be enough.
+   * Returns the lower-priority CIDs that must be evicted so that this pin can grow to `size` bytes. Returns an empty
+   * list if evicting them would not free enough space.
    */
   inTheWayOf (key: string, size: number): readonly string[] {
     const kept = this.#kept.get(key)
@@ -148,8 +156,9 @@ export class StorageShare {
   }
 
   /**
-   * Pops worse-ranked pins off the heap, worst first, until `size` bytes are free. Returns undefined if they are not
-   * enough. Owed pins are never evicted, because this peer may have the only copy.
+   * Pops pins with a worse rank than `rank` off the heap, worst first, until `size` bytes would be free, and returns
+   * their CIDs. Returns undefined if that cannot free enough space. Pins that are explicitly allocated to this peer are
+   * never evicted, because this peer may have the only copy.
    */
   #after (rank: number, size: number): readonly string[] | undefined {
     if (size > this.#budget) return undefined
@@ -170,7 +179,7 @@ export class StorageShare {
     return gone.map((each) => each.key)
   }
 
-  /** Sets whether a pin in the share is owed. */
+  /** Sets whether a pin in the share is explicitly allocated to this peer. */
   async owe (cid: CID, owed: boolean): Promise<void> {
     const key = cid.toString()
     const kept = this.#kept.get(key)
@@ -210,7 +219,7 @@ export class StorageShare {
     this.#worst.push({ key, rank })
     this.#used += size
     if (isOwed({ rank })) this.#owed += size
-    // Compact the heap, or the stale entries of unpinned CIDs would accumulate below the live ones.
+    // Compact the heap. Entries of unpinned CIDs are dropped only when they reach the top, so they would accumulate.
     if (this.#worst.size > 2 * this.#kept.size + spareEntries) {
       this.#worst.keep([...this.#kept].map(([each, kept]) => ({ key: each, rank: kept.rank })))
     }
