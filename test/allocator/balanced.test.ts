@@ -43,7 +43,7 @@ describe('balanced allocator', () => {
     expect(order(requestOf(hosts))).toEqual(names(3, 2, 4, 5, 1))
   })
 
-  it('orders groups of the same weight by value', () => {
+  it('orders groups of the same weight by their tag value', () => {
     expect(order(requestOf([{ number: 1, region: 'b', free: 7n }, { number: 2, region: 'a', free: 7n }]))).toEqual(
       names(2, 1)
     )
@@ -58,7 +58,7 @@ describe('balanced allocator', () => {
     expect(order(requestOf(hosts))[0]).toBe(String(testPeer(3)))
   })
 
-  it('puts preferred peers first, sorted among themselves', () => {
+  it('puts preferred peers first, and sorts them by free space', () => {
     const hosts = [1, 2, 3, 4].map((number) => ({ number, region: 'eu', free: BigInt(number) }))
     expect(order(requestOf(hosts, { priority: [testPeer(1), testPeer(2)] }))).toEqual(names(2, 1, 4, 3))
   })

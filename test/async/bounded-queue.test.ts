@@ -39,7 +39,7 @@ it('Channel releases a blocked writer when the reader stops', async () => {
   expect(channel.ended).toBe(true)
 })
 
-it('batches groups the items that arrive while the consumer is busy, up to the limit', async () => {
+it('batches() groups the items that arrive while the consumer is busy, up to the limit', async () => {
   let given = 0
   const source = async function* (): AsyncGenerator<number> {
     for (let index = 0; index < 100; index++) {
@@ -61,7 +61,7 @@ it('batches groups the items that arrive while the consumer is busy, up to the l
   expect(Math.max(...groups)).toBe(8)
 })
 
-it('batches yields the items before an error, and closes the source on early exit', async () => {
+it('batches() yields the items that precede an error, and closes the source on early exit', async () => {
   const failing = async function* (): AsyncGenerator<number> {
     yield 1
     throw new Error('broken')
@@ -84,7 +84,7 @@ it('batches yields the items before an error, and closes the source on early exi
   expect(await collect(batches(each<number>([]), () => 1, 2))).toEqual([])
 })
 
-it('batches does not block an exiting consumer while the source is idle', async () => {
+it('batches() lets the consumer exit while the source is waiting for its next item', async () => {
   const channel = new Channel<number>(10)
   await channel.push(1)
   await expect((async () => {

@@ -44,7 +44,7 @@ describe('mapConcurrently', () => {
     ])
   })
 
-  it('yields outcomes in completion order on request', async () => {
+  it('yields outcomes in completion order if that order is requested', async () => {
     const { run, end } = work()
     const found: string[] = []
     const all = (async () => {

@@ -29,7 +29,7 @@ function counted (): { readonly controller: AbortController, readonly listeners:
 
 const never = async (): Promise<never> => await new Promise<never>(() => {})
 
-it('leaks no listeners on a long-lived signal and no timers after repeated use', async () => {
+it('leaves no timers and no listeners on a long-lived signal after repeated use', async () => {
   const { controller, listeners } = counted()
   const { signal } = controller
   const clock = new ManualClock()

@@ -1,4 +1,4 @@
-/** Stores failed seeds in a file next to this one, so that later runs try them first. */
+/** Stores failed seeds in failed-seeds.json, so that later runs try them first. */
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Suite } from './options.ts'

@@ -29,7 +29,7 @@ describe('the ledger', () => {
     for (const value of ['1', undefined]) expect(doubtful.judge('x', value)).toBeUndefined()
   })
 
-  it('requires a pin that was made after every unpin', () => {
+  it('reports a missing pin if it was made after every unpin of its CID', () => {
     const ledger = new Ledger()
     acknowledged(ledger, 'a', 'x', '1')
     acknowledged(ledger, 'b', 'x', undefined)
@@ -40,7 +40,7 @@ describe('the ledger', () => {
     expect(ledger.judge('x', '2')).toBeUndefined()
   })
 
-  it('reports a pin that reappears after a peer that had seen it unpinned it', () => {
+  it('reports a pin that reappears after being unpinned by a peer that had seen it', () => {
     const ledger = new Ledger()
     acknowledged(ledger, 'a', 'x', '1')
     acknowledged(ledger, 'a', 'x', undefined)
@@ -67,7 +67,7 @@ describe('the ledger', () => {
     for (const value of ['1', '2']) expect(apart.judge('x', value)).toBeUndefined()
   })
 
-  it('accepts an older pin that reappears because a later one may have been unpinned', () => {
+  it('accepts an older pin if the newer pin may have been unpinned', () => {
     const ledger = new Ledger()
     acknowledged(ledger, 'a', 'x', '1')
     read(ledger, 'b', 'x', '1')
@@ -92,7 +92,7 @@ describe('the ledger', () => {
     expect(ledger.judge('x', undefined)).toMatch(/is missing/)
   })
 
-  it('reports a peer that loses a pin it has returned or acknowledged', () => {
+  it('reports a peer that loses a pin after returning or acknowledging it', () => {
     const ledger = new Ledger()
     acknowledged(ledger, 'a', 'x', '1')
     expect(read(ledger, 'b', 'x', undefined)).toBeUndefined()

@@ -1,13 +1,14 @@
 /**
- * Records every operation requested of a cluster, and checks reads against the acknowledged operations. Each CID is a
- * register. An operation is known to follow everything that its peer had acknowledged or returned before. These rules
- * hold for every add-wins set with priorities:
- * - A pin never wins over a later one, unless the later one may have been unpinned.
- * - A pin that a peer had seen when it acknowledged an unpin never reappears.
- * - An acknowledged pin or a later one is present, unless an unpin may have removed it.
+ * Records every operation requested of a cluster, and checks reads against the acknowledged operations. Each CID is
+ * treated as a register that holds one value. An operation counts as later than all operations that its peer had
+ * already acknowledged or returned in a read. The ledger checks these rules, which hold for every add-wins set with
+ * priorities:
+ * - A pin never wins over a later pin, unless the later pin may have been unpinned.
+ * - Once a peer has seen a pin and acknowledged an unpin of its CID, that pin never reappears.
+ * - An acknowledged pin, or a later pin of its CID, is present unless an unpin may have removed it.
  */
 
-/** A pin writes `value`; an unpin has none. */
+/** A pin or an unpin. A pin writes `value`; for an unpin, `value` is undefined. */
 export interface Operation {
   readonly id: number
   readonly peer: string
@@ -20,7 +21,7 @@ export interface Operation {
   state: 'open' | 'acknowledged' | 'doubtful' | 'refused'
   /** The operations that the peer had certainly merged when this one was requested. */
   readonly seen: ReadonlySet<number>
-  /** The transitive closure of `seen`, as a bit set. */
+  /** The IDs of all operations that precede this one, directly or indirectly, as a bit set. */
   readonly past: bigint
   readonly begun: number
   ended: number | undefined
@@ -35,7 +36,10 @@ export class Ledger {
   readonly operations: Operation[] = []
   readonly #byValue = new Map<string, Operation>()
   readonly #byCid = new Map<string, Operation[]>()
-  /** The operations that each peer has certainly merged. `mark` is the write position of its store at that time. */
+  /**
+   * The operations that each peer has certainly merged. `mark` is the number of writes that the peer's store had
+   * completed at the merge.
+   */
   readonly #known = new Map<string, Knowledge[]>()
   #time = 0
 
@@ -80,8 +84,8 @@ export class Ledger {
   }
 
   /**
-   * Records that the peer lost its writes after `mark`. It no longer knows those operations, and its own become
-   * doubtful.
+   * Records that the peer lost its writes after position `mark`. The peer no longer knows the operations in those
+   * writes, and any of them that it had acknowledged itself become `doubtful`.
    */
   lose (peer: string, mark: number): void {
     const known = this.#knowledge(peer)
@@ -106,7 +110,8 @@ export class Ledger {
   }
 
   /**
-   * Returns the rule that this value violates, if any, given that the operations matching `merged` have been merged.
+   * Checks a value that was read for a CID, and returns the rule that it violates, if any. `merged` selects the
+   * operations that the reader is known to have merged.
    */
   judge (
     cid: string,
@@ -140,7 +145,10 @@ export class Ledger {
     return [...cids].flatMap((cid) => this.judge(cid, pinset.get(cid)) ?? [])
   }
 
-  /** Returns true if some unpin of the CID had not completed before the pin was requested. */
+  /**
+   * Returns true if an unpin of the CID may have taken effect after the pin, because it had not completed when the pin
+   * was requested.
+   */
   #mayBeUnpinned (pin: Operation): boolean {
     return this.#of(pin.cid).some((operation) =>
       operation.value === undefined && operation.state !== 'refused' && !isOver(operation, pin.begun)

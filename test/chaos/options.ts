@@ -9,7 +9,7 @@ export interface ChaosOptions {
   readonly suites: readonly Suite[]
   /** Runs only this seed. */
   readonly seed: number | undefined
-  /** The first seed to run after the previously failed ones. */
+  /** The first new seed to run. Seeds that failed earlier run before it. */
   readonly from: number
   /** Keeps starting new seeds until this many minutes have passed. */
   readonly minutes: number | undefined

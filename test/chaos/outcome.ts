@@ -1,4 +1,4 @@
-/** The result of running one seed in either suite. */
+/** The result of running one seed, in simulation or with real processes. */
 export interface Outcome {
   /** The detected failures. Empty if the seed passed. */
   readonly failures: readonly string[]

@@ -76,7 +76,8 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
   })
 }
 
-// Simulated timers do not keep the process alive. An unhandled error counts as a failure of its seed, and ends the run.
+// Keep the process alive with a real timer, because simulated timers do not. An unhandled error counts as a failure of
+// its seed, and ends the run.
 const alive = setInterval(() => {}, 60_000)
 try {
   process.exitCode = await main()

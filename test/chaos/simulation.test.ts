@@ -1,4 +1,4 @@
-/** The short form of `npm run test:chaos`: a few seeds of the simulation. */
+/** Runs a few seeds of the simulation that `npm run test:chaos` runs in full. */
 import { describe, expect, it } from 'vitest'
 import { simulate } from './simulation/simulation.ts'
 

@@ -17,7 +17,9 @@ const old = [1, 2, 3].map((number) =>
   pinWith(testCid(number), { name: `old ${number}`, replicationFactorMin: 1, replicationFactorMax: 1 })
 ).map((pin) => ({ ...pin, allocations: [testPeer(77)] }))
 
-/** Starts two peers. The second has left a cluster with three pins, which its IPFS still holds. */
+/**
+ * Starts two peers. The second peer has left another cluster, and its IPFS node still holds that cluster's three pins.
+ */
 async function afterJoining (choice?: FormerChoice) {
   const cluster = new TestCluster()
   const store = new MemoryStore()
@@ -49,7 +51,7 @@ const texts = (numbers: readonly number[]): readonly string[] =>
   numbers.map((number) => testCid(number).toString()).toSorted()
 
 describe('pins of a former cluster', () => {
-  test('opens nothing if no former pins are stored', async () => {
+  test('openFormerPins returns undefined if no former pins are stored', async () => {
     expect(
       await openFormerPins({
         store: new MemoryStore(),
@@ -60,7 +62,7 @@ describe('pins of a former cluster', () => {
     ).toBeUndefined()
   })
 
-  test('keeps the content pinned until the user decides, even if the new cluster unpins or moves it', async () => {
+  test('the content stays pinned until the user chooses keep or drop, even if the new cluster unpins or moves it', async () => {
     const { cluster, store, first, second, held } = await afterJoining()
     expect(second.peer.pinCount()).toBe(0)
     await first.peer.pin(testCid(1))
@@ -78,7 +80,7 @@ describe('pins of a former cluster', () => {
     expect(await collect(formerPins(store))).toHaveLength(3)
   })
 
-  test('keep adds them to the new cluster without overwriting its pins', async () => {
+  test('choosing "keep" adds the former pins to the new cluster without overwriting its existing pins', async () => {
     const { cluster, store, first, second, held } = await afterJoining('keep')
     await first.peer.pin(testCid(3), { name: 'new 3' })
     await cluster.until(async () => {
@@ -89,7 +91,7 @@ describe('pins of a former cluster', () => {
     expect(await held()).toEqual(texts([1, 2, 3]))
   })
 
-  test('keep adds them to an empty cluster even if the clock is set back', async () => {
+  test('choosing "keep" adds the former pins to an empty cluster even if the clock is set back', async () => {
     const { cluster, store, first } = await afterJoining('keep')
     await cluster.clock.advance(5_000)
     const { now } = cluster.clock
@@ -100,7 +102,7 @@ describe('pins of a former cluster', () => {
     }, 300_000)
   })
 
-  test('drop unpins them unless the new cluster allocates them to this peer', async () => {
+  test('choosing "drop" unpins the former pins unless the new cluster allocates them to this peer', async () => {
     const { cluster, store, first, held } = await afterJoining('drop')
     await first.peer.pin(testCid(2))
     await cluster.until(async () => {

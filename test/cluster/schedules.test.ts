@@ -45,7 +45,8 @@ it.each([1, 2, 3, 4, 5, 6])('all peers converge and hold their allocated pins (s
       )
       expect((await collect(connector.pins())).map(({ cid }) => cid.toString()).toSorted()).toEqual(mine.toSorted())
     }
-    // Allocations may exceed the maximum, because holders that were unreachable when a pin changed are not dropped.
+    // Check only the minimum. Allocations may exceed the maximum, because holders that were unreachable when a pin
+    // changed are not dropped.
     for (const { allocations, replicationFactorMin } of first) {
       expect(allocations.length).toBeGreaterThanOrEqual(replicationFactorMin)
     }

@@ -136,7 +136,7 @@ export class TestCluster {
         return await check()
       } catch (error) {
         if (this.clock.now() >= end) throw error
-        // Hashing and similar work takes real time.
+        // Wait a moment in real time, because hashing and similar work is not driven by the simulated clock.
         await new Promise((resolve) => {
           setTimeout(resolve, 1)
         })

@@ -58,7 +58,7 @@ describe('disk informer', () => {
     }])
   })
 
-  it('caps the free space at the remaining storage budget, and is invalid once that is used up', async () => {
+  it('caps the free space at the remaining storage budget, and reports an invalid metric once the budget is used up', async () => {
     const told = async (left: number, metricType: 'freespace' | 'reposize') => {
       const [metric] = await diskInformer({ connector: disk(40n, 100n), budgetLeft: () => left }, { metricType })
         .metrics()
@@ -118,7 +118,7 @@ describe('pin queue informer', () => {
     return [metric?.value, metric?.weight]
   }
 
-  it('buckets the queue length for the weight, rounding toward zero', async () => {
+  it('derives the weight from the queue length divided by the bucket size, rounded toward zero', async () => {
     expect(await weights(9, 10)).toEqual(['9', 0n])
     expect(await weights(25, 10)).toEqual(['25', -2n])
   })

@@ -55,7 +55,7 @@ it("rejects metrics sent in another peer's name and disconnects the sender", asy
   expect(self.connectedPeers()).toHaveLength(1)
 })
 
-it('ignores a replayed ping, so it neither revives a peer nor marks a live one as offline', async () => {
+it('ignores a replayed ping, which neither makes an offline peer look live nor a live peer look offline', async () => {
   const { clock, send, nowNs, alive, monitor, warnings } = await open()
   const old = testMetric('ping', testPeer(3), { expire: nowNs() + 30n * second })
   await send('honest', old)
@@ -111,7 +111,7 @@ it('stays within its limits when flooded with fake peers, and still admits conne
       store.add(testMetric(name, testPeer(number), { value: 'x'.repeat(300) }), now)
     }
   }
-  // Peers already in the store cannot exceed the total limit together.
+  // Try to exceed the total size limit through peers that are already in the store.
   for (let number = 0; number < 1000; number++) {
     for (let times = 0; times < 5; times++) {
       store.add(testMetric('ping', testPeer(number), { value: String(times).padEnd(300) }), now)
@@ -131,7 +131,7 @@ it('stays within its limits when flooded with fake peers, and still admits conne
   expect(alive).toContain(newcomer.toString())
 })
 
-it('rate-limits the log and keeps 1000 alerts when thousands of fake peers expire', async () => {
+it('rate-limits the log and keeps only 1000 alerts when the pings of thousands of fake peers expire', async () => {
   const { clock, monitor, infos, nowNs } = await open()
   for (let number = 1000; number < 3000; number++) {
     monitor.log(testMetric('ping', testPeer(number), { expire: nowNs() + second }))
@@ -145,7 +145,7 @@ it('rate-limits the log and keeps 1000 alerts when thousands of fake peers expir
   expect(infos.at(-1)?.at(-1)).toBe('(1980 lines of this kind were left out)')
 })
 
-it('limits the total number of metric names, but allows each peer eight', () => {
+it('limits the total number of metric names, but always allows eight names per peer', () => {
   const now = Date.UTC(2026, 10, 25)
   const store = new MetricStore({ names: 100 })
   for (let number = 0; number < 50; number++) {

@@ -19,7 +19,7 @@ it('detects two processes that keep pinging under one identity', () => {
   expect(instances.doubled(400 * second)).toEqual([])
 })
 
-it('does not mistake restarts for a duplicate, even with late pings from the old process', () => {
+it('does not mistake restarts for a duplicate identity, even with late pings from the old process', () => {
   const instances = new Instances()
   recordPings(instances, [
     [0, 'a'],
@@ -40,7 +40,7 @@ it('does not mistake restarts for a duplicate, even with late pings from the old
   expect(instances.doubled(300 * second)).toEqual([])
 })
 
-it('does not mistake a restart for a duplicate after the clock was set back', () => {
+it('does not mistake a restart for a duplicate identity after the clock was set back', () => {
   const instances = new Instances()
   recordPings(instances, [[0, 'a'], [7000, 'a']])
   instances.restart()
@@ -48,7 +48,7 @@ it('does not mistake a restart for a duplicate after the clock was set back', ()
   expect(instances.doubled(3700 * second)).toEqual([])
 })
 
-it('tracks peers separately and bounds their number', () => {
+it('tracks each peer separately, and limits the number of tracked peers', () => {
   const instances = new Instances()
   for (const at of [0, 20, 40]) {
     instances.record(one, 'a', at * second)

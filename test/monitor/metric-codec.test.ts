@@ -68,7 +68,7 @@ describe('pubsub messages from the Go implementation', () => {
       expect(message.message_id_hex).toHaveLength(48)
     })
 
-    it(`${name}: is signed without its signature and key fields`, async () => {
+    it(`${name}: the signed bytes exclude the signature and key fields`, async () => {
       const signature = fromHex(message.message_hex.slice(-128))
       const signed = fromHex(message.signed_bytes_hex)
       expect(message.signed_bytes_hex).toBe(

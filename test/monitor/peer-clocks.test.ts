@@ -6,8 +6,8 @@ const minute = 60_000
 const at = (ms: number): bigint => BigInt(ms) * 1_000_000n
 
 /**
- * Records pings every `interval` ms from a peer whose clock is `ahead`, each with a TTL of two intervals. Returns the
- * time after the last one.
+ * Records a ping every `interval` ms from a peer whose clock is `ahead` ms ahead. Each ping has a TTL of two intervals.
+ * Returns the time one interval after the last ping.
  */
 function ping (
   clocks: PeerClocks,
@@ -50,7 +50,7 @@ it('never overestimates how far a clock is behind when pings are lost or extra p
   expect(aheadIn(clocks, 61_000)?.[0]).toBeLessThanOrEqual(30_000)
 })
 
-it('returns undefined after startup or a local clock jump until a ping arrives or a minute passes', () => {
+it('after startup or a local clock jump, returns undefined until a ping arrives or a minute passes', () => {
   const clocks = new PeerClocks(0)
   expect(clocks.all(59_000)).toBeUndefined()
   expect(clocks.all(61_000)).toEqual([])
@@ -61,7 +61,7 @@ it('returns undefined after startup or a local clock jump until a ping arrives o
   expect(aheadIn(clocks, now + 7 * minute)).toEqual([-5 * minute])
 })
 
-it('forgets silent peers and bounds the number of peers', () => {
+it('forgets peers that stop pinging, and limits the number of tracked peers', () => {
   const clocks = new PeerClocks(0)
   const now = ping(clocks, 1, { ahead: 0, interval: 15_000 })
   expect(clocks.all(now + 16 * minute)).toEqual([])

@@ -77,7 +77,7 @@ async function pinging () {
   }
 }
 
-it.each([25, 600])('alerts only for a lost peer after a suspension or clock jump of %i s', async (seconds) => {
+it.each([25, 600])('after a suspension or clock jump of %i s, raises an alert only for the peer that stopped pinging', async (seconds) => {
   const { monitor, dead, present, setAhead, pass } = await pinging()
   await pass(15)
   setAhead(seconds * 1000)
@@ -117,7 +117,7 @@ describe('metric store', () => {
     expect([2, 3].map((number) => store.add(testMetric('a', testPeer(number)), now))).toEqual([true, false])
   })
 
-  it('evicts an expired peer to admit a new one', () => {
+  it('evicts a peer whose metrics have expired to make space for a new peer', () => {
     const store = new MetricStore({ peers: 2 })
     store.add(testMetric('a', testPeer(1), { expire: 1n }), now)
     store.add(testMetric('a', testPeer(2)), now)

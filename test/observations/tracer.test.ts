@@ -45,7 +45,7 @@ it('traces async and synchronous work, and records and rethrows errors', async (
   ])
 })
 
-it('only runs the work if there is no tracer', async () => {
+it('runs the work directly if there is no tracer', async () => {
   expect([await traced(undefined, 'x', {}, async () => 1), tracedNow(undefined, 'x', {}, () => 2)]).toEqual([1, 2])
   const source = numbers(1)
   expect(tracedEach(undefined, 'x', {}, () => source)).toBe(source)
@@ -83,7 +83,7 @@ it('traces an async iterable until it ends, fails or is abandoned', async () => 
   expect(tracer.spans).toHaveLength(3)
 })
 
-it('names a request span host:path:METHOD, records the status but not the query, and ends it with the last byte', async () => {
+it('names a request span host:path:METHOD, records the status but not the query, and ends the span after the last response byte', async () => {
   const tracer = new RecordingTracer()
   let body: Body | undefined = 'text'
   let status = 200
@@ -152,7 +152,7 @@ it('links IPFS requests to the pinset change that caused them', async () => {
   expect(tracer.spans.every(({ ended }) => ended === 1)).toBe(true)
 })
 
-it('keeps the span contexts of a bounded number of changes', () => {
+it('limits the number of span contexts that it keeps for pinset changes', () => {
   const tracer = new RecordingTracer()
   const places = new ChangeContexts(tracer)
   tracedNow(tracer, 'change', {}, () => {

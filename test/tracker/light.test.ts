@@ -1,6 +1,6 @@
 /**
- * Tests the tracker of a light peer, which stores as much as it can of the content pinned everywhere, and reports the
- * rest as `remote`.
+ * Tests the tracker of a light peer. It stores as much as it can of the content that is pinned everywhere, and reports
+ * `remote` for the content that it does not store.
  */
 import type { PeerId } from '@libp2p/interface'
 import fc from 'fast-check'
@@ -70,7 +70,7 @@ const statuses = async (tracker: PinTracker, filter = ''): Promise<readonly stri
   (await collect(tracker.statusAll(parseStatusFilter(filter)))).map(({ status }) => status)
 
 describe('content pinned everywhere, on a light peer', () => {
-  it('reports remote until the content is held, and then pinned', async () => {
+  it('reports "remote" until the content is stored, and then "pinned"', async () => {
     const { tracker, connector, track, has, pinCalls } = await setup()
     const held = Promise.withResolvers<void>()
     connector.before('pin', () => held.promise)
@@ -100,7 +100,7 @@ describe('content pinned everywhere, on a light peer', () => {
     expect(reported).toEqual(['pinned'])
   })
 
-  it('reports remote instead of an error if the fetch fails, and retries later or on recovery', async () => {
+  it('reports "remote" instead of an error if the fetch fails, and retries later or on recovery', async () => {
     const { tracker, connector, clock, track, has, pinCalls } = await setup()
     connector.fail('pin', new Error('block was not found'))
     track(everywhere(1))
@@ -126,7 +126,7 @@ describe('content pinned everywhere, on a light peer', () => {
     await has(1, 'pinned')
   })
 
-  it('calls pace before each block is fetched', async () => {
+  it('calls the "pace" option before each block is fetched', async () => {
     const pace = vi.fn(async () => {})
     const { connector, track, has } = await setup({ pace })
     connector.before('pin', async (_cid, options) => {
@@ -184,7 +184,7 @@ describe('content pinned everywhere, on a light peer', () => {
     expect(fetched).toBeLessThan(max)
   })
 
-  it('retries on schedule after a slow failure, without other activity', async () => {
+  it('retries on schedule after a fetch that took long to fail, even if nothing else happens', async () => {
     const { connector, clock, track, has, pinCalls } = await setup()
     connector.before('pin', async () => {
       await clock.sleep(5000)
@@ -201,7 +201,7 @@ describe('content pinned everywhere, on a light peer', () => {
     await has(1, 'pinned')
   })
 
-  it('fetches the pin even if the machine slept during the local check', async () => {
+  it('fetches a pin even if the machine slept while the peer was checking for local content', async () => {
     const { connector, clock, track, has } = await setup()
     connector.before('blockGet', async () => {
       await clock.sleep(28_800_000)
@@ -250,7 +250,7 @@ describe('content pinned everywhere, on a light peer', () => {
     await has(1, 'pinned')
   })
 
-  it('retries immediately when the peer reconnects after a long time alone', async () => {
+  it('retries immediately when the peer reconnects after a long time without connections', async () => {
     let connect = (): void => {}
     const transport = {
       connectedPeers: () => [testPeer(2)],
@@ -331,7 +331,7 @@ describe('content pinned everywhere, on a light peer', () => {
     await has(1, 'remote')
   })
 
-  it('pins local content without waiting for other fetches', async () => {
+  it('pins content that is already stored locally without waiting for other fetches', async () => {
     const { connector, track, has } = await setup({ concurrency: 1 })
     const block = await rawBlock('added in this tab')
     connector.addBlock(block)
@@ -347,7 +347,7 @@ describe('content pinned everywhere, on a light peer', () => {
     await has(1, 'remote')
   })
 
-  it('reports remote if the store does not respond', async () => {
+  it('reports "remote" if requests to the store fail', async () => {
     const { tracker, connector, track } = await setup()
     connector.fail('pin', new Error('no store'))
     connector.fail('pinStatus', new Error('no store'))
@@ -428,7 +428,7 @@ describe('content pinned everywhere, on a light peer', () => {
     expect(await collect(connector.pins())).toEqual([])
   })
 
-  it('handles a pin that switches between everywhere and explicit allocations', async () => {
+  it('handles a pin that changes between being pinned everywhere and having explicit allocations', async () => {
     const { connector, track, has } = await setup()
     track(allocated(1))
     await has(1, 'pinned')
@@ -467,7 +467,7 @@ describe('content pinned everywhere, on a light peer', () => {
     await vi.waitFor(async () => {
       expect((await statuses(tracker, 'pinned')).length).toBe(12_000)
     }, { timeout: 20_000, interval: 200 })
-    // A pin that arrived during the scan may have been attempted twice, but is stored once.
+    // Allow some extra calls, because a pin that arrived during the scan may have been attempted twice.
     expect(pinCalls()).toBeLessThan(12_100)
   }, 30_000)
 })
@@ -491,7 +491,7 @@ it('a light peer skips a pin that was removed while others were being fetched', 
 })
 
 describe('with keepEverywhere off', () => {
-  it('stores no content pinned everywhere, and unpins earlier copies', async () => {
+  it('does not store content that is pinned everywhere, and unpins such content that it stored earlier', async () => {
     const { tracker, connector, track, has, pinCalls } = await setup(
       { keepEverywhere: false },
       async ({ pinset, connector: ipfs }) => {
@@ -593,7 +593,7 @@ describe('RetryLater', () => {
     ])
   })
 
-  it('returns a due pin only once, until it fails again', async () => {
+  it('returns a due pin only once, and schedules it again if it fails again', async () => {
     const clock = new ManualClock(0)
     const later = new RetryLater(clock)
     later.add(everywhere(1))
@@ -608,7 +608,7 @@ describe('RetryLater', () => {
     expect(later.wait()).toBeUndefined()
   })
 
-  it('retries pins that lacked space sooner once space is freed', () => {
+  it('brings forward the retry of pins that failed for lack of space when space is freed', () => {
     const later = new RetryLater(new ManualClock(0))
     later.add(everywhere(1))
     later.spaceFreed()
@@ -623,7 +623,7 @@ describe('RetryLater', () => {
   })
 })
 
-it('a light peer converges after random events and never fails content pinned everywhere', async () => {
+it('a light peer converges after random events, and never reports an error for content that is pinned everywhere', async () => {
   const step = fc.record({
     kind: fc.constantFrom(
       'everywhere',

@@ -15,7 +15,7 @@ import { WaitingOperations } from '../../src/tracker/waiting.ts'
 import { ManualClock, testCid } from '../contract/values.ts'
 import { MemoryConnector } from '../doubles/memory-connector.ts'
 
-it('Leftovers lists IPFS once for many operations, and again on schedule even if the clock is set back', async () => {
+it('Leftovers lists the IPFS pins once for many operations, and lists them again on schedule even if the clock is set back', async () => {
   const [clock, connector] = [new ManualClock(), new MemoryConnector()]
   const leftovers = new Leftovers({ connector, clock, log: silentLogger.forComponent('test') })
   const listings = async (): Promise<number> => {
@@ -180,7 +180,7 @@ describe('operations', () => {
   }
   const never = new AbortController().signal
 
-  it('wakes an idle worker, bounds each queue and stops waiting on abort', async () => {
+  it('wakes an idle worker, limits the length of each queue, and stops waiting when the signal aborts', async () => {
     const { operations, enqueue } = open(1)
     const waiting = operations.take('pin', never)
     expect([enqueue(1)?.phase, (await waiting)?.key]).toEqual(['queued', testCid(1).toString()])
@@ -202,7 +202,7 @@ describe('operations', () => {
     expect(await ending).toBeUndefined()
   })
 
-  it('keeps a failed operation with its error, and makes a replacement wait for the cancelled work', async () => {
+  it('keeps a failed operation with its error, and makes a replacing operation wait until the cancelled one has ended', async () => {
     const { operations, changes, enqueue } = open()
     enqueue(1)
     const operation = await operations.take('pin', never)

@@ -1,4 +1,4 @@
-/** Tests pin batching. It applies only when many pins are queued, and each pin still has its own status. */
+/** Tests pin batching. Pins are batched only when many are queued, and each pin in a batch still has its own status. */
 import { multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
@@ -166,7 +166,7 @@ describe('pin batching against kubo', () => {
     )
   })
 
-  it('sends no pin if the pin/ls check fails', async () => {
+  it('sends no pin/add request if the pin/ls check fails', async () => {
     const question = 'pin/ls?stream=true&arg=CID&type=recursive'
     for (
       const [ask, error] of [
@@ -181,7 +181,7 @@ describe('pin batching against kubo', () => {
     }
   })
 
-  it('marks no pin as done after an empty, malformed or error response', async () => {
+  it('does not mark any pin as pinned after an empty, malformed or error response', async () => {
     for (
       const [answer, error] of [
         ['{}', 'IPFS ended the pin of CID without an answer'],
@@ -227,7 +227,7 @@ describe('pin batching', () => {
     expect(connector.joint).toEqual([2])
   })
 
-  it('retries a failed batch individually, so that only the missing pin fails, with one attempt', async () => {
+  it('retries the pins of a failed batch individually, so that only the unavailable pin fails, with an attempt count of 1', async () => {
     const { connector, tracker, done, held } = await setup(300)
     connector.missing.add(testCid(100).toString())
     connector.before('pin', async (cid) => {
@@ -243,7 +243,7 @@ describe('pin batching', () => {
     })
   })
 
-  it('backs off from batching while no content is local', async () => {
+  it('batches less and less often while batches fail because their content is not local', async () => {
     const { connector, tracker, done, held } = await setup(2000)
     for (let number = 1; number <= 2000; number++) connector.missing.add(testCid(number).toString())
     await tracker.start()
@@ -269,7 +269,7 @@ describe('pin batching', () => {
     expect((await collect(connector.pins())).filter(({ status }) => status === 'direct')).toHaveLength(42)
   })
 
-  it('re-queues the rest of a batch when one pin is cancelled, and unpins that one', async () => {
+  it('when a pin in a batch is cancelled, unpins it and re-queues the other pins of the batch', async () => {
     const { pinset, connector, tracker, done, held } = await setup(20)
     const first = Promise.withResolvers<readonly CID[]>()
     connector.beforeJoint = async (cids) => {

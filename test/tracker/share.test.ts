@@ -1,6 +1,6 @@
 /**
- * Tests the storage budget: the peer stores the pins that fit, in the order of its own hash, and reports the rest as
- * `remote`.
+ * Tests the storage budget. The peer orders pins by "rank", a hash of its peer ID and the CID, stores those that fit
+ * (its "share"), and reports all other pins as `remote`.
  */
 import type { PeerId } from '@libp2p/interface'
 import fc from 'fast-check'
@@ -98,7 +98,10 @@ const first = (blocks: readonly Block[], count: number, peer = self): readonly C
   return blocks.map(({ cid }) => cid).sort((a, b) => rank(a) - rank(b)).slice(0, count)
 }
 
-/** Creates `count` pins in this peer's rank order. The best-ranked one is not in the pinset yet. */
+/**
+ * Creates `count` pins, sorted by this peer's order of preference. The most preferred pin, `newest`, is not in the
+ * pinset yet.
+ */
 async function withNewcomer (
   count: number
 ): Promise<{ readonly parts: Components, readonly newest: CID, readonly others: readonly CID[] }> {
@@ -110,7 +113,7 @@ async function withNewcomer (
 }
 
 describe('a peer with a storage budget', () => {
-  it('stores the best-ranked pins, and reports the rest as remote in status and listings', async () => {
+  it('stores the pins that come first in its hash order, and reports all other pins as "remote" in status and listings', async () => {
     const parts = await network(20)
     const { tracker, holds } = await open(parts, 550)
     const kept = first(parts.blocks, 5)
@@ -126,7 +129,7 @@ describe('a peer with a storage budget', () => {
     expect(await collect(tracker.recoverAll())).toEqual([])
   })
 
-  it('stores a different share than another peer', async () => {
+  it('stores a different subset of the pins than another peer does', async () => {
     const parts = await network(40)
     expect(first(parts.blocks, 10, testPeer(2))).not.toEqual(first(parts.blocks, 10))
     const { holds } = await open(
@@ -143,7 +146,7 @@ describe('a peer with a storage budget', () => {
     await holds(first(parts.blocks, 10, testPeer(2)))
   })
 
-  it('keeps its share across a restart, and evicts or fetches pins when the budget changes', async () => {
+  it('keeps the same pins across a restart, and evicts or fetches pins when the budget changes', async () => {
     const parts = await network(20)
     const before = await open(parts, 1000)
     await before.holds(first(parts.blocks, 10))
@@ -160,7 +163,7 @@ describe('a peer with a storage budget', () => {
     await (await open(parts, 1500)).holds(first(parts.blocks, 15))
   })
 
-  it('evicts a pin for a better-ranked new one, and refills the space after an unpin', async () => {
+  it('evicts a pin for a new pin that comes earlier in its hash order, and refills the space after an unpin', async () => {
     const { parts, newest, others } = await withNewcomer(20)
     const { tracker, holds } = await open(parts, 500)
     await holds(others.slice(0, 5))
@@ -194,7 +197,7 @@ describe('a peer with a storage budget', () => {
     await holds([owed])
   })
 
-  it('does not make new pins wait for all the pins with unreachable roots', async () => {
+  it('handles a new pin without first waiting for all pins whose root blocks are unreachable', async () => {
     const clock = new ManualClock()
     const parts = await network(60)
     const [newest] = first(parts.blocks, 60) as [CID]
@@ -214,7 +217,7 @@ describe('a peer with a storage budget', () => {
     expect(asked()).toBeLessThan(40)
   })
 
-  it('retries all unreachable roots, even more than the retry list holds', async () => {
+  it('retries all pins whose root blocks were unreachable, even if there are more than the retry list can hold', async () => {
     const clock = new ManualClock()
     const count = 5003
     const parts = await network(count, () => 8)
@@ -251,7 +254,7 @@ describe('a peer with a storage budget', () => {
     expect((await collect(parts.store.keys({}))).flat()).toEqual([`/storage-share/${kept.toString()}`])
   })
 
-  it('prefers allocated pins over content pinned everywhere, also after a restart', async () => {
+  it('prefers allocated pins over content that is pinned everywhere, including after a restart', async () => {
     const parts = await network(20)
     const { tracker, holds } = await open(parts, 500)
     await holds(first(parts.blocks, 5))
@@ -266,7 +269,7 @@ describe('a peer with a storage budget', () => {
     expect(again.tracker.budgetLeft()).toBe(0)
     const [one, ...others] = behind
     if (one === undefined) throw new Error('there are three')
-    // Once it is pinned everywhere, the pin loses its precedence.
+    // When the allocated pin is changed to be pinned everywhere, it loses its precedence over other pins.
     again.tracker.track(parts.pinset.put(everywhere(one)))
     await again.holds([...first(parts.blocks, 1), ...others])
   })
@@ -345,7 +348,7 @@ describe('a peer with a storage budget', () => {
     }, { timeout: 5000 })
   })
 
-  it('keeps allocated content when the budget shrinks below it, and reports the error', async () => {
+  it('keeps allocated content and reports pin_error when the budget becomes too small for it', async () => {
     const parts = await network(3)
     const cids = first(parts.blocks, 3)
     for (const cid of cids) parts.pinset.put(allocated(cid))
@@ -360,14 +363,14 @@ describe('a peer with a storage budget', () => {
     await holds(cids)
   })
 
-  it('unpins excess content that it held before it had a budget', async () => {
+  it('unpins content that exceeds the budget if it was stored before the budget was set', async () => {
     const parts = await network(10)
     for (const { cid } of parts.blocks) await parts.connector.pin(everywhere(cid))
     const { holds } = await open(parts, 300)
     await holds(first(parts.blocks, 3))
   })
 
-  it('unpins an incomplete pin that is outside its share', async () => {
+  it('unpins an incomplete pin that does not fit in the budget', async () => {
     const parts = await network(2)
     const [kept, incomplete] = first(parts.blocks, 2) as [CID, CID]
     Object.assign(parts.connector, {
@@ -381,7 +384,7 @@ describe('a peer with a storage budget', () => {
     })
   })
 
-  it('stores small pins that rank behind many pins larger than the budget', async () => {
+  it('stores small pins even if many pins larger than the whole budget come before them in its hash order', async () => {
     const parts = await network(200, (number) => number < 60 ? 1000 : 100)
     const ordered = first(parts.blocks, 200)
     const large = new Set(parts.blocks.slice(0, 60).map(({ cid }) => cid))
@@ -406,7 +409,7 @@ describe('a peer with a storage budget', () => {
     expect(parts.connector.calls.filter((call) => call.startsWith('pin '))).toEqual([])
   })
 
-  it('aborts a fetch that exceeds both the size in its root and the budget', async () => {
+  it('aborts a fetch that exceeds both the size stated in the root block and the budget', async () => {
     const parts = await network(1)
     const [{ cid } = { cid: testCid(1) }] = parts.blocks
     parts.connector.before('pin', async (_cid, { onProgress, signal }) => {
@@ -423,7 +426,7 @@ describe('a peer with a storage budget', () => {
     expect(await held()).toEqual([])
   })
 
-  it('evicts worse-ranked pins for one that is larger than its root states', async () => {
+  it('evicts lower-priority pins when a pin turns out larger than its root block states', async () => {
     const parts = await network(3)
     const [kept, last, larger] = first(parts.blocks, 3) as [CID, CID, CID]
     parts.connector.before('pin', async (cid, { onProgress }) => {
@@ -435,7 +438,7 @@ describe('a peer with a storage budget', () => {
     expect((await tracker.status(last)).status).toBe('remote')
   })
 
-  it('fetches a pin that turned out to be too large once there is space for it', async () => {
+  it('fetches a pin again once there is space for it, after it first turned out to be too large', async () => {
     const parts = await network(3)
     const [kept, gone, larger] = first(parts.blocks, 3) as [CID, CID, CID]
     parts.connector.before('pin', async (cid, { onProgress }) => {
@@ -491,7 +494,7 @@ describe('StorageShare', () => {
     )
   })
 
-  it('discards stale heap entries and still evicts the worst rank first', async () => {
+  it('discards stale heap entries, and still evicts the least preferred pin first', async () => {
     const share = new StorageShare({ peerId: self }, 3)
     const stays = testCid(0)
     await share.place(stays, 1)
@@ -507,7 +510,7 @@ describe('StorageShare', () => {
     )
   })
 
-  it('ranks CIDs independently for different peers', () => {
+  it('gives different peers independent orders of preference for the same CIDs', () => {
     const cids = Array.from({ length: 400 }, (_, number) => testCid(number))
     const top = (peer: number): Set<string> => {
       const rank = rankFor(testPeer(peer))
@@ -524,7 +527,7 @@ describe('StorageShare', () => {
   })
 })
 
-it('PriorityQueue pops the highest rank first', () => {
+it('PriorityQueue pops entries in descending order of their rank value', () => {
   fc.assert(fc.property(fc.array(fc.nat()), (ranks) => {
     const heap = new PriorityQueue()
     for (const rank of ranks) heap.push({ key: String(rank), rank })

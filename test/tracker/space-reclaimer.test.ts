@@ -1,4 +1,4 @@
-/** Tests that pins waiting for free space resume as soon as there is some. */
+/** Tests that pins that wait for free space resume as soon as space is freed. */
 import type { CID } from 'multiformats/cid'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { silentLogger } from '../../src/component.ts'
@@ -36,7 +36,7 @@ function setup () {
   }
 }
 
-it('does not miss an unpin that happens during garbage collection', async () => {
+it('resumes without a delay if an unpin frees space during garbage collection', async () => {
   const { connector, isReady, reclaimer, full } = setup()
   const removing = Promise.withResolvers<void>()
   connector.before('repoGc', () => removing.promise)
@@ -97,7 +97,7 @@ async function embedded (blocks: readonly Block[], storageMax: bigint, options?:
   return { connector, clock, tracker, track, untrack }
 }
 
-/** Creates two 600-byte pins and an embedded IPFS with space for one, and pins the first. */
+/** Creates two 600-byte pins and an embedded IPFS node with space for only one of them, and pins the first. */
 async function fullStore (options?: StatelessTrackerOptions) {
   const blocks = await Promise.all(['one', 'two'].map(async (text) => await rawBlock(text.repeat(200))))
   const { connector, tracker, track, untrack } = await embedded(blocks, 1000n, options)
@@ -112,7 +112,7 @@ async function fullStore (options?: StatelessTrackerOptions) {
   return { connector, one, other, has, track, untrack }
 }
 
-it('a light peer fetches a pin that did not fit as soon as another is unpinned', async () => {
+it('a light peer fetches a pin that did not fit as soon as another pin is removed', async () => {
   const { connector, one, other, has, track, untrack } = await fullStore({ light: { keepEverywhere: true } })
   const collected = vi.spyOn(connector, 'repoGc')
   track(other)
@@ -132,7 +132,7 @@ it('a regular peer reuses the space of unpinned content for a new pin', async ()
   await has(other, 'pinned')
 })
 
-it('fetches pins one at a time after they filled the store together, so that some complete', async () => {
+it('fetches pins one at a time after concurrent fetches filled the store, so that some pins complete', async () => {
   const leaves = await Promise.all(
     [1, 2, 3, 4, 5].map(async (pin) =>
       await Promise.all(Array.from({ length: 40 }, async (_, leaf) => await rawBlock(`${pin} ${leaf}`.padEnd(500))))

@@ -30,7 +30,7 @@ trackerContract(
 
 describe('a tracker with many queued pins', { timeout: 30_000 }, () => {
   const many = 6000
-  /** Queues many pins. Beyond the first thousand, the tracker keeps only their CIDs. */
+  /** Queues many pins. The tracker caches only the first thousand pins, and keeps just the CIDs of the others. */
   async function waiting () {
     const [pinset, connector, clock] = [new TestPinset(), new MemoryConnector(), new ManualClock()]
     const tracker = statelessTracker({ peerId: testPeer(1), pinset, connector, clock, identity })
@@ -110,7 +110,7 @@ describe('a tracker with many queued pins', { timeout: 30_000 }, () => {
     ])
   })
 
-  it('fails queued pins if the pinset cannot be read', async () => {
+  it('marks queued pins as pin_error if the pinset cannot be read', async () => {
     const { pinset, tracker } = await waiting()
     const broken = vi.spyOn(pinset, 'get').mockImplementation(async () => {
       throw new Error('the store is damaged')
@@ -150,7 +150,7 @@ describe('a tracker with many pins allocated to other peers', { timeout: 30_000 
     }
   }
 
-  it('lists IPFS once and unpins only the CIDs that it holds', async () => {
+  it('lists the IPFS pins once, and unpins only the CIDs that IPFS holds', async () => {
     const { connector, tracker, unpins } = await elsewhere()
     await tracker.start()
     await vi.waitFor(async () => {
@@ -160,7 +160,7 @@ describe('a tracker with many pins allocated to other peers', { timeout: 30_000 
     expect((await tracker.status(testCid(many))).status).toBe('remote')
   })
 
-  it('unpins a CID that was pinned after the listing', async () => {
+  it('unpins a CID that was pinned after the IPFS pins were listed', async () => {
     const { connector, tracker, pinset, unpins } = await elsewhere()
     const listed = Promise.withResolvers<void>()
     connector.before('pins', async () => {
@@ -185,7 +185,7 @@ describe('a tracker with many pins allocated to other peers', { timeout: 30_000 
     }, 10_000)
   })
 
-  it('unpins each CID individually if IPFS cannot be listed', async () => {
+  it('unpins each CID individually if the IPFS pins cannot be listed', async () => {
     const { connector, tracker, unpins } = await elsewhere()
     connector.fail('pins', new Error('no'))
     await tracker.start()

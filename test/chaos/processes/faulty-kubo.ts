@@ -30,7 +30,8 @@ export async function startFaultyKubo (random: () => number): Promise<FaultyKubo
   }
 
   async function before (call: string, query: URLSearchParams): Promise<KuboAnswer | undefined> {
-    // For `pin/add`, the other faults are injected in the DAG walk, when the pin is already gone.
+    // Only the `lies` fault is injected here for `pin/add`. The other faults are injected later, during the DAG walk,
+    // when the pin is already gone.
     if (call === 'pin/add') {
       return fault === 'lies' && random() < 0.5 ? answerOf({ Pins: query.getAll('arg') }) : undefined
     }

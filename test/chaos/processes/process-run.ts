@@ -15,9 +15,12 @@ import type { LinkState } from './link.ts'
 import { ProcMember } from './proc-member.ts'
 import { type Listed, nameOf, pin, pinset, unpin } from './rest.ts'
 
-/** Time in ms within which healed peers must converge, and every kubo must hold its pins. */
+/** Time in ms after all faults are removed within which the peers must converge and every kubo must hold its pins. */
 const convergeTimeout = 240_000
-/** A Go peer may lose acknowledged writes when it is killed. */
+/**
+ * The ledger's write position for a Go peer's operations. Infinity means never durable, because a Go peer may lose
+ * acknowledged writes when it is killed.
+ */
 const fragile = Infinity
 
 export const runProcesses = async (seed: number): Promise<Outcome> => await new ProcessRun(seed).run()

@@ -1,4 +1,4 @@
-/** The short form of `npm run test:chaos -- --only processes`: one seed. */
+/** Runs one seed of the suite that `npm run test:chaos -- --only processes` runs in full. */
 import { expect, test } from 'vitest'
 import { runProcesses } from './process-run.ts'
 

@@ -1,6 +1,9 @@
 /** The REST API calls that the suite makes. Go and pinswarm peers respond identically. */
 
-/** `absent` means that there is no such pin. `unknown` means no response, or an inconclusive one. */
+/**
+ * The outcome of a REST call. `absent` means that there is no such pin. `unknown` means that the response was missing
+ * or inconclusive.
+ */
 export type Said = 'done' | 'absent' | 'unknown'
 
 const timeout = 30_000
@@ -27,7 +30,7 @@ export const pin = async (base: string, cid: string, name: string): Promise<Said
 export const unpin = async (base: string, cid: string): Promise<Said> =>
   await resultOf(await call(base, 'DELETE', `/pins/${cid}`))
 
-/** Returns the name of a pin, or `absent` or `unknown`. */
+/** Reads the name of a pin. `said` is `absent` if there is no such pin, and `unknown` if the request failed. */
 export async function nameOf (
   base: string,
   cid: string

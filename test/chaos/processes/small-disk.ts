@@ -15,7 +15,7 @@ export interface SmallDisk {
 
 const mebibytes = 64
 
-/** Mounts a small disk. Returns undefined if the user may not mount. */
+/** Mounts a small disk. Returns undefined if the user lacks permission to mount. */
 export async function mountSmallDisk (): Promise<SmallDisk | undefined> {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-chaos-disk-'))
   if (!mountSmall(folder, mebibytes)) {

@@ -40,7 +40,7 @@ export class Disk {
   get mark (): number {
     return this.#writes
   }
-  /** True if a power loss dropped completed writes. Blocks that other peers know of may then exist nowhere. */
+  /** True if a power loss dropped completed writes. Other peers may then refer to blocks that no peer has. */
   get hasLostWrites (): boolean {
     return this.#hasLostWrites
   }
@@ -103,7 +103,7 @@ export class Disk {
   }
 }
 
-/** The disk as opened by one run of its peer. */
+/** A Store on top of the simulated disk, valid from one start of its peer until the peer stops or crashes. */
 export class FragileStore implements Store {
   readonly #disk: Disk
   readonly #life: Life

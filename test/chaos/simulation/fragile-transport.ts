@@ -1,4 +1,7 @@
-/** The transport of one run of a peer. It stalls while the peer is paused, and is silent once the peer is killed. */
+/**
+ * The transport of a simulated peer, from one start until it stops. It stalls while the peer is paused, and delivers
+ * nothing once the peer is killed.
+ */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { AbortOptions } from '../../../src/component.ts'
@@ -129,7 +132,10 @@ export class FragileTransport implements Transport, AddressBook {
     return [...this.#known.values()]
   }
 
-  /** Delivers now, or in order after a pause. Never delivers to a dead peer. */
+  /**
+   * Calls `deliver` immediately, or when a paused peer resumes, keeping the order of calls. Does nothing if the peer is
+   * dead.
+   */
   #later (deliver: () => void): void {
     if (this.#life.isPaused) this.#life.pass().then(deliver, () => {})
     else if (!this.#life.isDead) deliver()

@@ -60,7 +60,7 @@ export interface Scenario {
   readonly steps: number
   /** Number of CIDs that all peers write concurrently. */
   readonly cids: number
-  /** Deltas are fsynced. */
+  /** If true, peers fsync each delta that they write. */
   readonly sync: boolean
   readonly crdtOf: (number: number) => CrdtConsensusOptions
   readonly text: string

@@ -82,7 +82,7 @@ export class SimMember {
     return this.#consensus
   }
 
-  /** The disk write position that certainly covers everything acknowledged so far. */
+  /** The number of disk writes that must survive for all changes acknowledged so far to be preserved. */
   get durableMark (): number {
     return this.isBatching ? Infinity : this.isSyncing ? this.disk.syncedMark : this.disk.mark
   }
@@ -97,7 +97,7 @@ export class SimMember {
     try {
       await peer.start()
     } catch (error) {
-      // A daemon that fails to start exits.
+      // Mark the peer as down, because a real daemon exits when it fails to start.
       if (this.#peer === peer) this.#peer = undefined
       throw error
     }
@@ -110,7 +110,9 @@ export class SimMember {
     await peer?.stop()
   }
 
-  /** Kills the process. With `machine`, also simulates a power loss. Returns the disk's write position. */
+  /**
+   * Kills the process. With `machine`, also simulates a power loss. Returns the number of disk writes that survived.
+   */
   async crash (machine: boolean): Promise<number> {
     const peer = this.#peer
     const transport = this.#transport

@@ -10,11 +10,14 @@ import type { IpfsFault } from './faulty-ipfs.ts'
 import { calm, Dice, drawConditions, drawScenario, type NetworkConditions, type Scenario } from './scenario.ts'
 import { SimMember } from './sim-member.ts'
 
-/** Errors that guarantee that nothing was changed. */
+/** Names of the errors that guarantee that a request changed nothing. */
 const refusals = new Set(['PinNotFoundError', 'PinRefusedError', 'InsufficientAllocationsError'])
-/** Simulated time in ms within which healed peers must converge, and their IPFS must hold all pins. */
+/**
+ * Simulated time in ms after all faults are removed within which the peers must converge and their IPFS nodes must hold
+ * all pins.
+ */
 const timeout = 30 * 60_000
-/** Longer than any batch takes to be written, in ms. */
+/** Upper bound, in ms, on the time until a batch of changes is written. */
 const longestBatch = 15_000
 
 export const simulate = async (seed: number): Promise<Outcome> => await new Simulation(seed).run()
@@ -160,7 +163,7 @@ class Simulation {
       case 'stop':
         if (!member.isUp || member.life.isPaused) return
         this.#note(`stop ${name}`)
-        // Buffered changes are written at shutdown, unless the disk is full.
+        // With a full disk, the peer cannot write its buffered changes at shutdown, so they are lost.
         if (member.isBatching && member.disk.full) this.#ledger.lose(name, member.disk.mark)
         this.#spawn('stop', member.stop())
         return
@@ -309,8 +312,8 @@ class Simulation {
   async #agree (): Promise<number> {
     const begun = this.#clock.now()
     let pinsets: ReadonlyArray<readonly string[]> = []
-    // Without fsync, a delta that others build on can be lost for good. Peers then keep searching for it, but have the
-    // same pinset.
+    // Allow missing blocks if writes were lost. Without fsync, a delta that later deltas build on can be lost
+    // permanently. Peers then keep searching for it, although they have the same pinset.
     const mayLack = !this.#scenario.sync && this.#members.some(({ disk }) => disk.hasLostWrites)
     const same = await this.#within(async () => {
       pinsets = await Promise.all(this.#members.map(async ({ peer }) => await linesOf(peer)))
@@ -331,7 +334,7 @@ class Simulation {
       const values = new Map<string, string>()
       for await (const pin of member.peer.pins()) {
         values.set(pin.cid.toString(), pin.name)
-        // An update keeps the metadata of what it copies.
+        // Skip pins made by an update, which keep the metadata of the source pin.
         if (pin.pinUpdate === undefined && pin.metadata['value'] !== pin.name) {
           this.#fail(`${member.name} mixes options: ${pin.name}, ${JSON.stringify(pin.metadata)}`)
         }

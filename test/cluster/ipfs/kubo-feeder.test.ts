@@ -16,7 +16,7 @@ import { TestCluster } from '../test-cluster.ts'
 
 const pinOf = (number: number): Pin => pinWith(testCid(number), { replicationFactorMin: 1, replicationFactorMax: 1 })
 
-/** A peer, and the kubo nodes that its store currently feeds. */
+/** A peer, and the addresses of the kubo nodes to which its store currently serves blocks. */
 interface Feeding {
   readonly member: Member
   readonly fed: () => string[]
@@ -92,7 +92,7 @@ async function goMember (
   return { address: address.toString(), asked: () => asked, ping }
 }
 
-it("feeds a Go peer's kubo from its first allocated pin until the peer leaves", async () => {
+it('serves blocks to the kubo of a Go peer from the first pin allocated to that peer until it leaves', async () => {
   const cluster = new TestCluster()
   const { member, fed } = await feeding(cluster)
   const [one, other] = [await goMember(cluster, 101), await goMember(cluster, 102, { announces: false })]
@@ -114,7 +114,7 @@ it("feeds a Go peer's kubo from its first allocated pin until the peer leaves", 
   expect([one.asked(), other.asked()]).toEqual([1, 1])
 })
 
-it("feeds a Go peer's kubo for pins that predate the peer", async () => {
+it('serves blocks to the kubo of a Go peer whose pins were allocated before it was discovered', async () => {
   const cluster = new TestCluster()
   const { member, fed } = await feeding(cluster)
   await member.peer.consensus.log.put({ ...pinOf(1), allocations: [testPeer(101)] })
@@ -127,7 +127,7 @@ it("feeds a Go peer's kubo for pins that predate the peer", async () => {
   expect(fed()).toHaveLength(2)
 })
 
-it('does not feed pinswarm peers, and requests the ID only if the ping does not identify them', async () => {
+it('does not connect to the kubo of a pinswarm peer, and requests its ID only if its ping does not show that it runs pinswarm', async () => {
   const cluster = new TestCluster()
   const { member, fed } = await feeding(cluster)
   const version = '1.1.6+pinswarm.0.1.0'

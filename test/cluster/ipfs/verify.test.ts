@@ -86,7 +86,10 @@ async function open (names: readonly string[], others: (name: string) => boolean
 
 type Opened = Awaited<ReturnType<typeof open>>
 
-/** Creates a peer with a lost pin, a lost pin with missing leaves, and an intact pin with missing leaves. */
+/**
+ * Creates a peer with four pins: `whole` is intact, `unpinned` is no longer pinned in IPFS, `hollow` is pinned but
+ * lacks its leaves, and `gone` is unpinned and lacks its leaves.
+ */
 async function damaged (others?: (name: string) => boolean): Promise<Opened> {
   const peer = await open(['whole', 'unpinned', 'gone', 'hollow'], others)
   peer.connector.losePin(peer.cidOf('unpinned'))
@@ -175,7 +178,7 @@ it('stops verifying when the signal aborts', async () => {
   await expect(peer.verify({ signal })).rejects.toMatchObject({ name: 'TimeoutError' })
 })
 
-it('reports each repair immediately while another pin waits for content', async () => {
+it('reports each finished repair immediately, even while another pin still waits for its content', async () => {
   const peer = await open(['a', 'b', 'c'])
   for (const name of ['a', 'b', 'c']) peer.connector.losePin(peer.cidOf(name))
   const pin = peer.connector.pin.bind(peer.connector)

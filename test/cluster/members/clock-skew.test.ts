@@ -1,4 +1,7 @@
-/** Tests peers whose clocks are minutes off: no pin is removed early, and every peer identifies the wrong clock. */
+/**
+ * Tests peers whose clocks are minutes off: no pin is removed early, and every peer reports which peer has the wrong
+ * clock.
+ */
 import { expect, it } from 'vitest'
 import type { Clock } from '../../../src/component.ts'
 import { testCid } from '../../contract/values.ts'
@@ -47,7 +50,7 @@ it('a peer whose clock is ahead removes no pin early and reports its own skew', 
   }, 20 * minute)
 })
 
-it("merges another peer's removal of an unexpired pin", async () => {
+it('a pin that has not expired is still removed when another peer unpins it', async () => {
   const cluster = await clusterWith(0, 0, 0)
   const [one, two] = [cluster.at(0), cluster.at(1)]
   await one.peer.pin(testCid(1), { expireAt: cluster.clock.now() + 60 * minute })
@@ -93,7 +96,7 @@ it('a forward clock jump neither removes nor re-allocates pins, although other p
   }
 })
 
-it('correct clocks raise no alert, regardless of ping intervals', async () => {
+it('peers with correct clocks raise no alert, whatever their ping intervals', async () => {
   const cluster = new TestCluster()
   for (const monitorPingInterval of [1000, 15_000, 4 * minute]) cluster.create({ monitorPingInterval })
   for (const { peer } of cluster.members) await peer.start()
@@ -110,7 +113,7 @@ it('a lone peer removes expired pins', async () => {
   }, 10 * minute)
 })
 
-it('raises no clock alert for a tab that is hidden, shown and closed', async () => {
+it('raises no clock alert when a browser tab is hidden, shown again and then closed', async () => {
   const cluster = new TestCluster()
   let least = 0
   cluster.create({ stateSyncInterval: 5000 })

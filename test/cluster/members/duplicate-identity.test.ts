@@ -1,6 +1,6 @@
 /**
- * Tests two machines with one identity. The memory network has one connection per peer, so RPC calls under that
- * identity simulate the copy.
+ * Tests two machines that use one peer identity. The memory network allows only one connection per peer ID, so the
+ * second machine is simulated by RPC calls made under the same identity.
  */
 import { expect, it } from 'vitest'
 import { createRpcClient } from '../../../src/rpc/client.ts'
@@ -33,7 +33,7 @@ it('raises no duplicate identity alert for peers that keep running or restart', 
   const cluster = await runningCluster(2)
   await cluster.clock.advance(10 * minute)
   const copy = createRpcClient({ transport: cluster.at(1).transport, local: {}, clock: cluster.clock })
-  // This is the last sign of the old process; the new one starts now.
+  // Simulate a restart: this call is the last activity of the old process, and later pings come from the new process.
   await copy.call(cluster.at(0).id, 'PeerMonitor.IsDoubled', 'a former process')
   await cluster.clock.advance(10 * minute)
   for (const member of cluster.members) expect(identityAlerts(member)).toEqual([])

@@ -54,7 +54,7 @@ describe('a light peer', () => {
     expect(allocations.map(String)).toContain(cluster.at(2).id.toString())
   })
 
-  it('does not fail pins that a full peer holds when it closes without notice', async () => {
+  it('is omitted from the status of pins that a full peer holds, if it closes without notice', async () => {
     const cluster = await clusterWithTab({ monitorPingInterval: 600_000, allowLightPeers: true })
     const [{ peer }, tab] = [cluster.at(0), cluster.at(2)]
     await peer.pin(testCid(1))
@@ -122,7 +122,7 @@ it('a peer that announces its departure is dropped before its regular ping would
   expect(peer.metrics('ping')).toHaveLength(2)
 })
 
-it('a throttled tab publishes pings with a longer TTL', async () => {
+it('a tab whose timers are throttled publishes pings with a longer TTL', async () => {
   let least = 0
   const cluster = new TestCluster()
   cluster.create()

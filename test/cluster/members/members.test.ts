@@ -27,7 +27,7 @@ function changesAt ({ peer }: Running): string[] {
   return changes
 }
 
-it('marks a full peer silent soon after it disconnects, with its last-seen time, and present when it returns', async () => {
+it('marks a disconnected full peer as "silent" with its last-seen time, and as "present" when it returns', async () => {
   const cluster = await runningCluster(3)
   const one = cluster.at(0)
   const lost = cluster.at(2)
@@ -54,7 +54,7 @@ it('marks a full peer silent soon after it disconnects, with its last-seen time,
   expect(changes.filter((change) => change.startsWith('peer-3'))).toEqual(['peer-3 silent', 'peer-3 present'])
 })
 
-it('removes a tab that closes from the peer list', async () => {
+it('removes a closed browser tab from the peer list', async () => {
   const cluster = new TestCluster()
   const [server, tab] = [cluster.create(), cluster.create({ lightPeer: { keepEverywhere: false } })]
   await cluster.start()
@@ -69,7 +69,7 @@ it('removes a tab that closes from the peer list', async () => {
   expect(changes.at(-1)).toBe('peer-2 gone')
 })
 
-it('remembers peers across a restart as awaited, and then as silent', async () => {
+it('lists known peers as "awaited" after a restart, and as "silent" if no ping arrives', async () => {
   const cluster = new TestCluster()
   const store = new MemoryStore()
   const [first] = [cluster.create({ components: { store } }), cluster.create()]
@@ -105,7 +105,7 @@ it('a lone peer scans the pinset only at its first start', async () => {
   expect(await reads()).toBe(0)
 })
 
-it('forgets a silent full peer after a week unless pins are allocated to it', async () => {
+it('forgets an unresponsive full peer after a week unless pins are allocated to it', async () => {
   const cluster = new TestCluster()
   const store = new MemoryStore()
   const [idle, holder] = [testPeer(71), testPeer(72)]
@@ -128,7 +128,7 @@ it('forgets a silent full peer after a week unless pins are allocated to it', as
   })
 })
 
-it('saves peers and scans their pins on schedule even if the clock is set back', async () => {
+it('stores peer records and scans the pinset on schedule even if the clock is set back', async () => {
   const cluster = new TestCluster()
   const store = new MemoryStore()
   const silent = testPeer(71)
@@ -156,7 +156,7 @@ it('saves peers and scans their pins on schedule even if the clock is set back',
   })
 })
 
-it('learns of unseen peers from pin allocations, and lets an operator remove them', async () => {
+it('lists peers that are known only from pin allocations, and lets an operator remove them', async () => {
   const cluster = await runningCluster(1)
   const one = cluster.at(0)
   const changes = changesAt(one)

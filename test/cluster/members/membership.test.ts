@@ -64,7 +64,7 @@ describe('cluster peers', () => {
     )
   })
 
-  it('can be added by ID but not removed with CRDT consensus', async () => {
+  it('can be added by ID, but cannot be removed when the consensus is CRDT', async () => {
     const cluster = await runningCluster(2)
     const info = await cluster.at(0).peer.peerAdd(cluster.at(1).id)
     expect(info.id.equals(cluster.at(1).id)).toBe(true)
@@ -192,7 +192,7 @@ describe('a peer', () => {
     })
   })
 
-  it('keeps announcing the last known identity of a failed IPFS, but no free space', async () => {
+  it('keeps announcing its last known IPFS identity while IPFS is down, but stops publishing free space', async () => {
     const cluster = await runningCluster(1)
     const { peer, connector, ipfsId } = cluster.at(0)
     connector.fail('id', new Error('gone'))
@@ -238,12 +238,12 @@ describe('a peer', () => {
       }, 20_000)
     }
 
-    it('recovers when the next regular ping detects IPFS', async () => {
+    it('recovers when the next regular ping finds that IPFS responds again', async () => {
       const cluster = await runningCluster(1)
       await expectRecovery(cluster, cluster.at(0))
     })
 
-    it('recovers when an earlier ping for a new connection detects IPFS', async () => {
+    it('recovers when the extra ping for a new connection finds that IPFS responds again', async () => {
       const cluster = await runningCluster(1)
       const newcomer = cluster.create()
       await newcomer.peer.start()
@@ -304,7 +304,7 @@ describe('a peer', () => {
     })
   })
 
-  it('includes the total size in progress events once the root block is local', async () => {
+  it('includes the total size in progress events once the root block is stored locally', async () => {
     const cluster = await runningCluster(1)
     const { peer, connector } = cluster.at(0)
     const seen: Array<readonly [bytes: number | undefined, total: number | undefined]> = []

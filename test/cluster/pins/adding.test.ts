@@ -138,7 +138,7 @@ describe('adding content to a cluster', () => {
     }
   })
 
-  it('removes the shards of an aborted add, except those that another peer has added since', async () => {
+  it('removes the shards of an aborted add, except shards that another peer has added in the meantime', async () => {
     const cluster = await runningCluster(2, { replicationFactorMin: 1, replicationFactorMax: 1 })
     const [one, other] = [cluster.at(0).peer, cluster.at(1).peer]
     const options: AddOptions = { shard: true, pin: { ...defaultPinOptions, shardSize: 600_000 } }
@@ -172,7 +172,7 @@ describe('adding content to a cluster', () => {
     expect([one.pinCount(), other.pinCount()]).toEqual([pinned, pinned])
   })
 
-  it('succeeds if enough peers store the content, and otherwise names the peers that failed', async () => {
+  it('succeeds if enough peers store the content, and names the failed peers if too few do', async () => {
     const add = async (
       cluster: TestCluster,
       options: Partial<AddOptions> = {}
@@ -188,7 +188,7 @@ describe('adding content to a cluster', () => {
       }
     }
     const cases = [
-      // Content pinned everywhere has no minimum, but a single copy is too few.
+      // Content pinned everywhere has no minimum replication factor, but it still needs two copies.
       { members: 3, replicationFactorMin: -1, replicationFactorMax: -1, copies: undefined },
       { members: 2, replicationFactorMin: -1, replicationFactorMax: -1, copies: '1 of at least 2' },
       { members: 3, replicationFactorMin: 2, replicationFactorMax: 3, copies: undefined },

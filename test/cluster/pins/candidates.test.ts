@@ -1,4 +1,6 @@
-/** Tests that a failed allocation gives each peer's reason, in the error and in the log. */
+/**
+ * Tests that a failed allocation explains why each peer can or cannot hold the pin, both in the error and in the log.
+ */
 import { expect, it } from 'vitest'
 import { balancedAllocator } from '../../../src/allocator/balanced.ts'
 import { candidatesFor } from '../../../src/cluster/pins/candidates.ts'
@@ -121,7 +123,7 @@ it('logs the candidates when an add or a re-allocation fails', async () => {
   }, 300_000)
 })
 
-it('lists a limited number of peers per reason and counts the rest', () => {
+it('names a limited number of peers per reason, and reports the total count', () => {
   const peers = testPeers(300)
   const metrics = peers.map((peer) => testMetric('ping', peer))
   const monitor = { newest: () => metrics, latestValid: () => metrics, latestPing: () => undefined }

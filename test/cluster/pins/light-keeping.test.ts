@@ -21,7 +21,7 @@ async function withLight (
 }
 
 it.each([[false], [true]])(
-  'a light peer without free space reports remote to every caller (follower: %s)',
+  'a light peer without free space reports the status "remote" locally and to other peers (follower: %s)',
   async (follower) => {
     const { cluster, whole, light } = await withLight(true, follower)
     light.connector.fail('pin', new StorageFullError(10n, 10n))

@@ -36,7 +36,7 @@ describe('pinning in a cluster', () => {
     expect(cluster.at(2).peer.pinCount()).toBe(1)
   })
 
-  it('pins on as many peers as the replication factor requires, and reports remote for the others', async () => {
+  it('pins on as many peers as the replication factor requires, and reports "remote" for the other peers', async () => {
     const cluster = await runningCluster(3, { replicationFactorMin: 2, replicationFactorMax: 2 })
     const { allocations } = await cluster.at(1).peer.pin(testCid(1))
     expect(allocations).toHaveLength(2)
@@ -52,7 +52,7 @@ describe('pinning in a cluster', () => {
     }
   })
 
-  it("prefers the user's allocations", async () => {
+  it('prefers the peers named in userAllocations', async () => {
     const cluster = await runningCluster(3, { replicationFactorMin: 1, replicationFactorMax: 1 })
     for (const { id } of cluster.members) {
       expect(
@@ -138,7 +138,7 @@ describe('pinning in a cluster', () => {
     await expect(cluster.at(0).peer.unpin(testCid(1))).rejects.toThrow('pin is not part of the pinset')
   })
 
-  it('gives a pin update the allocations of the old pin', async () => {
+  it('a pin update keeps the allocations of the old pin', async () => {
     const cluster = await runningCluster(3, { replicationFactorMin: 1, replicationFactorMax: 1 })
     const { peer } = cluster.at(0)
     const old = await peer.pin(testCid(1), {
@@ -222,7 +222,7 @@ describe('cluster-wide status', () => {
     for (const info of local) expect([...info.peerMap.keys()]).toEqual([cluster.at(2).id.toString()])
   })
 
-  it('allows a listing to be abandoned early', async () => {
+  it('allows the caller to stop reading a listing early', async () => {
     const cluster = await runningCluster(2)
     for (let number = 1; number <= 5; number++) await cluster.at(0).peer.pin(testCid(number))
     for await (const info of cluster.at(0).peer.statusAll(0)) {
@@ -231,7 +231,7 @@ describe('cluster-wide status', () => {
     }
   })
 
-  it('reports a failing peer in every entry', async () => {
+  it('lists a peer whose IPFS fails with cluster_error in the status of every pin', async () => {
     const cluster = await runningCluster(3)
     for (const number of [1, 2]) await cluster.at(0).peer.pin(testCid(number), { name: 'named' })
     await cluster.until(async () => {
@@ -264,7 +264,7 @@ describe('cluster-wide status', () => {
     expect(cluster.at(1).peer.pinCount()).toBe(0)
   })
 
-  it('fails a listing if no peer can provide one', async () => {
+  it('rejects the status listing if every peer fails to list its pins', async () => {
     const cluster = await runningCluster(1)
     await cluster.at(0).peer.pin(testCid(1))
     cluster.at(0).connector.fail('pins', new Error('no IPFS'))

@@ -1,4 +1,4 @@
-/** A former holder keeps its copy until enough new holders confirm theirs. */
+/** Tests that a former holder of a pin keeps its copy until enough new holders confirm that they have the content. */
 import type { PeerId } from '@libp2p/interface'
 import { describe, expect, it } from 'vitest'
 import { createApi } from '../../../src/api/api.ts'
@@ -25,7 +25,7 @@ const allocatedTo = (allocations: readonly PeerId[], min = allocations.length): 
   timestamp: 1
 })
 
-/** Moves a pin from a follower, which no other peer trusts, to two peers that cannot fetch it. */
+/** Re-allocates a pin from a follower to two peers that cannot fetch its content. No other peer trusts the follower. */
 async function movedFromFollower (): Promise<{ cluster: TestCluster, follower: Member, heirs: readonly Member[] }> {
   const cluster = new TestCluster()
   const crdt = { trustedPeers: [testPeer(1)] }
@@ -51,7 +51,7 @@ const repair = async ({ connector, peer }: Member): Promise<void> => {
   await peer.recover(cid, { local: true })
 }
 
-describe('a follower that is no longer allocated a pin', () => {
+describe('a follower whose pin was re-allocated to other peers', () => {
   it('keeps its copy until the minimum number of holders have pinned it', async () => {
     const { cluster, follower } = await movedFromFollower()
     expect(await holds(follower)).toBe(true)
@@ -68,7 +68,7 @@ describe('a follower that is no longer allocated a pin', () => {
     }, 900_000)
   })
 
-  it('lists the copy, and unpins it when the operator releases it', async () => {
+  it('lists its retained copy, and unpins the copy when the operator releases it', async () => {
     const { follower } = await movedFromFollower()
     const client = new ClusterClient({ transport: localTransport(createApi(follower.peer)) })
     expect(await collect(client.retained())).toEqual([{ cid, reason: expect.stringContaining('0 of 2') as string }])
@@ -78,7 +78,7 @@ describe('a follower that is no longer allocated a pin', () => {
     expect([...(await client.status(cid)).peerMap.values()]).toMatchObject([{ status: 'remote', error: '' }])
   })
 
-  it('stops retaining the copy when the pin is allocated to it again, or removed', async () => {
+  it('stops retaining the copy when the pin is allocated back to the follower or is unpinned', async () => {
     const { cluster, follower } = await movedFromFollower()
     const { log } = cluster.at(0).peer.consensus
     const expectState = async (held: boolean, retained: number): Promise<void> => {
@@ -126,7 +126,7 @@ it('a retained copy is checked again after a restart', async () => {
   expect((await collect(store.keys({}))).flat()).toEqual([])
 })
 
-describe('a holder without PinTracker.Holds', () => {
+describe('a pin holder that does not support the PinTracker.Holds RPC method', () => {
   const holder = testPeer(2)
   const check = (status: () => string, calls: string[] = []): ReplicaCheck =>
     new ReplicaCheck({
@@ -151,7 +151,7 @@ describe('a holder without PinTracker.Holds', () => {
     expect(calls).toEqual(['PinTracker.Holds', 'PinTracker.Status', 'PinTracker.Status'])
   })
 
-  it('confirms nothing by refusing the request', async () => {
+  it('does not count as a replica if it refuses the status request', async () => {
     const replicas = check(() => {
       throw new RpcError('client does not have permissions', 'authorization')
     })
@@ -163,7 +163,7 @@ describe('a holder without PinTracker.Holds', () => {
 describe('repinning', () => {
   const options = { replicationFactorMin: 2, replicationFactorMax: 2, disableRepinning: false }
 
-  it('moves no pin while all of its holders are offline, and moves it once one returns', async () => {
+  it('does not move a pin while all of its holders are offline, but moves it once a holder returns', async () => {
     const cluster = await runningCluster(4, options)
     const { peer } = cluster.at(0)
     const [one, two] = [cluster.at(2), cluster.at(3)]
@@ -183,7 +183,7 @@ describe('repinning', () => {
     }, 900_000)
   })
 
-  it('leaves a pin allocated to a removed peer that is offline and has the only copy', async () => {
+  it('does not move a pin away from a removed peer if that peer is offline and has the only copy', async () => {
     const cluster = await runningCluster(2, { ...options, replicationFactorMin: 1, replicationFactorMax: 1 })
     const [{ peer }, holder] = [cluster.at(0), cluster.at(1)]
     await peer.pin(cid, { userAllocations: [holder.id] })

@@ -154,7 +154,7 @@ describe('the RPC service of a peer', () => {
     )
   })
 
-  it('denies trusted methods to untrusted peers, and garbage collection on followers', async () => {
+  it('refuses trusted RPC methods to untrusted callers, and refuses garbage collection in follower mode', async () => {
     const cluster = await runningCluster(2, { followerMode: true, crdt: { trustedPeers: [] } })
     const rpc = createRpcClient({ transport: cluster.at(0).transport, local: {}, clock: cluster.clock })
     const to = cluster.at(1).id

@@ -69,7 +69,7 @@ describe('mergeListings', () => {
     }))
   })
 
-  it('reports a failed peer in every later entry', async () => {
+  it('after a peer fails, reports it as failed in every later result', async () => {
     const [first, second, third] = inOrder([1, 2, 3])
     const { lines, failed } = await merged([
       listing(1, itemsOf(inOrder([1, 2, 3]))),
@@ -95,7 +95,7 @@ describe('mergeListings', () => {
     expect(lines).toHaveLength(3)
   })
 
-  it('cuts off an endless sorted listing', async () => {
+  it('stops reading an endless sorted listing at the limit', async () => {
     async function* endless (): AsyncGenerator<readonly Item[]> {
       for (let number = 0;; number++) yield [{ key: String(number).padStart(9, '0'), number }]
     }

@@ -31,7 +31,7 @@ function setUp () {
 }
 const rawCid = (number: number): CID => CID.createV1(raw.code, testCid(number).multihash)
 
-test('adds the total to the first progress event after the root arrives, and caches it', async () => {
+test('adds the total size to progress events once the root block is stored, and caches the size', async () => {
   const { blocks, asked, totals, settled } = setUp()
   const cid = rawCid(1)
   expect(totals.complete({ cid, blocks: 1, bytes: 10 })).toEqual({ cid, blocks: 1, bytes: 10 })
@@ -52,7 +52,7 @@ test('adds the total to the first progress event after the root arrives, and cac
   expect(totals.complete({ cid, blocks: 6, bytes: 60 }).totalBytes).toBeUndefined()
 })
 
-test('reads no root for progress without bytes, and bounds the cache', async () => {
+test('does not read the root block for a progress event without a byte count, and limits the cache size', async () => {
   const { asked, blocks, totals, settled } = setUp()
   totals.complete({ cid: rawCid(1), blocks: 1 })
   expect(asked).toEqual([])

@@ -25,7 +25,10 @@ const parsed = (chunks: readonly (readonly string[])[]): readonly Line[] =>
 const statusesOf = ({ cid, peer_map: peers }: Line): string =>
   `${cid} ${Object.entries(peers).map(([peer, { status }]) => `${peer.slice(-4)}=${status}`).join(' ')}`
 
-/** Filters the full listing in memory. Drops peers with other statuses, and then pins without any peers. */
+/**
+ * Computes the expected result by filtering the full listing in memory. Drops the peers whose status does not match,
+ * and then the pins that have no peers left.
+ */
 const filtered = (
   lines: readonly Line[],
   filter: StatusFilter,
@@ -47,7 +50,7 @@ describe('the status of selected pins', () => {
   const settled = ['pinned', 'remote', 'sharded', 'unexpectedly_unpinned'] as const
   const statuses = fc.tuple(...[1, 2].map(() => fc.constantFrom(...settled, 'pinning', 'pin_error' as const)))
 
-  it('equals the filtered full listing, however many pins are queried individually', async () => {
+  it('returns the same result as filtering the full listing, whether pins are queried individually or listed', async () => {
     const pins = fc.array(fc.record({ name: fc.constantFrom('a', 'b'), said: statuses }), {
       minLength: 1,
       maxLength: 60
@@ -176,7 +179,7 @@ describe('the status of selected pins', () => {
       Array.from({ length: 4 }, () => 'cluster_error')
     )
     calls = 0
-    // Eight pins are queried in four rounds, followed by one listing.
+    // This call queries eight pins in four rounds, and then falls back to one listing.
     expect(await collect(cluster.at(0).peer.statusLines(parseStatusFilter('unexpectedly_unpinned'), { limit: 1 })))
       .toEqual([])
     expect(calls).toBe(2)

@@ -8,7 +8,7 @@ import { testCid, testPeer } from '../../contract/values.ts'
 
 const [self, other] = [testPeer(1), testPeer(2)]
 
-/** Exceeds the listing limit that applies when the local pinset is small. */
+/** A number of pins above the limit on another peer's listing that applies when the local pinset is small. */
 const count = 101_000
 const cids = Array.from({ length: count }, (_, number) => testCid(number)).map((cid) => ({ cid, key: cidKey(cid) }))
   .sort((one, two) => one.key < two.key ? -1 : 1).map(({ cid }) => cid)
@@ -23,7 +23,10 @@ async function* infos (): AsyncGenerator<readonly PinInfo[]> {
   }
 }
 
-/** Counts the lines and the errors of a full status listing, when this peer has no pins yet and the other has many. */
+/**
+ * Runs a full status listing while the local peer has no pins and the other peer has many. Returns the number of lines
+ * and the number of errors.
+ */
 async function listed (known: number): Promise<{ readonly lines: number, readonly errors: number }> {
   const service = new StatusService(
     {
@@ -49,7 +52,7 @@ async function listed (known: number): Promise<{ readonly lines: number, readonl
   return { lines, errors }
 }
 
-it('accepts long listings while the pinset is syncing, and applies the limit afterwards', async () => {
+it('accepts a long listing from another peer while the local pinset is syncing, and limits its length afterwards', async () => {
   expect(await listed(5)).toEqual({ lines: count, errors: 0 })
   expect((await listed(0)).lines).toBe(100_000)
 })

@@ -56,7 +56,7 @@ async function ask (answers: (cids: readonly CID[]) => readonly PinInfo[]) {
   }
 }
 
-test('queries a pinswarm peer once for all pins, and attributes the responses to the requested pins and peer', async () => {
+test('queries a pinswarm peer once for all pins, and ignores the CIDs and peer IDs stated in its responses', async () => {
   expect(await ask((cids) => cids.map(infoFor))).toEqual({
     calls: ['Cluster.Version', 'PinTracker.StatusMany'],
     lost: [],

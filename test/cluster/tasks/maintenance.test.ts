@@ -18,7 +18,7 @@ const holds = async ({ connector }: Member, number: number): Promise<boolean> =>
   (await collect(connector.pins())).some(({ cid }) => cid.equals(testCid(number)))
 
 describe('when a peer goes offline', () => {
-  it('re-allocates its pins, and the peer unpins them after it returns', async () => {
+  it('its pins are re-allocated, and it unpins them after it returns', async () => {
     const cluster = await runningCluster(3, {
       replicationFactorMin: 2,
       replicationFactorMax: 2,
@@ -47,7 +47,7 @@ describe('when a peer goes offline', () => {
     }, 300_000)
   })
 
-  it('the peer keeps its copy after it returns, until the new holder has the content', async () => {
+  it('it keeps its copy after it returns, until the new holder has the content', async () => {
     const cluster = await runningCluster(2, { replicationFactorMin: 1, replicationFactorMax: 1 })
     const [heir, lost] = [cluster.at(0), cluster.at(1)]
     await heir.peer.pin(testCid(1), { userAllocations: [lost.id] })
@@ -72,7 +72,7 @@ describe('when a peer goes offline', () => {
     }, 300_000)
   })
 
-  it('retries the re-allocation until another peer can take the pins', async () => {
+  it('the re-allocation is retried until another peer can take the pins', async () => {
     const cluster = await runningCluster(3, {
       replicationFactorMin: 2,
       replicationFactorMax: 2,
@@ -101,7 +101,7 @@ describe('when a peer goes offline', () => {
     }, 300_000)
   })
 
-  it('re-allocates each pin only once if several holders are lost together', async () => {
+  it('each pin is re-allocated only once, even if several of its holders go offline together', async () => {
     const cluster = await runningCluster(5, {
       replicationFactorMin: 3,
       replicationFactorMax: 3,
@@ -127,7 +127,7 @@ describe('when a peer goes offline', () => {
     expect(spies.reduce((puts, spy) => puts + spy.mock.calls.length, 0)).toBe(numbers.length)
   })
 
-  it('scans the pinset for a closed tab only if the tab may hold a pin', async () => {
+  it('a closed tab triggers a pinset scan only if the tab may hold a pin', async () => {
     const cluster = new TestCluster()
     const options = { replicationFactorMin: 2, replicationFactorMax: 2, disableRepinning: false, allowLightPeers: true }
     const server = cluster.create(options)
@@ -150,7 +150,7 @@ describe('when a peer goes offline', () => {
     expect(await holders(cluster, 1)).toEqual(texts([server.id, spare.id]))
   })
 
-  it('moves no pin that has enough replicas or is pinned everywhere, or if repinning is disabled', async () => {
+  it('a pin is not moved if it has enough replicas, if it is pinned everywhere, or if repinning is disabled', async () => {
     const cluster = await runningCluster(3, {
       replicationFactorMin: 1,
       replicationFactorMax: 2,
@@ -178,7 +178,7 @@ describe('when a peer goes offline', () => {
     expect(await holders(still, 1)).toEqual([still.at(1).id.toString()])
   })
 
-  it('does not restore a pin that is unpinned during re-allocation', async () => {
+  it('a pin that is unpinned during the re-allocation stays unpinned', async () => {
     const cluster = await runningCluster(3, {
       replicationFactorMin: 2,
       replicationFactorMax: 2,
@@ -206,7 +206,7 @@ describe('when a peer goes offline', () => {
     expect(members.map(({ peer }) => peer.pinCount())).toEqual([0, 0])
   })
 
-  it('stops re-allocating if the peer returns, and leaves it the remaining pins', async () => {
+  it('the re-allocation stops if the peer returns, and the peer keeps the pins that were not moved yet', async () => {
     const cluster = await runningCluster(3, {
       replicationFactorMin: 2,
       replicationFactorMax: 2,
@@ -231,7 +231,7 @@ describe('when a peer goes offline', () => {
       }
     }
     cluster.network.partition([lost.id])
-    // Both remaining peers have started re-allocating.
+    // Wait until both remaining peers have started re-allocating.
     await cluster.until(() => {
       expect(moved).toBeGreaterThan(64)
     }, 300_000)
@@ -248,7 +248,7 @@ describe('when a peer goes offline', () => {
       .toHaveLength(count - moved)
   })
 
-  it('drops the peer from the peerset and from status responses', async () => {
+  it('it is dropped from the peerset and from status responses', async () => {
     const cluster = await runningCluster(3)
     await cluster.at(0).peer.pin(testCid(1))
     await cluster.at(2).peer.stop()
@@ -309,7 +309,7 @@ describe('recovery', () => {
     }
   }
 
-  it('queues pins in batches, and leaves new failures for the next recovery', async () => {
+  it('queues failed pins in batches, and leaves pins that fail again for the next recovery', async () => {
     const { cluster, connector, clock, tracker, upkeep, calls } = await failing()
     const before = calls()
     const recovering = upkeep.recover()
@@ -347,7 +347,7 @@ describe('expiry', () => {
     await expect(cluster.at(1).peer.pinGet(testCid(6))).resolves.toBeDefined()
   })
 
-  it('keeps a pin that is renewed while other expired pins are removed', async () => {
+  it('keeps a pin whose expiry is extended while other expired pins are being removed', async () => {
     const cluster = await runningCluster(1, { stateSyncInterval: 60_000 })
     const { peer } = cluster.at(0)
     const { log } = peer.consensus
@@ -356,7 +356,8 @@ describe('expiry', () => {
     const remove = log.delete.bind(log)
     const renewed: number[] = []
     log.delete = async (cid, options) => {
-      // Renew two pins: the one being removed, before its removal is written, and another that is still to come.
+      // Extend the expiry of two pins: the pin that is being removed, before its removal is written, and a pin that has
+      // not been processed yet.
       for (
         const number of renewed.length > 0
           ? []
@@ -376,7 +377,7 @@ describe('expiry', () => {
     )
   })
 
-  it('is not blocked by a sharded pin whose shard list is unavailable', async () => {
+  it('removes other expired pins even if the shard list of an expired sharded pin is unavailable', async () => {
     const cluster = await runningCluster(1, { stateSyncInterval: 60_000 })
     const { peer, connector } = cluster.at(0)
     const everywhere = { replicationFactorMin: -1, replicationFactorMax: -1 }
@@ -478,7 +479,7 @@ describe('trust', () => {
     })
     expect(trusting.peer.pinCount()).toBe(0)
     await trusted.peer.pin(testCid(2))
-    // A head from a trusted peer brings in all its ancestors.
+    // The stranger's pin now arrives too, because a head from a trusted peer is merged with all its ancestors.
     await cluster.until(() => {
       expect(trusting.peer.pinCount()).toBe(2)
     })

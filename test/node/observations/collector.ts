@@ -88,7 +88,7 @@ export interface Collector {
   readonly close: () => Promise<void>
 }
 
-/** Starts a collector that responds with `status`. With 0, it never responds. */
+/** Starts a collector that responds with the HTTP status `status`. If `status` is 0, it never responds. */
 export async function openCollector (status = 200): Promise<Collector> {
   const spans: CollectedSpan[] = []
   const problems: string[] = []

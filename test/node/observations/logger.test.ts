@@ -93,7 +93,8 @@ test('honors the go-log environment variables for format, levels, labels and fil
   )
   expect(await log('text', {}, { GOLOG_LOG_FMT: 'nocolor', GOLOG_LOG_LEVEL: 'error', GOLOG_LOG_LABELS: 'app=x' }))
     .toMatch(/^\S+\tERROR\tcluster\t\S+\tbad\t\{"app":"x"\}\n/)
-  // The flag overrides the environment variable, and only the flag rejects invalid values.
+  // The --loglevel flag overrides the environment variable. An invalid level throws in the flag, but is ignored in the
+  // variable.
   expect(await log('flag', { loglevel: 'cluster:debug' }, { GOLOG_LOG_LEVEL: 'error' })).toContain('\tDEBUG\tcluster\t')
   expect(await log('wrong', {}, { GOLOG_LOG_LEVEL: 'loud,crdt=debug', GOLOG_LOG_FMT: 'nope' })).toContain(
     '\tDEBUG\tcrdt\t'
@@ -136,7 +137,7 @@ test('treats an empty environment variable as unset', () => {
   expect(written.mock.calls).toEqual([[expect.stringMatching(/\tbad\n$/)]])
 })
 
-test('control and bidirectional characters are escaped in text, and kept in JSON', () => {
+test('escapes control and bidirectional characters in the text format, and preserves them in JSON', () => {
   const name = 'a\r\t\u001b[2J\u009b\u202eb'
   const [text, json] = [collect(), collect({ format: 'json' })]
   for (const { logger } of [text, json]) logger.forComponent('cluster').info('peer %s', name)

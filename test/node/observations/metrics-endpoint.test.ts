@@ -35,7 +35,7 @@ describe('a daemon with --stats', () => {
     await peer.remove()
   })
 
-  test('serves the Go-compatible metrics at zero and the process metrics, only at /metrics', async () => {
+  test('serves the Go-compatible metrics with initial values of zero, and the process metrics, only at /metrics', async () => {
     const families = await scrape(port)
     for (const { name, type, help } of goMetrics) expect(families.get(name), name).toMatchObject({ type, help })
     await vi.waitFor(async () => {

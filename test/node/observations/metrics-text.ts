@@ -9,8 +9,8 @@ export interface Family {
 const sampleLine = /^([a-zA-Z_:][\w:]*)(\{[^}]*\})? (\S+)$/
 
 /**
- * Parses metric families by name, with samples by name and labels. Throws if a sample is malformed or precedes its HELP
- * and TYPE.
+ * Parses the text into a map of metric families by name. Each family maps a sample's name and labels to its value.
+ * Throws if a sample is malformed or precedes its HELP and TYPE lines.
  */
 export function parseMetrics (text: string): ReadonlyMap<string, Family> {
   const families = new Map<string, { type: string, help: string, samples: Map<string, number> }>()

@@ -115,7 +115,7 @@ test('continues a W3C trace context and ignores a malformed one', async () => {
   for (const span of named('broken')) expect([span.traceId === traceId, span.parentSpanId]).toEqual([false, ''])
 })
 
-test('uses the first cause as the parent and links the others; no causes start a new trace', async () => {
+test('uses the first span in "causes" as the parent and links the others, and starts a new trace if the list is empty', async () => {
   const { endpoint, named } = await collector()
   const { tracer, stop } = setup(endpoint)
   const places = ['a', 'b'].map((name) => tracer.start(name).run(() => tracer.current()))
@@ -134,7 +134,7 @@ test('uses the first cause as the parent and links the others; no causes start a
   expect(named('by nothing')).toMatchObject([{ parentSpanId: '', links: [] }])
 })
 
-test('does not attach work that outlives a request to its span', async () => {
+test('does not make a finished request span the parent of work that continues after it', async () => {
   const { endpoint, named } = await collector()
   const { tracer, stop } = setup(endpoint)
   let later: Promise<void> | undefined
@@ -152,7 +152,7 @@ test('does not attach work that outlives a request to its span', async () => {
   expect(named('later')).toMatchObject([{ parentSpanId: '' }])
 })
 
-test("applies sampling_prob unless the caller's trace is sampled", async () => {
+test('applies sampling_prob, but always records a trace that the caller has marked as sampled', async () => {
   const { endpoint, spans } = await collector()
   const { tracer, stop } = setup(endpoint, 0)
   await traced(tracer, 'own', {}, async () => {
@@ -173,7 +173,7 @@ for (
     ['never answers', 0]
   ] as const
 ) {
-  test(`a collector that ${what} neither blocks the peer nor fills memory, and is logged once`, async () => {
+  test(`if the collector ${what}, tracing neither blocks the peer nor fills memory, and the problem is logged once`, async () => {
     const endpoint = status === undefined ? `http://127.0.0.1:${await freePort()}` : (await collector(status)).endpoint
     const { tracer, stop, lines } = setup(endpoint)
     for (let number = 0; number < 20_000; number++) tracer.start('span').end()
