@@ -19,7 +19,10 @@ import { readIfExists, writeAtomic } from '../system/files.ts'
 import { syncFolder } from '../system/fsync-directory.ts'
 import { SnapshotFolder } from './snapshot-files.ts'
 
-/** Marker file for lost writes, which LevelDB reports only once. */
+/**
+ * Name of the file that records that the log has lost writes. It is needed because LevelDB reports such a loss only
+ * once.
+ */
 const lostName = 'LOST-WRITES'
 /** File with the membership state. Stored outside the data folder, so that it survives the loss of that folder. */
 const standingName = 'raft-standing'
@@ -47,8 +50,8 @@ export class RaftFolder implements RaftStorage {
   }
 
   /**
-   * Detects Raft data of the Go implementation: a single log file, or one folder per snapshot (its import writes no
-   * log).
+   * Detects Raft data of the Go implementation: the log file `raft.db`, or snapshot folders named with three numbers
+   * (Go's `state import` writes a snapshot but no log).
    */
   async hasGoData (): Promise<boolean> {
     return (await namesIn(this.path)).includes('raft.db')
@@ -110,14 +113,18 @@ export class RaftFolder implements RaftStorage {
     this.#log.info(`the Raft data is kept as ${old(0)}`)
   }
 
-  /** Lets `make` fill a new sibling folder, then swaps it in. On failure, the current folder is kept. */
+  /**
+   * Calls `make` to fill a new sibling folder, then replaces the data folder with it. On failure, the data folder is
+   * kept.
+   */
   async replace<T> (make: (storage: RaftStorage) => Promise<T>): Promise<T> {
     const path = await realpath(this.path).catch(() => this.path)
     const aside = new RaftFolder(this.#folder, { ...this.#config, dataFolder: `${path}.new` }, this.#log)
     await rm(aside.path, { recursive: true, force: true })
     try {
       const result = await make(aside)
-      // If interrupted between the two renames, the peer must not bootstrap an empty cluster.
+      // Mark the peer as a voter first, so that it does not found an empty cluster if it crashes between the two
+      // renames.
       await this.setStanding('voter')
       await this.backUp()
       await rm(path, { recursive: true, force: true })

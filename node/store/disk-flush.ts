@@ -1,4 +1,4 @@
-/** Completes LevelDB's fsync on macOS, where it only hands the data to the drive, which may keep it in its cache. */
+/** Flushes LevelDB's writes to permanent storage on macOS, where fsync may leave the data in the drive's cache. */
 import { open } from 'node:fs/promises'
 import { join } from 'node:path'
 

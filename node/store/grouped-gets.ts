@@ -1,7 +1,6 @@
 /**
- * Reads values one at a time or in batches. The first reads of each event loop iteration are synchronous, because
- * waking a worker thread takes longer than reading cached data. If there are more, one worker thread reads them as a
- * batch.
+ * Reads values one at a time or in batches. A few reads per event loop iteration are done synchronously, because waking
+ * a worker thread takes longer than reading cached data. Larger numbers of reads go to a worker thread as one batch.
  */
 interface Waiting<K, V> {
   readonly key: K
@@ -11,8 +10,8 @@ interface Waiting<K, V> {
 
 const maxSyncReads = 8
 /**
- * A synchronous read that takes this many milliseconds has blocked the event loop on disk I/O. All reads then go to
- * worker threads for a while.
+ * Threshold in ms above which a synchronous read is assumed to have waited for the disk. After such a read, all reads
+ * go to worker threads for `asyncPeriod` ms.
  */
 const slowReadTime = 1
 const asyncPeriod = 1000

@@ -19,7 +19,7 @@ import { manifestDamage } from './level-manifest.ts'
 const markName = 'RUNNING'
 /** Content of the marker file when batches may be missing. Otherwise the file holds the boot ID. */
 const gapsMarker = 'gaps'
-/** Free bytes needed beyond what is to be written, because tables have indexes and the manifest grows. */
+/** Extra free bytes required on top of the data to be written, to allow for table indexes and manifest growth. */
 const spareBytes = 1 << 20
 
 /** Returns the boot ID, or the boot time in minutes on systems without one. */

@@ -19,8 +19,8 @@ const lostName = 'lost'
 const batchSize = 1000
 
 /**
- * Rebuilds a usable store from the intact data, and moves the rest to the `lost` subfolder. Old values may reappear, so
- * derived data must be rebuilt.
+ * Rebuilds a usable store from the intact data, and moves damaged files to the `lost` subfolder. Old values may
+ * reappear, so derived data must be rebuilt.
  */
 export async function repairFolder (folder: string): Promise<void> {
   const names = await readdir(folder).catch(() => [])
@@ -28,7 +28,7 @@ export async function repairFolder (folder: string): Promise<void> {
   const lost = join(folder, lostName)
   try {
     await makeFolder(lost)
-    // Also writes back the tables of an earlier, interrupted repair.
+    // Move damaged tables to `lost`. Tables left there by an interrupted repair are written back along with them.
     for (const name of names.filter(isTable)) {
       if (await tableIn(join(folder, name)).then((table) => table?.isWhole !== true)) {
         await rename(join(folder, name), join(lost, name))

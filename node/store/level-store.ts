@@ -23,9 +23,9 @@ export interface LevelStoreOptions {
 
 type Database = ClassicLevel<string, Uint8Array>
 
-/** Items in one chunk of a range read. */
+/** Maximum number of items in one chunk of a range read. */
 const chunkSize = 1000
-/** The default of 16 KiB would cut chunks to a few dozen items. */
+/** Maximum bytes in one chunk of a range read. The default of 16 KiB would limit chunks to a few dozen items. */
 const highWaterMarkBytes = 1 << 20
 /**
  * Maximum number of open tables. LevelDB memory-maps each one (2 MiB), so its default of 1000 would map a whole store
@@ -74,7 +74,7 @@ class LevelStore implements Store {
   readonly #database: Database
   readonly #gets: GroupedGets<string, Uint8Array | undefined>
   readonly #sync: boolean
-  /** Number of batches written, and the number of the last batch known to be on disk. */
+  /** Count of the batches written (`#written`), and serial number of the last batch known to be on disk (`#synced`). */
   #written = 0
   #synced = 0
   /** Number of batches with deletions. After each of them, range reads continue with a new iterator. */
@@ -175,7 +175,8 @@ class LevelStore implements Store {
     await this.#reopening?.catch(() => {})
     this.#closed = true
     await turn()
-    // Sync first, or the marker file could be gone while the last batches are not on disk.
+    // Sync before removing the marker file, so that the store is never marked as cleanly closed while batches are not
+    // yet on disk.
     const isClean = !this.#broken
       && (this.#synced === this.#written
         || await this.#database.batch([{ type: 'del', key: '\0' }], { sync: true }).then(async () =>
@@ -216,7 +217,7 @@ class LevelStore implements Store {
   async #run<T> (work: () => Promise<T>): Promise<T> {
     try {
       await this.#reopening?.catch(() => {})
-      // The last attempt to reopen the database failed.
+      // Try again if the last attempt to reopen the database failed.
       if (this.#broken && this.#database.status !== 'open') await this.mend()
       return await work()
     } catch (error) {

@@ -35,7 +35,7 @@ export class ShortLived<T> {
     }
   }
 
-  /** Never rejects. */
+  /** Closes the iterator. Never rejects. */
   async close (): Promise<void> {
     clearTimeout(this.#timer)
     this.#closing ??= this.#close()

@@ -2,10 +2,13 @@
 import { varint } from 'multiformats'
 import { DecodeError } from '../../src/errors.ts'
 
-/** Throws DecodeError when the bytes are not compressed ones, or more than `most` would come out. */
+/**
+ * Decompresses `bytes`. Throws DecodeError if they are not valid Snappy data, or if the output would exceed `most`
+ * bytes.
+ */
 export function uncompress (bytes: Uint8Array, most: number): Uint8Array {
   const [length, start] = lengthOf(bytes)
-  // One byte of a copy gives at most 64.
+  // Reject impossible lengths: one input byte expands to at most 64 output bytes.
   if (length > most || length > 64 * bytes.length) throw new DecodeError(`${length} bytes out of ${bytes.length}`)
   const out = new Uint8Array(length)
   let to = 0

@@ -13,7 +13,7 @@ import type { Transport } from '../transport/transport.ts'
  * reported again.
  */
 export interface PinsetHooks {
-  /** Called when this pin becomes the winning value of its CID. */
+  /** Called when a pin is added or replaced, with the version that is now in effect for its CID. */
   pinned: (pin: Pin) => void
   /** Called when the CID leaves the pinset. */
   unpinned: (cid: CID) => void
@@ -39,7 +39,7 @@ export interface PinLog {
   settled: () => Promise<void>
   /**
    * Resolves when the local pinset reflects every change that any peer acknowledged before this call. Returns false if
-   * the leader cannot confirm that. Raft only.
+   * the leader cannot confirm that the pinset is current. Only Raft implements this method.
    */
   confirm?: (options?: AbortOptions) => Promise<boolean>
   /** Resolves when there is a leader, and rejects if none is elected in time. Raft only. */
@@ -51,12 +51,16 @@ export interface Peerset {
   /** Returns the sorted peerset. Includes this peer, unless it has not yet joined a Raft cluster. */
   peers: () => Promise<readonly PeerId[]>
   /**
-   * Checks membership if peers are added and removed explicitly. If omitted, every peer that sends metrics is a member.
+   * Returns true if the peer is a member. This method is optional: without it, every peer that sends metrics is a
+   * member.
    */
   has?: (peer: PeerId) => boolean
   add: (peer: PeerId, options?: AbortOptions) => Promise<void>
   remove: (peer: PeerId, options?: AbortOptions) => Promise<void>
-  /** Rejects if the cluster could not accept changes after this removal. If omitted, every removal is safe. */
+  /**
+   * Rejects if the cluster could not accept changes after this removal. This method is optional: without it, every
+   * removal is considered safe.
+   */
   checkRemoval?: (peer: PeerId, options?: AbortOptions) => Promise<void>
 }
 
@@ -123,7 +127,9 @@ export interface Consensus extends Startable {
    * handles the pins closest to it.
    */
   isInCharge?: () => boolean | undefined
-  /** Resolves with the reason when this peer can no longer be part of the cluster. The caller should then stop it. */
+  /**
+   * Resolves with the reason when this peer can no longer be part of the cluster. The caller should then stop the peer.
+   */
   readonly ended?: Promise<Error>
   raftStatus?: (options?: AbortOptions) => Promise<RaftStatus>
   /** Deletes all consensus state. Only allowed while stopped. */

@@ -29,7 +29,7 @@ export interface Tombstone {
 export interface Delta {
   readonly elements: readonly Element[]
   readonly tombstones: readonly Tombstone[]
-  /** Height of the block in the DAG; the first has 1. */
+  /** Height of the block in the DAG, starting at 1 for a block without links. */
   readonly priority: number
 }
 

@@ -29,8 +29,8 @@ export function advanceHeads (
 }
 
 /**
- * Returns the priority for a new block on top of these heads: one more than the highest, capped at the limit. Without
- * the cap, one malicious block at the limit would make all later blocks undecodable.
+ * Returns the priority for a new block on top of these heads: the highest head's priority plus one, capped at
+ * `maxPriority`. Without the cap, one malicious block at the limit would make all later blocks undecodable.
  */
 export const nextPriority = (heads: Heads): number =>
   Math.min(maxPriority, 1 + [...heads.values()].reduce((most, { height }) => Math.max(most, height), 0))

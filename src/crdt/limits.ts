@@ -12,5 +12,8 @@ export const maxLinks = 8192
 export const maxBroadcastBytes = 1024 * 1024
 /** Maximum length of a key or ID string. */
 export const maxKeyLength = 1024
-/** Larger priorities would not be safe integers. Legitimate priorities count blocks, and stay far below this. */
+/**
+ * Maximum block priority, chosen so that priorities remain safe integers. A legitimate priority is a DAG height and
+ * stays far below this.
+ */
 export const maxPriority = Number.MAX_SAFE_INTEGER - 1

@@ -8,7 +8,10 @@ export const multihashKey = (cid: CID): string => '/' + base32upper.baseEncode(c
 
 const idText = /^\/[A-Z2-7]+$/
 
-/** Normalizes a key as Go peers do. Returns undefined if it is too long or does not identify anything in the set. */
+/**
+ * Normalizes a key as a slash-separated path, as Go peers do. Returns undefined if the key is too long, is empty after
+ * normalization, or escapes the root with `..`.
+ */
 export function cleanKey (name: string): string | undefined {
   if (name.length > maxKeyLength) return undefined
   if (idText.test(name)) return name

@@ -11,7 +11,10 @@ export interface LiveElement {
 }
 
 export interface Winner extends LiveElement {
-  /** The greatest value, if the block wrote the key more than once and another of its values won. */
+  /**
+   * The bytewise greatest value that the block wrote for this key. Set only if the block wrote several values and
+   * `value` is not the greatest.
+   */
   readonly greatest?: Uint8Array | undefined
 }
 
@@ -20,7 +23,7 @@ export interface KeyState {
   readonly winner: Winner | undefined
   /** Live elements that did not win. */
   readonly others: readonly LiveElement[]
-  /** Number of live losing elements that were not read. It must be 0 when tombstones are merged. */
+  /** Number of non-winning live elements that were not loaded from the store. Must be 0 when tombstones are merged. */
   readonly unread: number
   /** IDs of blocks whose tombstone arrived before the block itself. */
   readonly early: ReadonlySet<string>
@@ -62,14 +65,17 @@ export function keyDeltas ({ id, delta }: Pick<DeltaBlock, 'id' | 'delta'>): Rea
 }
 
 /**
- * Merges one block's changes to a key. `isMerged` reports whether a block was merged earlier, in which case a tombstone
- * for it cannot be early.
+ * Merges one block's changes to a key. `isMerged` reports whether a block is already merged. A tombstone for a block
+ * that is not merged yet is kept in `early`.
  */
 export function mergeKey (state: KeyState, delta: KeyDelta, isMerged: (id: string) => boolean): KeyState {
   return addElement(removeElements(state, delta.tombstones, isMerged), delta)
 }
 
-/** Returns the winner with the value that counts when a winner is chosen again. */
+/**
+ * Converts the winner to a plain element that has its block's greatest value, which is the value compared in later
+ * conflicts.
+ */
 const settled = ({ id, priority, value, greatest }: Winner): LiveElement => ({ id, priority, value: greatest ?? value })
 
 function removeElements (state: KeyState, tombstones: readonly string[], isMerged: (id: string) => boolean): KeyState {
@@ -91,8 +97,8 @@ function addElement (state: KeyState, { id, priority, values }: KeyDelta): KeySt
   )
   if (greatest === undefined) return state
   if (state.early.has(id)) return { ...state, early: new Set([...state.early].filter((other) => other !== id)) }
-  // Each value is compared with what was stored before the block, and not with the block's other values. So the last
-  // one that wins stays.
+  // Each value is compared with the winner from before this block, not with the block's other values. The last value
+  // that beats that winner is stored.
   const taken = values.findLast((value) => state.winner === undefined || beats(priority, value, state.winner))
   if (taken === undefined) return { ...state, others: [...state.others, { id, priority, value: greatest }] }
   return {
@@ -102,7 +108,10 @@ function addElement (state: KeyState, { id, priority, values }: KeyDelta): KeySt
   }
 }
 
-/** Higher priority wins; at equal priority the bytewise greater value. */
+/**
+ * Returns true if a value beats the element `than`: the higher priority wins, and the bytewise greater value breaks a
+ * tie.
+ */
 const beats = (priority: number, value: Uint8Array, than: LiveElement): boolean =>
   priority > than.priority || (priority === than.priority && compareBytes(value, than.value) > 0)
 

@@ -10,14 +10,14 @@ import type { PinsFilter } from './pinset.ts'
 type Keys = AsyncIterable<readonly string[]>
 
 /**
- * Maximum number of name prefix matches that are collected and sorted. With more, the listing scans the whole pinset in
- * order, since a page then fills quickly.
+ * Maximum number of name prefix matches that are collected and sorted. If there are more matches, the listing scans the
+ * pinset in key order instead, which then fills a page quickly.
  */
 const maxPrefixMatches = 5000
 
 /**
- * Returns the range of keys that start with `prefix` and follow the key of `after`. The trailing slash of `prefix` is
- * also the leading slash of that key.
+ * Returns the range of store keys that start with `prefix` and sort after the CID `after`. `prefix` ends with a slash,
+ * which replaces the leading slash of the CID's key.
  */
 export const rangeBehind = (
   prefix: string,
@@ -78,8 +78,8 @@ async function* inOrder (sides: readonly Keys[]): AsyncGenerator<readonly string
       for (const reader of readers) if (reader.keys.length === 0) reader.keys = (await reader.chunks.next()).value ?? []
       const open = readers.filter(({ keys }) => keys.length > 0)
       if (open.length === 0) return
-      // A stream may have more keys after the end of its chunk, so only keys up to the first of these ends are
-      // complete.
+      // Yield keys only up to the smallest last key of the current chunks. Beyond it, a stream's next chunk may hold
+      // smaller keys.
       const end = open.map(({ keys }) => keys.at(-1) ?? '').reduce((one, other) => one < other ? one : other)
       const next = open.flatMap(({ keys }) => keys.filter((key) => key <= end)).sort()
       for (const reader of open) reader.keys = reader.keys.filter((key) => key > end)

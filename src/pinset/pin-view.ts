@@ -18,7 +18,10 @@ export function pinOf (key: string, value: Uint8Array): Pin | undefined {
   }
 }
 
-/** Pads an expiry time to twelve digits, enough for any expiry that a JSON line can contain. */
+/**
+ * Pads an expiry time in seconds to twelve digits, so that index keys sort by time. Twelve digits fit any expiry that a
+ * pin's JSON can express.
+ */
 const expiryText = (seconds: number): string => String(seconds).padStart(12, '0')
 
 /** Returns the index range of pins that expire before `now` (Unix ms). `indexes` is the key prefix of the indexes. */
@@ -50,7 +53,8 @@ function indexEntries (key: string, pin: Pin): readonly string[] {
 export const keyOfEntry = (entry: string): string => entry.slice(entry.lastIndexOf('/'))
 
 export const pinView: View<Pin> = {
-  // Version 1 could store a CID or an origin as it was typed. Version 2 always prints them from their bytes.
+  // Version 1 could store a CID or an origin address in the form that the user entered. Version 2 always stores the
+  // canonical form.
   version: 2,
   read: pinOf,
   part: (pin) => ({ tag: pinTypes.indexOf(pin.type), bytes: encodePinLine(pin, { fromState: true }) }),

@@ -125,7 +125,7 @@ export class StoredPinset implements PinsetReader {
     }
   }
 
-  /** Yields records without their keys, which is faster. */
+  /** Yields the records that may match the filter. Omits their keys, which makes it faster than `#entries`. */
   async *#values (filter: PinsFilter): AsyncGenerator<readonly Uint8Array[]> {
     const keys = await candidates(this.#records.store, this.#records.layout.indexes, filter)
     if (keys === undefined) {

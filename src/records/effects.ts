@@ -9,7 +9,7 @@ export interface RecordChange {
   readonly key: string
   /** The record currently stored for the key, if any. */
   readonly before?: KeyRecord | undefined
-  /** The new record. If omitted, the key is removed. */
+  /** The new record, or undefined to remove the key. */
   readonly after?: Omit<KeyRecord, 'part'> | undefined
 }
 
@@ -18,7 +18,7 @@ export interface ItemChange<T> {
   readonly key: string
   /** Undefined if the item was removed. */
   readonly item: T | undefined
-  /** False if the value is unchanged, because another writer wrote the same value again. */
+  /** True if the value changed. False if another writer wrote the same value again. */
   readonly isOther: boolean
 }
 
@@ -32,8 +32,8 @@ export interface RecordEffects<T> {
 const none = { operations: [], count: 0, change: undefined }
 
 /**
- * Computes the store operations for one change. The log adds its own (blocks and heads, or the applied index), and
- * writes them all in one batch.
+ * Computes the store operations for one change. The caller adds the log's own operations (blocks and heads, or the
+ * applied index), and writes everything in one batch.
  */
 export function recordEffects<T extends object> (
   view: View<T>,
@@ -57,7 +57,8 @@ export function recordEffects<T extends object> (
   return {
     operations: [put(part), ...isSame ? [] : indexed(view, layout, key, before, item)],
     count: countOf(part) - countOf(before?.part),
-    // An undecodable value is not reported. A newer version may have written it, and reporting it would unpin content.
+    // Report no change for an undecodable value. A newer version may have written it, and reporting it as a removal
+    // would unpin content.
     change: item && { key, item, isOther: !isSame }
   }
 }

@@ -3,11 +3,11 @@ export interface LogProgress {
   readonly heads: number
   /** Priority of the highest head, or the last index of the log. */
   readonly height: number
-  /** Number merged or applied locally. */
+  /** Number of blocks merged, or entries applied, locally. */
   readonly synced: number
-  /** Number known to exist, including merged ones. */
+  /** Number of blocks or entries known to exist, including those that are already synced. */
   readonly known: number
-  /** Number being fetched or queued for fetching. */
+  /** Number of blocks or entries being fetched or queued for fetching. */
   readonly queue: number
   /** Number of missing blocks that merged ones link to. Persisted across restarts. */
   readonly wanted: number

@@ -25,7 +25,7 @@ export interface PartsRange extends AbortOptions {
   readonly tags?: number | undefined
 }
 
-/** Yields the listing parts of all items in chunks, sorted by stored key, using one range read. */
+/** Yields the precomputed listing data (`Part`) of all items in chunks, sorted by stored key, using one range read. */
 export async function* readParts (
   { store, layout }: Records,
   { prefix = '/', tags, signal }: PartsRange = {}

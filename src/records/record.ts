@@ -1,4 +1,7 @@
-/** The storage format of a key's record: its current value and the precomputed part that listings need. */
+/**
+ * The storage format of a key's record: its current value, and the precomputed data that listings need (the record's
+ * "part").
+ */
 import { concat } from '../encoding/bytes.ts'
 import { readVarint, varintBytes } from '../encoding/varint.ts'
 import { DecodeError } from '../errors.ts'
@@ -10,7 +13,10 @@ export interface Stored {
   readonly id: string
   readonly priority: number
   readonly value: Uint8Array
-  /** The greatest value, if the block wrote the key more than once and another of its values won. */
+  /**
+   * The bytewise greatest value that the block wrote for this key. Set only if the block wrote several values and
+   * `value` is not the greatest.
+   */
   readonly greatest?: Uint8Array | undefined
 }
 
@@ -48,8 +54,8 @@ export function encodeRecord ({ winner, others, part }: KeyRecord): Uint8Array {
 }
 
 /**
- * Returns the bytes of a record's part without decoding the rest. Returns undefined if there is no part, or its tag is
- * not in the bit mask `tags`.
+ * Returns a record's precomputed listing data without decoding the record. Returns undefined if there is no such data,
+ * or if its tag is not in the bit mask `tags`.
  */
 export function partOf (record: Uint8Array, tags = -1): Uint8Array | undefined {
   const flags = record[0] ?? 0

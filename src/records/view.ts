@@ -1,4 +1,4 @@
-/** A view interprets the values of a log. It is all that the CRDT or Raft knows about the data that it replicates. */
+/** A view decodes the values of a log. The CRDT and Raft access the data that they replicate only through a view. */
 
 /** The data that listings need for an item. Stored next to the value, so that listings need not decode the value. */
 export interface Part {
@@ -18,7 +18,7 @@ export interface View<T extends object> {
   readonly entries: (key: string, item: T) => readonly string[]
 }
 
-/** A view that caches the item of each value and the part of each item. */
+/** A view that caches the results of `read` and `part`. */
 export class CachingView<T extends object> implements View<T> {
   readonly version: number
   readonly entries: View<T>['entries']

@@ -29,20 +29,20 @@ import { type BatchingOptions, createWriter, type ReplicaWriter } from './writer
 
 export interface ReplicaComponents {
   readonly store: Store
-  /** Fetches blocks from other peers. Must also serve `blocks` to them. */
+  /** Fetches blocks from other peers. It must also serve the local blocks (`Replica.blocks`) to them. */
   readonly exchange: BlockExchange
   readonly pubsub: PubSub
-  /** Decides whose announcements are accepted. */
+  /** Returns true if announcements from this peer are accepted. */
   readonly isTrusted: (peer: PeerId) => boolean
   readonly clock: Clock
   readonly logger: Logger
-  /** Records commit metrics. If omitted, they are not reported. */
+  /** Optional recorder of commit metrics. Without it, no commit metrics are reported. */
   readonly measures?: Measures | undefined
-  /** If omitted, tracing is disabled. */
+  /** Optional tracer. Without it, tracing is disabled. */
   readonly tracer?: Tracer | undefined
   /**
-   * Calls the listener for each connected peer that subscribes to the topic, since only those can receive this peer's
-   * heads. Returns a function that removes the listener.
+   * Registers a listener that is called for each connected peer that subscribes to the topic. Only subscribers can
+   * receive this peer's heads. Returns a function that removes the listener.
    */
   readonly onConnect?: ((listener: (peer: PeerId) => void, topic: string) => () => void) | undefined
   /**
@@ -57,12 +57,15 @@ export interface ReplicaComponents {
 export interface ReplicaOptions<T extends object> extends Omit<StoredReplicaOptions<T>, 'onMerged'> {
   readonly topic: string
   /**
-   * The bulk sync protocol, by default the pinset's. Each replica needs its own, because frames do not identify their
-   * replica.
+   * The protocol ID for bulk sync, by default that of the pinset. Each replica needs its own ID, because frames do not
+   * identify their replica.
    */
   readonly syncProtocol?: string | undefined
   readonly batching?: BatchingOptions | undefined
-  /** Interval in ms between repairs of a dirty replica. 0 repairs only at startup. @default 3_600_000 */
+  /**
+   * Interval in ms between repairs of a replica that may be missing blocks. With 0, it is repaired only at startup.
+   * @default 3_600_000
+   */
   readonly repairInterval?: number | undefined
   /**
    * Interval in ms, ± 30 %, between rebroadcasts of heads that no other peer has announced.
@@ -200,8 +203,8 @@ export class Replica<T extends object> implements Startable {
     if (value !== undefined && value.length > maxValueBytes) {
       throw new ChangeRefusedError(`the value takes ${value.length} bytes, more than fits into one change`)
     }
-    // Peers normalize the keys of each block that they read, so the author of a non-normalized key would store the
-    // value under a different key than all other peers.
+    // Refuse a key that is not normalized. Other peers normalize the keys of each block that they read, so they would
+    // store the value under a different key than this peer.
     if (cleanKey(key) !== key) {
       throw new ChangeRefusedError(`${key} is no key: its clean form is ${cleanKey(key) ?? 'none'}`)
     }
@@ -230,8 +233,8 @@ export class Replica<T extends object> implements Startable {
 
   progress (): LogProgress {
     const { heads, height, merged, missing, dirty } = this.stats()
-    // Below each head there is at least one block of each lower priority. So the height is a lower bound for the number
-    // of blocks, long before they arrive.
+    // Use the height as a lower bound for the number of blocks before they arrive: below a head, there is at least one
+    // block of each lower priority.
     const known = missing === 0 ? merged : Math.max(merged + missing, height)
     return {
       heads: heads.length,
@@ -312,7 +315,7 @@ export class Replica<T extends object> implements Startable {
     this.#sync.announce(heads, from)
   }
 
-  /** Repairs a dirty replica at startup and then at each interval. */
+  /** Repairs the replica if it may be missing blocks, at startup and then every `repairInterval` ms. */
   async #repairLoop (signal: AbortSignal): Promise<void> {
     const { clock, logger } = this.#components
     const interval = this.#options.repairInterval ?? 3_600_000

@@ -19,7 +19,10 @@ export interface Rules {
 
 export const anyChange: Rules = { refusal: () => undefined }
 
-/** Returns the block without the changes that the rules refuse. Returns a promise only if the rules do. */
+/**
+ * Returns the block without the changes that the rules refuse. The result is a promise only if `rules.refusal` returns
+ * a promise.
+ */
 export function applyRules (rules: Rules, block: DeltaBlock): DeltaBlock | Promise<DeltaBlock> {
   const { elements, tombstones } = block.delta
   const answers = [

@@ -28,7 +28,7 @@ export class QueueFullError extends Error {
 }
 
 export interface ReplicaWriter<T> {
-  /** Resolves when the change is durable and announced, or with batching when it is queued. */
+  /** Resolves when the change is durable and announced. With batching, resolves as soon as the change is queued. */
   write: (change: Change<T>) => Promise<void>
   /** Resolves when all changes whose `write` has resolved are durable. */
   settled: () => Promise<void>
@@ -46,7 +46,7 @@ interface Components<T extends object> {
   readonly logger: Logger
 }
 
-/** Maximum number of operations considered per commit. */
+/** Maximum number of queued operations that are passed to one commit. */
 const maxWindow = 4096
 
 export const createWriter = <T extends object>(
@@ -62,7 +62,7 @@ function countCommit (measures: Measures, changes: number): void {
   measures.committedChanges += changes
 }
 
-/** Maximum number of requests that one traced commit links to. */
+/** Maximum number of request spans that the trace span of one commit links to. */
 const maxCauses = 64
 
 /** Commits within a trace span, whose parent is the first request that contributed a change. */
@@ -162,13 +162,16 @@ class BatchWriter<T extends object> implements ReplicaWriter<T> {
   readonly #batching: Batching
   readonly #queue: Array<Operation<T>> = []
   /**
-   * Deletions that are not committed yet, with the elements that they remove. When a change that was queued before a
-   * deletion is committed, its element is added here.
+   * Deletions that are not committed yet, each with the IDs of the elements that it removes. If an earlier queued write
+   * to the same key is committed, its element ID is added to the list.
    */
   readonly #deletions = new Set<{ readonly key: string, readonly ids: string[] }>()
   /** The traced requests that caused the queued changes. */
   readonly #causes: TracePlace[] = []
-  /** Number of committed operations, and callers that wait until it reaches their `count`. */
+  /**
+   * Number of committed operations (`#committed`), and the callers waiting for that number to reach their `count`
+   * (`#waiters`).
+   */
   #committed = 0
   #waiters: ReadonlyArray<{ readonly count: number, readonly resolve: () => void }> = []
   #age: AbortController | undefined
@@ -226,7 +229,7 @@ class BatchWriter<T extends object> implements ReplicaWriter<T> {
     }
   }
 
-  /** Commits a full batch at once. Otherwise the first item starts the timer of the batch. */
+  /** Commits the batch if it is full. If it is not full, starts the batch timer unless it is already running. */
   #next (): void {
     if (this.#queue.length >= this.#batching.maxBatchSize) this.#commit()
     else if (this.#queue.length > 0 && this.#age === undefined && this.#committing === undefined && !this.#stopped) {
@@ -269,8 +272,8 @@ class BatchWriter<T extends object> implements ReplicaWriter<T> {
   }
 
   /**
-   * Records committed operations. Pending deletions were requested after them, so they also remove the newly added
-   * elements.
+   * Records that these operations were committed. Extends pending deletions to the elements just added for their keys,
+   * because the deletions were requested later.
    */
   #settle (committed: ReadonlyArray<Operation<T>>, block: DeltaBlock | undefined): void {
     this.#committed += committed.length

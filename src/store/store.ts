@@ -39,14 +39,14 @@ export interface Store {
   keys: (range: StoreRange) => AsyncIterable<readonly string[]>
   values: (range: StoreRange) => AsyncIterable<readonly Uint8Array[]>
   /**
-   * True if any batch may be missing, not just the latest ones. This happens after a power loss, or if the store
-   * dropped damaged data.
+   * True if batches may be missing from anywhere in the write history, not just from its end. This happens after a
+   * power loss, or if the store dropped damaged data.
    * @default false
    */
   readonly mayHaveGaps?: boolean | undefined
   /**
-   * Recovers from a failed batch. Call it before reading for the next one. Afterwards, the failed batch is permanently
-   * either written or not written.
+   * Recovers from a failed batch. Call this before reading data for the next batch. Afterwards the outcome of the
+   * failed batch is final: it is either fully written or not written at all. This method is optional.
    */
   readonly mend?: (() => Promise<void>) | undefined
   close: () => Promise<void>

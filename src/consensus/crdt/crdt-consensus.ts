@@ -41,7 +41,7 @@ import { createTrust } from './trust.ts'
 
 export interface CrdtConsensusComponents {
   readonly store: Store
-  /** Fetches CRDT blocks. Must also serve `blocks` to other peers. */
+  /** Fetches CRDT blocks from other peers. It must also serve the local blocks (`CrdtConsensus.blocks`) to them. */
   readonly exchange: BlockExchange
   readonly pubsub: PubSub
   readonly monitor: Pick<Monitor, 'latestValid'>
@@ -49,15 +49,15 @@ export interface CrdtConsensusComponents {
   readonly hooks: PinsetHooks
   readonly clock: Clock
   readonly logger: ComponentLogger
-  /** Records commit metrics. If omitted, they are not reported. */
+  /** Optional recorder of commit metrics. Without it, no commit metrics are reported. */
   readonly measures?: Measures | undefined
-  /** If omitted, tracing is disabled. */
+  /** Optional tracer. Without it, tracing is disabled. */
   readonly tracer?: Tracer | undefined
   /** Called for each explicitly trusted peer, so that its connections and addresses are kept. */
   readonly onTrusted?: ((peer: PeerId) => void) | undefined
   /**
-   * Calls the listener for each connected peer that subscribes to the topic, since only those can receive this peer's
-   * heads. Returns a function that removes the listener.
+   * Registers a listener that is called for each connected peer that subscribes to the topic. Only subscribers can
+   * receive this peer's heads. Returns a function that removes the listener.
    */
   readonly onConnect?: ((listener: (peer: PeerId) => void, topic: string) => () => void) | undefined
   /**
@@ -75,7 +75,10 @@ export interface CrdtConsensusOptions {
   /** @default '*' */
   readonly trustedPeers?: TrustedPeers | undefined
   readonly batching?: BatchingOptions | undefined
-  /** Interval in ms between repairs of a dirty replica. 0 repairs only at startup. @default 3_600_000 */
+  /**
+   * Interval in ms between repairs of a replica that may be missing blocks. With 0, it is repaired only at startup.
+   * @default 3_600_000
+   */
   readonly repairInterval?: number | undefined
   /**
    * Interval in ms, ± 30 %, between rebroadcasts of heads that no other peer has announced.

@@ -1,7 +1,7 @@
 /**
- * Prompts Go peers to announce their heads. They announce on each write, and otherwise only every 84 to 156 s, so a new
- * peer connected only to Go peers would see an empty pinset for that long. To avoid this, it asks one of them to add
- * and remove a dummy pin. The heads announced for that write lead to the whole DAG.
+ * Prompts Go peers to announce their heads. A Go peer announces its heads on each write, and without writes only every
+ * 84 to 156 s. A new peer connected only to Go peers would see an empty pinset for that long, so it asks a Go peer to
+ * add and remove a dummy pin. The heads announced for that write lead to the whole DAG.
  */
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
@@ -24,7 +24,10 @@ import type { ConsensusPeer } from '../consensus.ts'
 const minWait = 2_500
 /** Number of peers that may refuse or time out before this peer gives up. */
 const maxRefusals = 3
-/** Rate limit: a burst of three, then one every ten minutes, so that a flapping connection costs the cluster little. */
+/**
+ * Rate limit for prompts: a burst of three, then one every ten minutes, so that a flapping connection causes few
+ * writes.
+ */
 const rateLimit = { atOnce: 3, perSecond: 1 / 600 }
 /**
  * Milliseconds after which a Go peer's gossipsub has certainly added this peer to its mesh. That happens on its
@@ -95,7 +98,7 @@ export class HeadsRequester implements Startable {
     await Promise.all(this.#tasks)
   }
 
-  /** Starts a background check, because a peer may have connected. */
+  /** Checks in the background whether a Go peer must be prompted. Called whenever a peer may have connected. */
   #listen (): void {
     const { signal } = this.#stopped
     const task = this.#onConnected({ signal }).catch((error: unknown) => {
@@ -105,7 +108,8 @@ export class HeadsRequester implements Startable {
   }
 
   /**
-   * On the first connection after being isolated, waits for an announcement and prompts a peer only if none arrives.
+   * Handles the first connection after a period without any: waits for an announcement of heads, and prompts a peer if
+   * none arrives.
    */
   async #onConnected (options: AbortOptions): Promise<void> {
     const { transport, heardAt, clock, random } = this.#components
@@ -119,7 +123,7 @@ export class HeadsRequester implements Startable {
 
   async #prompt (isQuiet: () => boolean, options: AbortOptions): Promise<void> {
     const { transport, isTrusted, random, log } = this.#components
-    // Announcements from untrusted peers would be ignored.
+    // Prompt only trusted peers, because announcements from untrusted peers are ignored.
     const near = shuffled(transport.connectedPeers().filter(isTrusted), random)
     let refusals = 0
     for (const peer of near) {
@@ -143,8 +147,8 @@ export class HeadsRequester implements Startable {
     const pin = dummyPin(clock.now())
     const isGo = await within(clock, responseTimeout, options, async (limited) => {
       if (isOwnVersion(await rpc.call(peer, 'Cluster.Version', {}, limited))) return false
-      // According to its source, a Go peer panics on a write before its state is open. This call returns once it is
-      // open.
+      // Wait until the Go peer has opened its state, which is when this call returns. According to the Go source, an
+      // earlier write would make it panic.
       const { status } = await rpc.call(peer, 'PinTracker.Status', dummyCid, limited)
       if (status === 'cluster_error') throw new Error('its state is not open')
       log.info('nobody tells of the pinset: asking %s', peer)
@@ -152,8 +156,8 @@ export class HeadsRequester implements Startable {
       return true
     })
     if (!isGo) return false
-    // The removal is announced too, so delay it until an announcement arrives or the Go peer's gossip is sure to reach
-    // us.
+    // The removal triggers a second announcement. Delay it until the first one arrives, or until the Go peer's gossip
+    // is certain to reach this peer.
     const since = clock.now()
     while (isQuiet() && timeSince(clock, since) < heartbeat) await clock.sleep(pollInterval, options)
     await within(

@@ -19,7 +19,7 @@ import { StoredReplica } from '../../replica/store/stored-replica.ts'
 import type { Store } from '../../store/store.ts'
 import { pinRules } from './pin-rules.ts'
 
-/** Number of blocks read per batch. Each can be about 1 MiB. */
+/** Number of blocks read per batch. A block can be as large as about 1 MiB. */
 const blocksAtOnce = 16
 
 export interface CrdtInfo {
@@ -113,7 +113,8 @@ async function importPins (
   let count = 0
   const commit = async (): Promise<void> => {
     const { done } = await replica.commit(() => queue)
-    // Operations that did not fit count towards the next delta, or the queue would grow with every delta.
+    // Keep counting the bytes of operations that did not fit into this delta, so that the queue does not grow with
+    // every delta.
     for (const operation of queue.splice(0, done)) bytes -= sizeOf(operation)
   }
   for await (const pin of pins) {

@@ -20,14 +20,17 @@ export class RaftBootstrap {
   readonly #components: BootstrapComponents
   /** True if there is existing data that must be backed up before joining. */
   #hasData: boolean
-  /** True if the data may hold acknowledged pins. A join may then replace it only after this peer's removal. */
+  /**
+   * True if the data may hold acknowledged pins. Such data may be replaced by a join only after this peer has been
+   * removed from its cluster.
+   */
   #isProtected: boolean
   /** The readable part of a damaged log. */
   readonly #damaged: RaftLog | undefined
 
   /**
-   * Starts the stored state immediately, unless it is unused and the peer is told to join. Throws if the log is
-   * damaged.
+   * Starts Raft from the stored state immediately, unless that state is unused and `--bootstrap` is given. Throws if
+   * the log is damaged and `--bootstrap` is not given.
    */
   constructor (components: BootstrapComponents, { state, damage }: LoadedLog) {
     const shouldJoin = components.options.joinThrough.length > 0
@@ -44,20 +47,20 @@ export class RaftBootstrap {
   }
 
   /**
-   * Becomes a voter, retrying for `waitForLeaderTimeout` before it rejects. Waits indefinitely for other founding
-   * peers.
+   * Makes this peer a voter, and rejects if that keeps failing for `waitForLeaderTimeout`. There is no timeout while
+   * waiting for the other founding peers.
    */
   async enter (abort: AbortOptions): Promise<void> {
     const { clock, options, voter, limitedLog } = this.#components
     if (voter.voters.length > 0 && (options.joinThrough.length === 0 || await this.#staysMember(abort))) return
-    // A leader that has this peer as a voter dials it within this time.
+    // Wait one heartbeat timeout, so that a leader that lists this peer as a voter has time to dial it.
     if (options.joinThrough.length === 0) await clock.sleep(options.heartbeatTimeout, abort)
     for (let begin = clock.now();; await clock.sleep(options.heartbeatTimeout, abort)) {
       try {
         return await (options.joinThrough.length > 0 ? this.#joinNamed(abort) : this.#joinOrFound(abort))
       } catch (error) {
         abort.signal?.throwIfAborted()
-        // This peer has been added, even though the call failed.
+        // If a leader is known, this peer has been added to the cluster even though the call failed.
         if (voter.running?.node.raft.leader !== undefined) return
         if (error instanceof FoundersMissingError) begin = clock.now()
         if (timeSince(clock, begin) > options.waitForLeaderTimeout) throw error
@@ -67,8 +70,9 @@ export class RaftBootstrap {
   }
 
   /**
-   * Handles `--bootstrap` on a peer that has a log, as when the flag stays in a unit file. Returns false only if the
-   * voters confirm that the peer was removed. The Go implementation clears the log on every such start.
+   * Decides whether a peer that has a log stays in its cluster despite `--bootstrap` (the flag may have been left in a
+   * systemd unit). Returns false only if the voters confirm that the peer was removed. The Go implementation clears the
+   * log on every such start.
    */
   async #staysMember (abort: AbortOptions): Promise<boolean> {
     const { self, clock, options, voter, limitedLog } = this.#components
@@ -114,8 +118,8 @@ export class RaftBootstrap {
   }
 
   /**
-   * Joins or founds a cluster. A peer without a log may have lost it, so it founds one only if no cluster lists it as a
-   * voter.
+   * Joins or founds a cluster. A missing log may have been lost, so the peer founds a cluster only if no existing
+   * cluster lists it as a voter.
    */
   async #joinOrFound (abort: AbortOptions): Promise<void> {
     const { self, transport, storage, options, voter, log } = this.#components
@@ -148,8 +152,8 @@ export class RaftBootstrap {
         }: consensus.raft.init_peerset must name the same peers everywhere. If this peer is to join there, ${rejoinAdvice}`
       )
     }
-    // Without a majority no leader could be elected, and this peer cannot know whether it has voted in that cluster
-    // before.
+    // Wait until a majority of the founders responds. With fewer, no leader can be elected, and this peer cannot tell
+    // whether it has voted in that cluster before.
     const silent = founders.filter((id) => id !== self && !others.some(({ peer }) => peer.toString() === id))
     if (founders.length - silent.length < majorityOf(founders)) throw new FoundersMissingError(silent)
     log.info(`founding a Raft cluster with the voters ${founders.join(', ')}`)
@@ -182,8 +186,8 @@ export class RaftBootstrap {
     if (voters.includes(self)) {
       log.warn('the cluster counts on a log that this peer lacks: it is removed, and joins anew')
     }
-    // Remove this peer even if the member does not list it, since that list may be stale. A voter must never lose its
-    // log.
+    // Remove this peer from the cluster before discarding its log, because a voter must never lose its log. Do so even
+    // if the contacted member does not list this peer, since its list may be stale.
     await call('Consensus.RmPeer')
     this.#isProtected = false
     if (this.#hasData) {

@@ -9,7 +9,10 @@ export class NoLeaderError extends Error {
   }
 }
 
-/** The change may already be in a log. It is not retried, because a retry could undo a later change. */
+/**
+ * Signals that the change may already be in a log. Such a change is not retried, because a retry could undo a later
+ * change.
+ */
 export class OutcomeUnknownError extends Error {
   override name = 'OutcomeUnknownError'
   constructor (reason: string) {
@@ -60,7 +63,7 @@ export const rejoinAdvice = 'start it with `daemon --bootstrap <address of a mem
 
 export const pinsText = (count: number): string => `${count} ${count === 1 ? 'pin' : 'pins'}`
 
-/** Precedes every recommendation that makes a peer give up its log. */
+/** Returns the advice to export the pins, which precedes every recommendation to discard a peer's log. */
 export const exportFirst = (pinCount: number): string =>
   `This peer has ${pinsText(pinCount)}: stop it and run \`state export -f pins.json\` first`
 

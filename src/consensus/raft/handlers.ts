@@ -12,7 +12,8 @@ export function raftHandlers (voter: Voter, onHeard: () => void): RaftHandlers {
   }
   return {
     request: async (from, request) => {
-      // A request with term 0 is a probe, which any peer may send.
+      // A request with term 0 is a probe: it only queries this member's term and log position, and any peer may send
+      // it.
       if (request.kind !== 'timeout-now' && request.term === 0) {
         const raft = voter.failure === undefined ? voter.running?.node.raft : node().raft
         return {

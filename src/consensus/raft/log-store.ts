@@ -19,7 +19,7 @@ const entryHeader = 13
 export interface LoadedLog {
   /** Undefined if there is no stored log. For a damaged log, holds the entries before the damage. */
   readonly state: DurableState | undefined
-  /** Describes lost data that other members may rely on. */
+  /** Describes the damage if the log has lost data that other members may rely on. */
   readonly damage: string | undefined
 }
 

@@ -28,7 +28,7 @@ export interface NodeComponents {
   readonly client: RaftClient
   readonly snapshots: SnapshotFiles
   readonly hooks: PinsetHooks
-  /** Checked after every step. */
+  /** The conditions that callers are waiting for. The node re-evaluates them after every step. */
   readonly conditions: Conditions
   readonly clock: Clock
   readonly random: () => number
@@ -179,8 +179,8 @@ export class RaftNode {
     const leader = this.raft.leading
     const onProgress = (): void => {
       if (this.raft.leading === leader) leader?.sending(to)
-      // Abort: the follower would reject the snapshot, and the transfer would compete with the next leader's for
-      // bandwidth.
+      // Abort a snapshot transfer after losing leadership. The follower would reject the snapshot, and the transfer
+      // would take bandwidth from the next leader.
       else if (request.kind === 'snapshot') throw new Error('leadership lost while sending a snapshot')
     }
     let response: Response | undefined

@@ -13,8 +13,8 @@ import { type Command, makeCommand } from './wire/commands.ts'
 const pinsInBatch = 1000
 
 /**
- * Calls `use` with the pinset that results from the whole log. This includes the last entries: the peer does not know
- * whether they were committed, but they may have been acknowledged.
+ * Calls `use` with the pinset that results from applying the whole log. Entries not known to be committed are included,
+ * because they may have been acknowledged.
  */
 export async function withRaftPinset<T> (
   storage: RaftStorage,
@@ -26,7 +26,7 @@ export async function withRaftPinset<T> (
     if (damage !== undefined) logger.warn(`the Raft log is damaged (${damage}): the newest changes may be missing`)
     if (state !== undefined && machine.applied < state.lastIndex) {
       const log = new RaftLog(state, 0)
-      // A leader may still overwrite these entries.
+      // Mark the pinset to be rebuilt, because a leader may still overwrite the entries applied here.
       await machine.markForRedo()
       while (machine.applied < state.lastIndex) await machine.advance(log, state.lastIndex)
     }
@@ -40,7 +40,7 @@ export interface RaftInfo {
   /** The last readable entry of the log. */
   readonly last: Position
   readonly voters: readonly string[]
-  /** The number of pins in an export. */
+  /** The number of pins that `state export` would write. */
   readonly pinCount: number
   readonly damage: string | undefined
 }

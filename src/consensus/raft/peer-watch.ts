@@ -9,8 +9,8 @@ import { exportFirst, LostLogError, MembershipError, recoveryGuide, rejoinAdvice
 import { pollVoters, survey } from './survey.ts'
 
 /**
- * Connects to all voters, with addresses from the leader if needed. Followers exchange no messages until they need a
- * vote, and by then the only peer that knew their addresses may be gone. Never rejects.
+ * Connects to all voters, getting their addresses from the leader if needed. Followers exchange no messages until an
+ * election, and by then the leader, which may be the only peer that knows their addresses, is gone. Never rejects.
  */
 export async function connectToVoters (components: BootstrapComponents, abort: AbortOptions): Promise<void> {
   const { self, voter, transport, addressBook, rpc, clock, options } = components
@@ -44,8 +44,8 @@ export async function watchPeers (components: BootstrapComponents, abort: AbortO
     const isListed = voter.voters.includes(self)
     if (raft === undefined || raft.isJoining || (isListed && leaderless < options.waitForLeaderTimeout)) continue
     if (!isListed && leaderless > 0 && raft.log.configuration.index <= raft.log.commit) return new RemovedError()
-    // A Go leader does not notify a removed peer that the removal is committed, and no leader notifies one that was
-    // offline.
+    // Ask the voters whether this peer was removed. A Go leader does not tell a removed peer that the removal is
+    // committed, and no leader tells a peer that was offline.
     const { isRemoved, missing } = await pollVoters(components, raft.log, abort)
     if (isRemoved && !isListed) return new RemovedError()
     const advice = exportFirst(voter.machine.count())
@@ -65,7 +65,10 @@ export async function watchPeers (components: BootstrapComponents, abort: AbortO
   }
 }
 
-/** If this peer has founded an empty cluster but is a voter in another one, halts it and returns a member of that one. */
+/**
+ * Detects that this peer has founded an empty cluster although it is a voter in another cluster. In that case, halts
+ * the peer and returns a member of the other cluster.
+ */
 async function formerCluster (components: BootstrapComponents, abort: AbortOptions): Promise<string | undefined> {
   const { self, voter, transport } = components
   const isUnused = (): boolean => voter.running?.node.raft.log.isUnused === true && voter.voters.includes(self)

@@ -17,7 +17,7 @@ import { maxVoters } from './wire/frames.ts'
 export class Proposer {
   readonly #node: RaftNode
   readonly #mutex = new Mutex()
-  /** The changes that wait while a group is being committed. */
+  /** The next batch of changes, which collects new changes while the previous batch is being committed. */
   #next: { readonly changes: Change[], readonly committed: Promise<Position> } | undefined
 
   constructor (node: RaftNode) {
@@ -110,7 +110,9 @@ export class Proposer {
   }
 }
 
-/** Returns the changes whose conditions hold, evaluating each after the effects of the preceding ones. */
+/**
+ * Returns the changes whose conditions hold. Each condition is evaluated as if the preceding changes had been applied.
+ */
 export async function stillWanted (machine: StateMachine, changes: readonly Change[]): Promise<readonly Change[]> {
   const keys = changes.flatMap(({ command, ifStill }) => ifStill === undefined ? [] : command.key)
   const stored = await machine.values(keys)
@@ -118,7 +120,7 @@ export async function stillWanted (machine: StateMachine, changes: readonly Chan
   return changes.filter(({ command: { key, value }, ifStill }) => {
     if (ifStill !== undefined) {
       const now = values.get(key)
-      // A value from a Go snapshot may encode the same pin with different bytes.
+      // Re-encode the stored pin before comparing, because a Go snapshot may encode the same pin with different bytes.
       const pin = now && pinOf(key, now)
       if (pin === undefined || !equals(encodePin(pin), ifStill)) return false
     }

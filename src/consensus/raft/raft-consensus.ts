@@ -30,13 +30,13 @@ import { raftServer } from './wire/server.ts'
 
 export interface RaftConsensusComponents {
   readonly transport: Transport
-  /** Stores the addresses of voters that cannot be dialed at the moment. If omitted, they are not stored. */
+  /** Optional address book that stores the addresses of voters that cannot be dialed at the moment. */
   readonly addressBook?: Pick<AddressBook, 'remember'> | undefined
   readonly storage: RaftStorage
   readonly hooks: PinsetHooks
   readonly clock: Clock
   readonly logger: ComponentLogger
-  /** If omitted, tracing is disabled. */
+  /** Optional tracer. Without it, tracing is disabled. */
   readonly tracer?: Tracer | undefined
   /** Returns a random number in [0, 1). @default Math.random */
   readonly random?: (() => number) | undefined
@@ -95,7 +95,7 @@ export class RaftConsensus implements Consensus {
       settled: async () => await this.#settled(),
       confirm: async (abort) => await this.#confirm(abort),
       writable: async (abort) => await this.#redirect.waitForLeader(abort),
-      // Resolved lazily, because the stores are opened at startup and reopened by a join.
+      // Look up the store on each access, because it is opened at startup and reopened by a join.
       pinset: new StoredPinset({
         layout: raftLayout,
         get store () {
@@ -114,7 +114,8 @@ export class RaftConsensus implements Consensus {
       },
       remove: async (peer, abort) => await this.#redirect.setVoter(peer, false, abort),
       checkRemoval: async (peer, abort = {}) => {
-        // Updates the list of voters. If there is no leader, that is the error to report.
+        // Catch up with the leader first, to update the list of voters and to report a missing leader before any other
+        // error.
         await this.#confirm(abort)
         await requireMajorityWithout(this.#components, peer.toString(), abort)
       }
@@ -147,7 +148,10 @@ export class RaftConsensus implements Consensus {
     await storage.setStanding('new')
   }
 
-  /** Returns undefined under a Go leader, which handles only the pins closest to it, so every peer must do the same. */
+  /**
+   * Returns true if this peer is the leader. Returns undefined if the leader is a Go peer: a Go leader handles only the
+   * pins closest to it, so every peer must handle its own closest pins.
+   */
   isInCharge (): boolean | undefined {
     return this.#redirect.isLedByGo ? undefined : this.#components.voter.running?.node.raft.role === 'leader'
   }
@@ -184,8 +188,8 @@ export class RaftConsensus implements Consensus {
   }
 
   /**
-   * Waits for the end of a Go leader's log to be applied locally. A Go leader acknowledges a change before this peer
-   * has it, and its log includes everything that it has acknowledged.
+   * If the leader is a Go peer, waits until its whole log is applied locally. A Go leader may acknowledge a change
+   * before this peer has it, but its log includes every acknowledged change.
    */
   async #settled (): Promise<void> {
     const { voter: { running }, client, clock, options } = this.#components
@@ -200,15 +204,15 @@ export class RaftConsensus implements Consensus {
   async #beMember (bootstrap: RaftBootstrap): Promise<void> {
     await bootstrap.enter(this.#stopped)
     const reason = await watchPeers(this.#components, this.#stopped)
-    // Without a log, a former voter looks for its cluster instead of founding one.
+    // Record that this peer was a voter, so that the next start looks for its cluster instead of founding a new one.
     if (reason instanceof LostLogError) await this.#components.storage.setStanding('voter')
     this.#isRemoved = reason instanceof RemovedError || reason instanceof LostLogError
     this.#end.resolve(reason)
   }
 
   /**
-   * Signals readiness once the pinset is current. With a stale one, the tracker would unpin content that was pinned
-   * again.
+   * Signals readiness once the pinset is current. With a stale pinset, the tracker would unpin content that has since
+   * been pinned again.
    */
   async #becomeReady (): Promise<void> {
     const { self, voter, conditions, clock, options } = this.#components
@@ -290,7 +294,7 @@ export class RaftConsensus implements Consensus {
     if (leader !== undefined) {
       leader.transfer()
       node.wake()
-      // With two voters the successor needs this peer's vote.
+      // Keep running until another peer leads, because in a cluster of two voters the successor needs this peer's vote.
       await within(clock, options.electionTimeout, {}, async (limited) => {
         await node.until(() => (node.raft.leader ?? self) !== self, limited)
       }).catch(() => {})

@@ -55,7 +55,7 @@ export class Redirect {
     await this.#withLeader(options, async (target) => {
       if (target.leader === this.#components.self) {
         const { index } = await target.proposer.commit([change])
-        // The change is committed, even if this node stops now.
+        // Ignore errors while waiting: the change is committed even if this node stops before applying it.
         await target.node.until(() => target.node.machine.applied >= index).catch(() => {})
       } else if (target.term === this.#goTerm || !await this.#forwardInGroup(target, change)) {
         await this.#sendToGo(target, change)
@@ -150,7 +150,7 @@ export class Redirect {
     await this.#components.clock.sleep(0)
     if (this.#group?.changes === changes) this.#group = undefined
     const position = await this.#forward(target, changes).catch(asUnknown)
-    // The changes are committed, even if this peer is too far behind to apply them in time.
+    // Ignore errors while waiting: the changes are committed even if this peer is too far behind to apply them in time.
     if (position !== undefined) await this.#applied(target.node, position).catch(() => {})
     return position !== undefined
   }
@@ -170,8 +170,8 @@ export class Redirect {
   }
 
   /**
-   * Sends a change to a Go leader. Its RPC takes no condition, so that is checked against the local, possibly stale
-   * pinset.
+   * Sends a change to a Go leader. Go's RPC has no conditional writes, so the condition is checked against the local
+   * pinset, which may be stale.
    */
   async #sendToGo ({ leader, node }: Target, change: Change): Promise<void> {
     if (change.ifStill !== undefined && (await stillWanted(node.machine, [change])).length === 0) return

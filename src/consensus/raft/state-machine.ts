@@ -21,7 +21,10 @@ export const raftLayout = recordLayout('/r')
 const progressKey = '/r/progress'
 /** While this key exists, the records are invalid and must be rebuilt. It holds an index known to be committed. */
 const redoKey = '/redo'
-/** Total weight of the entries applied in one batch. Heartbeats can be handled between batches. */
+/**
+ * Maximum size of the entries applied in one batch, in bytes as estimated by `weightOf`. Heartbeats can be handled
+ * between batches.
+ */
 const batchWeight = 128 << 10
 
 interface Progress {
@@ -91,7 +94,9 @@ export class StateMachine implements Records {
     await this.store.batch([{ type: 'put', key: redoKey, value: encode(uint, committed) }], { sync: true })
   }
 
-  /** Rebuilds the records if they are marked for it, may have gaps, or use an outdated view. */
+  /**
+   * Rebuilds the records if `markForRedo` was called, the store may have lost writes, or the view version has changed.
+   */
   async mend (log: RaftLog): Promise<void> {
     const mark = await this.store.get(redoKey)
     if (mark === undefined && this.store.mayHaveGaps !== true && this.#progress.view === pinView.version) return
@@ -122,7 +127,10 @@ export class StateMachine implements Records {
     return records.map((record) => record && readRecord(record)?.winner.value)
   }
 
-  /** Checks that a snapshot has exactly the CIDs of this pinset. Pin options may depend on the importing peer. */
+  /**
+   * Returns true if a snapshot has exactly the same CIDs as this pinset. Pin options are not compared, because they may
+   * depend on the peer that ran the import.
+   */
   async hasSameKeys (chunks: AsyncIterable<Uint8Array>): Promise<boolean> {
     let count = 0
     for await (const items of decodeSnapshot(chunks)) {

@@ -46,18 +46,18 @@ export async function statusOf (
   }
 }
 
-/** Throws if the voters that remain after this removal and respond now would not be a majority. */
+/** Throws unless a majority of the voters that would remain after this removal is responding. */
 export async function requireMajorityWithout (
   components: BootstrapComponents,
   removed: string,
   abort: AbortOptions
 ): Promise<void> {
   const { voters } = components.voter
-  // The leader ignores the removal of a non-voter, and refuses to remove the last voter.
+  // No check is needed here: the leader ignores the removal of a non-voter, and refuses to remove the last voter.
   if (!voters.includes(removed) || voters.length === 1) return
   const remaining = (await statusOf(components, abort)).voters.filter(({ id }) => id !== removed)
   abort.signal?.throwIfAborted()
-  // A peer in term 0 has no log.
+  // Count a peer in term 0 as not responding, because it has no log.
   const silent = remaining.filter(({ position }) => (position?.term ?? 0) === 0).map(({ id }) => id)
   const [responding, needed] = [remaining.length - silent.length, majorityOf(remaining.map(({ id }) => id))]
   if (responding >= needed) return

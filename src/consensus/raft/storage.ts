@@ -18,7 +18,7 @@ export interface SnapshotFiles {
 export interface RaftStores {
   /** The store of the Raft log. Every write is fsynced. */
   readonly log: Store
-  /** True if the log store found completed writes that are no longer readable. */
+  /** True if the log store has lost writes that it had reported as complete. */
   readonly hasLostWrites: boolean
   /** The store of the pinset. It can be rebuilt from the snapshot and the log, so writes are not fsynced. */
   readonly pinset: Store

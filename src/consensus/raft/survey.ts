@@ -78,7 +78,8 @@ export async function pollVoters (components: SurveyComponents, log: RaftLog, ab
   const { voters } = log.configuration
   const answers = await survey(components, voters.map(peerIdOfText), abort)
   const present = answers.filter((answer) => answer.voters.includes(self)).map(({ peer }) => peer.toString())
-  // A voter that lost its data and started over does not list this peer either, but its log is behind.
+  // Count only voters whose log is up to date. A voter that lost its data and started over would not list this peer
+  // either.
   const confirming = answers.filter((answer) =>
     answer.voters.length > 0 && !answer.voters.includes(self) && answer.term >= log.last.term
     && answer.lastIndex >= log.commit

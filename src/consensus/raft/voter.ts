@@ -99,8 +99,8 @@ export class Voter {
   }
 
   /**
-   * Runs the node. After a failed write the contents of the disk are unknown, so it restarts from disk as after a
-   * crash.
+   * Runs the node. After a failed write the contents of the disk are unknown, so the node is restarted from the stored
+   * state, as after a crash.
    */
   async #live (first: DurableState | undefined, signal: AbortSignal): Promise<void> {
     const { clock, limitedLog: log, conditions, onEnd, options: { heartbeatTimeout } } = this.#components

@@ -1,6 +1,7 @@
 /**
  * Fetches the missing part of the DAG from a trusted pinswarm peer in one stream, instead of block by block (see
- * frames.ts and receiver.ts). If the stream breaks, the merged blocks are kept and the next peer sends the rest.
+ * frames.ts and receiver.ts). If the stream breaks, the merged blocks are kept and the next peer sends the remaining
+ * blocks.
  */
 import type { PeerId } from '@libp2p/interface'
 import { onAbort, startTimer, withTimeout } from '../../async/signals.ts'
@@ -22,7 +23,7 @@ export type SyncStreams = Pick<
 
 /** Times are in ms. */
 export interface BulkSyncOptions {
-  /** Timeout for opening the stream, for the plan, and between frames. @default 10_000 */
+  /** Timeout for opening the stream, for the first response frame, and between frames. @default 10_000 */
   readonly answerTimeout?: number | undefined
   /** How long a peer is skipped after a failed sync. @default 30_000 */
   readonly refusalTime?: number | undefined
@@ -45,7 +46,10 @@ const minRate = 16 * 1024
 /** Maximum number of streams served concurrently. Further requesters are refused and try another peer. */
 const maxServed = 16
 const maxInboundStreams = 4
-/** Maximum number of requests per peer within `time` ms. Each response requires reading the whole block order. */
+/**
+ * Rate limit per peer: at most `times` requests within `time` ms. Each response requires reading the whole block order
+ * index.
+ */
 const quota = { times: 12, time: 60_000 }
 
 export class BulkSync {
@@ -75,7 +79,7 @@ export class BulkSync {
     }
   }
 
-  /** Number of blocks planned by the current stream that are not merged yet. */
+  /** Number of blocks that the current sender has announced and that are not merged yet. */
   get expected (): number {
     return this.#incoming?.expected ?? 0
   }
@@ -236,8 +240,9 @@ export class BulkSync {
 }
 
 /**
- * Yields a stream's chunks, and aborts it if it is too slow. Waiting uses up a time budget, and received bytes refill
- * it. This measures chunks instead of frames, because one large frame may take longer than the whole budget.
+ * Yields a stream's chunks, and aborts the stream if it is too slow. Waiting uses up a time budget of `patience` ms,
+ * and received bytes refill the budget. Progress is measured per chunk, because one large frame may take longer than
+ * the whole budget.
  */
 async function* timed (stream: ByteStream, patience: number, clock: Clock): AsyncGenerator<Uint8Array> {
   const tooSlow = new Error('the member is too slow')

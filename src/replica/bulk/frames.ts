@@ -39,9 +39,12 @@ const rangeLength = 8 + 4 + hashLength
 export const maxSyncRequest = 1 + maxRanges * rangeLength
 /** A frame is sent once its blocks total this many bytes. */
 export const blocksPerFrame = 256 * 1024
-/** A frame is sent once it has `blocksPerFrame` bytes. So its last block may exceed that by nearly its whole length. */
+/**
+ * Maximum size of a response frame in bytes. A frame is sent once it reaches `blocksPerFrame` bytes, so it can exceed
+ * that size by one block.
+ */
 export const maxSyncResponse = 1 + 4 + blocksPerFrame + maxBlockBytes
-/** Maximum block count that a plan can encode. */
+/** Maximum block count that a `plan` frame can encode. */
 const maxPlan = 0xffff_ffff
 const version = 1
 

@@ -1,7 +1,7 @@
 /**
- * Merges the blocks of a bulk sync in large batches as they arrive. Blocks arrive oldest first, so only the end of the
- * stream proves that a head leads to them. Each block therefore waits until another one links to it, or the stream
- * ends.
+ * Merges the blocks of a bulk sync in large batches as they arrive. Blocks arrive oldest first, so a block is not yet
+ * known to be reachable from a head when it arrives. It is therefore held back until a later block links to it, or the
+ * stream ends.
  */
 import type { DeltaBlock } from '../../crdt/block.ts'
 import { readBlock } from '../../crdt/block.ts'
@@ -20,11 +20,14 @@ const maxGroupBytes = 4 * 1024 * 1024
 const maxLoose = 512
 const maxLooseBytes = 16 * 1024 * 1024
 /**
- * Maximum number of unlinked blocks at the end of the stream, in addition to the initial heads. These are blocks that
- * the sender received during the sync.
+ * Maximum number of blocks, besides the heads sent first, that nothing links to when the stream ends. Such blocks occur
+ * when the sender receives new blocks during the sync.
  */
 const maxLooseEnds = 64
-/** Maximum number of blocks beyond the plan, which the sender may have received during the sync. */
+/**
+ * Number of blocks by which a stream may exceed the count announced in its `plan` frame. The sender may receive new
+ * blocks during the sync.
+ */
 const maxUnplanned = 4096
 const maxPlan = 20_000_000
 /** Maximum number of heads that may precede the other blocks. */
@@ -39,7 +42,10 @@ export class BulkReceiver {
   readonly #replica: BlockMerger
   readonly #groupBlocks: number
   readonly #blocksBefore: number
-  /** IDs of the missing blocks that the initial heads link to. */
+  /**
+   * IDs of the missing blocks that the heads at the start of the stream link to. The stream must deliver all of these
+   * blocks.
+   */
   readonly #promised: string[] = []
   /** Blocks that nothing links to yet, by id. */
   readonly #loose = new Map<string, DeltaBlock>()
@@ -60,7 +66,7 @@ export class BulkReceiver {
     this.#blocksBefore = replica.blocks
   }
 
-  /** Number of planned blocks that are not merged yet. */
+  /** Number of blocks that the sender has announced and that are not merged yet. */
   get expected (): number {
     return Math.max(0, (this.#plan ?? 0) - (this.#replica.blocks - this.#blocksBefore))
   }
@@ -89,7 +95,8 @@ export class BulkReceiver {
     this.#headLinks += blocks.reduce((sum, { links }) => sum + links.length, 0)
     if (this.#heads > maxHeads || this.#headLinks > maxLinks) throw new DecodeError('too many heads')
     await this.#replica.merge(blocks)
-    // Track only these links, since other blocks may be wanted because of heads that the sender does not have.
+    // Require only the blocks that these heads link to. The replica may also be missing blocks that this sender does
+    // not have.
     this.#promised.push(
       ...blocks.flatMap(({ links }) => links.map(multihashKey)).filter((id) => this.#replica.wanted.has(id))
     )
@@ -130,8 +137,7 @@ export class BulkReceiver {
     this.#openLinks += await this.#replica.openLinks(group)
     if (this.#openLinks > maxOpenLinks) throw new DecodeError('blocks without what is below them')
     this.#merging = this.#replica.merge(group)
-    // The merge is awaited with the next batch. Without this handler, an earlier failure would be an unhandled
-    // rejection.
+    // Prevent an unhandled rejection if the merge fails before it is awaited with the next batch.
     this.#merging.catch(() => {})
   }
 
@@ -146,7 +152,7 @@ export class BulkReceiver {
     }
   }
 
-  /** Merges the rest. Resolves with the number of blocks received. */
+  /** Merges the blocks that are still held back when the stream ends. Resolves with the number of blocks received. */
   async end (): Promise<number> {
     if (this.#plan === undefined) throw new DecodeError('an end without a plan')
     if (this.#loose.size > this.#heads + maxLooseEnds) throw new DecodeError('blocks that belong to no head')

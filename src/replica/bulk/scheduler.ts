@@ -1,10 +1,16 @@
-/** Runs at most one bulk sync at a time. While it is fast, only heads are fetched individually. */
+/**
+ * Runs at most one bulk sync at a time, and monitors its speed. While a bulk sync is fast, no blocks other than heads
+ * are fetched individually.
+ */
 import type { PeerId } from '@libp2p/interface'
 import { withAnySignal } from '../../async/signals.ts'
 import type { Clock, Logger } from '../../component.ts'
 import type { BulkSync } from './bulk-sync.ts'
 
-/** A bulk sync that delivers fewer than `bytes` in `time` ms is slow. All blocks are then also fetched individually. */
+/**
+ * A bulk sync counts as slow if it delivers fewer than `bytes` bytes in `time` ms. Blocks are then fetched individually
+ * in parallel with it.
+ */
 const minRate = { bytes: 256 * 1024, time: 3_000 }
 
 interface Components {
@@ -40,8 +46,8 @@ export class BulkSyncScheduler {
   }
 
   /**
-   * Runs a sync, trying the peers in `first` first. Calls `onChange` when the stream turns slow or fast, and at the
-   * end.
+   * Runs a bulk sync, preferring the peers listed in `first`. Calls `onChange` when the stream becomes slow or fast,
+   * and when the sync ends.
    */
   async run (first: readonly PeerId[], onChange: () => void, signal: AbortSignal): Promise<void> {
     const done = new AbortController()

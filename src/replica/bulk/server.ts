@@ -54,7 +54,7 @@ export async function serveSync (
   }
   try {
     const request = await within(readRequest(stream))
-    // A peer that is missing blocks itself could not send parents before children.
+    // Refuse if this peer is busy, or is missing blocks itself and so could not send parents before children.
     if (isBusy || replica.wanted.size > 0) await send({ kind: 'refusal' })
     else await answer(replica, request, stream.closed, send)
     await stream.closeWrite()
@@ -90,11 +90,14 @@ async function answer (
   await send({ kind: 'end' })
 }
 
-/** Excludes blocks above the heads that were sent. Those arrived later, and are announced as usual. */
+/**
+ * Limits the ranges to the height of the heads that were sent. Higher blocks arrived later, and are announced over
+ * pubsub as usual.
+ */
 const upToHeads = (ranges: readonly PriorityRange[], height: number): readonly PriorityRange[] =>
   ranges.map(({ from, upTo }) => ({ from, upTo: Math.min(upTo, height) }))
 
-/** Sends the blocks in the ranges, including any merged below the heads since the plan was computed. */
+/** Sends the blocks in these priority ranges, including blocks merged after the `plan` frame was sent. */
 async function sendBlocks (
   replica: BlockMerger,
   ranges: readonly PriorityRange[],

@@ -1,6 +1,7 @@
 /**
  * An index of the merged blocks, sorted by priority and then by hash, so that parents come before children. Each merge
- * writes its blocks as sorted runs, keyed by their first entry, so a block costs a few bytes instead of its own key.
+ * stores its blocks' sort keys in sorted arrays ("runs"), one store entry per run, so that a block does not need its
+ * own store key.
  */
 import { base16 } from 'multiformats/bases/base16'
 import { base32upper } from 'multiformats/bases/base32'
@@ -17,7 +18,10 @@ export type Place = Uint8Array
 
 const priorityLength = 8
 const placeLength = priorityLength + 32
-/** Maximum number of places per run (40 KB). Chromium stores values above 64 KiB in separate files. */
+/**
+ * Maximum number of sort keys per run, which makes a run at most 40 KB. Chromium stores values above 64 KiB in separate
+ * files.
+ */
 const maxRun = 1000
 
 const multihashPrefix = Uint8Array.of(0x12, 32)
@@ -25,7 +29,7 @@ const multihashPrefix = Uint8Array.of(0x12, 32)
 export const placePriority = (place: Place): number =>
   Number(new DataView(place.buffer, place.byteOffset).getBigUint64(0))
 export const placeHash = (place: Place): Uint8Array => place.subarray(priorityLength)
-/** Returns the ID of the block at this place. */
+/** Returns the ID of the block with this sort key. */
 export const placeId = (place: Place): string =>
   '/' + base32upper.baseEncode(concat([multihashPrefix, placeHash(place)]))
 
@@ -71,7 +75,7 @@ export async function rebuildOrder (store: Store, layout: Layout): Promise<void>
   for (let from = 0; from < operations.length; from += 100) await store.batch(operations.slice(from, from + 100))
 }
 
-/** Yields all places in order, in chunks. Only overlapping runs are held in memory. */
+/** Yields the sort keys of all merged blocks in order, in chunks. Only overlapping runs are held in memory. */
 export async function* blockOrder (
   store: Store,
   layout: Layout,
@@ -81,7 +85,8 @@ export async function* blockOrder (
   for await (const chunk of store.values({ ...prefixRange(layout.order), signal: options.signal })) {
     const places: Place[] = []
     for (const run of chunk) {
-      // Runs are sorted by their first place, so no later run has a place before this one.
+      // Emit every sort key below this run's first key. Runs are ordered by their first key, so no later run has a
+      // smaller one.
       merger.take(places, run.subarray(0, placeLength))
       merger.add(run)
     }
@@ -98,7 +103,7 @@ interface Cursor {
   place: Place
 }
 
-/** Merges sorted runs. `#open` holds a cursor for each run, with the smallest place last. */
+/** Merges sorted runs into one sequence. `#open` holds a cursor for each run, with the smallest sort key last. */
 class RunMerger {
   readonly #open: Cursor[] = []
 
@@ -106,7 +111,7 @@ class RunMerger {
     if (run.length >= placeLength) this.#insert({ run, at: 0, place: run.subarray(0, placeLength) })
   }
 
-  /** Moves all places that sort before `before` to `places`. */
+  /** Appends to `places` all remaining sort keys that are smaller than `before`. */
   take (places: Place[], before?: Place): void {
     for (let cursor = this.#open.at(-1); cursor !== undefined; cursor = this.#open.at(-1)) {
       if (before !== undefined && compareBytes(cursor.place, before) >= 0) return

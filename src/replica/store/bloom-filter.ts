@@ -7,7 +7,7 @@ import type { Layout } from './layout.ts'
 /** Bits per key. The filter is sized for twice as many keys as expected, which gives one false positive in 5,000. */
 const bitsPerName = 16
 const hashes = 4
-/** Size limit of 4 MiB. Beyond it, the false positive rate rises. */
+/** Maximum filter size in bits (4 MiB). With more keys than that size allows for, the false positive rate rises. */
 const maxBits = 2 ** 25
 
 /** A Bloom filter of the records and blocks in the store. */
@@ -26,7 +26,8 @@ export class BloomFilter {
   }
 
   /**
-   * Builds a filter of the store's contents, with capacity for `more` keys. Nothing may be written until it resolves.
+   * Builds a filter from the `has` keys in the store, with capacity for `more` new keys. Nothing may be written to the
+   * store until the promise resolves.
    */
   static async of (store: Store, layout: Layout, has: number, more: number): Promise<BloomFilter> {
     const filter = new BloomFilter(layout, 2 * (has + more))

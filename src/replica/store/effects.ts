@@ -13,7 +13,7 @@ export interface Effects<T> {
   readonly changes: Array<ItemChange<T>>
   /** Change in the number of listed items. */
   items: number
-  /** Change in the number of tombstones that came before their block. */
+  /** Change in the number of tombstones that arrived before the block whose element they remove. */
   early: number
 }
 

@@ -47,7 +47,10 @@ export interface LoadedReplica {
   readonly dirty: boolean
 }
 
-/** Thrown if the blocks are intact, but the rules that decide which of their changes apply have changed. */
+/**
+ * Thrown if the stored state was built with a different version of the validation rules. The blocks are intact and must
+ * be merged again.
+ */
 export class RulesChangedError extends Error {
   override name = 'RulesChangedError'
   constructor () {
@@ -159,7 +162,10 @@ async function hasAny (store: Store, prefix: string): Promise<boolean> {
   return false
 }
 
-/** Each batch writes the places of its blocks and the new number of blocks. If the two differ, a batch is missing. */
+/**
+ * Detects a lost batch by comparing the stored block counter with the number of blocks in the order index. Every batch
+ * updates both.
+ */
 async function checkCount (store: Store, layout: Layout, state: ReplicaState): Promise<void> {
   if (!await isOrdered(store, layout)) throw new DecodeError('the order of the blocks is missing after a crash')
   let blocks = 0
@@ -169,7 +175,7 @@ async function checkCount (store: Store, layout: Layout, state: ReplicaState): P
 
 /**
  * Marks the namespace as being rebuilt until `endRebuild`, even across a crash. Throws StoreError if the namespace was
- * not written by pinswarm. A damaged format record counts as pinswarm's.
+ * not written by pinswarm. If the format record is damaged, pinswarm is assumed to have written it.
  */
 export async function beginRebuild<T extends object> (storage: ReplicaStorage<T>): Promise<void> {
   const { store, layout } = storage
@@ -188,7 +194,7 @@ export const endRebuild = async <T extends object>(storage: ReplicaStorage<T>, s
   await store.batch([stateOperation(layout, state), formatOperation(layout, current(storage))], { sync: true })
 }
 
-/** Removes every key of the namespace. If that is interrupted, the next load finishes it. */
+/** Removes every key of the namespace. If the removal is interrupted, the next load finishes it. */
 export async function clearReplica<T extends object> (storage: ReplicaStorage<T>): Promise<void> {
   const { store, layout } = storage
   await store.batch([formatOperation(layout, { ...current(storage), clearing: true })])

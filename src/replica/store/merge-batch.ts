@@ -48,8 +48,8 @@ export async function mergeBatch<T extends object> (
 ): Promise<MergeBatch<T>> {
   const { reads, layout, state: before, wanted } = known
   const ids = new Set(blocks.map(({ id }) => id))
-  // A tombstone is early when its block is not merged yet. For a merged block it removes the live element, or there
-  // is nothing left to remove.
+  // Find out which blocks named by tombstones are already merged. A tombstone for an unmerged block must be stored
+  // until that block arrives. A tombstone for a merged block only removes the element, if it is still live.
   const live = new Set([...states.values()].flatMap(liveIdsOf))
   const named = blocks.flatMap(({ delta }) => delta.tombstones.map(({ id }) => id)).filter((id) => !ids.has(id))
   const merged = await mergedAmong(reads, layout, named, (id) => live.has(id))

@@ -21,7 +21,10 @@ export interface KnownBlocks {
   readonly wanted: ReadonlyMap<string, CID>
 }
 
-/** Returns the links of these blocks that are not merged, not already wanted, and not among the blocks themselves. */
+/**
+ * Returns the blocks that these blocks link to and that are newly found missing: not merged, not already known to be
+ * missing, and not in `blocks`.
+ */
 export async function newlyMissing (
   { reads, layout, state, wanted }: KnownBlocks,
   blocks: readonly DeltaBlock[],
@@ -41,7 +44,10 @@ export async function newlyMissing (
   return links
 }
 
-/** Returns the damaged stored blocks and the missing links of the intact ones, except those that are already wanted. */
+/**
+ * Returns the CIDs to fetch for these stored blocks: damaged blocks, and missing blocks that intact ones link to. Omits
+ * CIDs already known to be missing.
+ */
 export async function missingOrDamaged (
   known: KnownBlocks,
   entries: ReadonlyArray<readonly [key: string, bytes: Uint8Array]>,

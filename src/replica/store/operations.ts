@@ -27,12 +27,14 @@ export interface Operation<T> extends Change<T> {
 
 type Read<T> = (key: string, value: Uint8Array) => T | undefined
 
-/** Maximum number of elements that one new value removes, starting with the winner. */
+/**
+ * Maximum number of old elements that are removed when a key's value is replaced, starting with the winning element.
+ */
 const maxReplaced = 100
 
 /**
- * Builds a delta of up to about 1 MiB from the leading operations, and returns how many it covers. If `replaces`
- * returns true for a key, a new value also removes that key's live elements.
+ * Builds a delta of up to about 1 MiB from the first operations in the list, and returns it with the number of
+ * operations used. If `replaces` returns true for a key, a new value also removes that key's live elements.
  */
 export function draftOf<T> (
   operations: ReadonlyArray<Operation<T>>,

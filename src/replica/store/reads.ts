@@ -24,7 +24,10 @@ export class DamagedRecordsError extends DecodeError {
 
 export interface KeyReads {
   readonly records: ReadonlyMap<string, KeyRecord>
-  /** Live elements that did not win are only counted, except for keys that are about to lose elements. */
+  /**
+   * The state of each key. Non-winning live elements are loaded only for keys that are about to lose elements, and
+   * merely counted for other keys.
+   */
   readonly states: Map<string, KeyState>
 }
 
@@ -91,7 +94,7 @@ async function readOthers (
   }
 }
 
-/** Adds the stored tombstones that came before these elements. */
+/** Adds to `states` the stored tombstones that arrived before the blocks of these elements. */
 export async function earlyTombstones (
   store: Reads,
   layout: Layout,

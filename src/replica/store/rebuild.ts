@@ -14,7 +14,7 @@ import { prefixRange } from '../../store/store.ts'
 import { placeOf } from './block-order.ts'
 import type { Layout } from './layout.ts'
 
-/** Number of blocks per step. Their bytes and their merge result are in memory together. */
+/** Number of blocks merged per step. A step holds both the blocks and their merge result in memory. */
 const stepBlocks = 1000
 
 /**

@@ -15,7 +15,7 @@ import { applyChange, type Effects, noEffects } from './effects.ts'
 import type { ReplicaStorage } from './format.ts'
 import type { Layout } from './layout.ts'
 
-/** Returns the keys whose record is unreadable, or whose listing part does not match its value. */
+/** Returns the keys whose record is unreadable, or whose precomputed listing data does not match its value. */
 export async function damagedKeys<T extends object> (
   { store, layout, view }: Pick<ReplicaStorage<T>, 'store' | 'layout' | 'view'>
 ): Promise<ReadonlySet<string>> {
@@ -120,7 +120,10 @@ function blockIn (bytes: Uint8Array): DeltaBlock | undefined {
   }
 }
 
-/** Deletes a key's non-winning elements and early tombstones. Returns the number of tombstones. */
+/**
+ * Queues the deletion of a key's non-winning elements and of its tombstones for unmerged blocks. Returns the number of
+ * those tombstones.
+ */
 async function forget (store: Store, layout: Layout, key: string, operations: StoreOperation[]): Promise<number> {
   let early = 0
   for (const [prefix, count] of [[layout.elements(key), 0], [layout.tombstone(key, '/'), 1]] as const) {

@@ -28,7 +28,7 @@ export const stateOperation = (layout: Layout, state: ReplicaState): StoreOperat
   key: layout.state,
   value: json({
     heads: sortedHeads(state.heads).map(({ cid, height }) => [cid.toString(), height]),
-    // The field keeps its name from the first version.
+    // The item count is stored as `pins`, for compatibility with the first version of the format.
     pins: state.items,
     early: state.early,
     blocks: state.blocks,
@@ -58,7 +58,8 @@ export async function readState (store: Store, layout: Layout): Promise<ReplicaS
 }
 
 /**
- * Returns true if the order index covers all blocks. Versions that do not maintain it do not write `ordered` either.
+ * Returns true if the block order index covers all blocks. Older versions that do not maintain the index do not write
+ * the `ordered` field.
  */
 export async function isOrdered (store: Store, layout: Layout): Promise<boolean> {
   const fields = await readJson(store, layout.state)

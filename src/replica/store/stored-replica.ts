@@ -34,23 +34,29 @@ const scanBatchSize = 100
 export interface StoredReplicaOptions<T extends object> {
   /** Decodes the values. */
   readonly view: View<T>
-  /** Must start with a slash, and must not be nested in another replica's: clearing `/c` would remove `/c/ledger`. */
+  /**
+   * Prefix of the replica's store keys. Must start with a slash, and must not be nested in another replica's namespace:
+   * clearing `/c` would remove `/c/ledger`.
+   */
   readonly namespace: string
-  /** Decides which changes are applied. By default, all are. */
+  /** Decides which changes are applied. By default, every change is applied. */
   readonly rules?: Rules | undefined
   /**
    * Whether local commits must survive a power loss. Blocks merged from other peers can be fetched again.
    * @default false
    */
   readonly sync?: boolean | undefined
-  /** Called for each change once it is durable, in order. Without an item, the key was removed. */
+  /** Called for each change once it is durable, in order. `item` is undefined if the key was removed. */
   readonly onChange?: ((key: string, item: T | undefined) => void) | undefined
   /** Called after blocks are merged and their changes are reported. */
   readonly onMerged?: (() => void) | undefined
 }
 
 export interface Commit {
-  /** Number of leading operations that were committed. The rest did not fit into the delta. */
+  /**
+   * Number of operations, from the start of the list, that were committed. The remaining operations did not fit into
+   * the delta.
+   */
   readonly done: number
   /** Absent when nothing changed. */
   readonly block: DeltaBlock | undefined
@@ -76,7 +82,7 @@ export class StoredReplica<T extends object> {
   #filter: BloomFilter | undefined
   #state = emptyState
   #dirty = false
-  /** A batch failed, so the state in memory may be older than the store. */
+  /** True after a failed batch, when the state in memory may be older than the store. */
   #stale = false
   #rebuilding = false
   /** The background repair of damaged records, if one is running. */
@@ -193,12 +199,12 @@ export class StoredReplica<T extends object> {
     return await this.#store.get(this.#layout.block(multihashKey(cid)))
   }
 
-  /** Yields the places of all merged blocks in chunks, parents first. */
+  /** Yields the sort keys of all merged blocks in chunks, parents first. */
   order (options: { readonly signal?: AbortSignal | undefined } = {}): AsyncIterable<readonly Place[]> {
     return blockOrder(this.#store, this.#layout, options)
   }
 
-  /** Returns the blocks at these places. */
+  /** Returns the blocks with these sort keys. */
   async blocksAt (places: readonly Place[]): Promise<ReadonlyArray<Uint8Array | undefined>> {
     return await this.#store.getMany(places.map((place) => this.#layout.block(placeId(place))))
   }
@@ -214,7 +220,7 @@ export class StoredReplica<T extends object> {
     return links.filter((link) => !merged.has(multihashKey(link)))
   }
 
-  /** Prepares the merge of this block while the store is still busy with earlier ones. */
+  /** Decodes and caches the block's values ahead of its merge, while the store is still writing earlier blocks. */
   prepare ({ delta }: DeltaBlock): void {
     const { view } = this.#storage
     for (const { key, value } of delta.elements) {
@@ -223,7 +229,7 @@ export class StoredReplica<T extends object> {
     }
   }
 
-  /** Counts the blocks that these blocks link to and that are neither merged nor among them. */
+  /** Counts the distinct links of `blocks` that point to a block that is neither merged nor in `blocks`. */
   async openLinks (blocks: readonly DeltaBlock[]): Promise<number> {
     const own = new Set(blocks.map(({ id }) => id))
     const links = new Set(
@@ -245,7 +251,8 @@ export class StoredReplica<T extends object> {
   }
 
   /**
-   * Prepares for merging about this many blocks. Until `expectFew`, a Bloom filter avoids store lookups for new keys.
+   * Prepares for merging about this many blocks: until `expectFew` is called, a Bloom filter avoids store lookups for
+   * new keys.
    */
   async expectMany (blocks: number): Promise<void> {
     await this.#mutex.run(async () => {
@@ -262,7 +269,7 @@ export class StoredReplica<T extends object> {
     this.#reads = this.#store
   }
 
-  /** Writes one delta of up to about 1 MiB. Calls `take` for the operations once this commit holds the lock. */
+  /** Writes one delta of up to about 1 MiB. Gets the operations by calling `take` once it holds the lock. */
   async commit (take: () => ReadonlyArray<Operation<T>>): Promise<Commit> {
     return await this.#mutex.run(async () => {
       await this.#refresh()
@@ -309,7 +316,7 @@ export class StoredReplica<T extends object> {
     })
   }
 
-  /** Scans all merged blocks for links to missing ones, and marks those as wanted. */
+  /** Scans all merged blocks for links to missing blocks, and adds the missing blocks to `wanted`. */
   async findMissing (options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
     for await (const chunk of this.#store.entries({ ...prefixRange(this.#layout.blocks), signal: options.signal })) {
       for (let from = 0; from < chunk.length; from += scanBatchSize) {
@@ -359,7 +366,7 @@ export class StoredReplica<T extends object> {
     await this.#healing
   }
 
-  /** Starts one search for all damaged records, after one was found. */
+  /** Starts a background scan that repairs all damaged records, unless a scan is already running. */
   #healLater (): void {
     this.#healing ??= this.#mutex.run(async () => {
       await this.#refresh()
@@ -432,7 +439,7 @@ export class StoredReplica<T extends object> {
     this.#options.onMerged?.()
   }
 
-  /** Overwrites the damaged stored bytes of already merged blocks. */
+  /** Replaces the damaged stored copies of already merged blocks with these intact blocks. */
   async #restore (blocks: readonly DeltaBlock[]): Promise<void> {
     if (blocks.length === 0) return
     await this.#batch(

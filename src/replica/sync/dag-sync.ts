@@ -31,8 +31,8 @@ export interface DagSyncOptions {
    */
   readonly fetchTimeout?: number | undefined
   /**
-   * Number of attempts to fetch a block. After that, a head is dropped until it is announced again, and any other block
-   * until the next retry.
+   * Number of attempts to fetch a block. After the last attempt, a head is dropped until it is announced again. Any
+   * other block is dropped until missing blocks are next retried.
    * @default 3
    */
   readonly fetchAttempts?: number | undefined
@@ -54,11 +54,15 @@ const warnInterval = 10_000
 const tick = 500
 /** Milliseconds after which waiting blocks are merged without their ancestors. A crash loses unmerged blocks. */
 const longestWait = 5_000
-/** Number of missing blocks below a head above which bulk sync is used. Fewer arrive sooner one by one. */
+/**
+ * Bulk sync is used if more than this many blocks are missing below a head. For fewer blocks, fetching them one by one
+ * is faster.
+ */
 const bulkGap = 32
 /**
- * Thresholds for using a Bloom filter instead of a store lookup per new block: more than `missing` blocks below a head,
- * and at most `here` blocks in the store, since building it reads them all. `most` limits the filter's size.
+ * Thresholds for using a Bloom filter instead of one store lookup per new block. The filter is used if more than
+ * `missing` blocks are missing below a head and the store has at most `here` blocks (building the filter reads every
+ * stored key). It is sized for at most `most` new blocks.
  */
 const manyBlocks = { missing: 1_000, most: 1_000_000, here: 20_000 }
 
@@ -172,7 +176,9 @@ export class DagSync {
     this.#pump()
   }
 
-  /** Requests missing blocks from a peer that has become ready. It may not have been ready when it connected. */
+  /**
+   * Requests missing blocks from a peer that has become ready to serve them, which may be later than when it connected.
+   */
   onPeerReady (peer: PeerId): void {
     this.#bulk?.forgive(peer)
     this.#syncIfMissing([peer])
@@ -271,7 +277,7 @@ export class DagSync {
     const abort = new AbortController()
     job.abort = abort
     job.since = this.#clock.now()
-    // Lookups are expensive, so a block that was just found missing is not looked up again.
+    // Check the store only if the block may have been merged since it was found missing, because lookups are expensive.
     const mayBeHere = job.isHead || job.attempts > 0 || this.#scheduler?.isRunning === true
       || job.foundIn !== this.#bulkRuns()
     try {
@@ -366,7 +372,7 @@ export class DagSync {
         throw error
       }
       settle()
-      // A wanted block has arrived, which other peers cannot provoke, so reset the backoff.
+      // Reset the backoff when a block known to be missing arrives. Other peers cannot trigger this reset at will.
       if (wereWanted.length > 0) this.#retry.reset()
       this.#logger.debug('merged blocks', jobs.length, 'missing', wanted.size)
       if (wanted.size > 0) this.#planRetry()
@@ -379,9 +385,8 @@ export class DagSync {
     if (this.#waiting.isNeeded(job.id)) this.#waiting.releaseAll()
     const isHead = job.isHead && !this.#replica.wanted.has(job.id)
     const isNotFound = isNamed(error, 'BlockNotFoundError')
-    // After a DecodeError, no other peer is tried: the bytes match the CID, so all peers have the same ones. A head may
-    // be announced before its block is available, because the peer between us and the author still has to fetch it, so
-    // that case gets two more attempts.
+    // Do not retry after a DecodeError: the bytes match the CID, so every peer has the same bytes. A head that is not
+    // found gets two extra attempts, because the peer that relayed the announcement may still be fetching the block.
     const attempts = this.#options.fetchAttempts + (isNotFound ? 2 : 0)
     if (job.attempts < attempts && !isNamed(error, 'DecodeError') && (isHead || !isNotFound)) {
       if (isNotFound) this.#run(this.#retryLater(job))

@@ -8,19 +8,22 @@ import type { Head } from '../../crdt/heads.ts'
 import { maxLinks } from '../../crdt/limits.ts'
 import type { PubSub } from '../../transport/transport.ts'
 
-/** Maximum number of heads remembered between rebroadcasts. Any further heads may be rebroadcast redundantly. */
+/**
+ * Maximum number of announced heads that are remembered between rebroadcasts. Heads beyond this limit may be
+ * rebroadcast needlessly.
+ */
 const maxSeen = 50_000
 const jitter = 0.3
 /**
- * Number of consecutive announcements that count as a burst. A Go peer handles heads one by one, and drops those that
- * do not fit into its queue.
+ * Number of consecutive announcements that count as a burst. Heads are announced again after a burst, because a Go peer
+ * drops announcements that overflow its queue.
  */
 const burst = 8
 /** Delays in ms after the last announcement of a burst at which the heads are announced again. */
 const afterBurst = [2_000, 6_000, 18_000] as const
 /**
- * Delay in ms between a new connection and announcing the heads, so that one message reaches several new peers. A peer
- * that connected less than this long before a message may miss it, so another one follows.
+ * Delay in ms between a new connection and announcing the heads, so that one message reaches several new peers. If
+ * another peer connects during this delay, it may miss the message, so the heads are announced again.
  */
 const greetingDelay = 1_000
 
@@ -63,8 +66,9 @@ export class HeadBroadcaster {
   }
 
   /**
-   * Announces a new head that supersedes all earlier local writes. If another was just announced, returns immediately
-   * and announces this one later. Never rejects, because missed heads are rebroadcast.
+   * Announces a new head that supersedes all earlier local writes. If the previous announcement was less than
+   * `betweenHeads` ms ago, returns immediately and announces the head later. Never rejects, because missed heads are
+   * rebroadcast.
    */
   async announce (cid: CID, signal: AbortSignal): Promise<void> {
     const { clock } = this.#components
@@ -138,7 +142,10 @@ export class HeadBroadcaster {
     } while (timeSince(clock, this.#connectedAt) < greetingDelay + timeSince(clock, began))
   }
 
-  /** Announces unseen heads every `interval` ms ± 30 % until the signal fires. */
+  /**
+   * Every `interval` ms ± 30 %, rebroadcasts the heads that no peer announced during that interval. Runs until the
+   * signal fires.
+   */
   async run (interval: number, signal: AbortSignal): Promise<void> {
     const { clock, random } = this.#components
     while (true) {

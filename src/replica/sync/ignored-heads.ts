@@ -6,7 +6,7 @@ import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { decodeBroadcast } from '../../crdt/broadcast.ts'
 
-/** Maximum number of peers remembered. The least recently heard are evicted first. */
+/** Maximum number of peers remembered. The peer with the oldest announcement is evicted first. */
 const maxPeers = 256
 /** Number of newest heads kept per peer. Each head leads to everything that its author knew before. */
 const maxHeads = 16

@@ -1,6 +1,7 @@
 /**
- * Tracks the missing blocks, and decides which to fetch next. The peer that announces a head owns the jobs for its
- * ancestors. Owners are served round-robin, so that one owner's many or slow blocks do not delay another's.
+ * Tracks the missing blocks as fetch jobs, and decides which to fetch next. The peer that announces a head is the
+ * "owner" of the jobs for that head and its ancestors. Owners are served round-robin, so that one peer with many or
+ * slow blocks does not delay the others.
  */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
@@ -35,14 +36,15 @@ export interface Job {
 /** Maximum number of jobs in memory. Further missing blocks are reloaded from the store later. */
 const maxJobs = 10_000
 /**
- * Maximum number of pending heads per announcing peer. The oldest are dropped first, because newer ones lead to them.
+ * Maximum number of pending heads per announcing peer. The oldest heads are dropped first, because they are reachable
+ * from newer heads.
  */
 const maxHeadsOfOwner = 2048
-/** Parallel fetches that an owner may have even when the limit for all owners is reached. */
+/** Number of parallel fetches that each announcing peer is allowed even when the overall limit is reached. */
 const sureShare = 4
-/** Maximum number of parallel fetches per owner while other owners are waiting. */
+/** Maximum number of parallel fetches for one announcing peer while jobs of other peers are waiting. */
 const fairShare = 16
-/** Fraction of all parallel fetches that one owner's heads may use while no other owner is waiting. */
+/** Fraction of all parallel fetches that one peer's heads may use while no jobs of other peers are waiting. */
 const loneShare = 0.8
 
 export class SyncJobs {
@@ -101,8 +103,8 @@ export class SyncJobs {
   }
 
   /**
-   * Frees capacity for one more head of this owner. If necessary, drops the oldest head that is neither needed nor
-   * being fetched.
+   * Frees capacity for one more head announced by `owner`. If necessary, drops its oldest queued head that no fetched
+   * block is waiting for. Returns false if no head can be dropped.
    */
   makeRoom (owner: string, isNeeded: (id: string) => boolean): boolean {
     if (this.#heads.of(owner) < maxHeadsOfOwner && this.#all.size < maxJobs) return true
@@ -115,7 +117,10 @@ export class SyncJobs {
     return true
   }
 
-  /** Returns the next job, which counts as being fetched until `done`, or undefined if none may start now. */
+  /**
+   * Takes the next job from the queues, or returns undefined if no fetch may start now. The job counts as being fetched
+   * until `done` is called.
+   */
   next (headsOnly: boolean): Job | undefined {
     const share = Math.max(sureShare, Math.min(fairShare, Math.floor(this.#parallel / this.#queues.size)))
     for (const isAlone of [false, true]) {
@@ -144,8 +149,8 @@ export class SyncJobs {
   }
 
   /**
-   * Handles another peer's announcement of the same block, by moving the job to that peer's queue if the wait is
-   * shorter.
+   * Handles a second peer's announcement of the same block. Moves the job to that peer's queue if it would be fetched
+   * sooner there.
    */
   adopt (job: Job, owner: string): void {
     const queue = this.#queues.get(job.owner) ?? []

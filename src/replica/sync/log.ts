@@ -4,7 +4,7 @@ import type { LogProgress } from '../../records/progress.ts'
 
 /** Interval in ms between progress checks. */
 const interval = 5_000
-/** Fewer missing blocks are normal. They are not logged as long as some arrive. */
+/** Progress is not logged while fewer than this many blocks are missing, unless no blocks are arriving. */
 const few = 32
 /** Number of consecutive checks after which a stall is logged again. */
 const stallLogPeriod = 12
@@ -40,7 +40,7 @@ export async function logProgress ({ clock, logger, progress }: Components, sign
       stalledChecks = 0
       continue
     }
-    // Blocks that are missing in only one check were merely in transit.
+    // Do not log on the first check that finds missing blocks, since they may just be in transit.
     if (began === undefined) {
       began = clock.now()
       continue

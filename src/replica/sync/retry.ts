@@ -19,8 +19,8 @@ export class SyncRetry {
   }
 
   /**
-   * Resolves with true when the next attempt is due. Resolves with false at once when one is planned already, or when
-   * the signal fires.
+   * Schedules a retry, and resolves with true when it is due. Resolves with false if a retry is already scheduled, or
+   * if the signal fires.
    */
   async plan (signal: AbortSignal): Promise<boolean> {
     if (this.#planned !== undefined) return false

@@ -1,6 +1,6 @@
 /**
- * Holds fetched blocks until their ancestors arrive, so that parents are merged before children unless that takes too
- * long.
+ * Holds fetched blocks until their ancestors arrive, so that parents are merged before children. A block that waits too
+ * long is merged without its ancestors.
  */
 import type { Job } from './jobs.ts'
 
@@ -25,7 +25,10 @@ export class WaitingBlocks {
   get size (): number {
     return this.#jobs.size
   }
-  /** The time at which the set last became non-empty. That first block may have been released since. */
+  /**
+   * The time at which the set of waiting blocks last went from empty to non-empty. The block added at that time may
+   * have been released since.
+   */
   get since (): number {
     return this.#since
   }

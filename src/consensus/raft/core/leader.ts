@@ -5,7 +5,10 @@ import type { Call, EntryContent, Position, Response } from './messages.ts'
 import { majorityOf } from './messages.ts'
 import { type LeaderContext, Replication } from './replication.ts'
 
-/** A pending read. It may be served once it is confirmed and the state machine has reached its position. */
+/**
+ * A pending read. It may be served once a majority has confirmed the leader and the state machine has reached the
+ * read's position.
+ */
 export interface Read extends Position {
   readonly number: number
 }
@@ -38,8 +41,8 @@ export class Leader {
   }
 
   /**
-   * Allows one membership change at a time, and none before an entry of this term is committed, so that old and new
-   * majorities always overlap.
+   * True if a membership change may start: the previous change and an entry of this term must both be committed. This
+   * ensures that the old and new majorities overlap.
    */
   get mayChangeVoters (): boolean {
     const { log } = this.#context
@@ -84,7 +87,8 @@ export class Leader {
   }
 
   /**
-   * Asks the first follower that has the whole log to start an election. If none wins in time, this leader continues.
+   * Starts a leadership transfer: asks the first follower that has the whole log to start an election. If no follower
+   * wins in time, this member remains the leader.
    */
   transfer (): void {
     const { now, settings } = this.#context
@@ -106,7 +110,8 @@ export class Leader {
     const { log } = this.#context
     if (log.commit === log.last.index) return
     const index = this.#ofMajority(log.durable, ({ match }) => match)
-    // An entry of an earlier term can still be overwritten, no matter how many voters have it.
+    // Commit by majority only entries of the current term. An entry of an earlier term can still be overwritten, no
+    // matter how many voters have it.
     if (index >= this.#first) log.commitTo(index)
   }
 

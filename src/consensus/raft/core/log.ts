@@ -6,7 +6,10 @@ import { sameVoters } from './messages.ts'
 /** Estimates the memory use of an entry in bytes. */
 export const weightOf = (entry: Entry): number => 200 + (entry.kind === 'command' ? entry.data.length : 0)
 
-/** Maximum total weight of the trailing entries kept after compaction. */
+/**
+ * Maximum memory, in bytes as estimated by `weightOf`, of the already snapshotted entries that are kept after
+ * compaction.
+ */
 const maxTrailingWeight = 64 << 20
 
 export function sameContent (one: Entry, other: Entry): boolean {
@@ -28,7 +31,7 @@ export class RaftLog {
   #handedOut: number
   #isChanged: boolean
 
-  /** `commit`: an index that is known to be committed. */
+  /** Restores the log from its stored state. `commit` is an index that is known to be committed. */
   constructor ({ snapshot, base, lastIndex, entries }: LogState, commit: number) {
     this.#snapshot = snapshot
     this.#base = base
@@ -54,7 +57,10 @@ export class RaftLog {
   get durable (): number {
     return this.#durable
   }
-  /** The highest index that may be applied. A state ahead of the persisted log would not match it after a crash. */
+  /**
+   * The highest index that may be applied: it must be both committed and on disk, so that the applied state is never
+   * ahead of the log after a crash.
+   */
   get applicable (): number {
     return Math.min(this.#commit, this.#durable)
   }
@@ -109,8 +115,8 @@ export class RaftLog {
   }
 
   /**
-   * Merges a leader's entries into the log. Returns the index of the first entry that conflicts with immutable history,
-   * if any.
+   * Merges a leader's entries into the log. Stops at an entry that conflicts with a local entry that must not be
+   * overwritten, and returns its index. Returns undefined on success.
    */
   merge (entries: readonly Entry[]): number | undefined {
     for (const entry of entries) {
@@ -151,7 +157,7 @@ export class RaftLog {
     return { index, term, configuration: this.configurationAt(index) }
   }
 
-  /** Records a snapshot of this member's own state, and drops the entries up to `unneeded`. */
+  /** Records a snapshot of this member's own state, and drops the log entries up to the index `unneeded`. */
   compact (snapshot: Snapshot, unneeded: number): void {
     if (snapshot.index <= this.#snapshot.index) return
     let base = this.entryAt(snapshot.index)
@@ -168,7 +174,7 @@ export class RaftLog {
     this.#isChanged = true
   }
 
-  /** Returns the changes that are not yet on disk. `written` must be called before the next call. */
+  /** Returns the changes that are not yet on disk. Call `written` before calling this method again. */
   takeChanges (): LogState {
     const lastIndex = this.last.index
     const entries = this.slice(Math.max(this.#handedOut, this.#base.index) + 1, lastIndex)

@@ -55,15 +55,18 @@ export interface Response {
   readonly success: boolean
   /** The last index of the responder's log. Only set in responses to an append. */
   readonly lastIndex: number
-  /** The term of the last entry. Only set in responses to a probe, and not by Go peers or pinswarm 0.2.0. */
+  /**
+   * The term of the last entry. Only set in responses to a probe (a request with term 0). Go peers and pinswarm 0.2.0
+   * never set it.
+   */
   readonly lastTerm?: number | undefined
 }
 
-/** An outgoing request. Its outcome must be reported with this same object. */
+/** An outgoing request. The host must pass this same object back when it reports the outcome. */
 export interface Call {
   readonly to: string
   readonly request: Request
-  /** For heartbeats: the latest read that the response confirms. */
+  /** For heartbeats: the number of the latest pending read that a response to this heartbeat confirms. */
   readonly read?: number
 }
 
@@ -92,7 +95,10 @@ export type DurableState = HardState & LogState
 
 export const origin: Position = { index: 0, term: 0 }
 
-/** The position of a snapshot from `state import`, as in Go. Term 1 has no leader, so no other entry is there. */
+/**
+ * The log position of a snapshot created by `state import`, as in Go. Term 1 has no leader, so no regular entry can
+ * have this position.
+ */
 export const importPosition: Position = { index: 2, term: 1 }
 
 export const isImport = ({ index, term }: Position): boolean =>

@@ -21,7 +21,10 @@ import { heartbeatInterval, type RaftSettings } from './settings.ts'
 
 /** A leader steps down if one write takes this many heartbeat timeouts, since it cannot apply anything meanwhile. */
 const stalledDisk = 10
-/** Number of heartbeat timeouts within which the known voters would have elected a leader. */
+/**
+ * Number of heartbeat timeouts without a leader after which messages from non-voters are accepted. This gives the known
+ * voters time to elect a leader.
+ */
 const strangersWait = 3
 
 export type Role = 'follower' | 'candidate' | 'leader'
@@ -30,7 +33,10 @@ export type Role = 'follower' | 'candidate' | 'leader'
 export type Output<Token> =
   /** The host must report the outcome with `answered`, even if the call fails or times out. */
   | { readonly kind: 'call', readonly call: Call }
-  /** `response` is undefined if the caller leads another cluster. The caller then gets an error. */
+  /**
+   * A reply to a request. `response` is undefined if the caller leads another cluster, and the host then replies with
+   * an error.
+   */
   | { readonly kind: 'reply', readonly token: Token, readonly response: Response | undefined }
   /**
    * The host calls `written` once the state is fsynced. If the write fails, the host restarts from the state on disk.
@@ -113,8 +119,8 @@ export class Raft<Token> {
   }
 
   /**
-   * Advances time to `clock` (in ms). A jump counts as one heartbeat interval, because a suspended process has not yet
-   * read its pending messages.
+   * Advances time to `clock` (in ms), but by at most one heartbeat interval, so that a process that was suspended can
+   * read its pending messages before a timeout fires.
    */
   tick (clock: number): void {
     const settings = this.#settings
@@ -142,8 +148,8 @@ export class Raft<Token> {
     const reply = (): void => {
       this.#outputs.push({ kind: 'reply', token, response })
     }
-    // Heartbeat and pre-vote replies promise nothing, so they skip the disk wait, which could cost the leader its
-    // lease.
+    // Reply to heartbeats and pre-votes at once. These replies do not depend on persisted state, and waiting for the
+    // disk could make the leader's lease expire.
     if (isHeartbeat(request) || request.kind === 'pre-vote') reply()
     else this.#whenDurable(reply)
   }
@@ -214,9 +220,10 @@ export class Raft<Token> {
   }
 
   /**
-   * Returns true if messages from this peer must be refused. A non-voter may belong to another cluster. It may also
-   * have joined while this member was offline and be the only possible leader, so it is accepted after a period without
-   * a leader. A sole voter never accepts one, since no peer can join without its knowledge.
+   * Returns true if messages from this peer must be refused because it is not a known voter and may belong to another
+   * cluster. After a period without a leader such a peer is accepted, because it may have joined while this member was
+   * offline and be the only possible leader. A sole voter always refuses it, since no peer can join without that
+   * voter's knowledge.
    */
   #isStranger (member: string): boolean {
     if (this.isJoining || member === this.#leader || this.log.configuration.voters.includes(member)) return false
@@ -238,10 +245,11 @@ export class Raft<Token> {
     const { log } = this
     this.#leaderCommit = Math.max(this.#leaderCommit, commit)
     if (previous.index >= log.base.index && !log.has(previous)) return false
-    // Founders with different voter lists have different first entries. Rejecting makes the leader send its own for
-    // comparison.
+    // Reject once, so that the leader sends its first entry for comparison. The first entries differ if the founders
+    // were configured with different voter lists.
     if (previous.index === 1 && log.last.index === 1 && log.commit === 0 && !this.#isFoundingCompared) return false
-    // All imports have the same position. Rejecting makes the leader send its snapshot, which the host compares.
+    // Reject, so that the leader sends its snapshot for the host to compare. Imported snapshots all have the same
+    // position, even if their pins differ.
     if (isImport(previous) && isImport(log.last) && !this.#isImportCompared) return false
     this.#isFoundingCompared = true
     const index = log.merge(entries)
@@ -274,15 +282,16 @@ export class Raft<Token> {
     const { log } = this
     // A pre-vote is not disruptive, so it is retried soon. Go followers refuse it for up to three timeouts.
     this.#postponeElection(this.#settings.electionTimeout / (kind === 'vote' ? 1 : 5))
-    // A member whose removal is not committed may be the only one that can commit it. The second-latest configuration
-    // is always committed, even if a restart has reset this member's commit index.
+    // Campaign even after being removed, as long as the removal is not committed: this member may be the only one able
+    // to commit it. The second-latest configuration is always committed, even if a restart has reset the commit index.
     const committed = log.configurationAt(Math.max(log.commit, log.configuration.index - 1))
     const isVoter = [log.configuration, committed].some(({ voters }) => voters.includes(this.#self))
     if (this.isJoining || !isVoter) return
     const request = { kind, term: this.term + 1, last: { index: log.last.index, term: log.last.term }, isTransfer }
     this.#leader = undefined
     if (kind === 'vote') this.#keep({ term: request.term, votedFor: this.#self })
-    // Late responses to the same pre-vote still count, or a slow network would never reach an election.
+    // Keep the election when a pre-vote is retried, so that late responses still count. On a slow network, the pre-vote
+    // would never succeed without them.
     if (kind === 'vote' || this.#election?.request.kind !== kind) this.#election = { request, granted: new Set() }
     const asked = this.#election.request
     this.#whenDurable(() => {
@@ -317,7 +326,8 @@ export class Raft<Token> {
 
   #follow (term: number, leader: string | undefined): void {
     if (term > this.term) this.#keep({ term, votedFor: undefined })
-    // A new term alone does not count as leader contact. Otherwise a non-voter would get the vote and then be refused.
+    // A new term alone does not count as leader contact. If it did, this member would vote for a non-voter and then
+    // refuse that peer's appends.
     if (leader !== undefined || this.#leading !== undefined) this.#heardAt = this.#now
     this.#leading = this.#election = undefined
     this.#leader = leader

@@ -7,7 +7,9 @@ import { heartbeatInterval, type RaftSettings } from './settings.ts'
 
 /** Maximum number of appends in flight once the follower's log is known to match. */
 const pipelineDepth = 16
-/** An append takes no more entries once their total weight reaches this. */
+/**
+ * Size limit of one append, in bytes as estimated by `weightOf`. The entry that reaches the limit is still included.
+ */
 const maxAppendWeight = 512 << 10
 /** Backoff in ms after the first failure. */
 const firstBackoff = 10
@@ -34,7 +36,7 @@ export class Replication {
   /** The last index that the follower is known to have. */
   match = 0
   heardAt: number
-  /** The latest read that the follower has confirmed. */
+  /** The number of the latest read for which the follower has confirmed this leader. */
   confirmed = 0
   readonly #context: LeaderContext
   readonly #to: string
@@ -110,7 +112,8 @@ export class Replication {
     const previousTerm = log.termAt(index)
     if (previousTerm === undefined) return { kind: 'snapshot', term, snapshot: log.snapshot }
     const entries = log.slice(index + 1, index + settings.maxAppendEntries, maxAppendWeight)
-    // A Go follower commits whatever it holds up to this index, even entries that were not sent to it in this term.
+    // Cap the commit index at the last entry sent. A Go follower commits every entry it holds up to that index, even
+    // entries that this leader has not sent.
     const commit = Math.min(log.commit, index + entries.length)
     return { kind: 'append', term, previous: { index, term: previousTerm }, entries, commit }
   }
@@ -129,7 +132,8 @@ export class Replication {
       this.match = 0
     }
     const step = 2 ** this.#rejections++
-    // A Go follower recognizes its snapshot's position only while no entry follows it.
+    // Probe at the end of the follower's log first, because a Go follower recognizes its snapshot's position only while
+    // no entry follows it.
     if (step === 1 && next === match + 1 && lastIndex > match) this.#probeAt(Math.min(lastIndex, log.last.index) + 1)
     else {
       // Step back exponentially. Try the start of the log before sending the snapshot.

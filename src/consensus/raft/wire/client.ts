@@ -32,8 +32,9 @@ export class RaftClient {
   }
 
   /**
-   * Returns a member's term and last index, which both Go and pinswarm report when they reject an append with term 0. A
-   * Go peer that is itself in term 0 would accept the sender as its leader, so a pre-vote queries the term first.
+   * Returns a member's term and last index, by sending an append with term 0 that the member rejects. A pre-vote
+   * queries the term first, because a Go peer that is itself in term 0 would accept the append and treat the sender as
+   * its leader.
    */
   async probe (to: string): Promise<Response> {
     const ask = async (frame: Frame): Promise<Response> =>

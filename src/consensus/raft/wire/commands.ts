@@ -23,8 +23,9 @@ const [pinning, unpinning] = [1, 2]
 const fields = Object.entries(pinFields) as unknown as ReadonlyArray<readonly [keyof Pin, Field<unknown>]>
 
 /**
- * Go decodes each entry into the struct of the previous one. An omitted field keeps its old value, so all fields are
- * written. A map keeps its entries unless it is set to nil, so metadata is written twice: first as nil, then in full.
+ * Encodes a pin with all of its fields. Go decodes each log entry into the struct left by the previous entry, so an
+ * omitted field would keep its old value. A Go map likewise keeps its old entries unless it is set to nil, so the
+ * metadata is written twice: first as nil, then in full.
  */
 const wholePin: Schema<Pin> = {
   ...pinSchema,
@@ -52,8 +53,8 @@ const logOp = struct<{ readonly pin: Pin, readonly type: number }>('LogOp', {
 const unapplied = new WeakMap<Uint8Array, Command>()
 
 /**
- * Builds a command. Throws PinRefusedError if the pin exceeds the CRDT's size limit, which keeps pinsets portable to
- * CRDT.
+ * Builds a command. Throws PinRefusedError if the pin exceeds the CRDT's size limit. Raft enforces the same limit so
+ * that a pinset can be migrated to CRDT.
  */
 export function makeCommand (pin: Pin, action: 'pin' | 'unpin'): Command {
   const value = action === 'pin' ? encodePin(pin) : undefined

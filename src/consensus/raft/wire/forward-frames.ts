@@ -25,7 +25,8 @@ export const changesSchema: Schema<readonly Change[]> = list(
 )
 
 /**
- * The response: a committed position that includes the request, or nil if the member is not the leader and did nothing.
+ * The response to a forwarded request: a committed log position at or after the request's changes. Nil if the member is
+ * not the leader and did nothing.
  */
 export const outcomeSchema: Schema<Position | undefined> = optional(
   struct<Position>('Position', { index: ['i', uint], term: ['t', uint] })

@@ -22,7 +22,10 @@ import { DecodeError } from '../../../errors.ts'
 import type { AppendRequest, Entry, Request, Response, SnapshotRequest } from '../core/messages.ts'
 
 export const raftProtocol = '/raft/1.0.0/rpc'
-/** A Go leader limits the number of entries in an append, and not their size. */
+/**
+ * Maximum frame size in bytes. It is large because a Go leader limits only the number of entries in an append, not
+ * their size.
+ */
 export const maxFrameBytes = 128 << 20
 export const maxVoters = 1000
 

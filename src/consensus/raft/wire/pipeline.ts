@@ -18,11 +18,14 @@ const maxResponseBytes = 64 << 10
 const maxUnanswered = 64
 const [noError, noBody] = [encode(str, ''), Uint8Array.of(0xc0)]
 
-/** Requests are written in slices of this size, so that their progress is visible. */
+/** Requests are written in slices of this many bytes, so that progress can be reported after each slice. */
 const sliceBytes = 32 << 10
-/** Bytes that a link must carry within one timeout, as in Go. */
+/** A request is allowed one network timeout for every this many bytes, as in the Go implementation. */
 const timeoutScale = 256 << 10
-/** Maximum number of written bytes assumed to be in buffers while a write is blocked. */
+/**
+ * Upper estimate of the bytes still in network buffers while a write is blocked. Caps the timeout of a partly sent
+ * request.
+ */
 const maxBuffered = 2 << 20
 
 interface PendingCall extends PromiseWithResolvers<Uint8Array> {
