@@ -1,6 +1,7 @@
 /**
- * A minimal keep-alive HTTP client on a raw socket, with one request at a time. node:http used 0.17 ms of CPU per
- * request, more than a server should need for a pin, and the load generator shares the machine with the server.
+ * A minimal keep-alive HTTP client on a raw socket, with one request at a time. It replaces node:http, whose 0.17 ms of
+ * CPU per request would distort the results: the load generator shares the machine with the server, which should need
+ * less than that per pin.
  */
 import { once } from 'node:events'
 import type { Socket } from 'node:net'

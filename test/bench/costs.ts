@@ -23,7 +23,10 @@ export interface Cost {
   readonly p99: number
 }
 
-/** Times `times` runs in microseconds, after a tenth as many warm-up runs. */
+/**
+ * Calls `run` `times` times and returns the p50 and p99 durations in microseconds. Warms up with `times / 10` calls
+ * first.
+ */
 async function timed (what: string, times: number, run: (index: number) => unknown): Promise<Cost> {
   for (let index = 0; index < times / 10; index++) await run(index)
   const all: number[] = []

@@ -1,4 +1,4 @@
-/** Goals for measurements, evaluated from pinswarm's column and the comparison column. */
+/** Performance goals, each evaluated from pinswarm's measurement and that of the server it is compared with. */
 
 /** Evaluates a goal. `size` is the number of pins used in the measurement. */
 export type Goal = (ours: number | undefined, other: number | undefined, size: number) => Verdict
@@ -52,7 +52,10 @@ export const both = (one: Goal, two: Goal): Goal => (ours, other, size) => {
 export const bySize = (goals: Readonly<Record<number, Goal>>): Goal => (ours, other, size) =>
   goals[size]?.(ours, other, size) ?? none
 
-/** Applies a separate goal to each column, because a new peer's sync time depends on the source peer. */
+/**
+ * Applies the goal `mine` to pinswarm's value and `theirs` to the other server's value. Used for sync time, which
+ * depends on the peer being synced from.
+ */
 export const each = (mine: Goal, theirs: Goal): Goal => (ours, other, size) => {
   const [a, b] = [mine(ours, undefined, size), theirs(other, undefined, size)]
   if (a.text === '' && b.text === '') return none

@@ -75,7 +75,7 @@ async function opened (
   }
 }
 
-/** The output of `npm run build`. This is what users run, and it starts faster because it has no types to strip. */
+/** The daemon as built by `npm run build`. Users run this version, and it starts faster than the TypeScript sources. */
 export const builtProgram = join(import.meta.dirname, '../../dist/bin/ipfs-cluster-service.js')
 
 /** A pinswarm server, run from the sources or from the given program. */

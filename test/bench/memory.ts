@@ -11,7 +11,10 @@ export interface Phase {
   to: number
 }
 
-/** The samples of one server and its companion processes. Times are in seconds from the start of the track. */
+/**
+ * The memory samples of one server and its helper processes in one round. Times are in seconds from the start of the
+ * track.
+ */
 export interface Track {
   readonly title: string
   readonly lines: Map<string, Sample[]>

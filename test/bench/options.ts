@@ -63,7 +63,7 @@ function kindsOf (options: RawOptions): readonly Kind[] {
     given(name, base, pids.has(name) ? count('pid', pids.get(name) ?? '') : undefined)
   )
   if (options['only-urls']) return others
-  // Go takes hours for a million pins, so that run needs an explicit --go.
+  // The Go peer takes hours for a million pins, so --million includes it only if --go is given.
   if (options.built && !existsSync(builtProgram)) throw new Error('--built needs `npm run build` first')
   return [
     ours(options.built ? builtProgram : undefined),

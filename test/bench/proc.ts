@@ -25,7 +25,9 @@ export function processorTime (pid: number): number {
   }
 }
 
-/** The PID getters of the processes in a run, by name. Undefined if the PID is unknown. */
+/**
+ * Functions that return the PID of each process in a run, by process name. An entry is undefined if the PID is unknown.
+ */
 export type Parties = Readonly<Record<string, (() => number) | undefined>>
 
 /** Runs the function, and returns the CPU seconds that each process used meanwhile. */

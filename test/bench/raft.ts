@@ -7,8 +7,8 @@ import { call, freshCid, median, pinRun } from './load.ts'
 
 const elections = 7
 /**
- * Go reports the leader only in its log. Per-pin log lines are off, except for one that Go logs at the same level as
- * "ready".
+ * Log levels for the peers. `raftlib:info` is needed because Go reports the leader only in its log, and `cluster:info`
+ * for Go's "ready" line. The latter also enables one log line per pin.
  */
 const env = { CLUSTER_MONITORPINGINTERVAL: '15s', IPFS_CLUSTER_LOG_LEVEL: 'error,cluster:info,raftlib:info' }
 const log = (text: string): boolean => process.stderr.write(`${text}\n`)

@@ -46,7 +46,10 @@ async function* settling (): AsyncGenerator<string> {
   yield `records for a peer and day: ${(daily / peerCount).toFixed(0)} bytes`
 }
 
-/** Each peer holds 100 pins of 10 GB, and each pin has three holders. */
+/**
+ * Measures scanning the pinset and drawing one pin per peer. Each peer holds 100 pins of 10 GB, and each pin has three
+ * holders.
+ */
 async function* drawing (store: Store): AsyncGenerator<string> {
   const { peers, policy } = await signedEpoch(peerCount, { minAgeSeconds: 0 })
   const ids = peers.map((peer) => peerIdFromString(peer))

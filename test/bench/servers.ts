@@ -1,6 +1,6 @@
 /**
- * Runs the rows against the servers in rounds. Servers run one at a time, start fresh in each round, and alternate
- * order.
+ * Runs the benchmarks against the servers in rounds. Servers run one at a time, start fresh in each round, and run in
+ * reverse order in every other round.
  */
 import { newSecret } from '../interop/programs.ts'
 import type { FigureName } from './figures.ts'
@@ -114,7 +114,10 @@ async function round (
   }
 }
 
-/** Runs all rounds. A failure discards all results, because a table with gaps would hide it. */
+/**
+ * Runs all rounds. Any failure discards all results, because the failure would be easy to overlook in a partly filled
+ * table.
+ */
 export async function benchServers (options: ServerBenchOptions): Promise<ServerBench> {
   const memory = new MemoryLog()
   const results = new Map(options.kinds.map((kind) => [kind.name, new Map<FigureName, Array<number | string>>()]))

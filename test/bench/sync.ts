@@ -63,8 +63,8 @@ async function openMember (folder: string): Promise<Member> {
 }
 
 /**
- * Writes pins into a store that is not in use, `batch` per delta. They are pinned everywhere, or only at `holder` if
- * given.
+ * Writes pins into a store that is not in use, with `batch` pins per delta. The pins are allocated to `holder` if it is
+ * given, and to all peers by default.
  */
 export async function fillStore (folder: string, pins: number, batch: number, holder?: PeerId): Promise<void> {
   const where = holder === undefined

@@ -138,7 +138,7 @@ describe('CRDT replicas on an unreliable network', () => {
     })
     await clock.advance(300_000)
     expect(counts()).toEqual([1, 1, 2])
-    // No time passes, so the heads are fetched without being announced again.
+    // The clock does not advance, so the heads must be fetched without waiting for a rebroadcast.
     one.consensus.trust.trust(testPeer(3))
     two.consensus.trust.configure('*')
     await vi.waitFor(() => {
@@ -165,7 +165,7 @@ describe('CRDT replicas on an unreliable network', () => {
     })
   })
 
-  it('let a pin win over a concurrent unpin on both sides of a partition', async () => {
+  it('let a pin win over a concurrent unpin once a partition heals', async () => {
     const clock = new ManualClock()
     const { members, network } = await openCluster(2, { clock })
     const [one, two] = members as [CrdtMember, CrdtMember]

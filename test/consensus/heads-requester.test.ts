@@ -97,7 +97,7 @@ async function pass (cluster: TestCluster, ms: number): Promise<void> {
 
 const callsTo = (members: readonly GoMember[]): string[] => members.flatMap(({ calls }) => calls)
 
-it('a new peer makes one Go peer add a dummy pin once, and then remove it', async () => {
+it('a new peer makes exactly one Go peer add and then remove a dummy pin', async () => {
   const cluster = new TestCluster()
   const members = await goMembers(cluster, 3)
   await newcomers(cluster, 1)
@@ -111,7 +111,7 @@ it('a new peer makes one Go peer add a dummy pin once, and then remove it', asyn
   expect((pin?.expireAt ?? 0) - cluster.clock.now()).toBeLessThan(0)
 })
 
-it('delays removing the dummy pin until gossip can reach the new peer if the first announcement is missed', async () => {
+it('if the first announcement is missed, delays removing the dummy pin until gossip can reach the new peer', async () => {
   const cluster = new TestCluster()
   const members = await goMembers(cluster, 3, { isHeard: false })
   await newcomers(cluster, 1)

@@ -105,7 +105,7 @@ describe('CRDT commits', () => {
     expect(model.state()).toEqual({ [keyOf(1)]: hex(valueOf(1, 'c')) })
   })
 
-  it('refuse to merge tombstones unless all elements of the key were read', async () => {
+  it('refuse to merge tombstones for a key whose live elements are not all loaded', async () => {
     const { mergeKey } = await import('../../src/crdt/set.ts')
     expect(() =>
       mergeKey({ ...unknownKey, unread: 1 }, { id: '/A', priority: 1, tombstones: ['/B'], values: [] }, () => true)

@@ -1,4 +1,4 @@
-/** A literal, slow implementation of the Go CRDT's merge rules, used as the reference for the real one. */
+/** A literal, slow implementation of the Go CRDT's merge rules. Tests compare pinswarm's implementation against it. */
 import type { DeltaBlock } from '../../src/crdt/block.ts'
 import { compareBytes } from '../../src/encoding/bytes.ts'
 import { hex } from './model.ts'

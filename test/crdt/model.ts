@@ -50,8 +50,8 @@ export class Model {
   }
 
   /**
-   * Handles an announced head as a peer does: fetches its missing ancestors, and merges them as one group or newest
-   * first.
+   * Handles an announced head as a peer does: collects its missing ancestors, then merges them either as one group with
+   * parents first, or one by one from the head down.
    */
   receive (
     head: CID,

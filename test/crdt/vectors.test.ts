@@ -142,7 +142,7 @@ describe('the concurrent scenario', () => {
     expect([replica.state(), replica.headCids()]).toEqual([final, finalHeads])
   })
 
-  it.each(['parents first', 'top down'] as const)('gives the same state in all 120 delivery orders, %s', (order) => {
+  it.each(['parents first', 'top down'] as const)('gives the same state in all 120 delivery orders when merging %s', (order) => {
     let orders = 0
     for (const heads of permutations(blocks)) {
       const replica = new Model()

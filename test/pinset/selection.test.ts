@@ -122,7 +122,7 @@ describe('filtered pinset listings', () => {
     )
   })
 
-  it('resume after a cursor pin that was removed, without missing any remaining pin', async () => {
+  it('continue from a cursor whose pin has been removed, without missing any remaining pin', async () => {
     const replica = new PinReplica({ store: new MemoryStore(), logger: silentLogger.forComponent('crdt') })
     await replica.open()
     const put = (number: number): PinOperation => ({

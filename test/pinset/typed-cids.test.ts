@@ -11,8 +11,8 @@ import { collect } from '../contract/values.ts'
 import { PinReplica } from '../replica/pin-replica.ts'
 
 /**
- * Invalid input that 0.2.0 accepted and kept in the stored JSON line (`typed`), and the value that it stored as bytes
- * (`stored`).
+ * An invalid CID and peer ID that pinswarm 0.2.0 accepted. `typed` is the user's input, which 0.2.0 kept in the pin's
+ * JSON line. `stored` is the valid value that it stored as bytes.
  */
 const cid = {
   typed: 'QmYwAPJzv5CZsnA625s3Xf2nemtYgPpHdWEz79ojWnPbd…',

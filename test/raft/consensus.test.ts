@@ -24,7 +24,7 @@ const range = (count: number): number[] => Array.from({ length: count }, (_, num
 const shortLog = { snapshotInterval: 1000, snapshotThreshold: 2, trailingLogs: 1 }
 
 describe('Raft changes', () => {
-  it('share a few fsyncs on each member, and are immediately visible on the peer that made them', async () => {
+  it('need only a few fsyncs per member when made concurrently, and are visible at once on the peer that made them', async () => {
     const members = await new MemoryCluster().found(3)
     for (const { storage } of members) storage.syncs = 0
     await put(members[1], ...range(200))
@@ -32,7 +32,7 @@ describe('Raft changes', () => {
     for (const { storage } of members) expect(storage.syncs).toBeLessThanOrEqual(4)
   })
 
-  it('are visible to an unpin on another member that has not applied them yet', async () => {
+  it('are taken into account when a member that has not applied them yet unpins the CID', async () => {
     const [, one, other] = await new MemoryCluster().found(3)
     await put(one, 1)
     expect(other.peer.pinCount()).toBe(0)
@@ -48,7 +48,7 @@ describe('Raft changes', () => {
     expect(await confirmedNames(leader)).toEqual(['renewed'])
   })
 
-  it('report an unknown outcome without a majority, are not retried, and appear only in an export', async () => {
+  it("fail with an unknown outcome if the leader loses its majority, are not retried, and appear only in that peer's export", async () => {
     const cluster = new MemoryCluster()
     const [leader, follower] = await cluster.found(3)
     cluster.network.partition([leader.peerId])
@@ -67,7 +67,7 @@ describe('Raft changes', () => {
     expect(await confirmedNames(await leader.start())).toEqual(['3'])
   })
 
-  it('resume without an election timeout when the leader stops gracefully', async () => {
+  it('can be made again without waiting for an election timeout when the leader stops gracefully', async () => {
     const cluster = new MemoryCluster()
     const [leader, ...others] = await cluster.found(3)
     const begin = cluster.clock.now()
@@ -76,7 +76,7 @@ describe('Raft changes', () => {
     expect(cluster.clock.now() - begin).toBeLessThan(cluster.options.heartbeatTimeout)
   })
 
-  it('for expiring and reallocating pins are made only by the leader', async () => {
+  it('that expire or reallocate pins are made only by the leader', async () => {
     const cluster = new MemoryCluster(
       {},
       { stateSyncInterval: 2000, monitorPingInterval: 1000, disableRepinning: false }
@@ -108,7 +108,8 @@ describe('Raft snapshots', () => {
     await leader.consensus.log.delete(testCid(1))
     await put(leader, 3, 4)
     await cluster.until(() => follower.storage.files.has(leader.peer.sync().height))
-    // This leader has kept the log for the offline member, but the next leader has not.
+    // Stop the leader, which has kept the log entries that the offline member lacks. The next leader has compacted them
+    // and must send a snapshot.
     await leader.stop()
     away.told.length = 0
     cluster.network.heal()
@@ -117,7 +118,7 @@ describe('Raft snapshots', () => {
     expect(away.told).toEqual([`pinned ${testCid(3)} 3`, `pinned ${testCid(4)} 4`, `unpinned ${testCid(1)}`])
   })
 
-  it('are not sent to a member for which the leader has kept the log', async () => {
+  it('are not sent to a lagging member if the leader still has the log entries that it lacks', async () => {
     const cluster = new MemoryCluster(shortLog)
     const [leader, , away] = await cluster.found(3)
     await away.stop()
@@ -183,7 +184,7 @@ describe('Raft membership', () => {
     expect(away.storage.backups).toBe(0)
   })
 
-  it('every member except the last leaves on shutdown with leaveOnShutdown', async () => {
+  it('with leaveOnShutdown, every member except the last leaves the cluster when it stops', async () => {
     const [one, two, last] = await new MemoryCluster({ leaveOnShutdown: true }).found(3)
     for (const member of [one, two]) await member.stop()
     await put(last, 1)
@@ -229,7 +230,7 @@ describe('Raft membership', () => {
 })
 
 describe('Raft storage faults', () => {
-  it('a voter that lost its data does not vote, and is removed and rejoins', async () => {
+  it('a voter that lost its data does not vote until it has been removed and has rejoined', async () => {
     const cluster = new MemoryCluster()
     const [leader, emptied, behind] = await cluster.found(3)
     cluster.network.partition([behind.peerId])
@@ -302,7 +303,7 @@ describe('Raft storage faults', () => {
     expect(await confirmedNames(await only.start())).toEqual(['1', '2', '3'])
   })
 
-  it('a damaged entry that the snapshot covers is dropped', async () => {
+  it('a damaged log entry is dropped if the snapshot already covers it', async () => {
     const cluster = new MemoryCluster(shortLog)
     const [only] = await cluster.found(1)
     await put(only, 1, 2)

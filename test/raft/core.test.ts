@@ -18,7 +18,7 @@ it('follows the leader that it voted for, even if that leader joined while it wa
   expect(raft.leader).toBe('C')
 })
 
-it('starts an election after a restart if its removal is only in its own log', () => {
+it('starts an election after a restart if the entry that removes it is uncommitted and only in its own log', () => {
   const founded = foundingState(['A', 'B'])
   const removal: Entry = { index: 2, term: 2, kind: 'configuration', voters: ['B'] }
   const raft = leftAlone({ ...founded, term: 2, lastIndex: 2, entries: [...founded.entries, removal] })

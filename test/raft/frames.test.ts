@@ -43,7 +43,7 @@ it.each<readonly [string, string, Frame]>([
   }]
 ])("decodes and encodes the Go implementation's %s request", (_, hex, frame) => {
   expect(read(fromHex(hex))).toEqual(frame)
-  // Pinswarm entries have no timestamp.
+  // Zero the timestamp in Go's bytes, because pinswarm's entries have no timestamp.
   expect(toHex(encodeRequest(self, frame))).toBe(hex.replace('af010000000edce5e800', 'af010000000000000000'))
 })
 
@@ -101,7 +101,7 @@ it('round-trips arbitrary append requests', () => {
 })
 
 it.each([[4, 2], [3, 1], [3, 3]])(
-  'rejects an append with entry %i of term %i after entry 2 of term 2',
+  'rejects an append whose first entry (index %i, term %i) cannot follow index 2, term 2',
   (index, term) => {
     expect(() => read(encodeRequest(self, { ...append, entries: [{ index, term, kind: 'noop' }] }))).toThrow('follow')
   }

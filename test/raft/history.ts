@@ -10,8 +10,8 @@ import { faults, type RaftProcess, type RaftProcesses } from './processes.ts'
 
 const clients = 12
 /**
- * Number of CIDs in use at a time, and number of operations before switching to new ones. Each CID is checked
- * separately.
+ * Number of CIDs in use at a time (`busyCids`), and number of operations after which new CIDs are used (`turn`). The
+ * history of each CID is checked separately.
  */
 const [busyCids, turn] = [4, 400]
 /** Client request timeout in ms. */
@@ -22,7 +22,10 @@ export interface HistoryOptions {
   /** Minimum number of faults to inject. */
   readonly faults: number
   readonly seed: number
-  /** If false, reads are local, and the check is expected to find stale ones. */
+  /**
+   * Whether reads are confirmed with the leader. If false, reads are local, and the check is expected to find stale
+   * reads.
+   */
   readonly isConfirmed: boolean
   readonly say: (line: string) => void
 }
@@ -39,8 +42,8 @@ export interface Verdict {
 type Seen = Pick<Operation, 'kind' | 'value'>
 
 /**
- * Performs one operation. `value` is the pin name, empty to unpin, or undefined to read. Throws if the outcome is
- * unknown.
+ * Performs one operation on a CID: pins it with the name `value`, unpins it if `value` is empty, or reads it if `value`
+ * is undefined. Throws if the outcome is unknown.
  */
 async function perform (
   { base }: RaftProcess,

@@ -7,7 +7,10 @@ export interface Operation {
   /** The empty string means no value, which is also the initial state. */
   readonly value: string
   readonly begin: number
-  /** Infinity for a failed write, which may take effect at any later time, or never. */
+  /**
+   * The time at which the operation returned. Infinity for a failed write, which may take effect at any later time, or
+   * never.
+   */
   readonly end: number
 }
 

@@ -29,7 +29,7 @@ const cluster = new RaftProcesses({
   CLUSTER_RAFT_SNAPSHOTTHRESHOLD: '200',
   CLUSTER_RAFT_TRAILINGLOGS: '20'
 })
-// A paused peer would not exit on the terminal's SIGINT.
+// Kill all peers on Ctrl-C, because a paused peer would not react to the terminal's SIGINT.
 process.once('SIGINT', () => void cluster.close().finally(() => process.exit(130)))
 try {
   await cluster.found(Array.from({ length: peers }, () => 'ours'), { canPart: true })

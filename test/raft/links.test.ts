@@ -12,7 +12,10 @@ import type { ByteStream, Transport } from '../../src/transport/transport.ts'
 import { testPin } from '../contract/consensus.ts'
 import { confirmedNames, MemoryCluster, type MemoryMember, put, type WrappedTransport } from './in-memory.ts'
 
-/** As on a real network, a peer ID can be dialed only after a connection or with a stored address. */
+/**
+ * Wraps a transport so that, as on a real network, a peer can be dialed by ID only after a previous connection or with
+ * a stored address.
+ */
 function needingAddresses (inner: Transport): WrappedTransport {
   const known = new Set<string>()
   inner.onConnect((peer) => known.add(peer.toString()))
@@ -47,8 +50,8 @@ it('elects a leader when the founder dies right after simultaneous joins', async
 })
 
 /**
- * Limits the streams that a peer opens to `bytesPerMs` in total. Large writes take turns, and small ones are not
- * delayed.
+ * Limits the total bandwidth of the streams that a peer opens to `bytesPerMs`. Writes above 1000 bytes are queued one
+ * after another, and smaller writes are not delayed.
  */
 const throttled =
   (clock: Clock, bytesPerMs: number, isSent: (bytes: number) => boolean = () => true) =>

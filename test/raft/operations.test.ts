@@ -50,7 +50,7 @@ describe('--bootstrap', () => {
   })
 
   it.each([2, 3])(
-    'keeps the only remaining log in a cluster of %d when the other voters have started over',
+    'keeps the only remaining log in a cluster of %d peers when the other voters restart without their data',
     async (count) => {
       const cluster = new MemoryCluster()
       const [founder, survivor, ...others] = await grow(cluster, count)
@@ -67,7 +67,7 @@ describe('--bootstrap', () => {
     }
   )
 
-  it('does not stop a member if the address is that of a removed peer', async () => {
+  it('does not stop a member if the bootstrap address belongs to a removed peer', async () => {
     const cluster = new MemoryCluster()
     const [founder, member] = await grow(cluster, 3)
     await member.peer.peerRemove(founder.peerId)
@@ -89,7 +89,7 @@ describe('--bootstrap', () => {
     expect([await votersOf(founder), away.storage.backups]).toEqual([3, 1])
   })
 
-  it("moves a single-peer cluster's peer to another cluster only if it has never had a pin", async () => {
+  it('moves the only peer of a cluster to another cluster only if that peer has never had a pin', async () => {
     const cluster = new MemoryCluster()
     const [[target], [unused], [used]] = [await cluster.found(1), await cluster.found(1), await cluster.found(1)]
     await put(used, 1)
@@ -101,7 +101,7 @@ describe('--bootstrap', () => {
     await cluster.until(() => /--bootstrap is ignored.* 1 pin\b.*`state export/.test(logOf(used)))
   })
 
-  it('keeps a damaged log if the address is that of a peer in another cluster', async () => {
+  it('keeps a damaged log if the bootstrap address belongs to a peer of another cluster', async () => {
     const cluster = new MemoryCluster()
     const [founder, damaged] = await grow(cluster, 3)
     await loseFounder(cluster)
@@ -139,7 +139,7 @@ describe('state import', () => {
   })
 
   it.each([[[1, 2], true], [[1, 3], false], [[1], false], [[1, 2, 3], false]])(
-    'importing the pins %j while the other voters imported 1 and 2 (accepted: %s)',
+    "compares a voter's import of the pins %j with the other voters' import of pins 1 and 2 (accepted: %s)",
     async (numbers, isAccepted) => {
       const members = await new MemoryCluster().found(3)
       const [one, two, late] = members
@@ -171,7 +171,7 @@ describe('peers rm', () => {
     await live.consensus.ended
   })
 
-  it('removes the voter that is down, and then a live one', async () => {
+  it('can remove a live voter after removing the voter that is down', async () => {
     const [leader, live, down] = await new MemoryCluster().found(3)
     await down.stop()
     for (const { peerId } of [down, live]) await leader.peer.peerRemove(peerId)
@@ -190,7 +190,7 @@ describe('peers rm', () => {
 })
 
 describe('without a leader', () => {
-  it('the status names the survivor with the newest log, not a deposed leader with a longer one', async () => {
+  it('the status names the voter with the most recent log, not a deposed leader whose log is longer', async () => {
     const cluster = new MemoryCluster()
     const [deposed, ...others] = await cluster.found(5)
     cluster.network.partition([deposed.peerId])
@@ -212,7 +212,7 @@ describe('without a leader', () => {
       .toMatchObject({ last: { term: 3, index: 6 }, pinCount: 3 })
   })
 
-  it.each([false, true])('a peer reports the consensus as the cause, not IPFS (restarted: %s)', async (isRestarted) => {
+  it.each([false, true])('a peer reports that the missing leader, not IPFS, is why it cannot pin (restarted: %s)', async (isRestarted) => {
     const cluster = new MemoryCluster({}, { replicationFactorMin: 2, replicationFactorMax: 2 })
     const [alone, ...lost] = await cluster.found(3)
     await put(alone, 1)

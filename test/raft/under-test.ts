@@ -43,7 +43,10 @@ export async function expectEverywhere (
   }
 }
 
-/** Pins on all members while each in turn is killed, paused and partitioned. Resolves with the acknowledged CIDs. */
+/**
+ * Keeps pinning through all members while each member in turn is killed, paused and partitioned. Resolves with the
+ * acknowledged CIDs.
+ */
 export async function pinUnderFaults (cluster: RaftProcesses, count: number): Promise<readonly string[]> {
   const cids: string[] = []
   let isOver = false

@@ -32,7 +32,7 @@ const rules: Rules = {
   }
 }
 
-/** Some keys are nested in others, and some look like the escaped form of another. */
+/** Test keys. Some are nested in other keys, and `/a%2Fb` looks like the escaped form of `/a/b`. */
 const keys = ['/a', '/a/b', '/a/b/c', '/a%2Fb', '/A', '/claim/ä ö/💾', '/kept', '/a-b_c.d~']
 
 /** Returns the blocks of several authors that ignore the rules. */

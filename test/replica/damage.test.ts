@@ -28,7 +28,10 @@ async function openReplica (store: MemoryStore): Promise<PinReplica> {
   return replica
 }
 
-/** Records each batch, and fails a chosen one, which is then either lost or written anyway. */
+/**
+ * A store that records each batch and makes a chosen batch fail. `isWritten` decides whether the failed batch is still
+ * written.
+ */
 class FaultyStore extends MemoryStore {
   mayHaveGaps = false
   readonly batches: Array<readonly StoreOperation[]> = []
@@ -52,8 +55,8 @@ const putOf = (number: number, name: string): PinOperation => {
 }
 
 /**
- * Returns the state that is independent of merge order. It ignores which of two equal elements won, and whether
- * tombstones for blocks that never had the element were kept.
+ * Returns the part of the replica's state that is independent of merge order. It omits which of two equal elements won,
+ * and any tombstones for elements that never existed.
  */
 async function contents (store: MemoryStore, replica: PinReplica): Promise<unknown> {
   const under = async (prefix: string): Promise<ReadonlyArray<readonly [string, Uint8Array]>> =>
@@ -219,7 +222,7 @@ describe('damaged records', () => {
     expect([replica.pinset.count(), replica.dirty]).toEqual([1, false])
   })
 
-  it('cause a damaged block to be fetched again, without changing anything else', async () => {
+  it('cause a damaged block to be fetched again, and leave the rest of the store unchanged', async () => {
     for (const seed of seeds.slice(0, 20)) {
       const random = seededRandom(seed)
       const { store, replica, blocks } = await filled(random)

@@ -26,7 +26,7 @@ it('backs off fetching a block that a full store cannot save, and merges it once
   const before = peer.fetched.length
   await peer.clock.advance(3_600_000)
   expect(refused).toBeGreaterThan(1)
-  expect(peer.fetched.length - before).toBeLessThan(300) // every 15 s at most
+  expect(peer.fetched.length - before).toBeLessThan(300) // at most one fetch every 15 s
   store.batch = batch
   await peer.clock.advance(600_000)
   await vi.waitFor(() => {

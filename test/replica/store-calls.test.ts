@@ -55,7 +55,7 @@ it('writes a new pin with one single-key read and one batch, without decoding it
   const replica = await openReplica()
   const pin = testPin(1, { name: 'new' })
   await replica.commit(() => [{ key: cidKey(pin.cid), value: encodePin(pin), item: asStored(pin) }])
-  // The block, its order entry, the record, the state, and the index entry for the name.
+  // The batch has five operations: the block, its order entry, the record, the state, and the index entry for the name.
   expect(calls).toEqual(['getMany 1', 'batch 5'])
   expect(decoded).toBe(0)
 })

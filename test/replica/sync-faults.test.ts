@@ -199,7 +199,7 @@ describe('a new peer fetching a chain of blocks', () => {
     while (peer.fetching.now > 0) await peer.clock.advance(500)
     peer.has(...blocks)
     peer.meet()
-    // No simulated time passes.
+    // The clock does not advance, so the retry cannot come from the backoff timer.
     await waitFor(() => {
       expect(peer.consensus.stats()).toMatchObject({ merged: 10, missing: 0 })
     })
@@ -213,7 +213,7 @@ describe('a peer that announces nonexistent blocks', () => {
       Array.from({ length: links }, (_, index) => nowhere(first + index))
     )
 
-  it("does not delay other peers' heads, even if its blocks are never reported as not found", async () => {
+  it("does not delay other peers' heads, even if fetches of its blocks hang instead of failing", async () => {
     const peer = await openLonePeer()
     const blocks = chain(200)
     const bad = wide(10_000, 5000)
@@ -223,14 +223,14 @@ describe('a peer that announces nonexistent blocks', () => {
       expect(peer.fetching.now).toBe(50)
     })
     peer.hear([lastOf(blocks)], testPeer(2))
-    // No simulated time passes.
+    // The clock does not advance, so none of the hanging fetches times out.
     await waitFor(() => {
       expect(peer.consensus.log.pinset.count()).toBe(200)
     })
     expect(peer.fetching.most).toBeLessThanOrEqual(100)
   }, 30_000)
 
-  it("cannot delay another peer's head by queuing it behind its own", async () => {
+  it("cannot delay another peer's head by announcing it first, behind many nonexistent heads", async () => {
     const peer = await openLonePeer()
     const [block] = chain(1)
     peer.has(block)
@@ -291,8 +291,7 @@ describe('a bulk sync sender', () => {
       await waitFor(() => {
         expect(asked).toBe(1)
       })
-      // This peer does not support bulk sync, so all blocks must arrive one by one while the slow peer is still
-      // sending.
+      // Add a peer without bulk sync. All of its blocks must arrive one by one while the slow sender is still sending.
       await openMember(network, 3, blocks)
       await network.connectAll()
       await waitFor(() => {

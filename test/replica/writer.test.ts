@@ -160,7 +160,7 @@ describe('batching', () => {
     await expect(peer.consensus.log.put(testPin(20))).rejects.toThrow()
   })
 
-  it('drops a pin that the same batch unpins, and removes the elements that existed when the unpin was requested', async () => {
+  it('drops a pin that is unpinned in the same batch, and tombstones the elements that existed at the time of an unpin', async () => {
     const store = new MemoryStore()
     const peer = await openLonePeer({ batching, store })
     await peer.consensus.log.put(testPin(0, { name: 'kept' }))
@@ -223,7 +223,7 @@ describe('batching', () => {
     }
     await peer.consensus.log.put(testPin(1, { name: 'removed' }))
     await peer.consensus.log.put(testPin(2, { name: 'kept' }))
-    await peer.consensus.log.delete(testCid(1)) // while the batch with its pin is being written
+    await peer.consensus.log.delete(testCid(1)) // requested while the batch that adds this pin is being written
     write()
     await vi.waitFor(() => {
       expect(peer.consensus.log.pinset.count()).toBe(2)

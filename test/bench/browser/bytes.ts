@@ -1,4 +1,4 @@
-/** Returns random bytes, as content that no peer has yet. */
+/** Returns random bytes in 1 MiB chunks, for use as content that no peer has yet. */
 import { randomBytes } from 'node:crypto'
 
 export const freshBytes = (mebibytes: number): Array<Uint8Array<ArrayBuffer>> =>

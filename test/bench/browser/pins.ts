@@ -1,6 +1,6 @@
 /**
- * Measures syncing a pinset (one delta per pin) from a Node peer into a tab, and listing it after a reload without that
- * peer.
+ * Measures how long a tab takes to sync a pinset (one delta per pin) from a Node.js peer, and to list the pinset after
+ * a reload while that peer is suspended.
  */
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'

@@ -66,7 +66,8 @@ export function workPerFrame (events: readonly TraceEvent[]): readonly number[] 
   const work = frames.slice(1).map(() => 0)
   let frame = 0
   for (const { ts, dur = 0 } of busiest.tasks.toSorted((a, b) => a.ts - b.ts)) {
-    // A frame's own task starts just before the frame's marker.
+    // Assign each task to a frame by its end time, because the task that renders a frame starts just before the frame's
+    // trace marker.
     while (frame < work.length && (frames[frame + 1] ?? 0) < ts + dur) frame++
     if (frame < work.length && ts + dur >= (frames[0] ?? 0)) work[frame] = (work[frame] ?? 0) + dur / 1000
   }

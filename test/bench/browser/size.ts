@@ -25,8 +25,8 @@ export interface Sizes {
 }
 
 /**
- * Builds both bundles in a temporary folder and returns their sizes in bytes. `dashboard` excludes the peer that it
- * contains.
+ * Builds the peer and dashboard bundles in a temporary folder, and returns their gzipped sizes in bytes. The
+ * dashboard's size excludes the peer code bundled into it.
  */
 export async function bundleSizes (): Promise<Sizes> {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-sizes-'))

@@ -17,7 +17,7 @@ import { createPeerProcess } from '../../processes.ts'
 import type {} from '../../e2e/page/main.ts'
 
 export interface Stage {
-  /** URL of the lab page. */
+  /** URL of the lab page, a test page that runs a peer in the tab. */
   readonly lab: string
   /** Folder of the built pages. */
   readonly pages: string

@@ -1,6 +1,6 @@
 /**
- * Joins a fresh peer to a server with one delta per pin. Measures the time until it has the first pin, until it has all
- * pins, and until its kubo has pinned them.
+ * Joins a fresh peer to a server whose pinset has one delta per pin. Measures the time until the new peer has the first
+ * pin, until it has all pins, and until its kubo has pinned them.
  */
 import { newSecret } from '../../interop/programs.ts'
 import { call, pinRun } from '../load.ts'
@@ -20,8 +20,8 @@ const pause = async (ms: number): Promise<void> => {
 const listed = async (base: string): Promise<number> => (await call(base, 'GET', '/allocations?filter=all')).lines
 
 /**
- * Returns a function that counts the new peer's pins. Pinswarm reports a count cheaply. Other servers are polled with a
- * full listing, limited to a tenth of the time.
+ * Returns a function that counts the new peer's pins. Pinswarm has a cheap counter. Other servers need a full listing,
+ * so polls are spaced out to use at most a tenth of the elapsed time.
  */
 function counter (base: string, ours: boolean): () => Promise<number> {
   let [has, next] = [0, 0]
@@ -99,8 +99,8 @@ export const newcomer: OwnRow = {
       stage.open(kind.ours ? { secret, role: 'source', unbatched: settings.newcomerPins } : { secret, role: 'source' }),
       async (source) => {
         const standIn = source.control?.standIn
-        // Go writes one delta per pin. Pinswarm would group them, so its store was prefilled, and its kubo still has to
-        // catch up.
+        // Get the source's kubo to hold all pins. A Go peer writes one delta per pin, so it is filled through its API.
+        // Pinswarm would group the pins, so its store was prefilled and only needs a recover.
         if (kind.ours) await call(source.base, 'POST', '/pins/recover?local=true')
         else await pinRun(source.base, settings.newcomerPins, clients, { standIn, progress: say })
         while (standIn !== undefined && await standIn.pins() < settings.newcomerPins) await pause(100)

@@ -21,7 +21,10 @@ export interface RowSettings {
   readonly smallFiles: number
   /** Number of pins on the peer that a new peer syncs from. */
   readonly newcomerPins: number
-  /** If true, the new peer joins the round's server with its accepted pins, instead of a specially prefilled one. */
+  /**
+   * If true, the new peer joins the round's main server, which holds the pins accepted earlier. If false, it joins a
+   * separate, prefilled server.
+   */
   readonly joinRound: boolean
   /** Time limit for a new peer's sync, in seconds. */
   readonly newcomerLimit: number

@@ -112,7 +112,7 @@ async function change (path: string, random: () => number): Promise<void> {
 }
 
 describe('after a power loss', () => {
-  it('keeps all acknowledged pins wherever the log is truncated after them', async () => {
+  it('keeps all acknowledged pins if the log is truncated at any point after their acknowledgement', async () => {
     const { folder, acks } = await written(80)
     for (let seed = 1; seed <= 15; seed++) {
       const random = seededRandom(seed)
@@ -145,7 +145,7 @@ describe('after a power loss', () => {
     }
   })
 
-  it('detects batches missing from the middle of the log, and marks their blocks as wanted', async () => {
+  it('detects batches missing from the middle of the log, and marks their blocks to be fetched again', async () => {
     const { folder, blocks } = await written(80)
     const whole = await withReplica(await copyOf(folder), namesOf)
     let missed = 0

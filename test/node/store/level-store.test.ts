@@ -93,7 +93,7 @@ it('reports a folder that cannot be created', async () => {
   await expect(openLevelStore(join(file, 'data'))).rejects.toMatchObject({ name: 'StoreError', reason: 'unavailable' })
 })
 
-it('refuses to create a new store on top of the remains of an old one', async () => {
+it('refuses to create a new store in a folder that holds files of an incomplete old store', async () => {
   const folder = await newFolder()
   const first = await openLevelStore(folder)
   await first.batch([{ type: 'put', key: '/a', value: Uint8Array.of(1) }])

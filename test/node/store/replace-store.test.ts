@@ -91,7 +91,7 @@ describe('replacing a store', () => {
     expect(await read(folder)).toEqual(was)
   })
 
-  it('finishes or rolls back on the next open after an interruption at any step', async () => {
+  it('finishes or rolls back an interrupted replacement on the next open, whichever step was interrupted', async () => {
     const folder = await newFolder()
     await write(folder, 'old')
     await write(join(folder, 'new'), 'new')

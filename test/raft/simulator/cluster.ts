@@ -1,4 +1,4 @@
-/** Five simulated machines, some of which found a cluster. */
+/** A cluster of five simulated machines. Some of them are founding voters, and the others wait to be added. */
 import { foundingState, joiningState } from '../../../src/consensus/raft/core/messages.ts'
 import { GoFollower } from './go-follower.ts'
 import { Member } from './member.ts'
@@ -46,7 +46,7 @@ export class SimulatedCluster {
     for (const member of this.members) member.read()
   }
 
-  /** Partitions the network into these members and the rest. */
+  /** Partitions the network between the members in `side` and all other members. */
   partition (side: ReadonlySet<string>): void {
     this.#world.isLinked = (from, to) => side.has(from) === side.has(to)
   }

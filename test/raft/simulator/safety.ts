@@ -21,8 +21,8 @@ export class Violation extends Error {
 }
 
 /**
- * Applies an entry to the simulated pinset, a bit set of 30 pins. A command is a pin number, 1 (pin) or 0 (unpin), and
- * a serial number.
+ * Applies an entry to the simulated pinset, which is a bit set of 30 pins. A command's bytes are the pin's number, then
+ * 1 to pin or 0 to unpin, then a serial number.
  */
 export function applyTo (pins: number, entry: Entry): number {
   if (entry.kind !== 'command') return pins
@@ -87,7 +87,7 @@ export class Safety {
     this.keeps(member, entry)
   }
 
-  /** Checks a position that the member considers committed. */
+  /** Checks that a position which the member considers committed matches the entry committed at that index. */
   keeps (member: string, { index, term }: Position): void {
     const isSame = index === 0 || this.#committed[index - 1]?.entry.term === term
     this.#check('state machine safety', isSame, () => `${member} has another committed entry ${index}, or none`)

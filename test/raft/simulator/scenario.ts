@@ -25,7 +25,10 @@ class Scenario {
   readonly #random: () => number
   readonly #world: World
   readonly #cluster: SimulatedCluster
-  /** The Go follower never leads, so a cluster with it needs at least two other voters. */
+  /**
+   * Minimum number of voters. A cluster with the Go follower needs two other voters, because the Go follower never
+   * leads.
+   */
   readonly #fewestVoters: number
   #changes = 0
 

@@ -49,7 +49,10 @@ export class World {
   snapshots = 0
   /** Returns whether messages can travel from one member to another. */
   isLinked: (from: string, to: string) => boolean = () => true
-  /** Called at the moments when a fault is most dangerous. */
+  /**
+   * Called right after a member votes, becomes leader, commits or answers an append, so that faults can be injected at
+   * those critical moments.
+   */
   onMoment: (member: string, moment: 'voted' | 'leads' | 'commits' | 'answers') => void = () => {}
 
   constructor (random: () => number, settings: RaftSettings) {

@@ -143,7 +143,7 @@ describe('bulk sync', () => {
     }
     // At 20 KiB/s, this frame takes 20 s.
     expect(await sends(20_480, 1000)).toBe(large.length)
-    // 10 KiB/s is too slow, and so is 11 s without data.
+    // The transfer is aborted at 10 KiB/s, and after 11 s without data.
     expect(await sends(10_240, 1000)).toBeLessThan(large.length)
     expect(await sends(200_000, 11_000)).toBe(0)
   })
@@ -171,7 +171,7 @@ describe('bulk sync', () => {
     expect(seen.map(({ synced }) => synced)).toEqual(
       seen.map(({ synced }) => synced).toSorted((one, other) => one - other)
     )
-    // The head is merged first, so that local writes build on it. The rest follows oldest first.
+    // The head is merged first, so that local writes build on it. The other blocks follow oldest first.
     expect(fresh.hookCalls.slice(0, 3).map((line) => line.split(' ')[2])).toEqual(['n2999', 'n0', 'n1'])
     await fresh.consensus.log.put(testPin(9000))
     expect(fresh.consensus.stats()).toMatchObject({ height: 3001 })
@@ -279,7 +279,7 @@ describe('bulk sync', () => {
     expect(streams.opened).toBe(0)
   })
 
-  it('is not served by a peer that is missing blocks itself', async () => {
+  it('is refused by a sender that is missing blocks itself', async () => {
     const blocks = chain(300)
     const cluster = await openMembers([blocks.slice(100), [], blocks])
     const [part, fresh, full] = cluster.members as readonly [CrdtMember, CrdtMember, CrdtMember]
@@ -388,7 +388,8 @@ describe('bulk sync with a misbehaving sender', () => {
 
   it.each(evil)('drops a peer that sends %s, and syncs from another', async (_what, answer) => {
     const honest = far.slice(0, 300)
-    // The timeout must suffice for an honest peer on a busy machine, because a peer that times out is not retried here.
+    // Use a timeout that is long enough for the honest peer on a busy machine, because this test never retries a peer
+    // that timed out.
     const cluster = await openMembers([[], [], honest], {
       consensus: { bulk: { groupBlocks: 200, answerTimeout: 2000, refusalTime: 60_000 } }
     })

@@ -103,7 +103,7 @@ describe('StoredReplica', () => {
     const hostile = encodeBlock({ elements: [], tombstones: [], priority: maxPriority }, [])
     await writer.merge([hostile])
     const blocks = [hostile]
-    // At equal priority, "z" would win over "a".
+    // The names are chosen so that the older value "z" would beat the newer "a" at equal priority.
     for (const operation of [putOf(1, 'z'), putOf(2, 'gone'), putOf(1, 'a'), deleteOf(2)]) {
       const { block } = await writer.commit(() => [operation])
       if (block !== undefined) blocks.push(decodeBlock(block.cid, block.bytes))
@@ -142,7 +142,7 @@ describe('StoredReplica', () => {
     ]])
   })
 
-  it('counts an early tombstone once, even if several blocks carry it', async () => {
+  it('counts a tombstone that arrives before its element only once, even if several blocks carry it', async () => {
     const store = new MemoryStore()
     const replica = await openReplica(store)
     const added = encodeBlock(
@@ -161,7 +161,7 @@ describe('StoredReplica', () => {
     expect([await early(), replica.pinset.count()]).toEqual([0, 0])
   })
 
-  it('finds missing blocks that were not recorded as wanted', async () => {
+  it('finds missing blocks that were not yet recorded as missing', async () => {
     const author = new Model()
     const blocks = [1, 2, 3].map((number) => author.commit([[keyOf(number), valueOf(number, 'x')]])) as DeltaBlock[]
     const store = new MemoryStore()
@@ -313,7 +313,7 @@ describe('StoredReplica', () => {
     expect([told, replica.pinset.count()]).toEqual([2, 2])
   })
 
-  it('links at most as many heads as other peers accept, and keeps the rest as heads', async () => {
+  it('links a new block to no more heads than other peers accept, and keeps the unlinked heads as heads', async () => {
     const replica = await openReplica()
     await replica.merge(
       Array.from(

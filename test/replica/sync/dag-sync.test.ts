@@ -208,7 +208,7 @@ describe('fetching announced heads', () => {
     await synced(peer, 2)
   })
 
-  it('builds local writes on a just-announced head if it has no heads yet', async () => {
+  it("builds a new peer's local writes on an announced head before the head's ancestors have arrived", async () => {
     const peer = await openLonePeer()
     const blocks = chain(5)
     peer.has(...blocks.slice(4))
@@ -251,7 +251,7 @@ describe('broadcasting heads', () => {
     const [head] = peer.sent[0] ?? []
     expect(peer.sent).toEqual([[head]])
     random = 1
-    await peer.clock.advance(42_001) // 60 s - 30 %: the peer's own announcement counts as seen
+    await peer.clock.advance(42_001) // 60 s - 30 %: no rebroadcast, because this peer announced the head itself
     expect(peer.sent).toHaveLength(1)
     await peer.clock.advance(77_000) // 60 s + 30 %
     expect(peer.sent).toHaveLength(1)
@@ -259,13 +259,13 @@ describe('broadcasting heads', () => {
     expect(peer.sent).toEqual([[head], [head]])
     random = 0.5
     peer.hear([CID.parse(head ?? '')])
-    await peer.clock.advance(78_001) // the head was seen: both this peer and another announced it
+    await peer.clock.advance(78_001) // no rebroadcast, because the head was announced during this interval
     expect(peer.sent).toHaveLength(2)
     await peer.clock.advance(60_001)
     expect(peer.sent).toHaveLength(3)
   })
 
-  it('rebroadcasts nothing without heads, and several heads in one message', async () => {
+  it('rebroadcasts nothing if it has no heads, and combines several heads into one message', async () => {
     const store = new MemoryStore()
     const peer = await openLonePeer({ store, rebroadcastInterval: 1000 })
     await peer.clock.advance(10_000)
@@ -281,7 +281,7 @@ describe('broadcasting heads', () => {
     expect(again.sent.map((heads) => heads.toSorted())).toEqual([[one.cid, two.cid].map(String).toSorted()])
   })
 
-  it('announces a quick series of writes with only the newest head', async () => {
+  it('announces only the newest head after a quick series of writes', async () => {
     const peer = await openLonePeer({ rebroadcastInterval: 3_600_000 })
     for (let number = 1; number < 6; number++) await peer.consensus.log.put(testPin(number))
     expect(peer.sent).toHaveLength(1)
