@@ -13,7 +13,8 @@ import { asError, errorText, longestTimer } from '../../src/component.ts'
 import type { ProxiedEndpoint } from './proxied-exchange.ts'
 import { drained, pairsOf } from './request.ts'
 
-// Importing `node:http` evaluates all its exports, one of which loads Node's fetch and dominates startup time.
+// Avoids `import`, which evaluates all exports of `node:http`. One export loads Node's fetch, which would dominate the
+// startup time.
 const { request: httpRequest } = process.getBuiltinModule('node:http')
 
 /** An address at which the API can be reached. */
@@ -124,7 +125,8 @@ async function exchange (
   let response: IncomingMessage | undefined
   const responded = new Promise<IncomingMessage>((resolve, reject) => {
     outgoing.on('error', (error) => {
-      // A server that responds early may stop reading. Its response takes precedence over the write error.
+      // A server that responds early may stop reading the request body. Ignore the resulting write error, so that the
+      // caller gets the response.
       if (response === undefined) reject(error)
       else failure ??= signal.aborted ? error : undefined
     })
@@ -174,13 +176,13 @@ async function exchange (
   }
 }
 
-/** Node's error codes for certificates that no known authority has signed. */
+/** Matches Node's error codes for a certificate that no known authority has signed. */
 const unknownSigner =
   /^(?:DEPTH_ZERO_SELF_SIGNED_CERT|SELF_SIGNED_CERT_IN_CHAIN|UNABLE_TO_(?:GET_ISSUER_CERT|GET_ISSUER_CERT_LOCALLY|VERIFY_LEAF_SIGNATURE))$/
 
 /**
- * Sends the request, falling back to the system's CA certificates, which Go programs also trust. Loading them is slow,
- * so they are used only if Node's bundled certificates fail.
+ * Sends the request. If Node's bundled CA certificates cannot verify the server, retries with the system's CA
+ * certificates, which Go programs also trust. They are not used first because loading them is slow.
  */
 async function trustingExchange (
   endpoint: Endpoint,
@@ -224,7 +226,10 @@ async function* withEnd (body: AsyncIterable<Uint8Array>, onEnd: () => void): As
 
 /** Connection timeout before trying the next endpoint, in ms. */
 const connectTimeout = 10_000
-/** Connection timeout if a proxy is available, in ms. Firewalls often drop direct connections silently. */
+/**
+ * Timeout for a direct connection if a proxy can be tried next, in ms. It is short because firewalls often drop direct
+ * connections silently.
+ */
 const directTimeout = 3_000
 
 export const nodeTransport =

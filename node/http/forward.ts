@@ -14,7 +14,10 @@ export type Upstream = { readonly host: string, readonly port: number, readonly 
 }
 
 export interface Forwarder {
-  /** Forwards a request, rejecting if the upstream does not respond. Its signal also aborts the upstream request. */
+  /**
+   * Forwards a request, and rejects if the upstream server does not respond. Aborting the request's signal also aborts
+   * the upstream request.
+   */
   readonly forward: (request: ApiRequest) => Promise<ApiResponse>
   /** Closes idle connections. */
   readonly close: () => void

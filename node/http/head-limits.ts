@@ -1,5 +1,6 @@
 /**
- * Enforces separate size limits for a request's URL and headers. Node has one combined limit and omits it from errors.
+ * Enforces separate size limits for a request's URL and headers. Node itself has only one combined limit, and its error
+ * response does not state that limit.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { STATUS_CODES } from 'node:http'
@@ -9,14 +10,14 @@ import type { ApiResponse } from '../../src/api/http/response.ts'
 import { failureWith } from '../../src/api/http/response.ts'
 import { codeOf } from '../system/files.ts'
 
-/** Enough for the 1,000 CIDs of a Pinning Service query, also with 512-bit hashes. */
+/** Maximum URL length, in bytes. It fits the 1,000 CIDs of a Pinning Service query, even with 512-bit hashes. */
 const maxUrlBytes = 128 * 1024
-/** The Go implementation accepts this much more than `max_header_bytes`. */
+/** Number of header bytes accepted beyond `max_header_bytes`, as in the Go implementation. */
 const headerSlack = 4096
 /** How long a refused client may go on sending, in ms. Closing earlier could reset the connection and lose the response. */
 const lingerTime = 1000
 
-/** Status codes that Node uses for other client errors. The default is 400. */
+/** Maps the codes of client errors to the HTTP status that Node responds with. Unlisted codes get status 400. */
 const statuses: Readonly<Record<string, number>> = { HPE_CHUNK_EXTENSIONS_OVERFLOW: 413, ERR_HTTP_REQUEST_TIMEOUT: 408 }
 
 export class HeadLimits {
@@ -32,7 +33,7 @@ export class HeadLimits {
     this.#problem = problem
   }
 
-  /** The limit for Node's parser, which counts the URL and the names and values of the headers. */
+  /** The combined size limit to pass to Node's parser, in bytes. It covers the URL and all header names and values. */
   get total (): number {
     return this.#url + this.#headers + 1
   }
@@ -56,7 +57,7 @@ export class HeadLimits {
   onClientError (error: Error, socket: Duplex): void {
     const code = codeOf(error) ?? ''
     const isTooLarge = code === 'HPE_HEADER_OVERFLOW'
-    // The parser reports the error again for each further chunk.
+    // Ignore repeats: the parser reports the same error for each further chunk of the request.
     if (isTooLarge && socket.writableEnded) return
     const response = this.#responses.get(socket)
     const isResponding = response?.headersSent === true && !response.writableFinished

@@ -9,8 +9,8 @@ import { Spool } from './spool.ts'
 import type { Upload } from './upload.ts'
 
 /**
- * How long to wait for a failure after a proxied upload ends, in ms. Within this time the failure can still be sent as
- * an error response. Later it could only be a trailer, which proxies drop.
+ * How long to hold the response after a proxied upload ends, in ms. A failure during this time can still be sent as an
+ * error response. A later failure can only be sent as a trailer, and proxies drop trailers.
  */
 const failureWait = 1000
 

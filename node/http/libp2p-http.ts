@@ -26,7 +26,7 @@ import { noiseCrypto } from '../transport/noise-crypto.ts'
 import { StreamSocket } from './stream-socket.ts'
 
 const protocol = '/libp2p-http'
-/** Connection limit. There is no secret, so anyone who can reach the port can connect. */
+/** Maximum number of connections. This node uses no cluster secret, so anyone who can reach the port can connect. */
 const maxConnections = 256
 const maxStreams = 256
 
@@ -56,7 +56,10 @@ export interface Libp2pHttpOptions {
   readonly onSocket: (socket: Duplex) => void
 }
 
-/** Creates a libp2p node that only serves the API. Anyone who knows its ID can connect. It listens after `start`. */
+/**
+ * Creates a libp2p node that only serves the API. Anyone who knows its peer ID can connect. The node does not listen
+ * until `start` is called.
+ */
 export async function openLibp2pHttp (
   { privateKey, listen, listenKey, onSocket }: Libp2pHttpOptions
 ): Promise<Libp2pHttpHost> {
@@ -105,8 +108,11 @@ export interface Libp2pHttpClient {
 }
 
 /**
- * Creates a client for an API served over libp2p. `address` ends in /p2p/<peer ID>, or is a /dnsaddr name that resolves
- * to such addresses. `secret` is the key of the API's private network. `resolve` resolves names and defaults to DNS.
+ * Creates a client for an API served over libp2p.
+ *
+ * - `address` ends in /p2p/<peer ID>, or is a /dnsaddr name that resolves to such addresses.
+ * - `secret` is the key of the API's private network.
+ * - `resolve` looks up names, and defaults to DNS.
  */
 export async function connectLibp2pHttp (
   address: string,

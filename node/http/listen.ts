@@ -15,9 +15,11 @@ function sharesPort (address: string, all: readonly string[]): boolean {
 }
 
 /**
- * Converts a multiaddr to listen options, or throws InvalidConfigError for `key`. `all` lists the server's addresses:
- * `::` also accepts IPv4 connections unless one of them uses IPv4 on the same port. The Go implementation never does
- * this, but existing pinswarm configurations rely on it.
+ * Converts a multiaddr to listen options. Throws an InvalidConfigError that names `key` if the address is unusable.
+ *
+ * `all` lists every listen address of the server. A listener on `::` also accepts IPv4 connections, unless `all` has an
+ * IPv4 address with the same port. The Go implementation never accepts IPv4 on `::`, but existing pinswarm
+ * configurations rely on it.
  */
 export async function listenOptions (
   address: string,

@@ -2,7 +2,10 @@
 import type { Duplex } from 'node:stream'
 import { setImmediate as turn } from 'node:timers/promises'
 
-/** Maximum number of queued requests. Beyond it the socket is paused, so a client disconnect also goes unnoticed. */
+/**
+ * Maximum number of queued requests per connection. With more, the socket is paused, and the server cannot detect a
+ * client disconnect until it resumes.
+ */
 const maxWaiting = 100
 
 interface Queue {
@@ -14,8 +17,8 @@ export class PipelineQueue {
   readonly #queues = new WeakMap<Duplex, Queue>()
 
   /**
-   * Runs `respond` after all earlier requests on this connection are complete. Skips it if the connection has been lost
-   * or was closed by the previous response.
+   * Runs `respond` after all earlier requests on this connection are complete. Does not call `respond` if the
+   * connection was lost or the previous response closed it.
    */
   async run (socket: Duplex, respond: () => Promise<void>): Promise<void> {
     const queue = this.#queues.get(socket) ?? { last: undefined, waiting: 0 }

@@ -13,7 +13,7 @@ export interface ProxiedOptions {
   readonly checkCertificate: boolean
 }
 
-/** Error codes meaning that the proxy or the target host could not be reached. */
+/** Matches the error codes that mean the proxy or the target host could not be reached. */
 const unreached =
   /^(?:E(?:CONNREFUSED|NOTFOUND|HOSTUNREACH|NETUNREACH|AI_AGAIN|TIMEDOUT)|UND_ERR_(?:CONNECT_TIMEOUT|ABORTED|INVALID_ARG|PRX_TLS))$/
 

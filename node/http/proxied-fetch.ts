@@ -1,6 +1,6 @@
 /**
- * `fetch` for external resources: a remote configuration (`source`) or a URL to add. It honors the proxy environment
- * variables, which requests to kubo never do.
+ * `fetch` for external resources, such as a remote configuration (the `source` setting) or a URL to add. Unlike
+ * requests to kubo, it honors the proxy environment variables.
  */
 const names = ['HTTP_PROXY', 'http_proxy', 'HTTPS_PROXY', 'https_proxy']
 

@@ -1,5 +1,5 @@
 /**
- * `fetch` through the proxies set in the environment. Node's own `fetch` only supports them through a process-wide
+ * `fetch` through the proxies set in the environment. Node's own `fetch` supports proxies only through a process-wide
  * flag, which would also affect requests to kubo.
  */
 import { Agent, fetch as fetchBy, ProxyAgent } from 'undici'
@@ -18,7 +18,7 @@ const dispatcher = new Agent().compose((dispatch) => (options, handler) => {
   return agent.dispatch(options, handler)
 })
 
-/** Wraps the chunks in a web ReadableStream, because the library's types only cover Node's streams. */
+/** Wraps the chunks in a web ReadableStream, because undici's types only cover Node's streams. */
 function streamOf (chunks: AsyncIterable<Uint8Array<ArrayBuffer>>): ReadableStream<Uint8Array<ArrayBuffer>> {
   const iterator = chunks[Symbol.asyncIterator]()
   return new ReadableStream({

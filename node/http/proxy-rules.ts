@@ -27,8 +27,8 @@ const isIn = (address: string, network: string, prefix: number): boolean => {
 }
 
 /**
- * Matches a host against one NO_PROXY entry: `*`, an IP address, a network or a domain, with an optional port. `domain`
- * also matches its subdomains; `.domain` matches only the subdomains.
+ * Matches a host against one NO_PROXY entry: `*`, an IP address, a network or a domain, with an optional port. The
+ * entry `example.com` matches that domain and its subdomains; `.example.com` matches only the subdomains.
  */
 function matches (entry: string, host: string, port: string): boolean {
   if (entry === '*') return true
@@ -59,7 +59,7 @@ export function proxyFor (url: URL, environment: Environment): URL | undefined {
   if (valueOf(environment, 'NO_PROXY').toLowerCase().split(',').some((entry) => matches(entry.trim(), host, port))) {
     return undefined
   }
-  // In a CGI program this variable holds the `Proxy` header of the request, which any client can set.
+  // Refuse HTTP_PROXY in a CGI program: there it holds the request's `Proxy` header, which any client can set.
   if (name === 'HTTP_PROXY' && (environment['REQUEST_METHOD'] ?? '') !== '') {
     throw new Error('HTTP_PROXY does not count in a CGI environment (REQUEST_METHOD is set)')
   }

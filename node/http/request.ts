@@ -15,8 +15,8 @@ export const pairsOf = (raw: readonly string[]): HeaderList =>
   )
 
 /**
- * An API request backed by an IncomingMessage. This is a class to save memory: for an object literal with a getter, V8
- * keeps a hidden class that retains the whole request until the next full garbage collection.
+ * An API request backed by an IncomingMessage. It is a class to save memory. With an object literal that has a getter,
+ * V8's hidden class would retain the whole request until the next full garbage collection.
  */
 export class NodeRequest implements ApiRequest {
   readonly method: string
@@ -108,7 +108,7 @@ class Batch {
 
 /** A streamed response yields to the event loop after this many bytes, so that new requests are served. */
 const yieldBytes = 16_384
-/** After this many bytes, a streamed response also waits for requests that need more than one event loop turn. */
+/** After this many bytes, a streamed response also pauses for pending requests that take several event loop turns. */
 const waitBytes = 49_152
 
 async function sendBody (
@@ -136,8 +136,8 @@ async function sendBody (
 }
 
 /**
- * Sends the response and returns the body size in bytes. A streamed body yields to other requests through `turns`.
- * `beforeEnd` runs just before the response is ended.
+ * Sends the response and returns the body size in bytes. While streaming a body, uses the `turns` scheduler to let
+ * other requests run. `beforeEnd` runs just before the response is ended.
  *
  * Rejects if the body fails after the headers were sent. The caller must then destroy the connection, or the client
  * would treat the response as complete.
@@ -154,7 +154,8 @@ export async function send (
     grouped.set(name, before === undefined ? headerText(value) : [before, headerText(value)].flat())
   }
   const { body } = response
-  // Node throws if a non-chunked response declares trailers. HTTP/1.0, nginx's default, has no chunked encoding.
+  // Declare trailers only on chunked responses, because Node throws for any other. HTTP/1.0, which nginx uses by
+  // default, has no chunked encoding.
   const isChunked = outgoing.req.httpVersion !== '1.0'
   if (!isChunked || body === undefined || typeof body === 'string' || body instanceof Uint8Array) {
     grouped.delete('Trailer')
@@ -188,7 +189,8 @@ export async function send (
     const trailers = await response.trailers ?? []
     const failed = trailers.find(([name, value]) => name.toLowerCase() === 'x-stream-error' && value !== '')
     if (isChunked) outgoing.addTrailers(trailers.map(([name, value]) => [name, headerText(value)] as [string, string]))
-    // Without trailers, only a broken connection signals failure, unless the body's last line already reports it.
+    // HTTP/1.0 has no trailers, so signal the failure by breaking the connection. This is not needed for content types
+    // whose last line reports the failure.
     else if (failed !== undefined && !hasStatusLine(String(outgoing.getHeader('content-type')))) {
       throw new Error(failed[1])
     }

@@ -2,7 +2,11 @@
 import { setImmediate as turn } from 'node:timers/promises'
 
 export interface TurnsOptions {
-  /** Maximum delay per chunk of a streamed response, in ms. Prevents starvation by many short requests. @default 2 */
+  /**
+   * Maximum time that a streamed response waits before each chunk, in ms. It keeps a flood of short requests from
+   * starving the response.
+   * @default 2
+   */
   readonly patience?: number | undefined
   /** Streamed responses stop waiting for a request once it has run for this long, in ms. @default 25 */
   readonly short?: number | undefined
@@ -17,7 +21,10 @@ export class ResponseScheduler {
   readonly #short: number
   readonly #waiting = new Set<() => void>()
   #running = 0
-  /** The latest scheduled event loop turn and its free slots. Cleared once that turn has run. */
+  /**
+   * The most recently scheduled event loop turn, and how many more chunks may run in it. Cleared once that turn has
+   * run.
+   */
   #last: { readonly come: Promise<void>, places: number } | undefined
   #newest = 0
 
@@ -42,8 +49,8 @@ export class ResponseScheduler {
   }
 
   /**
-   * Waits for a slot in an event loop turn. If all streamed responses used the same turn, new requests would have to
-   * wait for a chunk of each.
+   * Waits for an event loop turn that has capacity for another chunk. This spreads streamed responses over several
+   * turns, so that a new request does not wait for one chunk of every response.
    */
   async #slot (): Promise<void> {
     let last = this.#last

@@ -48,7 +48,11 @@ export interface HttpServerOptions {
   readonly writeTimeout?: number | undefined
   /** How long an idle connection stays open, in ms. 0 disables the timeout. @default 120_000 */
   readonly idleTimeout?: number | undefined
-  /** Limit for the headers; 4096 more bytes are accepted, as in Go. The URL has its own limit. @default 4096 */
+  /**
+   * Size limit for the request headers, in bytes. As in Go, another 4096 bytes are tolerated. The URL has a separate
+   * limit.
+   * @default 4096
+   */
   readonly maxHeaderBytes?: number | undefined
   /** Formats the error for a request that exceeds the size limits. @default the REST API's error format is used */
   readonly problem?: Problem | undefined
@@ -72,12 +76,12 @@ export interface HttpServer extends Startable {
 /** Idle time before the first TCP keep-alive probe, in ms. Same as in Go. */
 const probeDelay = 15_000
 
-/** NIST curves, because Go's `ipfs-cluster-ctl` accepts no others. */
+/** The TLS curves to offer. Only NIST curves are listed, because Go's `ipfs-cluster-ctl` accepts no others. */
 const commonCurves = 'P-521:P-384:P-256'
 
 /**
- * Aborts an incomplete response. With HTTP/1.0, only a TCP reset signals the failure; on other socket types the client
- * sees a normal end of the response.
+ * Aborts an incomplete response. With HTTP/1.0, only a TCP reset can signal the failure. If the socket is not TCP, an
+ * HTTP/1.0 client sees a normal end of the response.
  */
 function abortResponse ({ httpVersion, socket }: IncomingMessage, outgoing: ServerResponse): void {
   if (httpVersion === '1.0' && outgoing.headersSent) {
@@ -147,7 +151,7 @@ class ApiHttpServer implements HttpServer {
     if (this.#inner === undefined) {
       this.#inner = this.#create(undefined)
       this.#servers.push(this.#inner)
-      // This server never listens, but Node only starts checking timeouts on this event.
+      // Emit `listening` manually: this server never listens, but Node only starts checking timeouts after that event.
       this.#inner.emit('listening')
     }
     socket.on('error', (error) => {
@@ -250,7 +254,8 @@ class ApiHttpServer implements HttpServer {
         this.#limits.check(incoming, outgoing) ?? await this.#respond(request),
         request.body
       )
-      // The client may send the upload nevertheless, or its next request. The server cannot tell which.
+      // Close the connection if `100 Continue` was never sent. The server could not tell whether further bytes are the
+      // upload or the next request.
       if (request.body?.isUnwanted === true) outgoing.setHeader('Connection', 'close')
       length = await send(outgoing, response, this.#turns, async () => {
         if (!incoming.complete && !incoming.destroyed) await drainUpload(incoming, outgoing)

@@ -65,7 +65,7 @@ export class StreamSocket extends Duplex {
     done(error)
   }
 
-  /** Gives the remote time to close its side. A reset would discard what it has not read yet. */
+  /** Gives the remote peer time to close its side before resetting the stream, because a reset discards unread data. */
   async #linger (): Promise<void> {
     const timer = setTimeout(() => {
       this.#stream.abort(new Error('closed'))

@@ -46,7 +46,10 @@ export class Upload implements AsyncIterable<Uint8Array> {
     return this.#sendContinue !== undefined && !this.#isTaken
   }
 
-  /** Whether the request came through a proxy. By default nginx adds no proxy headers, but it uses HTTP/1.0. */
+  /**
+   * Whether the request came through a proxy. HTTP/1.0 also counts as a proxy, because by default nginx uses that
+   * version and adds no proxy headers.
+   */
   get isForwarded (): boolean {
     const { httpVersion, headers } = this.#incoming
     return httpVersion === '1.0' || proxyHeaders.some((name) => headers[name] !== undefined)
@@ -63,7 +66,10 @@ export class Upload implements AsyncIterable<Uint8Array> {
 const maxDrain = 16 * 2 ** 20
 const maxDrainTime = 5000
 
-/** Drains the upload for a limited time if the response is ready first. Closing immediately would lose the response. */
+/**
+ * Reads and discards the rest of an upload, for a limited time, when the response is ready before the upload ends.
+ * Closing the connection immediately would make the client lose the response.
+ */
 export async function drainUpload (incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
   const { promise: enough, resolve } = Promise.withResolvers<void>()
   let read = 0
@@ -73,7 +79,7 @@ export async function drainUpload (incoming: IncomingMessage, outgoing: ServerRe
   incoming.once('end', resolve)
   incoming.once('close', resolve)
   outgoing.once('close', resolve)
-  // A consumer that stopped early may leave a `readable` listener attached, which makes `resume` a no-op.
+  // Remove any `readable` listener left by a consumer that stopped early, because it would make `resume` a no-op.
   incoming.removeAllListeners('readable')
   incoming.resume()
   const timer = setTimeout(resolve, maxDrainTime)

@@ -14,7 +14,7 @@ type TransportFactory = Libp2pComponents['transports'][number]
 interface StunServer {
   close: () => Promise<void>
 }
-/** The private property in which the library stores the UDP listener once it is listening. */
+/** The private property in which @libp2p/webrtc stores the UDP listener once it is listening. */
 export const listenerMembers = ['stunServer'] as const
 
 /** Interval between checks for resources that keep the process alive, in ms. */

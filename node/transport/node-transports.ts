@@ -49,7 +49,7 @@ export function nodeTransports (
   const isExposed = listen.some((address) => !isLoopback(address) && !isRelayed(address) && !isWebRtc(address))
   const [webRtc, direct] = lazyWebRtc({ listen, certificate, log: logger.forComponent('cluster') })
   return {
-    // Peers that listen on webrtc-direct also listen on TCP, which is faster.
+    // Never dial webrtc-direct: peers that listen on it also listen on TCP, which is faster.
     transports: [tcp(), webSockets(tls === undefined ? {} : { https: tls }), webRtc, listenOnly(direct)],
     noiseCrypto,
     ...mdnsInterval > 0 && isExposed

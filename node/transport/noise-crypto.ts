@@ -1,6 +1,6 @@
 /**
- * Noise primitives backed by `node:crypto`. The library's default imports the key and makes an extra copy for every
- * message. This version imports each key once and does not concatenate a message's chunks.
+ * Noise primitives backed by `node:crypto`. The Noise library's default implementation imports the key and makes an
+ * extra copy for every message. This version imports each key once and does not concatenate a message's chunks.
  */
 import { pureJsCrypto } from '@libp2p/noise'
 import type { KeyObject } from 'node:crypto'
@@ -55,8 +55,8 @@ function encrypt (plaintext: Bytes, nonce: Uint8Array, ad: Uint8Array, key: Uint
 }
 
 /**
- * Decrypts a message, and throws if authentication fails. `joined` is the contiguous ciphertext without its tag, which
- * the library creates anyway.
+ * Decrypts a message, and throws if authentication fails. `joined`, if the Noise library passes it, is the same
+ * ciphertext as one contiguous array without the tag.
  */
 function decrypt (ciphertext: Bytes, nonce: Uint8Array, ad: Uint8Array, key: Uint8Array, joined?: Uint8Array): Bytes {
   const end = ciphertext.byteLength - tagLength
@@ -70,8 +70,8 @@ function decrypt (ciphertext: Bytes, nonce: Uint8Array, ad: Uint8Array, key: Uin
       : [joined]
   ) output.append(decipher.update(part))
   decipher.final()
-  // Only handshake messages have additional data. The library keeps their plaintext and would mutate a Uint8ArrayList,
-  // so return a single array.
+  // Return a single array for handshake messages, the only ones with additional data. The Noise library keeps their
+  // plaintext and would mutate a Uint8ArrayList.
   return ad.length > 0 ? output.subarray() : output
 }
 

@@ -9,7 +9,10 @@ import { writePeerstore } from './peerstore-file.ts'
 
 /** Maximum delay between an address change and the write, in ms. */
 const interval = 5_000
-/** Number of checks between forced refreshes of the file. Removals and expiry emit no change event. */
+/**
+ * Number of checks after which the known addresses are reread even without a change event. This is needed because
+ * removing or expiring an address emits no event.
+ */
 const checksPerRefresh = 12
 
 export interface PeerstoreKeeperComponents {
@@ -17,7 +20,10 @@ export interface PeerstoreKeeperComponents {
   readonly known: () => Promise<readonly KnownPeer[]>
   /** Subscribes to changes of the known addresses. */
   readonly onChange: (listener: () => void) => void
-  /** Writes are skipped while this returns false, because a peer that has not joined yet knows less than the file. */
+  /**
+   * Returns whether the peer has joined the cluster. Until then, writes are skipped, because the file holds more
+   * addresses than the peer knows.
+   */
   readonly isReady: () => boolean
   readonly log: Logger
 }

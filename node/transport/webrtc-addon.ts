@@ -1,5 +1,5 @@
 /**
- * Loads node-datachannel, the native WebRTC addon, on demand. It is not available on every platform, which would break
+ * Loads node-datachannel, the native WebRTC addon, on demand. On platforms without the addon, stubs can replace it for
  * modules that import it unconditionally, such as Helia's module for the public IPFS network.
  */
 import { registerHooks } from 'node:module'
@@ -17,7 +17,8 @@ export const addonFailure = async (): Promise<string | undefined> => await (tryi
 
 let isStubbed = false
 /**
- * If the addon is missing, replaces it with stub classes that throw when used. Resolves with true if it is available.
+ * Replaces the addon, if it is missing, with stub classes that throw when used. Resolves with true if the real addon is
+ * available.
  */
 export async function stubMissingAddon (): Promise<boolean> {
   const failure = await addonFailure()

@@ -19,8 +19,8 @@ export function frameMessage (message: Uint8Array): Uint8Array {
 }
 
 /**
- * Yields the messages on a stream. Throws DecodeError if a message exceeds `limit` bytes or is truncated. `onHeld`
- * receives each change in the number of buffered bytes, and may throw.
+ * Yields the messages on a stream. Throws DecodeError if a message exceeds `limit` bytes or is truncated. `onHeld` is
+ * called with each increase or decrease in the number of buffered bytes, and may throw.
  */
 export async function* readMessages (
   source: AsyncIterable<Uint8Array>,

@@ -36,7 +36,7 @@ export async function openBitswapLink (
     transports,
     connectionEncrypters: [noise()],
     streamMuxers: [yamux()],
-    // The default gater in browsers refuses to dial local network addresses.
+    // Allow all addresses, because the default gater in browsers refuses to dial local network addresses.
     connectionGater: { denyDialMultiaddr: () => false },
     connectionManager: { maxConnections },
     services: { identify: identify(), ping: ping() }

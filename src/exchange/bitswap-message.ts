@@ -54,7 +54,7 @@ export interface BlockEntry {
 
 export interface BitswapMessage {
   readonly wants: readonly WantEntry[]
-  /** Whether these wants replace all earlier ones. */
+  /** Whether `wants` is the sender's complete wantlist and replaces all its earlier wants. */
   readonly full: boolean
   readonly blocks: readonly BlockEntry[]
   readonly haves: readonly CID[]
@@ -138,7 +138,7 @@ export function decodeMessage (bytes: Uint8Array): BitswapMessage {
   }
 }
 
-/** Checks the entry counts before decoding, because an entry of only two bytes would allocate an object. */
+/** Checks the number of entries before decoding, because decoding allocates an object even for a two-byte entry. */
 function checkCounts (bytes: Uint8Array): void {
   const few = countFields(bytes, [1], 1) <= 1 && countFields(bytes, [2, 3, 4], maxBlocks) <= maxBlocks
   if (!few || countWants(bytes) > maxEntries) throw new DecodeError('bitswap message: too many entries')
@@ -174,7 +174,7 @@ function decodeCid (bytes: Uint8Array): CID {
 
 const prefixV0 = Uint8Array.of(0, 0x70, 0x12, 0x20)
 
-/** Returns the CID prefix that is sent with a block. For a CIDv0, the implicit fields are made explicit. */
+/** Returns the CID prefix that is sent with a block. For a CIDv0, the prefix includes the implied version and codec. */
 export const prefixOf = (cid: CID): Uint8Array =>
   cid.version === 0 ? prefixV0 : cid.bytes.subarray(0, cid.bytes.byteLength - cid.multihash.digest.byteLength)
 

@@ -12,11 +12,11 @@ import { bitswapProtocols, emptyMessage, encodeMessage, maxWants, prefixOf } fro
 
 /** A message is sent once its blocks reach this many bytes. */
 const messageSize = 1_048_576
-/** A `have` want for a block of up to this many bytes receives the block itself. */
+/** Blocks of up to this many bytes are sent in full even if the peer only asked whether this peer has them. */
 const smallBlock = 1024
-/** Maximum number of wants stored per peer. The peer has to resend any others. */
+/** Maximum number of wants stored per peer. Further wants are dropped, and the peer has to resend them. */
 const maxLedger = 4096
-/** Timeout for opening a stream, and for each write in addition to its transfer time, in ms. */
+/** Timeout for opening a stream, in ms. A write gets the same timeout plus its expected transfer time. */
 const sendTimeout = 10_000
 /** Minimum assumed send rate, in bytes per ms. Same as in the Go implementation. */
 const minSendRate = 12.5
@@ -28,8 +28,8 @@ const burstTime = 10
 /** How long entries are batched during a burst, in ms. */
 const batchDelay = 3
 /**
- * After this many batching delays that collected nothing, only one message in `probeEvery` is delayed, until a delay
- * collects entries again.
+ * Batching is reduced after this many delays during which no new entry arrived. From then on, only one of every
+ * `probeEvery` messages is delayed, until an entry arrives during a delay.
  */
 const maxEmptyWaits = 3
 const probeEvery = 32
@@ -52,11 +52,11 @@ export class BitswapPeer {
   readonly #outgoing = new Map<string, WantEntry>()
   /** The peer's unfulfilled wants, kept because the block may arrive later. */
   readonly #ledger = new Map<string, WantEntry>()
-  /** Keys of the ledger entries that are due for a blockstore lookup. */
+  /** CIDs of the peer's wants that still need to be looked up in the blockstore. */
   readonly #due = new Set<string>()
   #protocol: BitswapProtocol | undefined
   #burst = { since: 0, messages: 0 }
-  /** Number of messages since a batching delay last collected any entries. */
+  /** Number of messages sent in bursts since a new entry last arrived during a batching delay. */
   #emptyWaits = 0
   #stream: ByteStream | undefined
   #idleTimer: ReturnType<typeof setTimeout> | undefined
@@ -148,7 +148,8 @@ export class BitswapPeer {
         this.#closeStream()
       }, idleTime)
     } catch (error) {
-      // Do not resend: the remote peer repeats its wants, and local wants are retried.
+      // Drop the unsent entries instead of resending them. The remote peer repeats its own wants, and local wants are
+      // retried.
       this.#outgoing.clear()
       this.#due.clear()
       this.#drop(error)
@@ -157,8 +158,8 @@ export class BitswapPeer {
   }
 
   /**
-   * Delays sending during a burst so that entries share a message. Single wants are sent immediately. The delay is
-   * mostly skipped for a peer that requests a chain one block at a time, since it would not help.
+   * Delays sending during a burst, so that several entries share one message. Outside a burst, returns immediately.
+   * Most delays are skipped if they gather no entries, as when a peer fetches a chain one block at a time.
    */
   async #pace (): Promise<void> {
     const { clock, signal } = this.#components
@@ -170,7 +171,10 @@ export class BitswapPeer {
     this.#emptyWaits = this.#outgoing.size + this.#due.size > before ? 0 : this.#emptyWaits + 1
   }
 
-  /** Writes on the previous stream if there is one, and retries on a new stream in case the remote peer closed it. */
+  /**
+   * Writes a message on the open stream, if any. If that fails, retries on a new stream, because the remote peer may
+   * have closed the old one.
+   */
   async #write (message: BitswapMessage): Promise<void> {
     const used = this.#stream?.closed.aborted === false ? this.#stream : undefined
     try {
@@ -222,7 +226,8 @@ export class BitswapPeer {
       this.#due.delete(key)
       const asked = this.#ledger.get(key)
       const data = asked && await this.#components.blocks.get(asked.cid, { signal: this.#components.signal })
-      // The want may have changed from `have` to `block` during the read. Kubo does not ask again after any response.
+      // Read the want again, because it may have changed from `have` to `block` during the lookup. Kubo does not repeat
+      // a want once it has received any response.
       const entry = this.#ledger.get(key)
       if (entry === undefined) continue
       if (data === undefined) {
@@ -252,7 +257,7 @@ export class BitswapPeer {
         if (!(error instanceof Error) || error.name !== 'UnsupportedProtocolError') throw error
       }
     }
-    // A starting peer connects shortly before it registers its protocols, so the next want tries again.
+    // The next want tries again, because a starting peer connects shortly before it registers its protocols.
     throw new Error(`${this.peerId.toString()} does not speak bitswap`)
   }
 }

@@ -26,7 +26,7 @@ interface PeerState {
   good: boolean
   /** Smoothed time from request to delivery, in ms. */
   latency: number
-  /** Number of consecutive timeouts (see `patience`), and the time of the last one. Used for backoff. */
+  /** Number of consecutive block requests that timed out, and the time of the last timeout. Used for backoff. */
   misses: number
   missedAt: number
 }
@@ -38,7 +38,10 @@ interface Want {
   readonly failFast: Set<PromiseWithResolvers<Uint8Array>>
   /** Peers that the caller suggested or that reported having the block. */
   readonly likely: Set<string>
-  /** Peers that lacked the block or timed out in this round. */
+  /**
+   * Peers that lacked the block or timed out in the current round. A new round of requests starts every
+   * `retryInterval`.
+   */
   readonly tried: Set<string>
   /** Peers that sent DONT_HAVE in this round. */
   readonly refused: Set<string>
@@ -61,7 +64,7 @@ const maxBackoff = 60_000
 const queueWeight = 20
 /** Weight of a new sample in the smoothed latency. */
 const smoothing = 0.2
-/** Number of queued wants checked per tick. Deliveries advance the rest. */
+/** Number of queued wants to retry on each timer tick. Each delivered block also retries one queued want. */
 const queueCheck = 32
 
 /** No connected peer has the block. */
@@ -199,7 +202,7 @@ export class BitswapWants {
     if (dontHaves.length > 0) this.#advance(queueCheck)
   }
 
-  /** Returns true if every peer sent DONT_HAVE in this round, and at least one did. */
+  /** Returns true if at least one peer sent DONT_HAVE in the current round and all connected peers have sent it. */
   #isNowhere ({ refused }: Want): boolean {
     return refused.size > 0 && [...this.#peers.keys()].every((name) => refused.has(name))
   }
@@ -232,14 +235,17 @@ export class BitswapWants {
     state.peer.want({ cid: want.cid, want: 'block', sendDontHave: true })
   }
 
-  /** Ranks a peer, lower being better. Favors peers that are idle, likely to have the block, and fast. */
+  /**
+   * Returns a score for choosing a peer; the lowest score wins. Favors peers that are idle, likely to have the block,
+   * and fast.
+   */
   #rank (want: Want, name: string, { asked, latency }: PeerState): number {
     const { inFlight, random } = this.#options
     return asked.size - (want.likely.has(name) ? inFlight / 2 : 0) + Math.min(inFlight, latency / queueWeight)
       + random() / 2
   }
 
-  /** Broadcasts a `have` want, at most once per round. */
+  /** Asks the connected peers whether they have the block, at most once per round of requests. */
   #broadcast (want: Want): void {
     if (want.broadcast) return
     want.broadcast = true
@@ -266,7 +272,7 @@ export class BitswapWants {
     }
   }
 
-  /** Handles request timeouts and starts new rounds for as long as any block is wanted. */
+  /** While any block is wanted, handles request timeouts and periodically requests missing blocks again. */
   async #watch (): Promise<void> {
     const { clock, signal, patience, retryInterval } = this.#options
     this.#watching = true
@@ -292,7 +298,9 @@ export class BitswapWants {
     this.#request(want)
   }
 
-  /** Records a timeout. Requests that were sent before the peer's previous timeout do not count again. */
+  /**
+   * Records a request timeout. The backoff does not grow if the request was sent before the peer's previous timeout.
+   */
   #missed (state: PeerState, want: Want): void {
     const { clock } = this.#options
     const waited = timeSince(clock, want.askedAt)

@@ -20,7 +20,7 @@ export interface BitswapComponents {
   >
   readonly blocks: LocalBlocks
   /**
-   * Returns true if the peer may receive blocks. To other peers the store appears empty.
+   * Returns true if the peer may receive blocks. A peer that is refused sees an empty store.
    * @default all peers are served
    */
   readonly serves?: ((peer: PeerId) => boolean) | undefined
@@ -166,7 +166,7 @@ class Bitswap implements BitswapExchange {
   }
 
   async #read (stream: ByteStream): Promise<void> {
-    // Responses are sent on separate outbound streams.
+    // Close the write side, because bitswap sends responses on separate outbound streams.
     await stream.closeWrite()
     for await (const bytes of readMessages(stream.source, maxMessageSize, (bytes) => {
       this.#held.hold(stream.remotePeer, bytes)

@@ -25,11 +25,11 @@ interface PendingRequest {
 /** Maximum number of outstanding requests, which also limits the blocks in memory per peer. */
 const maxOutstanding = 32
 const minRequest = 8
-/** Data of up to this many bytes is treated as presence responses without any block content. */
+/** A chunk of up to this many bytes is assumed to hold only have/don't-have responses, and no block content. */
 const maxPresenceBytes = 5 * maxOutstanding
 /** Rate limit for corrupt blocks from the peer. Exceeding it fails the session's requests. */
 const damagedBlocks = { perSecond: 1 / 30, atOnce: 3 }
-/** Maximum backoff before requesting a block again that the peer sent corrupted, in ms. */
+/** Maximum delay before requesting a corrupt block from this peer again, in ms. */
 const maxBackoff = 600_000
 
 export interface SessionOptions {
@@ -37,7 +37,7 @@ export interface SessionOptions {
   readonly answerTimeout: number
   /** How long an unused stream stays open, in ms. */
   readonly idleTimeout: number
-  /** Initial backoff before requesting a block again that the peer sent corrupted, in ms. It doubles each time. */
+  /** Initial delay before requesting a corrupt block from this peer again, in ms. It doubles with each corrupt copy. */
   readonly refusalTime: number
 }
 
@@ -49,7 +49,7 @@ export class ContentSession {
   readonly #queue: PendingRequest[] = []
   readonly #outstanding: PendingRequest[] = []
   readonly #stopped = new AbortController()
-  /** Backoff state of the blocks that the peer sent corrupted. */
+  /** Retry delays for the blocks that arrived corrupt from this peer. */
   readonly #damaged: Backoff
   readonly #damageLimit: TokenBucket
   #stream: ByteStream | undefined
@@ -126,7 +126,7 @@ export class ContentSession {
     } catch (error) {
       reason = asError(error)
     }
-    // This stream was closed locally for being idle. Any pending requests belong to the next stream.
+    // If this stream was already closed for being idle, fail nothing: any pending requests belong to the next stream.
     if (this.#stream !== stream) return
     this.#running = undefined
     this.#fail(reason)
@@ -183,7 +183,10 @@ export class ContentSession {
     this.#send()
   }
 
-  /** Rejects only this request, because one corrupt block does not imply that the peer's other blocks are corrupt. */
+  /**
+   * Rejects the request whose block arrived corrupt. Other requests continue, because the peer's other blocks may be
+   * intact.
+   */
   #refuse ({ cid, answered }: PendingRequest): void {
     this.#damaged.failed(cid.toString())
     if (!this.#damageLimit.take(1)) throw new Error('the member sends many damaged blocks')
@@ -191,8 +194,8 @@ export class ContentSession {
   }
 
   /**
-   * Dequeues up to `limit` requests of the same kind. If many are queued, waits for more capacity to avoid sending many
-   * small batches.
+   * Dequeues up to `limit` requests of the same kind (`block` or `have`). To avoid many small batches, dequeues nothing
+   * while `limit` is below both `minRequest` and the queue length.
    */
   #pick (limit: number): PendingRequest[] {
     const picked: PendingRequest[] = []

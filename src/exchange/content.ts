@@ -38,7 +38,7 @@ export interface ContentOptions {
   readonly maxInboundStreams?: number | undefined
 }
 
-/** Number of peers to request the block from directly, before sending `have` requests to the rest. */
+/** Number of preferred peers to ask for the block itself, before asking all other peers whether they have it. */
 const directRequests = 2
 const longestRetry = 10_000
 
@@ -168,7 +168,7 @@ export class ContentExchange implements BlockExchange {
         peer
       ) => [peer, this.#request(peer, cid, 'have', options).then((answer) => ({ peer, here: answer?.here === true }))])
     )
-    // Requests that are no longer awaited may still be aborted, so prevent unhandled rejections.
+    // Prevent unhandled rejections: a request may be aborted after the caller has stopped waiting for it.
     for (const asking of pending.values()) asking.catch(() => {})
     while (pending.size > 0) {
       const { peer, here } = await Promise.race(pending.values())

@@ -11,7 +11,10 @@ export type Arguments<M extends RpcStreamName> =
   | Iterable<RpcMethods[M]['argument']>
   | AsyncIterable<RpcMethods[M]['argument']>
 
-/** How long a peer may stay silent after receiving all arguments, in ms. Its IPFS node may be slow to list its pins. */
+/**
+ * How long a peer may stay silent after receiving all arguments, in ms. It is long because the peer's IPFS node may be
+ * slow to list its pins.
+ */
 const idleTimeout = 300_000
 /** Number of argument bytes that the peer must read within `idleTimeout`. */
 const partSize = 262_144
@@ -56,8 +59,8 @@ export class ArgumentSender<M extends RpcStreamName> {
         : undefined
     this.#iterator = Symbol.asyncIterator in args ? args[Symbol.asyncIterator]() : args[Symbol.iterator]()
     this.outcome = this.#run(method).then(() => ({}), (error: unknown) => {
-      // If a write failed, the reader sees a reply or a reset. If the argument source failed, the stream must be reset
-      // here to notify the peer.
+      // If the argument source failed, reset the stream to notify the peer. A failed write needs no reset, because the
+      // code that reads the replies then receives a reply or a reset.
       if (!this.#writer.failed && !this.#stopped) {
         this.#sourceFailure = error
         stream.abort(asError(error))
@@ -142,7 +145,7 @@ export async function* readWithTimeout (
   try {
     while (true) {
       const reading = source.next()
-      // `Promise.race` with `sent` would keep the result of every read in memory until `sent` settles.
+      // Avoid `Promise.race` with `sent` here: it would keep the result of every read in memory until `sent` settles.
       if (!isSent) {
         await new Promise<void>((resolve) => {
           wake = resolve

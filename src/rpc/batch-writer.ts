@@ -5,7 +5,7 @@ import { concat } from '../encoding/bytes.ts'
 import type { ByteStream } from '../transport/transport.ts'
 
 const flushBytes = 16 * 1024
-/** Average part size, in bytes, from which concatenating is no longer worthwhile. */
+/** Parts are written without being concatenated if their average size is at least this many bytes. */
 const largePart = 4096
 
 /** Writes values from one producer to a stream. Flushes after `flushBytes` bytes or one event loop turn. */
@@ -66,7 +66,7 @@ export class BatchWriter {
     this.#writing = this.#writing.then(async () => {
       await this.#writeWaiting()
     })
-    // Prevents an unhandled rejection when the timer flushes. This call still throws.
+    // Prevents an unhandled rejection when the flush was started by the timer. The `await` below still throws.
     this.#writing.catch(() => {})
     await this.#writing
   }

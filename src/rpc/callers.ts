@@ -42,10 +42,10 @@ const heavyMethods: ReadonlySet<RpcMethodName> = new Set<RpcMethodName>([
   'Cluster.PeerRemove'
 ])
 
-/** How long a call may wait for its caller before it gives up its permit, in ms. */
+/** How long a call may wait for the remote caller before it temporarily releases its permit, in ms. */
 const lendAfter = 10_000
 
-/** A semaphore permit that other calls may use while its owner waits for the caller. */
+/** A semaphore permit held by one call. Other calls may use it while that call waits for the remote caller. */
 export class Permit {
   readonly #semaphore: Semaphore
   readonly #clock: Clock
@@ -71,7 +71,8 @@ export class Permit {
   }
 
   /**
-   * Runs `wait`, releasing the permit if it takes too long and reacquiring it afterwards. Must not run concurrently.
+   * Runs `wait`. If that takes longer than `lendAfter`, releases the permit and reacquires it afterwards. Calls to this
+   * method must not overlap.
    */
   async lend<T> (wait: () => Promise<T>): Promise<T> {
     const stop = startTimer(this.#clock, lendAfter, () => {
@@ -87,8 +88,8 @@ export class Permit {
 }
 
 /**
- * The permits that a call lends out while it waits for arguments (`receiving`) or for the caller to read replies
- * (`sending`).
+ * The permits that a call may temporarily release while it waits for arguments (`receiving`) or for the caller to read
+ * replies (`sending`).
  */
 export interface Lent {
   readonly receiving?: Permit
@@ -144,8 +145,8 @@ export class Callers {
   }
 
   /**
-   * Runs a method. Expensive methods also need a `heavy` permit, and lend only that one while they wait. Lending both
-   * could deadlock two calls that each hold one permit.
+   * Runs a method. An expensive method also needs a `heavy` permit, which is the only permit that it releases while
+   * waiting. Releasing both could leave two calls deadlocked, each holding one permit.
    */
   async runMethod (
     caller: Caller,
@@ -168,8 +169,8 @@ export class Callers {
   }
 
   /**
-   * Accounts for partially received argument bytes; a negative number releases them. Throws DecodeError if a limit is
-   * exceeded.
+   * Adds `bytes` to the peer's count of partially received argument bytes, or subtracts them if negative. Throws
+   * DecodeError if a limit is exceeded.
    */
   hold (peer: PeerId, bytes: number): void {
     this.#held.hold(peer, bytes)

@@ -6,8 +6,8 @@ import type { ValueReader } from '../encoding/msgpack/value-reader.ts'
 import type { ByteStream } from '../transport/transport.ts'
 
 /**
- * Runs `work` and resets the stream if it makes no progress for `ms`. Each `onProgress` call restarts the timer. With
- * `deferTimer`, the timer starts at the first such call.
+ * Runs `work` and resets the stream if `work` makes no progress for `ms` milliseconds. Each `onProgress` call restarts
+ * the timer. With `deferTimer`, the timer does not start until the first `onProgress` call.
  */
 export async function resetOnStall<T> (
   clock: Clock,

@@ -1,7 +1,7 @@
 /**
  * Encodes and decodes garbage collection reports. As in Go, a report is a single wire value that lists every freed key.
- * There may be millions, so it is processed in parts. Each part is a report with some of the keys, and the last part
- * carries the error.
+ * There may be millions of keys, so a report is processed in parts. Each part is itself a report with some of the keys,
+ * and the last part carries the error, if any.
  */
 import { concat } from '../encoding/bytes.ts'
 import {
@@ -46,7 +46,7 @@ const bareKeys: Schema<readonly RepoGcKey[]> = {
   }
 }
 
-/** Encodes keys in wire format, which takes about 40 bytes per key, a tenth of their decoded size. */
+/** Encodes keys in wire format. An encoded key takes about 40 bytes, a tenth of the memory that a decoded key needs. */
 export const packKeys = (keys: readonly RepoGcKey[]): Uint8Array => encode(bareKeys, keys)
 export const unpackKeys = (bytes: Uint8Array): readonly RepoGcKey[] => decode(bareKeys, bytes)
 

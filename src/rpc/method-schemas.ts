@@ -56,8 +56,9 @@ interface Sizes {
   readonly maxReply?: number
 }
 /**
- * Builds a method schema. Arguments are small, except for pins and blocks. A pin with a lot of metadata or allocations,
- * or an ID with many addresses, can be large, but most are well below 2 KiB.
+ * Builds a method schema with default size limits. Only pins and blocks need a larger limit for arguments. Most replies
+ * are well below 2 KiB, but some can be large: a pin with much metadata or many allocations, or an ID with many
+ * addresses.
  */
 const method = <const Kind extends 'unary' | 'stream', Argument, Reply>(
   kind: Kind,

@@ -10,7 +10,10 @@ import type { StatusFilter } from '../pin/status.ts'
 
 /** `struct{}` on the wire. */
 export type Empty = Record<string, never>
-/** `struct{}` for the Go implementation and for pinswarm 0.2.0, which both ignore `force`. */
+/**
+ * Argument of a garbage collection call. The Go implementation and pinswarm 0.2.0 read it as an empty struct and ignore
+ * `force`.
+ */
 export interface RepoGcRequest {
   readonly force?: boolean | undefined
 }
@@ -28,8 +31,8 @@ type Unary<Argument, Reply> = Call<'unary', Argument, Reply>
 type Stream<Argument, Reply> = Call<'stream', Argument, Reply>
 
 /**
- * The methods that another peer may call (open and trusted). Closed methods never cross the network, so only their
- * names are listed.
+ * The methods that another peer may call, which have the access level `open` or `trusted`. Methods with the level
+ * `closed` never cross the network, so `ClosedMethodName` lists only their names.
  */
 export interface RpcMethods {
   'Cluster.ID': Unary<Empty, PeerInfo>
@@ -46,12 +49,15 @@ export interface RpcMethods {
   'PinTracker.StatusAll': Stream<StatusFilter, PinInfo>
   /** pinswarm only: returns one status per CID, in order. */
   'PinTracker.StatusMany': Stream<CID, PinInfo>
-  /** pinswarm only: whether the status is `pinned`. Open to all peers, so that a follower can verify a handover. */
+  /**
+   * pinswarm only: returns whether the CID's status is `pinned`. Any peer may call it, so that a follower can verify
+   * that another peer has taken over a pin.
+   */
   'PinTracker.Holds': Unary<CID, boolean>
   'PinTracker.Recover': Unary<CID, PinInfo>
   /**
-   * pinswarm only: checks whether another process uses the caller's identity. The caller identifies its own process,
-   * because the pings of the two processes may not arrive.
+   * pinswarm only: checks whether another process uses the caller's identity. The argument identifies the caller's
+   * process, because the called peer may not receive the pings of both processes.
    */
   'PeerMonitor.IsDoubled': Unary<string, boolean>
   'IPFSConnector.BlockStream': Stream<NodeWithMeta, Empty>
@@ -67,10 +73,16 @@ export type RpcMethodName = keyof RpcMethods
 type OfKind<Kind> = { [M in RpcMethodName]: RpcMethods[M]['kind'] extends Kind ? M : never }[RpcMethodName]
 export type RpcUnaryName = OfKind<'unary'>
 export type RpcStreamName = OfKind<'stream'>
-/** Methods with a single reply on the wire. `call` returns the garbage collection report whole, `stream` in parts. */
+/**
+ * Methods that send a single reply on the wire. For garbage collection, `call` returns the whole report, and `stream`
+ * yields it in parts.
+ */
 export type RpcCallName = RpcUnaryName | 'Cluster.RepoGCLocal'
 
-/** Methods that a Go peer may only call on itself. pinswarm uses plain function calls and refuses these names. */
+/**
+ * Methods that a Go peer may only call on itself. pinswarm implements them as plain function calls and refuses RPC
+ * calls to them.
+ */
 export type ClosedMethodName =
   | 'Cluster.Pin'
   | 'Cluster.Unpin'
@@ -177,7 +189,7 @@ export const rpcPolicy = {
 export interface PeerInfo {
   readonly id: PeerId
   readonly addresses: readonly Multiaddr[]
-  /** The peer's peerset, including itself. */
+  /** The cluster members that this peer knows, including itself. */
   readonly clusterPeers: readonly PeerId[]
   readonly clusterPeersAddresses: readonly Multiaddr[]
   readonly version: string

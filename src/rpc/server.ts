@@ -48,8 +48,8 @@ export interface RpcServerComponents {
 
 export interface RpcServerOptions {
   /**
-   * Methods that only the local peer may call, in addition to the closed methods in `rpcPolicy`. Followers close
-   * `Cluster.RepoGCLocal`.
+   * Methods that only the local peer may call, in addition to those marked `closed` in `rpcPolicy`. A follower peer
+   * lists `Cluster.RepoGCLocal` here.
    * @default []
    */
   readonly closed?: readonly RpcMethodName[] | undefined

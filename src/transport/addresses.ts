@@ -110,8 +110,8 @@ export function isLocal (address: Multiaddr): boolean {
 }
 
 /**
- * Returns a predicate for the addresses that `no_announce_multiaddress` hides. Each entry is an exact address or a
- * range such as `/ip4/10.0.0.0/ipcidr/8`.
+ * Returns a predicate that is true for addresses that must not be announced. Each entry (from
+ * `no_announce_multiaddress`) is an exact address or a range such as `/ip4/10.0.0.0/ipcidr/8`.
  */
 export function hiddenBy (entries: readonly Multiaddr[]): (address: Multiaddr) => boolean {
   const exact = new Set<string>()
@@ -134,8 +134,8 @@ export const withoutPeer = (address: Multiaddr): string => address.toString().re
 
 /**
  * Sorts listen addresses as the transports require, and drops QUIC addresses. All webrtc-direct listeners on a port
- * share one socket, which the first listener binds. `::` goes first because it also accepts IPv4, whereas `0.0.0.0`
- * would exclude IPv6.
+ * share one socket, which the first listener binds. The listener on `::` goes first because its socket also accepts
+ * IPv4, whereas a socket on `0.0.0.0` would exclude IPv6.
  */
 export function listenOrder (listen: readonly Multiaddr[]): readonly Multiaddr[] {
   const usable = listen.filter((address) => !isQuic(address))

@@ -13,14 +13,17 @@ export interface WaterMarks {
   readonly grace: number
 }
 
-/** Returns true if the connection is neither relayed nor relay-signaled WebRTC, which is slower than TCP. */
+/**
+ * Returns true if the connection uses neither a relay nor WebRTC set up through a relay. WebRTC does not count as
+ * direct because it is slower than TCP.
+ */
 export const isDirect = ({ limits, remoteAddr }: Connection): boolean => limits === undefined && !isWebRtc(remoteAddr)
 
 type Listener = (peer: PeerId) => void
 
 /**
- * Maintains the connection list from the node's events, so that it is current when listeners run. A relayed connection
- * is included only if there is no better one.
+ * Maintains the list of connections from libp2p's events, so that the list is up to date when listeners run. A relayed
+ * connection is included only if the peer has no better connection.
  */
 export class Connections {
   readonly #byPeer = new Map<string, Set<Connection>>()
@@ -101,8 +104,9 @@ export class Connections {
   }
 
   /**
-   * Above the high watermark, closes connections down to the low watermark, sparing protected and recent ones.
-   * Connections to the hosts with the most connections are closed first, oldest first.
+   * If the number of connections exceeds the high watermark, closes connections until the low watermark is reached.
+   * Skips protected peers and recent connections. Starts with the hosts that have the most connections, and with their
+   * oldest connections.
    */
   #trim (): void {
     const all = [...this.#byPeer.values()].flatMap((connections) => [...connections])

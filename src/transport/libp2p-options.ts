@@ -1,6 +1,6 @@
 /**
  * Components and options of a peer's libp2p node. The package's type declarations import this file, so it must not
- * refer to a bundled library.
+ * import types from a library that is bundled into the package.
  */
 import type { MultiaddrResolveOptions, PeerDiscovery, PrivateKey, Transport } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
@@ -8,8 +8,8 @@ import type { Datastore } from 'interface-datastore'
 import type { Uint8ArrayList } from 'uint8arraylist'
 
 /**
- * A factory as exported by libp2p packages. It is typed as a method (bivariant), so that each factory can declare the
- * components that it needs.
+ * A factory function as exported by libp2p packages. The type uses method syntax because method parameters are
+ * bivariant, which lets each factory declare only the components that it needs.
  */
 type Factory<Part> = { create(components: object): Part }['create']
 
@@ -50,7 +50,10 @@ export interface PubSubOptions {
   readonly seenTtl?: number | undefined
   /** Whether to publish to all of a topic's peers instead of only its mesh. @default false */
   readonly floodPublish?: boolean | undefined
-  /** Whether to suggest other peers to a pruned peer. Disabled in follower mode. @default true */
+  /**
+   * Whether to suggest other peers to a peer that is removed from the mesh. Disabled in follower mode.
+   * @default true
+   */
   readonly peerExchange?: boolean | undefined
 }
 
@@ -94,7 +97,8 @@ export interface Libp2pTransportOptions {
   /** Dial timeout per address, in ms. Relayed addresses get at least 8000. @default 3000 */
   readonly dialTimeout?: number | undefined
   /**
-   * Dials the authors of pubsub messages until this many peers are connected. Tabs use this to find each other.
+   * The authors of pubsub messages are dialed until this many peers are connected. Browser tabs use this to find each
+   * other.
    * @default 0
    */
   readonly seek?: number | undefined
@@ -105,10 +109,14 @@ export interface Libp2pTransportOptions {
 export interface StreamLimits {
   /** Maximum bytes buffered for one peer, in both directions. @default 67_108_864 */
   readonly bytesPerPeer: number
-  /** Maximum bytes buffered for all peers. Beyond it, the peer with the most is disconnected. @default 268_435_456 */
+  /**
+   * Maximum bytes buffered for all peers together. If it is exceeded, the peer with the most buffered bytes is
+   * disconnected.
+   * @default 268_435_456
+   */
   readonly bytes: number
   /** Maximum number of streams opened by one peer. @default 2048 */
   readonly streamsPerPeer: number
-  /** Maximum number of connections to one peer. Beyond it, the newest are closed. @default 8 */
+  /** Maximum number of connections to one peer. If it is exceeded, the newest connections are closed. @default 8 */
   readonly connectionsPerPeer: number
 }

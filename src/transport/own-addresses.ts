@@ -1,7 +1,8 @@
 /**
  * Announces public interface addresses and port mappings without verification, as the Go implementation does.
  *
- * libp2p hides them until AutoNAT confirms them, but the first peer of a private network has no peer to verify them.
+ * libp2p hides these addresses until AutoNAT confirms them. That requires another peer, which the first peer of a
+ * private network does not have.
  */
 import type { Startable } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'

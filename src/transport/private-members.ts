@@ -10,8 +10,8 @@ export const testedVersions = {
 } as const
 
 /**
- * Checks a property path such as `mcache.msgs`. Uses both `in` and a read, because a property may have no value yet,
- * and a node's components only expose theirs when read.
+ * Returns true if the object has a property path such as `mcache.msgs`. The `in` check finds properties that have no
+ * value yet. The read finds libp2p's components, which `in` does not report.
  */
 const has = (owner: unknown, [name = '', ...rest]: readonly string[]): boolean =>
   typeof owner === 'object' && owner !== null && (name in owner || Reflect.get(owner, name) !== undefined)

@@ -23,7 +23,7 @@ export interface RelayReservationsComponents {
 }
 
 export interface RelayReservationsOptions {
-  /** Also makes a reservation without a `/p2p-circuit` listen address, if this peer is behind NAT. @default false */
+  /** Whether a peer behind NAT makes a reservation even if it has no `/p2p-circuit` listen address. @default false */
   readonly automatic?: boolean | undefined
   /** Time between attempts while a reservation is missing, in ms. @default 30_000 */
   readonly interval?: number | undefined
@@ -45,7 +45,10 @@ export const relayMembers = ['reservationStore.pendingReservations', 'reservatio
 /** The protocol that relays serve. */
 export const relayHop = '/libp2p/circuit/relay/0.2.0/hop'
 
-/** Returns true if the address should be reachable from any host. Port mappings and IPv6 are often filtered. */
+/**
+ * Returns true if the address is likely to be reachable from any host. Port mappings and IPv6 addresses do not count,
+ * because firewalls often block them.
+ */
 const isPublic = ({ multiaddr: address, type }: OwnAddress): boolean =>
   type === 'announce'
   || (type === 'transport' && ipOf(address)?.byteLength === 4 && !isLocal(address) && !isRelayed(address))
@@ -97,7 +100,10 @@ class RelayReservations implements Startable {
     this.#stop()
   }
 
-  /** Must run before the library creates its listeners, so that they only see the filtered addresses. */
+  /**
+   * Patches the reservation store to reject unsuitable relays and addresses. Must run before the library creates its
+   * listeners, so that they only see the filtered addresses.
+   */
   #guard (store: ReservationStore): void {
     const addRelay = store.addRelay.bind(store)
     store.addRelay = async (relay, type) => {
@@ -109,13 +115,17 @@ class RelayReservations implements Startable {
     })
   }
 
-  /** Returns true for a usable relay address. A relay in the same private network would not help a peer behind NAT. */
+  /**
+   * Returns true for a usable relay address. In automatic mode, local addresses are excluded, because a relay on the
+   * same local network would not help a peer behind NAT.
+   */
   #isUsable (address: Multiaddr): boolean {
     return isHostAddress(address) && !(this.#isAutomatic && isLocal(address))
   }
 
   /**
-   * Returns the connections that are suitable for a reservation. Only an outbound one proves that a relay is reachable.
+   * Returns the connections that are suitable for a reservation. In automatic mode, only outbound connections qualify,
+   * because only they prove that the relay is reachable.
    */
   #candidates (peer?: PeerId): readonly Connection[] {
     return this.#components.connectionManager.getConnections(peer).filter(({ remoteAddr, direction }) =>

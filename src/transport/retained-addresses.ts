@@ -1,6 +1,7 @@
 /**
  * Keeps the addresses that a peer does not announce itself: its DNS names, and the public side of its NAT or container
- * port mapping. Identify replaces everything in libp2p's peer store with the announced addresses.
+ * port mapping. They would otherwise be lost, because the identify protocol replaces a peer's stored addresses with the
+ * announced ones.
  */
 import type { Libp2p, PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
@@ -8,7 +9,9 @@ import { LruMap } from '../collections/bounded-map.ts'
 import { isLocal, isNamed, isRelayed, withoutPeer } from './addresses.ts'
 
 const maxPeers = 1000
-/** Limit for each kind of address of one peer: DNS names, public and local IP addresses. */
+/**
+ * Maximum number of addresses per peer for each of three kinds: DNS names, public IP addresses and local IP addresses.
+ */
 const maxPerKind = 8
 
 export class RetainedAddresses {

@@ -1,19 +1,24 @@
 /**
  * Limits the bytes in flight on one connection, so that bulk transfers do not delay heartbeats.
  *
- * TCP accepts megabytes into the socket buffer and the router's queue, which is many seconds on a slow link, and
- * nothing can overtake them. The remote answers a yamux ping only after it has received everything before it, so pings
- * serve as acknowledgments. As in FAST TCP, the window is sized by their round-trip time.
+ * The socket buffer and the router's queue can hold megabytes. On a slow link they take many seconds to drain, and
+ * later messages cannot overtake them.
+ *
+ * Yamux pings serve as acknowledgments, because the remote peer answers a ping only after receiving all earlier data.
+ * As in FAST TCP, the window size follows from the round-trip time of the pings.
  */
 
 /** The queueing delay to aim for, in ms. It is well below Raft's leader lease of 500 ms. */
 const targetDelay = 100
 const initialSize = 65_536
 const minSize = 16_384
-/** Added in each adjustment, so that connections on the same link converge to equal shares. */
+/**
+ * Number of bytes added to the window in each adjustment, so that connections on the same link converge to equal
+ * shares.
+ */
 const fairShare = 2048
 const pingsPerWindow = 8
-/** Go's yamux drops the responses to more than 32 outstanding pings. */
+/** Maximum number of outstanding pings. Go's yamux drops responses if more than 32 pings are outstanding. */
 const maxPings = 24
 const minQuantum = 4096
 
@@ -42,7 +47,10 @@ export class SendWindow {
     return this.#sent - this.#acknowledged >= this.#size
   }
 
-  /** The number of bytes between two pings, and the most that one stream may send in its turn. */
+  /**
+   * The number of bytes sent between two pings. It is also the maximum that one stream may send before the next
+   * stream's turn.
+   */
   get quantum (): number {
     return Math.max(minQuantum, Math.ceil(this.#size / pingsPerWindow))
   }

@@ -1,6 +1,6 @@
 /**
  * Shares the send window of a connection between its yamux streams. Small messages go first, and bulk streams take
- * turns. Without it, the library serves the oldest stream for as long as that one has data.
+ * turns. On its own, @libp2p/yamux keeps serving the oldest stream until that stream runs out of data.
  */
 import type { MessageStream } from '@libp2p/interface'
 import type { SendResult } from '@libp2p/utils'
@@ -47,7 +47,8 @@ export class StreamScheduler {
       muxer.sendPing(id)
       return id
     })
-    // The library's version blocks all streams when the connection is full. Here they wait for their turn instead.
+    // Replace the library's `send`, which blocks all streams when the connection is full. The scheduler makes each
+    // stream wait for its turn instead.
     muxer.send = (frame) => {
       connection.send(frame)
       return true
@@ -86,7 +87,7 @@ export class StreamScheduler {
   }
 
   #serve (): void {
-    // Small messages do not wait for a full window to drain, which can take long after the link has slowed down.
+    // Send small messages even if the window is full, because it can take long to drain after the link has slowed down.
     if (!this.#connection.writableNeedsDrain) {
       const small = [...this.#waiting].filter(({ writeBufferLength }) => writeBufferLength <= smallMessage)
       for (const stream of small) this.#giveTurn(stream)
@@ -105,7 +106,7 @@ export class StreamScheduler {
       stream.onMuxerDrain()
       stream.processSendQueue()
     } catch {
-      // The library has aborted the stream with this error.
+      // Ignore the error: the library has already aborted the stream with it.
     } finally {
       this.#turn = undefined
     }

@@ -76,9 +76,14 @@ export interface Transport extends Startable {
    * (see libp2p/peer-bans.ts).
    */
   penalize: (peer: PeerId, offence: string, points: number) => void
-  /** Returns the former or configured peers that use a different cluster secret. Optional. */
+  /**
+   * Returns the previously connected or configured peers that use a different cluster secret. This method is optional.
+   */
   refusals?: () => Promise<readonly PeerId[]>
-  /** Drops the addresses of a peer that was removed from the cluster, until it connects again. Optional. */
+  /**
+   * Drops the addresses of a peer that was removed from the cluster, until that peer connects again. This method is
+   * optional.
+   */
   forget?: (peer: PeerId) => void
   /** Returns traffic statistics by protocol, if the transport collects them. */
   bandwidth: () => ReadonlyMap<string, Bandwidth>

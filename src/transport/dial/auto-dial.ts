@@ -1,4 +1,6 @@
-/** Dials the authors of pubsub messages, so that tabs on the same relay find each other and connect directly. */
+/**
+ * Dials the authors of pubsub messages, so that browser tabs on the same relay find each other and connect directly.
+ */
 import type { PeerId } from '@libp2p/interface'
 import { Backoff } from '../../async/backoff.ts'
 import type { AbortOptions, Clock, Logger } from '../../component.ts'
@@ -34,7 +36,10 @@ export class AutoDialer {
     this.#backoff = new Backoff(components.clock, minBackoff, maxBackoff)
   }
 
-  /** Dials a peer that published a message, unless it is connected, in backoff, or a limit is reached. */
+  /**
+   * Dials a peer that published a message. Does nothing if the peer is already connected or in backoff, or if the limit
+   * of dials or connected peers is reached.
+   */
   onAuthor (peer: PeerId): void {
     const name = peer.toString()
     const { self, connectedPeers } = this.#components

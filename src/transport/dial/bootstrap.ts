@@ -54,14 +54,14 @@ export class Bootstrap implements Startable {
   /** Peers from the resolved permanent addresses. */
   readonly #priority = new Map<string, PeerId>()
   readonly #addresses = new Map<string, readonly Multiaddr[]>()
-  /** The permanent `/dnsaddr` addresses, and those among them that have not resolved yet. */
+  /** All permanent `/dnsaddr` addresses. `#unresolved` lists the ones that have not been resolved yet. */
   readonly #names = new Map<string, Multiaddr>()
   #unresolved: readonly Multiaddr[] = []
   /** Names whose resolution failure has already been logged as a warning. */
   readonly #logged = new Set<string>()
   #running: Promise<unknown> = Promise.resolve()
   #looking: Promise<void> | undefined
-  /** Whether another round was requested while the current one was running. */
+  /** Whether another discovery round was requested while the current round was running. */
   #lookAgain = false
   #next = 0
 
@@ -85,7 +85,10 @@ export class Bootstrap implements Startable {
     this.#options = { peerAddresses, knownAddresses, lowWater, dialTimeout, interval, priorityInterval }
   }
 
-  /** Dials known peers, permanent ones first, until three are connected or none are left. Returns the peers reached. */
+  /**
+   * Dials known peers until three are connected or all have been tried, starting with the peers that have permanent
+   * addresses. Returns the peers reached.
+   */
   async bootstrap (options: AbortOptions = {}): Promise<readonly PeerId[]> {
     await this.#import(this.#options.knownAddresses, options)
     await this.add(this.#options.peerAddresses, options)
@@ -103,7 +106,7 @@ export class Bootstrap implements Startable {
     return reached
   }
 
-  /** Adds permanent addresses, such as those of a peer through which this one joined. */
+  /** Adds addresses that never expire, such as the addresses of the peer that was used to join the cluster. */
   async add (addresses: readonly Multiaddr[], options: AbortOptions = {}): Promise<void> {
     for (const address of addresses) if (isDnsaddr(address)) this.#names.set(address.toString(), address)
     for (

@@ -1,6 +1,7 @@
 /**
  * Orders a peer's addresses for dialing. libp2p tries them sequentially within one timeout, so an unresponsive address
- * would always block the others. Failed addresses therefore go last, with the most recent failure at the end.
+ * at the front would block the others every time. Failed addresses therefore go last, with the most recent failure at
+ * the end.
  */
 import type { Address } from '@libp2p/interface'
 import {

@@ -19,7 +19,7 @@ export const longestDial = (direct: number): number => Math.max(direct, relayedT
 export const dialTime = (address: Multiaddr, direct: number): number =>
   isRelayed(address) ? longestDial(direct) : direct
 
-/** Wraps a transport factory so that each dial has its address's timeout. */
+/** Wraps a transport factory so that each dial gets a timeout that depends on whether its address is relayed. */
 export const withDialTimeout = (create: TransportFactory, direct: number): TransportFactory => (components) => {
   const transport = create(components)
   const dial = transport.dial.bind(transport)

@@ -19,13 +19,13 @@ import { dialTime, longestDial } from './dial-timeout.ts'
 import { isDnsaddr } from './dns-addresses.ts'
 
 /**
- * Timeout of each WebRTC attempt, in ms. About one in eight first attempts fails regardless of the timeout, and the
- * next one succeeds.
+ * Timeouts of the successive WebRTC attempts, in ms. Retries are needed because about one in eight first attempts fails
+ * regardless of the timeout, while the second attempt then succeeds.
  */
 const webRtcAttempts = [4_000, 5_000, 8_000] as const
 /**
- * Delays between attempts to upgrade a relayed or WebRTC connection to a direct one, in ms: the first delay (the remote
- * peer tries earlier), the second delay, and the maximum backoff.
+ * Delays before attempts to upgrade a relayed or WebRTC connection to a direct one, in ms. `firstUpgrade` lets the
+ * remote peer try first. Later delays start at `secondUpgrade` and grow up to `lastUpgrade`.
  */
 const firstUpgrade = 5_000
 const secondUpgrade = 120_000
@@ -153,7 +153,7 @@ export class Dialler {
       const connection = connections.to(peer)
       return connection?.limits === undefined ? connection : undefined
     }
-    // libp2p fails a whole dial if one /dnsaddr name does not resolve, so those get their own attempt.
+    // Dial /dnsaddr addresses in a separate attempt, because libp2p fails the whole dial if one name does not resolve.
     const direct = await attempt(near.filter((address) => !isDnsaddr(address)), this.#timeout)
       ?? await attempt(near.filter(isDnsaddr), this.#timeout) ?? unlimited()
     if (direct !== undefined) return direct
@@ -163,9 +163,9 @@ export class Dialler {
       if (connection?.limits === undefined && connection !== undefined) return connection
       const [found, fallback] = [unlimited(), relayed()]
       if (found !== undefined) return found
-      // Without a relay that knows the peer, further attempts would fail too.
+      // Stop if no relayed connection exists: no relay knows the peer, so further attempts would fail too.
       if (fallback === undefined || this.#stop.signal.aborted) break
-      // Between two NATs every attempt fails, so requests use the relay in the meantime.
+      // Use the relayed connection while WebRTC is retried, because between two NATs every attempt fails.
       connections.useRelayed(fallback)
     }
     const last = relayed()
@@ -179,7 +179,7 @@ export class Dialler {
     }
     if (last.limits !== undefined) {
       connections.useRelayed(last)
-      // Upgrade attempts may have ended if a direct connection existed in the meantime.
+      // Restart the upgrade attempts, which stop whenever a direct connection exists, even briefly.
       this.#startUpgrade(last)
     }
     return last
@@ -204,7 +204,10 @@ export class Dialler {
     }
   }
 
-  /** Returns the peer's known addresses plus routes through connected relays, since only its relay can reach a tab. */
+  /**
+   * Returns the peer's known addresses, plus addresses through the connected relays. A browser tab can only be reached
+   * through its relay.
+   */
   async #routes (peer: PeerId): Promise<readonly Multiaddr[]> {
     const { node, connections } = this.#components
     const known = await this.addressBook(peer)

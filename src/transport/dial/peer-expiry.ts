@@ -7,7 +7,10 @@ const maxAbsence = 7 * 86_400_000
 export class PeerExpiry {
   /** Monotonic clock, in ms. */
   readonly #now: () => number
-  /** When each peer was last connected or, if it never was, first became known. */
+  /**
+   * The time at which each peer was last connected. For a peer that has never connected, the time at which it became
+   * known.
+   */
   #seen: ReadonlyMap<string, number> = new Map()
 
   /** `now` defaults to `performance.now`. */
@@ -16,8 +19,8 @@ export class PeerExpiry {
   }
 
   /**
-   * Returns the known peers that have expired. If no peer is connected, this peer is assumed to be the one offline and
-   * none expire.
+   * Returns the known peers that have expired. While no peer is connected, none expire, because the local peer is
+   * probably the one that is offline.
    */
   expired (known: readonly PeerId[], connected: readonly PeerId[]): ReadonlySet<string> {
     const now = this.#now()

@@ -1,5 +1,5 @@
 /**
- * The libp2p services of a Node peer that a tab does not have: the DHTs, the relay server and NAT traversal.
+ * The libp2p services that a Node peer runs and a browser peer does not: the DHTs, the relay server and NAT traversal.
  *
  * AutoNAT is left out on purpose (docs/design.md).
  */
@@ -23,9 +23,10 @@ export interface FullServicesOptions {
 }
 
 /**
- * Relay reservation limits. Only peers with the cluster secret can request a reservation. Relayed connections are
- * limited so that libp2p tries to upgrade them, but the limits are high because content must get through if no direct
- * connection is possible.
+ * Relay reservation limits. Only peers with the cluster secret can request a reservation.
+ *
+ * Relayed connections need limits, because libp2p only tries to upgrade limited connections. The limits are high so
+ * that content still gets through when no direct connection is possible.
  */
 const reservations = {
   maxReservations: 1024,
@@ -40,8 +41,9 @@ const keep = (test: (address: Multiaddr) => boolean) => (peer: PeerInfo): PeerIn
 })
 
 /**
- * Turns off libp2p's random walk, which relay discovery starts. It repeats DHT queries without any delay until a relay
- * is found, and never yields to the event loop if the routing table is empty. Peers connect to each other anyway.
+ * Turns off libp2p's random walk, which relay discovery would start. The walk repeats DHT queries without any delay
+ * until it finds a relay, and never yields to the event loop if the routing table is empty. It is not needed, because
+ * cluster peers connect to each other anyway.
  */
 function noRandomWalk ({ randomWalk }: { readonly randomWalk: { walk: () => AsyncIterable<PeerInfo> } }): object {
   randomWalk.walk = async function* () {}

@@ -33,8 +33,8 @@ export interface Libp2pTransport extends Transport, AddressBook {
   /** The underlying node, for components that integrate with libp2p directly. */
   readonly node: Libp2p
   /**
-   * Calls `listener` for each connected peer that subscribes to the topic, which may be long after it connects, and
-   * immediately for current subscribers. Returns a function that removes the listener.
+   * Calls `listener` for each connected peer that subscribes to the topic: immediately for current subscribers, and
+   * later for new ones. A peer may subscribe long after it connects. Returns a function that removes the listener.
    */
   onHearer: (topic: string, listener: (peer: PeerId) => void) => () => void
   /** Clears dial backoffs after a network change, so that unreachable peers can be retried immediately. */
@@ -71,7 +71,10 @@ export async function createLibp2pTransport (
 interface NodeTransportComponents {
   readonly watch: SecretWatch
   readonly misconduct: PeerBans
-  /** Listened to directly because they report every sighting of a peer, whereas the node only reports new peers. */
+  /**
+   * Peer discovery services. They are observed directly because they emit an event every time they find a peer, whereas
+   * the libp2p node only reports new peers.
+   */
   readonly discoveries: readonly PeerDiscovery[]
   readonly log: Logger
   readonly clock: Clock
@@ -95,7 +98,10 @@ class NodeTransport implements Libp2pTransport {
   readonly #expiry = new PeerExpiry()
   /** Peers that were connected or explicitly added, as opposed to only discovered on the local network. */
   readonly #named = new LruMap<string, true>(1000)
-  /** Removed peers. The DHT may put their addresses back into the peer store. */
+  /**
+   * Peers that were removed from the cluster. They are tracked because the DHT may put their addresses back into the
+   * peer store.
+   */
   readonly #forgotten = new LruMap<string, true>(1000)
   readonly #background = new Set<Promise<void>>()
   readonly #clearTimers: () => void
@@ -282,7 +288,7 @@ class NodeTransport implements Libp2pTransport {
 
   async openStream (peer: PeerId, protocol: string, { signal }: AbortOptions = {}): Promise<ByteStream> {
     const connection = this.#connections.to(peer) ?? await this.#dialler.dial(peer, { signal })
-    // The connection is relayed only if no better one was found.
+    // Allow a limited (relayed) connection. The connection is relayed only if no better one was found.
     const stream = await connection.newStream(protocol, {
       maxOutboundStreams: 4096,
       runOnLimitedConnection: true,
@@ -341,7 +347,10 @@ class NodeTransport implements Libp2pTransport {
     )
   }
 
-  /** Retries identify, which libp2p runs only once per connection. A peer that timed out would never join pubsub. */
+  /**
+   * Retries the identify protocol, which libp2p runs only once per connection. Without a retry, a peer whose identify
+   * timed out would never join pubsub.
+   */
   #identify ({ identify, pubsub }: PeerNode['services']): void {
     const identified = new Set(pubsub.getPeers().map(String))
     for (const peer of this.#connections.peers()) {

@@ -78,18 +78,18 @@ export async function createNode (
         misconduct.isRefused(peer) || await denyOutboundEncryptedConnection?.(peer, connection) === true
     },
     connectionManager: {
-      // `Connections` trims to the low watermark, so this limit is only a last resort.
+      // This limit is only a last resort, because the `Connections` class normally trims connections much earlier.
       maxConnections: 2 * highWater,
       dialTimeout,
       addressDialTimeout: longestDial(dialTimeout),
       addressSorter: order.compare,
-      // Many peers may share one host or NAT.
+      // Allow many inbound connections per host, because many peers may share one host or NAT.
       inboundConnectionThreshold: 1000,
       maxIncomingPendingConnections: 200
     },
     connectionMonitor: { pingInterval: 15_000, pingTimeout: { minTimeout: 20_000 } },
-    // libp2p measures an address's age from when it was first seen, even if the peer is still connected, so expiry is
-    // handled in dial/peer-expiry.ts instead.
+    // Disable libp2p's address expiry, which counts from when an address was first stored, even if the peer is still
+    // connected. dial/peer-expiry.ts handles expiry instead.
     peerStore: { maxAddressAge: Infinity, maxPeerAge: 7 * day },
     ...components.peerDiscovery === undefined ? {} : { peerDiscovery: components.peerDiscovery },
     ...components.datastore === undefined ? {} : { datastore: components.datastore },

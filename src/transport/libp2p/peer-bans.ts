@@ -1,7 +1,9 @@
 /**
- * Assigns penalty points, which decay over time, to misbehaving peers. A peer with too many is disconnected and banned,
- * for longer each time. Anyone with the secret can create new identities, so this only stops accidents and individual
- * attackers. Other limits do not depend on it.
+ * Assigns penalty points, which decay over time, to misbehaving peers. A peer with too many points is disconnected and
+ * banned, and each ban lasts longer than the previous one.
+ *
+ * Anyone with the secret can create new identities, so bans only stop accidents and individual attackers. The other
+ * resource limits do not rely on bans.
  */
 import type { PeerId } from '@libp2p/interface'
 import { backoffTime } from '../../async/backoff.ts'
@@ -23,7 +25,7 @@ const halfLife = 60_000
 /** Duration of the first ban, in ms. It doubles with each further ban. */
 const minBan = 60_000
 const maxBan = 3_600_000
-/** Maximum number of tracked peers. The least recently seen are evicted first. */
+/** Maximum number of tracked peers. The peers that were penalized least recently are evicted first. */
 const maxPeers = 4096
 /** Rate limit for ban warnings in the log. Suppressed warnings are only counted. */
 const lines = { perSecond: 1 / 30, atOnce: 10 }
@@ -63,7 +65,7 @@ export class PeerBans {
     this.#onBanned = listener
   }
 
-  /** Adds penalty points to a peer, and bans it at 100. */
+  /** Adds penalty points to a peer, and bans the peer once it has 100 points. */
   report (peer: PeerId, offence: string, points: number): void {
     const now = this.#now()
     const name = peerKey(peer)

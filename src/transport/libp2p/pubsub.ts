@@ -12,7 +12,10 @@ import { GossipGuard } from './patches/gossip-guard.ts'
 
 /** Maximum size of a pubsub frame, in bytes. Same as in Go. */
 const maxFrame = 1_048_576
-/** A threshold below any possible peer score, because the Go implementation does not score peers. */
+/**
+ * A threshold below any possible peer score. It disables score-based filtering, because the Go implementation does not
+ * score peers.
+ */
 const never = -Number.MAX_SAFE_INTEGER
 
 export function gossipOptions (options: PubSubOptions = {}): Partial<GossipsubOpts> {
@@ -31,7 +34,8 @@ export function gossipOptions (options: PubSubOptions = {}): Partial<GossipsubOp
       if (message.type !== 'signed') throw new Error('unsigned message')
       return messageId(message.from, message.sequenceNumber)
     },
-    // Computes the same ID before signature verification. Most messages are duplicates from other neighbors.
+    // Computes a message ID before the signature is verified, so that duplicates are dropped cheaply. Most received
+    // messages are duplicates.
     fastMsgIdFn: ({ from, seqno }) =>
       from === undefined || seqno === undefined
         ? ''
@@ -45,8 +49,8 @@ export function gossipOptions (options: PubSubOptions = {}): Partial<GossipsubOp
     mcacheLength: historyLength,
     mcacheGossip: historyGossip,
     seenTTL: seenTtl,
-    // A restarted peer must be able to rejoin the meshes it just left. With the default backoff, Go peers would exclude
-    // it for a minute and it would receive no pings.
+    // Use a short backoff, so that a restarted peer can rejoin the meshes it just left. With the default, Go peers
+    // would exclude it for a minute and it would receive no pings.
     unsubcribeBackoff: 1_000,
     D: 6 * dFactor,
     Dlo: 5 * dFactor,
@@ -104,7 +108,8 @@ export const outboundMembers = ['streamsOutbound', 'createOutboundStream'] as co
 const plain = ({ from, topic, data }: SignedMessage): PubSubMessage => ({ from, topic, data })
 
 /**
- * PubSub that supports several subscribers per topic. A message is accepted unless any of their validators rejects it.
+ * PubSub that supports several subscribers per topic. A message is accepted only if every subscriber's validator
+ * accepts it.
  */
 export class GossipPubSub implements PubSub {
   readonly #gossip: GossipSub
@@ -143,8 +148,8 @@ export class GossipPubSub implements PubSub {
   }
 
   /**
-   * Reopens a missing outbound stream. The library opens one stream per peer, so if that stream's connection closes,
-   * the peer would receive no more messages on its other connections.
+   * Reopens a missing outbound stream to a peer. Gossipsub opens only one stream per peer. Without this method, a peer
+   * would receive no more messages once that stream's connection closes, even if other connections remain.
    */
   async #reopenStream (connection: Connection): Promise<void> {
     const { remotePeer } = connection
@@ -188,7 +193,9 @@ export class GossipPubSub implements PubSub {
     }
   }
 
-  /** Calls `listener` for each current and future subscriber of the topic. Returns a function that removes it. */
+  /**
+   * Calls `listener` for each current and future subscriber of the topic. Returns a function that removes the listener.
+   */
   onHearer (topic: string, listener: (peer: PeerId) => void): () => void {
     const onChange = ({ detail: { peerId, subscriptions } }: CustomEvent<SubscriptionChangeData>): void => {
       if (

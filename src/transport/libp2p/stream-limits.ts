@@ -1,4 +1,4 @@
-/** Limits the buffered bytes, streams and connections that each peer can hold on this one. */
+/** Limits the buffered bytes, streams and connections that each remote peer can use on the local peer. */
 import type { Connection, PeerId, Stream } from '@libp2p/interface'
 import type { StreamLimits } from '../libp2p-options.ts'
 import { banThreshold } from './peer-bans.ts'

@@ -8,8 +8,8 @@ import { StreamResetError } from '../errors.ts'
 import type { ByteStream } from '../transport.ts'
 
 /**
- * Maximum bytes per write to the muxer, so that backpressure applies within a large write. Together with the muxer's
- * header, this fills one Noise message.
+ * Maximum bytes per write to the muxer. Larger writes are split so that backpressure applies between the parts. A part
+ * of this size plus the muxer's header fills exactly one Noise message.
  */
 const writeSize = 65_519 - 12
 /** Numbers of unread bytes at which the stream is paused and resumed. */
@@ -110,7 +110,8 @@ export class Libp2pByteStream implements ByteStream {
   }
 
   /**
-   * Also checks the read buffer, because protocol negotiation may push back excess bytes after the stream has ended.
+   * Returns true if the remote peer has closed its side and all data has been received. The read buffer is checked too,
+   * because protocol negotiation may push excess bytes back into it after the stream has ended.
    */
   #atEnd (): boolean {
     return this.#remoteClosed && this.#stream.readableEnded && this.#stream.readBufferLength === 0
@@ -129,8 +130,8 @@ export class Libp2pByteStream implements ByteStream {
   }
 
   /**
-   * Resumes the stream without pausing it in between. libp2p first emits the buffered data and then tells the remote
-   * peer to continue, which would override such a pause.
+   * Resumes the stream, and defers any new pause until `resume` has returned. libp2p first emits the buffered data and
+   * then tells the remote peer to continue, which would cancel a pause made in between.
    */
   #resume (): void {
     this.#isResuming = true

@@ -6,7 +6,10 @@ import type { Salsa } from './salsa-wasm.ts'
 import { wasmSalsa } from './salsa-wasm.ts'
 
 const blockSize = 64
-/** The cipher library has a 32-bit block counter (256 GiB). Later blocks are computed in this module. */
+/**
+ * Number of keystream blocks that the cipher library's 32-bit counter can address (256 GiB). This module computes later
+ * blocks itself.
+ */
 const libraryBlocks = 2 ** 32 - 1
 
 /** XORs consecutive chunks with the keystream. */
@@ -32,7 +35,10 @@ export class KeyStream {
     return this.xorParts([bytes], new Uint8Array(bytes.length))
   }
 
-  /** Concatenates and XORs `parts` into `into`, which must have their total length. A single part may alias `into`. */
+  /**
+   * Concatenates `parts`, XORs them with the keystream and writes the result to `into`, whose length must equal their
+   * total length. If there is only one part, it may be the same array as `into`.
+   */
   xorParts (parts: Iterable<Uint8Array>, into: Uint8Array): Uint8Array {
     if (this.#salsa === null) into.set(this.#byLibrary(concat([...parts])))
     else this.#salsa.xor(this.#words, this.#position, parts, into)

@@ -35,8 +35,9 @@ const frameSize = 65_537
 /** Timeout for closing a connection gracefully, in ms. */
 const closeTimeout = 1000
 /**
- * pinswarm's own protector. Under bulk load, `@libp2p/pnet` 3.0.27 exhausts its cipher's WebAssembly memory, and sends a
- * whole write buffer as one WebSocket message. It also accepts only one secret, and rotation needs several.
+ * Creates pinswarm's own connection protector, which replaces `@libp2p/pnet` 3.0.27. Under bulk load, that library
+ * exhausts its cipher's WebAssembly memory and sends a whole write buffer as one WebSocket message. It also accepts
+ * only one secret, whereas secret rotation needs several.
  */
 export const pskProtector: ProtectorFactory = (options) => {
   const { timeout = 5000 } = options
@@ -80,8 +81,8 @@ class ProtectedConnection extends AbstractMultiaddrConnection {
   #outgoing: KeyStream
   #incoming: KeyStream
   /**
-   * Set until the remote peer's first bytes identify its secret. Data received until then is buffered, and is smaller
-   * than the multistream header plus one message.
+   * Detects which secret the remote peer uses, and is cleared once the first received bytes identify it. Until then,
+   * received data is buffered; this is less than the multistream header plus one message.
    */
   #choice: SecretChoice | undefined
   #held: readonly Uint8Array[] = []
@@ -113,7 +114,8 @@ class ProtectedConnection extends AbstractMultiaddrConnection {
       this.onMuxerDrain()
     })
     raw.addEventListener('close', (event) => {
-      // A peer that cannot decrypt the data may close the connection without sending anything.
+      // Treat a close before the header as a refused secret: a peer that cannot decrypt the data may close the
+      // connection without sending anything.
       if (attempt !== undefined && this.#opened < opening.byteLength) attempt.refused = true
       if (event.error === undefined) this.onTransportClosed()
       else if (event.local === true) this.abort(event.error)
@@ -202,8 +204,8 @@ class ProtectedConnection extends AbstractMultiaddrConnection {
   }
 
   /**
-   * Refuses the connection. A dialer is first sent the encrypted header, which it cannot decrypt, because a reset alone
-   * would not reveal the cause.
+   * Refuses a connection that uses a different secret. On an inbound connection, first sends the encrypted multistream
+   * header. The dialer fails to decrypt it and so learns the cause, which a reset alone would not reveal.
    */
   #refuse (): void {
     const error = new DifferentSecretError()

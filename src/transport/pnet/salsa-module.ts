@@ -2,8 +2,8 @@
  * Assembles a WebAssembly module for Salsa20. It processes four blocks at a time with SIMD, which is four times as fast
  * as JavaScript.
  *
- * Memory holds the 16 state words followed by the data. Words 8 and 9 are the counter. `xor(at, groups)` XORs `groups`
- * times 256 bytes with the keystream in place, and advances the counter.
+ * The module's memory holds the 16 state words, followed by the data. Words 8 and 9 are the block counter. The exported
+ * `xor(at, groups)` XORs `groups * 256` bytes at offset `at` with the keystream in place, and advances the counter.
  */
 
 /** Size of a group of four blocks, in bytes. */
@@ -68,7 +68,7 @@ const spare = (index: number): number => word(18 + index)
 const locals = 22
 const counterOffset = 32
 
-/** `target ^= (one + other) <<< bits` */
+/** Returns the instructions for `target ^= (one + other) <<< bits`, where `<<<` rotates left. */
 const mix = (target: number, one: number, other: number, bits: number): number[] => [
   ...get(word(target)),
   ...get(word(one)),

@@ -3,7 +3,10 @@ import { groupSize, salsaModule, stateSize } from './salsa-module.ts'
 
 /** XORs bytes with the keystream, starting at any position. */
 export interface Salsa {
-  /** Concatenates `parts` into `into`, XORed with the keystream of the state `words` from `position` on. */
+  /**
+   * XORs the concatenated `parts` with the keystream and writes the result to `into`. `words` is the cipher state, and
+   * `position` is the byte offset in the keystream.
+   */
   readonly xor: (words: Uint32Array, position: number, parts: Iterable<Uint8Array>, into: Uint8Array) => void
 }
 

@@ -1,5 +1,6 @@
 /**
- * Supports secret rotation, during which peers have several secrets. A dialer's first bytes identify the one it uses.
+ * Supports secret rotation, during which peers have several secrets. The first bytes that a dialer sends identify which
+ * secret it uses.
  */
 import { KeyStream } from './key-stream.ts'
 
@@ -18,8 +19,8 @@ export type Choice = { readonly state: 'open' } | { readonly state: 'none' } | {
 }
 
 /**
- * Finds the secret that decrypts the remote peer's first bytes to the multistream header. Each secret decrypts at most
- * the length of that header.
+ * Finds the secret that decrypts the remote peer's first bytes to the multistream header. No more bytes than the
+ * header's length are decrypted with each candidate secret.
  */
 export class SecretChoice {
   readonly #candidates: readonly Candidate[]
@@ -51,9 +52,9 @@ export class SecretChoice {
 /** One attempt to dial an address with a particular secret. */
 export interface SecretAttempt {
   readonly secret: Uint8Array
-  /** Whether there are no more secrets to try if this one is refused. */
+  /** Whether this is the last secret to try. */
   readonly isLast: boolean
-  /** Whether the remote peer appears not to use this secret. */
+  /** Set to true when the remote peer appears to use a different secret. */
   refused: boolean
 }
 

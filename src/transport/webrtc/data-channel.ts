@@ -23,7 +23,10 @@ export interface PeerConnection {
   readonly localDescription: Description | null
   readonly remoteDescription: Description | null
   readonly sctp?: { readonly maxMessageSize: number } | null | undefined
-  /** Only set on a webrtc-direct listener, which learns the dialer's certificate solely from the handshake. */
+  /**
+   * Returns the fingerprint of the dialer's certificate. Only a webrtc-direct listener has this method, because it
+   * learns the certificate solely from the handshake.
+   */
   readonly remoteFingerprint?: (() => { readonly value: string }) | undefined
   readonly createDataChannel: (
     label: string,

@@ -1,7 +1,8 @@
 /**
- * Mutual proof of the cluster secret for connections without a protector (WebRTC). It completes before libp2p gets the
- * connection. Each proof is bound to fresh nonces, both peer IDs and both ends of the encrypted channel. See
- * docs/protocol.md for the frames and docs/threat-model.md for the threats.
+ * Lets two peers prove to each other that they have the cluster secret, on connections that bypass the connection
+ * protector (WebRTC). The exchange completes before libp2p gets the connection. Each proof is bound to fresh nonces,
+ * both peer IDs and both ends of the encrypted channel. See docs/protocol.md for the frames and docs/threat-model.md
+ * for the threats.
  *
  * The dialer repeats its nonce until it gets a response. It sends its proof first, so that an outsider cannot obtain a
  * proof by dialing. No other frame is repeated, and nothing is sent after the last proof.

@@ -1,6 +1,6 @@
 /**
- * Admits only peers that have the cluster secret. Every connection must pass the protector or the membership proof
- * before libp2p uses it.
+ * Admits only peers that have the cluster secret. Before libp2p uses a connection, it must pass either the connection
+ * protector (pnet/psk.ts) or the membership proof (member-proof.ts).
  */
 import type {
   ConnectionGater,
@@ -40,7 +40,7 @@ type TransportFactory = Libp2pComponents['transports'][number]
 /** Enforces the cluster secret on all transports, for both inbound and outbound connections. */
 export class Membership {
   readonly #options: MembershipOptions
-  /** Connections that went through the protector or the proof. */
+  /** Connections that passed the connection protector or the membership proof. */
   readonly #guarded = new WeakSet<object>()
 
   constructor (options: MembershipOptions) {
@@ -48,8 +48,8 @@ export class Membership {
   }
 
   /**
-   * The libp2p options that enforce the secret: the protector, and a gater that denies any connection that passed
-   * neither the protector nor the proof.
+   * The libp2p options that enforce the secret: the connection protector, and a gater that only admits connections that
+   * passed the protector or the membership proof.
    */
   get guards (): {
     readonly connectionProtector?: () => ConnectionProtector,
@@ -87,8 +87,8 @@ export class Membership {
   }
 
   /**
-   * Wraps a transport factory. Connections that bypass the protector (WebRTC) must first prove the secret, and then use
-   * the same muxer as all others.
+   * Wraps a transport factory. Connections that bypass the connection protector (WebRTC) must first prove that the
+   * remote peer has the secret. They then use the same muxer as all other connections.
    */
   guard (create: TransportFactory): (components: { readonly upgrader: Upgrader }) => Transport {
     return (components) => {
@@ -98,7 +98,8 @@ export class Membership {
       )
       const dial = transport.dial.bind(transport)
       const createListener = transport.createListener.bind(transport)
-      // Some transports forward the options and others the upgrader, so pass the secret through both.
+      // Pass the secret in both the dial options and the upgrader, because transports differ in which of the two they
+      // forward.
       transport.dial = async (address, options) =>
         await dialWithSecrets(this.#secrets, async (secretAttempt) => {
           const attempt: AttemptOptions = secretAttempt === undefined ? {} : { secretAttempt }
@@ -186,6 +187,9 @@ function admitted (options: UpgradeOptions): UpgradeOptions {
   return muxerFactory === undefined ? options : others
 }
 
-/** Reads a property that @libp2p/webrtc declares private. If a release hides it, every proof fails (fails closed). */
+/**
+ * Returns the RTCPeerConnection from a private property of @libp2p/webrtc. If a release removes that property, every
+ * membership proof fails, so no unverified peer is admitted.
+ */
 const peerConnectionOf = (connection: object): PeerConnection | undefined =>
   (connection as { readonly peerConnection?: PeerConnection }).peerConnection

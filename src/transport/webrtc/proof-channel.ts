@@ -19,7 +19,8 @@ export interface ProveOptions {
 }
 
 /**
- * Pre-negotiated channel ID, so that neither side has to announce the channel. It is above the IDs used for streams.
+ * Pre-negotiated channel ID, so that neither side has to announce the channel. It is higher than the channel IDs used
+ * for streams.
  */
 const channelId = 1000
 const repeatInterval = 50
@@ -29,8 +30,8 @@ const openSwarm = new Uint8Array(32)
 const refusalDelay = 200
 
 /**
- * Runs the proof and resolves with the result of `adopt`. `adopt` is called synchronously when the proof completes, so
- * that no later data is missed.
+ * Opens a data channel, runs the membership proof on it, and resolves with the result of `adopt(channel)`. `adopt` is
+ * called synchronously when the proof completes, so that no later data is missed.
  */
 export async function openProven<T> (
   connection: PeerConnection,
@@ -47,7 +48,8 @@ export async function openProven<T> (
       adopt
     ).run(signal)
     if (adopted !== closed) return adopted
-    // Retry: the remote end was not open yet. Browsers drop early data, but libdatachannel closes the channel.
+    // Retry on a new channel, because the remote end was not open yet. Browsers just drop data that arrives too early,
+    // but libdatachannel closes the channel.
     await systemClock.sleep(repeatInterval, { signal }).catch(() => {
       throw unproven(signal)
     })

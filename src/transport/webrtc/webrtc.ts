@@ -1,6 +1,6 @@
 /**
- * WebRTC transports for Node and browsers: tab to tab through a relay, and tab to Node peer directly. The cluster
- * secret is enforced in membership.ts.
+ * WebRTC transports for Node and browsers. They connect two browser tabs through a relay, or a tab directly to a Node
+ * peer. The cluster secret is enforced in membership.ts.
  */
 import { webRTC, webRTCDirect } from '@libp2p/webrtc'
 import type { Libp2pComponents } from '../libp2p-options.ts'

@@ -18,8 +18,8 @@ interface Kind {
 }
 
 /**
- * Patches the datastore to evict the oldest entries when a key prefix (`/peers`, `/dht`) exceeds its limits. The keys
- * returned by `needed`, those of connected peers, are never evicted.
+ * Patches the datastore to evict the oldest entries when a key prefix (`/peers`, `/dht`) exceeds its limits. `needed`
+ * returns the keys of connected peers, which are never evicted.
  */
 export function boundDatastore (
   datastore: Datastore,

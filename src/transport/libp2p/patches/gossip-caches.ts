@@ -4,8 +4,8 @@
 const maxMessages = 50_000
 const maxMessageBytes = 33_554_432
 /**
- * Maximum sizes of the seen cache and of the fast message ID cache that detects duplicates. Beyond them, the oldest
- * entries are evicted early.
+ * Maximum number of entries in gossipsub's two caches for detecting duplicates: `seenCache` and `fastMsgIdCache`. When
+ * a cache is full, its oldest entries are evicted before they expire.
  */
 const maxSeen = 200_000
 export const maxFastIds = 20_000

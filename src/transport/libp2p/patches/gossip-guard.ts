@@ -1,6 +1,6 @@
 /**
- * Limits the work and memory that peers can cause in gossipsub. A neighbor that exceeds its rate is throttled, and an
- * author that exceeds its rate is ignored.
+ * Limits the work and memory that peers can cause in gossipsub. A neighbor (a directly connected peer) that exceeds its
+ * rate limit is throttled. Messages from an author that exceeds its rate limit are ignored.
  *
  * Version 17 of @libp2p/gossipsub has no such limits and reads ahead without bound. The methods and caches patched here
  * are private, so their presence is checked at startup.
@@ -101,7 +101,8 @@ export class GossipGuard {
     this.#limitWork(inner)
     limitFrames(inner)
     const reject = inner.score.rejectInvalidMessage.bind(inner.score)
-    // Peers verify signatures before forwarding, so the sender of an invalid message must have forged it.
+    // Penalize the sender of an invalid message. Peers verify signatures before forwarding, so the sender must have
+    // forged it.
     inner.score.rejectInvalidMessage = (from, topic) => {
       components.penalize(peerIdFromString(from), 'messages that are not signed well', 2)
       reject(from, topic)
@@ -191,8 +192,8 @@ export class GossipGuard {
   }
 
   /**
-   * Handles control messages in the background, because dialing suggested peers is slow. Further suggestions from that
-   * neighbor are ignored until it finishes.
+   * Handles control messages in the background, because dialing the peers that they suggest is slow. Until the work
+   * finishes, further peer suggestions from the same neighbor are ignored.
    */
   #control (limits: PeerLimits, work: () => Promise<void>): void {
     limits.busy = true

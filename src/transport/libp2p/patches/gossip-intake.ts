@@ -12,7 +12,7 @@ export interface Frame {
 /** Numbers of unread bytes at which the stream is paused and resumed. */
 const high = 262_144
 const low = 65_536
-/** Number of unread bytes that is guaranteed to contain a complete frame. */
+/** A buffer with this many unread bytes always contains at least one complete frame. */
 const whole = 1_048_576 + 8
 
 type Source = Pick<Stream, 'addEventListener' | 'readStatus' | 'pause' | 'resume' | 'abort'>
@@ -37,8 +37,8 @@ export class Intake {
   }
 
   /**
-   * Yields each frame once `allow` has resolved for its size. An oversized frame aborts the stream, whereas the library
-   * would only stop reading and leave the peer writing to it.
+   * Yields each frame after `allow` has resolved for the frame's size. An oversized frame aborts the stream. On its
+   * own, gossipsub would only stop reading, and the remote peer would keep writing.
    */
   async *frames<T extends Frame> (
     source: AsyncIterable<T>,
@@ -56,7 +56,8 @@ export class Intake {
       while (true) {
         const coming = first ?? iterator.next()
         first = undefined
-        // A buffered frame resolves before this timer fires.
+        // Resume the stream only if more data is needed: a frame that is already buffered arrives before this timer
+        // fires.
         const timer = setTimeout(() => {
           this.#needsMore = true
           this.#resume()

@@ -1,7 +1,7 @@
 /**
- * Clears the timers that libp2p components leave running after they stop. These keep the process alive: the gossipsub
- * heartbeat for up to ten seconds, and two others for one second. The timers are private; if a release hides them,
- * shutdown merely takes longer.
+ * Clears the timers that libp2p components leave running after they stop. The gossipsub heartbeat timer keeps the
+ * process alive for up to ten seconds, and two other timers do so for one second. The timers are private properties. If
+ * a libp2p release renames them, the only effect is a slower shutdown.
  */
 interface Debounced {
   (): void

@@ -1,7 +1,7 @@
 /**
- * Makes yamux send a window update only once half of the window is used, as the Go implementation does. The library
- * sends one for every frame. Most messages between peers are small, so that doubles the number of frames to encrypt and
- * send.
+ * Makes yamux send a window update only once half of the window is used, as the Go implementation does. By default,
+ * @libp2p/yamux sends an update for every frame. Most messages between peers are small, so those updates double the
+ * number of frames to encrypt and send.
  */
 import { yamux } from '@libp2p/yamux'
 import { StreamState } from '@libp2p/yamux/stream'
@@ -11,8 +11,8 @@ import { StreamScheduler } from '../../stream-scheduler.ts'
 import { defaultStreamLimits } from '../stream-limits.ts'
 
 /**
- * Maximum combined window size of a connection's streams, in bytes. A slow reader buffers twice its window, so larger
- * windows would let a well-behaved peer exceed the per-peer limit.
+ * Maximum combined window size of a connection's streams, in bytes. A slow reader buffers twice its window, so with
+ * larger windows even a well-behaved peer could exceed the `bytesPerPeer` limit.
  */
 const maxGranted = defaultStreamLimits.bytesPerPeer / 8
 
@@ -67,7 +67,7 @@ export function batchWindowUpdates (stream: Windowed, all: readonly Windowed[]):
     if (stream.state === StreamState.Established) {
       if (stream.recvWindowCapacity > stream.recvWindow / 2) return
       const granted = all.reduce((sum, { recvWindow }) => sum + recvWindow, 0)
-      // The library doubles a window that is used up quickly.
+      // Keep the total within `maxGranted`, because the library doubles a window that is used up quickly.
       stream.maxStreamWindowSize = granted + stream.recvWindow > maxGranted ? stream.recvWindow : largest
     }
     send()
