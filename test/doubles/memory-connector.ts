@@ -17,7 +17,8 @@ export interface MemoryConnectorOptions {
   /** Storage capacity, in bytes. @default 10 GiB */
   readonly storageMax?: bigint | undefined
   /**
-   * Whether pinning requires all blocks, locally or from `fetch`. Otherwise any CID is pinned instantly.
+   * If true, pinning needs every block to be stored locally or returned by `fetch`. If false, any CID is pinned
+   * instantly.
    * @default false
    */
   readonly needsBlocks?: boolean | undefined
@@ -64,7 +65,7 @@ export class MemoryConnector implements IpfsConnector {
     else this.#hooks.set(operation, hook)
   }
 
-  /** Makes an operation fail with `error`. Omit `error` to restore it. */
+  /** Makes an operation fail with `error`. Omit `error` to make the operation succeed again. */
   fail (operation: MemoryOperation, error?: Error): void {
     this.before(
       operation,

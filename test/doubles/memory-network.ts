@@ -9,13 +9,19 @@ import { memoryStreamPair } from './memory-stream.ts'
 import { seededRandom } from './random.ts'
 
 export interface MemoryNetworkOptions {
-  /** One-way delay of a stream chunk or pubsub hop, in ms. A pair is a range to sample from. @default 0 */
+  /**
+   * One-way delay of a stream chunk or pubsub hop, in ms. With `[min, max]`, each delay is random within that range.
+   * @default 0
+   */
   readonly latency?: number | readonly [min: number, max: number] | undefined
   /** Fraction of pubsub hops that are dropped, from 0 to 1. Streams stay reliable. @default 0 */
   readonly loss?: number | undefined
   /** Fraction of pubsub hops that are delivered twice. @default 0 */
   readonly duplicate?: number | undefined
-  /** Maximum bytes that a stream delivers at once. A pair is a range to sample from. @default 65_536 */
+  /**
+   * Maximum bytes that a stream delivers at once. With `[min, max]`, each size is random within that range.
+   * @default 65_536
+   */
   readonly chunkSize?: number | readonly [min: number, max: number] | undefined
   /** Number of unread bytes at which a stream's writer blocks. @default 262_144 */
   readonly window?: number | undefined
@@ -32,7 +38,10 @@ export interface MemoryNetwork {
   /** Connects every started peer to every other reachable one. */
   connectAll: () => Promise<void>
   disconnect: (one: PeerId, other: PeerId) => void
-  /** Closes the connections between the groups and refuses new ones. Unlisted peers form one more group. */
+  /**
+   * Closes the connections between the groups and refuses new ones. Peers that are in none of the groups form an
+   * additional group.
+   */
   partition: (...groups: ReadonlyArray<readonly PeerId[]>) => void
   /** Ends the partition and restores the connections that it closed. */
   heal: () => void

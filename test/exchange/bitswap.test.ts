@@ -69,7 +69,7 @@ async function withScript (options = {}) {
   return { self, other, store, exchange, received, send }
 }
 
-it('responds to a HAVE want with the block if small, HAVE if large, and DONT_HAVE only if requested', async () => {
+it('answers a HAVE want with the block if it is small, with HAVE if it is large, and with DONT_HAVE only on request', async () => {
   const { store, received, send } = await withScript()
   const [small, large, missing, silent] = [
     await newBlock('small'),
@@ -100,7 +100,7 @@ it('responds to a HAVE want with the block if small, HAVE if large, and DONT_HAV
   })
 })
 
-it('sends a wanted block once it is offered, unless it was cancelled', async () => {
+it('sends a wanted block once it becomes available, unless the want was cancelled', async () => {
   const { store, received, send, exchange } = await withScript()
   const [late, cancelled, dropped] = [await newBlock('late'), await newBlock('cancelled'), await newBlock('dropped')]
   await send({ wants: [{ cid: dropped.cid, want: 'block' }] })
@@ -326,7 +326,7 @@ it('rejects an `onlyNow` fetch once every peer has reported that it lacks the bl
   await expect(waiting).rejects.toThrow('exchange stopped')
 })
 
-it('backs off from a peer that is suggested for every block but never responds', async () => {
+it('backs off from a peer that the caller suggests for every block but that never responds', async () => {
   const [self, silent, helpful] = await connected(3) as [Transport, Transport, Transport]
   const blocks = await Promise.all(Array.from({ length: 40 }, async (_, index) => await newBlock(`block ${index}`)))
   const held = new Map(blocks.map(({ cid, bytes }) => [cid.toString(), bytes]))
@@ -385,7 +385,7 @@ it('retries on schedule even if the system clock is set back', async () => {
   clock.now = () => now() - 3_600_000
   await clock.advance(4000)
   expect(asked.slice(2)).toContain('2 one')
-  // The peer timed out, and its backoff ends after the usual time.
+  // The peer that timed out is asked again, because its backoff ends after the usual time.
   await clock.advance(60_000)
   fetching.push(wants.fetch(testCid(2), { from }).catch(() => {}))
   expect(asked.at(-1)).toBe('2 other')

@@ -153,7 +153,7 @@ it('keeps fetching other blocks from a peer that sent one corrupt block', async 
   const from = [provider.transport.peerId]
   const asked = async (): Promise<readonly unknown[]> =>
     await Promise.all(blocks.map(({ cid }) => requester.content.fetchNow(cid, { from })))
-  // The corrupt block is not requested again either.
+  // Repeat the requests to check that the corrupt block is requested only once.
   for (let times = 0; times < 10; times++) {
     expect(await asked()).toEqual([undefined, ...whole.map(({ bytes }) => bytes)])
   }
@@ -242,7 +242,7 @@ it('sends a large block over a slow link without timing out', async () => {
   expect([sent > bytes.length, penalize.mock.calls]).toEqual([true, []])
 })
 
-it('calls onBytes for block data but not for negative responses', async () => {
+it('calls onBytes when block data arrives, but not when a peer reports a missing block', async () => {
   const { members: all } = await members(3)
   const block = await rawBlock('x'.repeat(1000))
   const onBytes = vi.fn()

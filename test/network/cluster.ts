@@ -46,7 +46,7 @@ export class Cluster {
     return daemon
   }
 
-  /** Starts the first peer, as the documentation describes it. */
+  /** Starts the first peer of the cluster with the commands from the documentation. */
   async found (host: Host, env?: NodeJS.ProcessEnv): Promise<Daemon> {
     const daemon = this.daemon(host, env)
     if (this.consensus === 'raft') await daemon.service('init', '--consensus', 'raft', '--ipfs', 'helia')
@@ -77,7 +77,7 @@ export class Cluster {
     }
   }
 
-  /** Adds a directory of random files at one daemon. */
+  /** Generates a directory of random files and adds it to the cluster through `daemon`. */
   async add (daemon: Daemon, megabytes: number, ...flags: readonly string[]): Promise<Content> {
     const folder = await mkdtemp(join(this.internet.folder, 'added-'))
     const digests: Record<string, string> = {}
@@ -124,7 +124,7 @@ export class Cluster {
     await this.verify(await this.add(last, 1, '--local'))
   }
 
-  /** Waits until the youngest daemon is this many minutes old, and checks that the cluster still works. */
+  /** Waits until the most recently added daemon has run for `minutes`, and checks that the cluster still works. */
   async keepRunning (minutes: number): Promise<void> {
     const end = this.#joinedAt + minutes * 60_000
     while (performance.now() < end) {

@@ -1,4 +1,7 @@
-/** A pinswarm daemon on a test host, with the default configuration, operated through its programs and its API. */
+/**
+ * A pinswarm daemon on a test host. It uses the default configuration and is controlled through the CLI programs and
+ * the REST API.
+ */
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
@@ -18,9 +21,9 @@ export interface PeerJson {
 
 export class Daemon {
   readonly name: string
-  /** Assign another host while the daemon is stopped to move it, as an orchestrator moves a pod. */
+  /** The daemon's host. To move the daemon, as an orchestrator moves a pod, change this while it is stopped. */
   host: Host
-  /** The output of all runs. */
+  /** The combined stdout and stderr of every run of this daemon. */
   log = ''
   readonly #internet: Internet
   readonly #folder: string
@@ -86,7 +89,7 @@ export class Daemon {
     return JSON.parse(await this.#request(path)) as T
   }
 
-  /** Returns the names of the peers that respond to this one, sorted. */
+  /** Returns the sorted names of the peers that respond to this daemon. */
   async peerNames (): Promise<readonly string[]> {
     const peers = (await this.#request('/peers')).trim().split('\n').map((line) => JSON.parse(line) as PeerJson)
     return peers.map(({ id, peername, error }) => error === '' ? peername : `${id}: ${error}`).toSorted()
@@ -96,7 +99,9 @@ export class Daemon {
     return (JSON.parse(await this.file('identity.json')) as { readonly id: string }).id
   }
 
-  /** Returns the invitation for a daemon, or the one in the join link for a browser. */
+  /**
+   * Returns an invitation. The kind `command` is for another daemon; `link` takes it from the join link for a browser.
+   */
   async invitation (kind: 'command' | 'link' = 'command'): Promise<string> {
     const [invitation] = (kind === 'link' ? /(?<=#join=)[\w-]+/ : /\beyJ[\w-]+/).exec(await this.service('invite'))
       ?? []

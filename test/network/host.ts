@@ -1,4 +1,4 @@
-/** A test host: Linux network, mount and UTS namespaces that exist as long as their holder process. */
+/** A test host: a set of Linux network, mount and UTS namespaces, kept alive by a placeholder process. */
 import type { ChildProcessWithoutNullStreams } from 'node:child_process'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -6,7 +6,7 @@ import { readlink } from 'node:fs/promises'
 
 export class Host {
   readonly name: string
-  /** The interfaces that the harness has created here. */
+  /** The network interfaces that the test harness has created on this host. */
   readonly interfaces = new Set(['lo'])
   readonly #holder: ChildProcessWithoutNullStreams
   readonly #children = new Set<ChildProcessWithoutNullStreams>()

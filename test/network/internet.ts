@@ -14,7 +14,7 @@ export interface Site {
   readonly host: Host
   readonly ip4: string
   readonly ip6: string
-  /** The backbone's end of the link. */
+  /** Name of the backbone router's interface that connects to this host. */
   readonly port: string
 }
 
@@ -70,7 +70,10 @@ export class Internet {
     return site
   }
 
-  /** Adds a private network behind a new router, or behind an existing server. `prefix` is three octets. */
+  /**
+   * Adds a private network behind a new router, or behind an existing server. `prefix` is the first three octets of the
+   * network's IPv4 addresses.
+   */
   async lan (router: string | Site, prefix = '192.168.1'): Promise<Lan> {
     const site = typeof router === 'string' ? await this.server(router) : router
     const gateway = site.host

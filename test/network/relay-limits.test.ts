@@ -1,4 +1,7 @@
-/** The two-hour timers and the data limit of relays, shortened. The peers run in this process, on loopback. */
+/**
+ * Tests the time and data limits of relays, using much smaller values than the defaults (two hours for the timers). The
+ * peers run in this process, on loopback.
+ */
 import { circuitRelayServer } from '@libp2p/circuit-relay-v2'
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { tcp } from '@libp2p/tcp'
@@ -49,7 +52,7 @@ async function relayedPair ({ onTestFinished }: TestContext, reservations: Limit
 }
 
 it.concurrent('a reservation is renewed before it expires, and its connections stay open', async (context) => {
-  // The library renews no sooner than after 30 s.
+  // Use a lifetime above 30 s, because the relay library never renews a reservation sooner than that.
   const { send, connectionId } = await relayedPair(context, { reservationTtl: 50_000, defaultDurationLimit: 600_000 })
   const before = connectionId()
   await sleep(55_000)

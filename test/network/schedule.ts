@@ -1,4 +1,4 @@
-/** Timing that the concurrent scenarios share. */
+/** Timing and CPU scheduling helpers that the concurrent network scenarios share. */
 import { availableParallelism } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { vi } from 'vitest'
@@ -8,13 +8,13 @@ const soak = process.env['NETWORK_SOAK_MINUTES']
 /** How long every cluster runs in a soak test. Undefined in an ordinary run. */
 export const soakMinutes = soak === undefined ? undefined : Number(soak)
 
-/** Retries until the check passes. The timeout only ends a test that would never pass. */
+/** Retries until the check passes. The timeout is generous, so that it only ends tests that would never pass. */
 export const eventually = async <T>(check: () => Promise<T>): Promise<T> =>
   await vi.waitFor(check, { timeout: 180_000, interval: 1000 })
 
 const cpu = new Semaphore(availableParallelism())
 
-/** Runs CPU-heavy work. Only one scenario per core does so at a time, because requests would otherwise time out. */
+/** Runs CPU-heavy work, limited to one scenario per core. With more, requests would time out. */
 export async function busy<T> (work: () => Promise<T>): Promise<T> {
   await cpu.acquire()
   try {
@@ -24,7 +24,10 @@ export async function busy<T> (work: () => Promise<T>): Promise<T> {
   }
 }
 
-/** Waits until no scenario is busy. Raft elects a new leader whenever the old one gets no CPU time for 500 ms. */
+/**
+ * Waits until no scenario is running CPU-heavy work. Raft tests need this, because a leader that gets no CPU time for
+ * 500 ms triggers an election.
+ */
 export async function cpuIsIdle (): Promise<void> {
   while (!cpu.isIdle) await sleep(1000)
 }

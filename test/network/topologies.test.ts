@@ -1,4 +1,7 @@
-/** Real daemons with the default configuration and default timers, one network namespace per host. */
+/**
+ * Tests network topologies with real daemons that use the default configuration and timers. Each host has its own
+ * network namespace.
+ */
 import { randomBytes } from 'node:crypto'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -16,16 +19,22 @@ import { Internet } from './internet.ts'
 import { busy, cpuIsIdle, eventually, soakMinutes } from './schedule.ts'
 import { Tab } from './tab.ts'
 
-/** Run time in minutes that exceeds the five-minute timers of libp2p and the cluster (see docs/network.md). */
+/**
+ * A run time, in minutes, that is long enough for the five-minute timers of libp2p and the cluster to fire (see
+ * docs/network.md).
+ */
 const allTimers = 5.25
 const secret = randomBytes(32).toString('hex')
 
-/** Sets up a cluster. It may return further steps, which run once the other scenarios leave the CPU idle. */
+/**
+ * Sets up a cluster. It may return a function with further steps, which runs once the other scenarios leave the CPU
+ * idle.
+ */
 type Steps = (cluster: Cluster, internet: Internet) => Promise<void | (() => Promise<void>)>
 
 /**
- * Returns a test that runs the steps on a new simulated internet. The cluster then keeps running until its youngest
- * daemon is `minutes` old. The default exceeds the timers of up to one minute.
+ * Returns a test that runs the steps on a new simulated internet. The cluster then keeps running until its newest
+ * daemon has run for `minutes`. The default is long enough for all timers of up to one minute to fire.
  */
 const scenario =
   (consensus: Consensus, steps: Steps, minutes = 1.25) =>
@@ -66,7 +75,7 @@ describe.runIf(has('network')).concurrent(`network topologies${needs('network')}
   })
 
   it.for(['private', 'public'])(
-    'runs on one public host with the embedded store and network: %s',
+    'runs on one public host with the embedded store and `network: %s`',
     async (network, context) => {
       await scenario('crdt', async (cluster, internet) => {
         const { host, ip4 } = await internet.server('one')
@@ -95,7 +104,7 @@ describe.runIf(has('network')).concurrent(`network topologies${needs('network')}
     })
   )
 
-  it('a peer with the AutoNAT services of 0.2.0 stays connected', async (context) => {
+  it('a peer that runs the AutoNAT services of pinswarm 0.2.0 stays connected', async (context) => {
     let events = ''
     await scenario('crdt', async (cluster, internet) => {
       const [current, old] = [await internet.server('current'), await internet.server('old')]
@@ -121,7 +130,8 @@ describe.runIf(has('network')).concurrent(`network topologies${needs('network')}
   )
 
   describe.for(['crdt', 'raft'] as const)('%s', (consensus) => {
-    // The timers of libp2p do not depend on the consensus, and an idle Raft peer needs much more CPU time.
+    // Skip the extra run time for Raft: libp2p's timers do not depend on the consensus, and an idle Raft peer needs
+    // much more CPU time.
     const minutes = consensus === 'raft' ? 0 : undefined
 
     it(
@@ -222,7 +232,7 @@ describe.runIf(has('network')).concurrent(`network topologies${needs('network')}
     )
 
     it(
-      'adding 15 MB over 10 Mbit/s uplinks causes no election and no expired ping',
+      'adding 15 MB over 10 Mbit/s uplinks causes neither a Raft election nor an expired ping metric',
       scenario(consensus, async (cluster, internet) => {
         for (const name of ['first', 'second', 'third']) {
           const site = await internet.server(name)
@@ -235,7 +245,7 @@ describe.runIf(has('network')).concurrent(`network topologies${needs('network')}
           consensus === 'raft' ? await termOf(daemon) : await daemon.get('/health/alerts')
         return async () => {
           const before = await Promise.all(cluster.daemons.map(state))
-          // At least one of the two is a Raft follower, and usually the other is the leader.
+          // Add through two daemons: at least one of them is a Raft follower, and usually the other is the leader.
           const added = []
           for (const daemon of cluster.daemons.slice(0, 2)) added.push(await cluster.add(daemon, 15))
           expect(await Promise.all(cluster.daemons.map(state))).toEqual(before)
@@ -254,12 +264,12 @@ describe.runIf(has('network')).concurrent(`network topologies${needs('network')}
         const home = await cluster.join(await lan.host('home'), first)
         await cluster.mainJob()
         return async () => {
-          // With Raft, only a majority accepts pins.
+          // With Raft, cut off only the home peer, because accepting pins needs a majority.
           await internet.partition(...consensus === 'crdt' ? [lan.router, third] : [lan.router])
           await eventually(async () => expect(await first.ctl('health', 'alerts')).toContain(await home.peerId()))
           const added = [await cluster.add(first, 1, '--local')]
           if (consensus === 'crdt') added.push(await cluster.add(home, 1, '--local'))
-          // The connection monitor of libp2p closes a silent connection within 35 s.
+          // Wait for libp2p's connection monitor, which closes a silent connection within 35 s.
           await sleep(35_000)
           await internet.heal()
           await cluster.formed()
@@ -270,12 +280,12 @@ describe.runIf(has('network')).concurrent(`network topologies${needs('network')}
   })
 
   it(
-    'raft: a 20 MB snapshot installs over 5 Mbit/s while the cluster accepts pins',
+    'raft: a new peer installs a 20 MB snapshot over a 5 Mbit/s link while the cluster accepts pins',
     scenario('raft', async (cluster, internet) => {
       const [site, late] = [await internet.server('leader'), await internet.server('late')]
       const leader = cluster.daemon(site.host)
       await leader.service('init', '--consensus', 'raft', '--ipfs', 'helia')
-      // Allocated to another peer, so that no daemon tries to fetch the content.
+      // Allocate the pins to a peer outside this test, so that no daemon tries to fetch the content.
       const pins = Array.from({ length: 200 }, (_, number) =>
         JSON.stringify({
           cid: testCid(number).toString(),

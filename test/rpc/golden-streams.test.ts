@@ -187,7 +187,7 @@ describe('RPC client against golden vectors', () => {
     }
   })
 
-  it('reports the kind of an RPC error and ignores the body after it', async () => {
+  it('reports the kind of an RPC error and ignores the body that follows the error header', async () => {
     const refusals = live.calls_probe_to_go.filter(({ response_hex: hex }) => hex.includes('a745727254797065')).map((
       { response_hex: hex }
     ) => hex)

@@ -1,6 +1,7 @@
 /**
- * Removes details from golden hex that pinswarm's values cannot represent: sub-millisecond times, and empty strings
- * behind a non-nil Go pointer (which omitempty keeps).
+ * Adjusts the hex of a golden vector by removing the details that pinswarm's values cannot represent. These are
+ * sub-millisecond times, and empty strings that Go encodes despite `omitempty` because they are behind a non-nil
+ * pointer.
  */
 export const kept = (hex: string): string =>
   hex

@@ -65,7 +65,7 @@ async function open (handlers: RpcHandlers, { limits, maxInboundStreams }: RpcSe
   return { clock, self, evil, call, honestCall, isConnected }
 }
 
-it("limits a caller's running and queued calls, and disconnects it if it keeps exceeding them", async () => {
+it("limits a caller's running and queued calls, and disconnects a caller that keeps exceeding the limits", async () => {
   let [running, most] = [0, 0]
   const { call, honestCall, isConnected } = await open(
     {
@@ -139,7 +139,7 @@ it('limits the concurrent listings of one caller', async () => {
   expect(isConnected()).toBe(true)
 })
 
-it("a listing that is not being read releases its permit to the caller's other listings", async () => {
+it("runs a caller's next listing while the caller is not reading an earlier listing", async () => {
   const info: PinInfo = {
     cid: testCid(1),
     name: 'x'.repeat(10_000),
@@ -187,7 +187,7 @@ it("a listing that is not being read releases its permit to the caller's other l
   expect(length).toBeGreaterThan(1_000_000)
 })
 
-it("a stalled block upload releases its permit to the caller's other calls", async () => {
+it("runs a caller's next call while that caller's block upload is stalled", async () => {
   const blocks = new Channel<NodeWithMeta>(10)
   const received: string[] = []
   const { clock, evil, self } = await open(
@@ -225,7 +225,7 @@ it('disconnects a caller that sends too many bytes of incomplete arguments', asy
     },
     { limits: { bytes: 1_000_000 } }
   )
-  // One byte fewer than the declared length.
+  // An incomplete argument that is one byte shorter than its declared length.
   const almost = concat([Uint8Array.of(0x81, 0xa1, 0x64, 0xdb, 0, 1, 0, 0), new Uint8Array(65_535)])
   const streams: ByteStream[] = []
   for (let number = 0; number < 200 && isConnected(); number++) {

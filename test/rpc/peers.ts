@@ -84,8 +84,8 @@ export interface Recorded {
 }
 
 /**
- * Makes the callee respond to every call with the given bytes, and records what it receives. It responds after `length`
- * bytes, or at the end of the stream if `length` is omitted.
+ * Makes the callee respond to every call with the hex-encoded `answer`, and records what the callee receives. It
+ * responds once it has received `length` bytes, or at the end of the stream if `length` is omitted.
  */
 export async function replay ({ callee }: Pair, answer: string, length?: number): Promise<Recorded> {
   const recorded: Recorded = { sent: '', events: [] }

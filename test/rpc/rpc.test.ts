@@ -206,7 +206,7 @@ describe('access control', () => {
     expect(reached).toContain('Cluster.IDStream')
   })
 
-  it('refuses additional methods listed in the closed option', async () => {
+  it('refuses additional methods listed in the `closed` option', async () => {
     const served = await openServed(
       {
         'Cluster.RepoGCLocal': async function* (_requests, { caller }) {

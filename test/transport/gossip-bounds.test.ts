@@ -11,7 +11,10 @@ import { Intake } from '../../src/transport/libp2p/patches/gossip-intake.ts'
 
 const megabyte = 1_048_576
 
-/** Creates a bounded mock of gossipsub's message cache that keeps each message until the next shift. */
+/**
+ * Creates a mock of gossipsub's message cache with the size limits applied. It keeps each message until `shift` is
+ * called.
+ */
 function messageCache (): MessageCache & { readonly bytes: () => number } {
   const msgs: MessageCache['msgs'] = new Map()
   const cache: MessageCache = {
@@ -55,7 +58,7 @@ it('limits the seen cache to the newest message IDs', () => {
   expect([entries.has(99), entries.has(100), entries.has(200_099)]).toEqual([false, true, true])
 })
 
-/** Mocks a stream that sends until it is paused, and a frame reader that buffers without limit, as libp2p's does. */
+/** Mocks a stream that sends until it is paused, and a frame reader that buffers without limit like libp2p's reader. */
 function flood (lengths: readonly number[]) {
   let listener: (event: { data: Uint8Array }) => void = () => {}
   const total = lengths.reduce(

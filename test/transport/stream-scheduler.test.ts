@@ -14,7 +14,7 @@ import { ManualClock, testPeer } from '../contract/values.ts'
 let clock = new ManualClock(0)
 beforeEach(() => {
   clock = new ManualClock(0)
-  // Fake timers would also capture those of other test files in this worker.
+  // Mock only the time sources, because fake timers would also affect other test files in this worker.
   for (const source of [Date, performance]) vi.spyOn(source, 'now').mockImplementation(clock.now)
   return () => vi.restoreAllMocks()
 })
@@ -142,7 +142,7 @@ it('adapts when the link becomes slower and faster again', async () => {
   expect(bytes() - before).toBeGreaterThan(0.9 * 50 * 125 * 2000)
 })
 
-it('keeps serving the other streams when a waiting one is aborted', async () => {
+it('keeps serving the other streams when a waiting stream is aborted', async () => {
   const { upload } = await connect(new Link(5, 5), 5)
   const [aborted, other] = [await upload(), await upload()]
   await clock.advance(1000)

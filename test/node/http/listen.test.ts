@@ -1,4 +1,7 @@
-/** Tests HTTP listen addresses in a separate network namespace, because they would be reachable from other hosts. */
+/**
+ * Tests wildcard HTTP listen addresses. The tests run in a separate network namespace, so that other hosts cannot reach
+ * the listeners.
+ */
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
@@ -7,7 +10,10 @@ import { hasNamespaces, inNamespace } from '../../namespace.ts'
 
 const library = join(import.meta.dirname, '../../../node/http/listen.ts')
 
-/** Listens on the addresses, and returns which of 127.0.0.1 and ::1 can connect. */
+/**
+ * Listens on the addresses, and returns the loopback addresses (127.0.0.1, ::1) at which port 9094 accepts a
+ * connection.
+ */
 const reachedBy = (...addresses: readonly string[]): unknown => {
   const [program, ...args] = inNamespace([
     process.execPath,

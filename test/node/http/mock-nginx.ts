@@ -10,9 +10,9 @@ import { drained } from '../../../node/http/request.ts'
 import { collect } from '../../contract/values.ts'
 
 export interface NginxSettings {
-  /** `proxy_http_version` */
+  /** The HTTP version used towards the upstream server, like nginx's `proxy_http_version`. */
   readonly version: '1.0' | '1.1'
-  /** `proxy_request_buffering` */
+  /** Whether to read the whole upload before forwarding it, like nginx's `proxy_request_buffering`. */
   readonly isBuffering: boolean
 }
 

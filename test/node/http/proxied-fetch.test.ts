@@ -153,7 +153,7 @@ describe('CLI programs behind a proxy', () => {
     }
   })
 
-  it('fetch an added URL through the proxy, but connect to a local API directly', async () => {
+  it('fetch a URL passed to `add` through the proxy, but connect to a local API directly', async () => {
     await run('ipfs-cluster-ctl', ['--host', `/ip4/127.0.0.1/tcp/${port}`, 'add', 'https://files.invalid/a'], { env })
     expect(requests.splice(0)).toEqual([
       'CONNECT files.invalid:443',

@@ -1,4 +1,4 @@
-/** Checks that short requests take priority over streamed responses without starving them. */
+/** Checks that short requests take priority over streamed responses, and that streamed responses still complete. */
 import { expect, onTestFinished, test } from 'vitest'
 import type { TurnsOptions } from '../../../node/http/response-scheduler.ts'
 import { ResponseScheduler } from '../../../node/http/response-scheduler.ts'
@@ -53,7 +53,7 @@ test('a streamed response waits at most `patience` ms, and does not wait for lon
   const impatient = new ResponseScheduler({ patience: 1, short: long })
   impatient.begin()
   await impatient.next()
-  // Resumed responses leave no waiter behind, even while other requests are still running.
+  // A resumed response no longer counts as waiting, even while other requests are still running.
   expect(impatient.waiting).toBe(0)
   const used = new ResponseScheduler({ patience: long, short: -1 })
   used.begin()

@@ -79,7 +79,7 @@ async function call (
   return Object.assign(incoming, { text })
 }
 
-test('listings over HTTP/1.0 have no trailers and end with the connection', async () => {
+test('a listing over HTTP/1.0 has no trailers and ends when the connection closes', async () => {
   const { port, cluster } = await serve()
   await cluster.pin(CID.parse(cid))
   const reply = await raw(port, 'GET /allocations HTTP/1.0\r\n\r\n')
@@ -247,7 +247,7 @@ test('the client fails over from an unresponsive host within its timeout', async
   )
 })
 
-test('stop does not wait for a client that never starts the TLS handshake', async () => {
+test('stop() does not wait for a client that never starts the TLS handshake', async () => {
   const { port, server } = await serve({ tls: certificate(), readHeaderTimeout: 0 })
   const silent = connect(port, '127.0.0.1').on('error', () => {}).resume()
   await once(silent, 'ready')
@@ -404,7 +404,7 @@ test('accepts an absolute URL as the request target', async () => {
   )
 })
 
-test('closes a connection that is passed to accept after stop', async () => {
+test('closes a connection that is passed to accept() after the server has stopped', async () => {
   const { server } = await serve()
   await server.stop()
   const [socket] = duplexPair()
@@ -461,7 +461,7 @@ test('reports the configuration key for an address that it cannot listen on', as
   }
 })
 
-test('stop waits for running requests, and cancels them after the timeout', async () => {
+test('stop() waits for running requests, and cancels them after the timeout', async () => {
   const begun = Promise.withResolvers<void>()
   const finish = Promise.withResolvers<void>()
   const { server, base } = await serve(

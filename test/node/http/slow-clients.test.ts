@@ -1,4 +1,4 @@
-/** Checks that slow, silent, flooding or vanished clients hold bounded resources and do not block other clients. */
+/** Checks that slow, silent, flooding or vanished clients use only limited resources and do not block other clients. */
 import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
 import type { Socket } from 'node:net'
@@ -58,7 +58,7 @@ async function serve (options: Partial<HttpServerOptions> = {}, create: (cluster
 }
 
 describe('a client that reads slowly', () => {
-  test('applies backpressure to a long listing, does not block others, and is cleaned up on disconnect', async () => {
+  test('slows down a long listing, does not block other clients, and ends the listing by disconnecting', async () => {
     const { cluster, open, ask: get } = await serve()
     const line = new Uint8Array(1000).fill(0x20)
     const lines = Array.from({ length: 100 }, () => line)
@@ -96,7 +96,7 @@ describe('a client that reads slowly', () => {
 })
 
 describe('a client that sends nothing or sends slowly', () => {
-  test('closes a thousand silent connections at the header timeout, while serving other clients', async () => {
+  test('is disconnected at the header timeout, and a thousand such clients do not block others', async () => {
     const { open, ask: get } = await serve({ readHeaderTimeout: 1500 })
     const sockets = Array.from({ length: 1000 }, () => open())
     const closed = Promise.all(sockets.map(async (socket) => await text(socket)))
@@ -104,30 +104,30 @@ describe('a client that sends nothing or sends slowly', () => {
     expect(new Set(await closed)).toEqual(new Set(['HTTP/1.1 408 Request Timeout\r\nConnection: close\r\n\r\n']))
   })
 
-  test('closes silent TLS connections at the header timeout', async () => {
+  test('is disconnected at the header timeout if it stays silent on a TLS connection', async () => {
     const { open } = await serve({ readHeaderTimeout: 1000, tls: certificate() })
     expect(await text(open())).toBe('')
     expect(await text(open('GET'))).toBe('')
   })
 
-  test('does not extend the header timeout for headers sent byte by byte', async () => {
+  test('cannot extend the header timeout by sending headers byte by byte', async () => {
     const { open } = await serve({ readHeaderTimeout: 1000 })
     const socket = open('GET /version HTTP/1.1\r\nX: ')
     const timer = setInterval(() => socket.write('x'), 50)
     onTestFinished(() => {
       clearInterval(timer)
     })
-    // A byte that arrives after the response makes the system reset the connection.
+    // Ignore socket errors: a byte that arrives after the response makes the operating system reset the connection.
     socket.on('error', () => {})
     expect(String(await once(socket, 'data'))).toMatch(/^HTTP\/1\.1 408 /)
   })
 
-  test('closes a keep-alive connection after the idle timeout', async () => {
+  test('has its keep-alive connection closed after the idle timeout', async () => {
     const { open } = await serve({ idleTimeout: 300 })
     expect(await text(open('GET /version HTTP/1.1\r\nHost: x\r\n\r\n'))).toMatch(/^HTTP\/1\.1 200 /)
   })
 
-  test('aborts a stalled upload at the read timeout, and stores nothing', async () => {
+  test('has its stalled upload aborted at the read timeout, with nothing stored', async () => {
     const { cluster, open } = await serve({ readTimeout: 1500, readHeaderTimeout: 1000 })
     const socket = open(
       `POST /add HTTP/1.1\r\nHost: x\r\nContent-Type: ${
@@ -138,12 +138,12 @@ describe('a client that sends nothing or sends slowly', () => {
     expect([cluster.pinset.size, cluster.contents.size]).toEqual([0, 0])
   })
 
-  test.runIf(process.platform === 'linux')('enables TCP keep-alive to detect a vanished client', async () => {
+  test.runIf(process.platform === 'linux')('is monitored with TCP keep-alive, so that the server detects if it vanishes', async () => {
     const { open, port } = await serve({ readHeaderTimeout: 0 })
     const socket = open('POST /add HTTP/1.1\r\n')
     await once(socket, 'ready')
     const hex = (value: number): string => `0100007F:${value.toString(16).toUpperCase().padStart(4, '0')}`
-    // In the timer column, 02 means the keep-alive timer.
+    // In the timer column of /proc/net/tcp, 02 means that the keep-alive timer is running.
     await vi.waitFor(async () => {
       const row = (await readFile('/proc/net/tcp', 'utf8')).split('\n').map((line) => line.trim().split(/\s+/)).find((
         [, local, remote]

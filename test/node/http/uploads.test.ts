@@ -1,6 +1,6 @@
 /**
- * Tests when the response to an upload starts. Proxies stop sending once it starts, and some clients read nothing until
- * they have sent everything.
+ * Tests the moment at which the response to an upload starts. It matters because proxies stop sending the upload once
+ * the response starts, and some clients read nothing until they have sent everything.
  */
 import { once } from 'node:events'
 import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http'
@@ -85,7 +85,7 @@ describe.each(settings)('behind nginx, HTTP/$version, buffering $isBuffering', (
     expect(cluster.pinset.size).toBe(1)
   })
 
-  test('responds with an error status whether a small or a large upload fails', async () => {
+  test('responds with an error status for both a small and a large failing upload', async () => {
     const { port } = await serve()
     for (const body of [part('a', 'x') + end, files + end]) {
       const response = await upload(await mockNginx(port, given), '/add?replication-min=9&replication-max=9', body, {
@@ -109,7 +109,7 @@ describe.each(settings)('behind nginx, HTTP/$version, buffering $isBuffering', (
 })
 
 test.each([{}, { 'x-forwarded-for': '192.0.2.1' }, { via: '1.1 front' }])(
-  "serves kubo's add route with progress through a proxy that sends %o",
+  "serves kubo's add route with progress through a proxy that sends the headers %o",
   async (headers) => {
     const { port } = await serve((cluster) =>
       createProxy(
@@ -134,7 +134,7 @@ test.each([{}, { 'x-forwarded-for': '192.0.2.1' }, { via: '1.1 front' }])(
   }
 )
 
-test('reports a failure after the response has started in the last line, even over HTTP/1.0', async () => {
+test('uses the last line of the body to report a failure that occurs mid-response, even over HTTP/1.0', async () => {
   const { port, cluster } = await serve()
   const failed = Promise.withResolvers<void>()
   cluster.add = async function* (entries) {

@@ -1,4 +1,7 @@
-/** Two workloads that crash or stall @libp2p/pnet 3.0.27. See src/transport/pnet/psk.ts. */
+/**
+ * Tests the connection protector with two workloads that crash or stall @libp2p/pnet 3.0.27. See
+ * src/transport/pnet/psk.ts.
+ */
 import { createHash } from 'node:crypto'
 import { expect, it, onTestFinished } from 'vitest'
 import { stopAll } from '../../../src/component.ts'

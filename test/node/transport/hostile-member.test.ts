@@ -1,6 +1,6 @@
 /**
- * Runs a malicious peer that has the secret over real connections, and checks that two honest peers keep pinning (see
- * docs/hostile-members.md).
+ * Checks over real connections that two honest peers keep pinning while a third peer, which has the cluster secret,
+ * misbehaves (see docs/hostile-members.md).
  */
 import { RPC } from '@libp2p/gossipsub/message'
 import type { Connection, PeerId } from '@libp2p/interface'
@@ -173,7 +173,8 @@ it('bans a peer that sends too many bytes on unread streams', async () => {
           maxOutboundStreams: 100_000,
           signal: AbortSignal.timeout(5000)
         })
-        // The first streams send incomplete headers, so the later ones stay queued and unread.
+        // The first streams send incomplete headers, which occupy the server. The later streams therefore stay queued
+        // and unread.
         stream.send(
           round < 6 ? concat([Uint8Array.of(0x81, 0xd9, 0xff), new Uint8Array(200)]) : new Uint8Array(200_000)
         )
@@ -254,7 +255,7 @@ it(
   60_000
 )
 
-it('keeps pinning while a peer broadcasts thousands of unfetchable heads', async () => {
+it('keeps pinning while a peer broadcasts thousands of CRDT heads that cannot be fetched', async () => {
   const { evil, isConnected, expectPinning, one } = await open()
   for (let round = 0; round < 50 && isConnected(); round++) {
     const heads = await Promise.all(

@@ -1,4 +1,4 @@
-/** Tests that long-running peers recover from late failures and partly broken connections. */
+/** Tests that long-running peers recover from failures after startup and from partly broken connections. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { once } from 'node:events'
 import { createServer } from 'node:net'
@@ -17,7 +17,8 @@ async function start (...members: Libp2pTransport[]): Promise<void> {
 const address = (member: Libp2pTransport) => member.addresses()[0] ?? multiaddr('/ip4/127.0.0.1/tcp/1')
 
 /**
- * Subscribes two peers to a topic. The returned function resolves once each has received a new message from the other.
+ * Subscribes two peers to a topic. The returned function resolves once each peer has received a new message from the
+ * other peer.
  */
 async function gossiping (...[one, other]: readonly [Libp2pTransport, Libp2pTransport]): Promise<() => Promise<void>> {
   const received = new Map<Libp2pTransport, number>()
@@ -116,7 +117,7 @@ it('keeps the addresses of a connected peer regardless of their age', async () =
   expect((await one.addressesOf([other.peerId])).map(String)).toContain(address(other).toString())
 })
 
-it.each(['/dns4/localhost/tcp/1', '/dnsaddr/peer.invalid'])('keeps %s after identify', async (name) => {
+it.each(['/dns4/localhost/tcp/1', '/dnsaddr/peer.invalid'])('keeps the address %s after identify replaces the stored addresses', async (name) => {
   const [one, other] = [await newMember(), await newMember()]
   await start(one, other)
   const named = multiaddr(`${name}/p2p/${other.peerId.toString()}`)

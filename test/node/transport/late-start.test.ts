@@ -17,8 +17,8 @@ interface Member {
 }
 
 /**
- * Returns two connected peers, each with the given number of unshared pins. The second one starts its consensus only
- * after connecting.
+ * Returns two connected peers. `pins` gives the number of pins that each starts with and that the other lacks. The
+ * second peer starts its consensus only after connecting.
  */
 async function connected (clock: ManualClock, pins: readonly [number, number]): Promise<readonly [Member, Member]> {
   const open = async (first: number, count: number): Promise<Member> => {
@@ -73,7 +73,7 @@ it('exchanges pins in both directions as soon as its consensus starts', async ()
   }, 10_000)
 })
 
-it("bulk-syncs a new peer even though it was not ready for that peer's first request", async () => {
+it('sends the pinset in bulk to a new peer whose first request arrived before the consensus started', async () => {
   const clock = new ManualClock()
   const [fresh] = await connected(clock, [0, 200])
   await vi.waitFor(async () => {

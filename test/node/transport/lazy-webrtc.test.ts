@@ -64,7 +64,7 @@ test('without the addon, a peer starts, accepts connections and logs a one-line 
   expect((await other.transport.connect(address)).equals(transport.peerId)).toBe(true)
 })
 
-test('the public IPFS network module loads without the addon that its library imports', () => {
+test('the module for the public IPFS network loads even if node-datachannel is missing', () => {
   const { stdout, stderr, status } = spawnSync(process.execPath, [join(import.meta.dirname, 'without-addon.ts')], {
     encoding: 'utf8'
   })

@@ -217,7 +217,7 @@ it('reports new topic subscribers, and rate-limits a peer that keeps resubscribi
     unsubscribe()
     unsubscribe = other.pubsub.subscribe('topic', () => {})
   }
-  // A published message arrives after all the subscription changes.
+  // Publish a message as a marker: it arrives after all the subscription changes.
   const delivered = Promise.withResolvers<void>()
   one.pubsub.subscribe('topic', () => {
     delivered.resolve()
@@ -231,7 +231,8 @@ it('reports new topic subscribers, and rate-limits a peer that keeps resubscribi
 })
 
 /**
- * Subscribes both peers to a topic. The returned function waits until each has received a given number from the other.
+ * Subscribes both peers to a topic. The returned function publishes a number from both peers and waits until each has
+ * received it.
  */
 function subscribed (...members: readonly [Libp2pTransport, Libp2pTransport]): (number: number) => Promise<void> {
   const received: string[] = []
@@ -251,7 +252,8 @@ function subscribed (...members: readonly [Libp2pTransport, Libp2pTransport]): (
 it('pubsub continues over the newer of two connections when the older one closes', async () => {
   const [one, other] = [await newMember(), await newMember()]
   await start(one, other)
-  // Track identify events, because gossipsub reopens missing streams on each one and some arrive late.
+  // Track identify events so that the test can wait for the last one. Gossipsub reopens missing streams on every such
+  // event, and some arrive late.
   let identifiedAt = 0
   for (const { node } of [one, other]) {
     node.addEventListener('peer:identify', () => {
@@ -371,7 +373,8 @@ it('reaches a peer through a relay, counts it as connected, and upgrades to a di
   const stream = await caller.openStream(hidden.peerId, '/test/1.0.0', { signal: AbortSignal.timeout(10_000) })
   stream.abort(new Error('seen'))
   expect(caller.connectedPeers().map(String)).toContain(hidden.peerId.toString())
-  // Relayed connections are limited. The upgraded one is not: it uses WebRTC, or TCP dialed by the hidden peer.
+  // Wait for a connection without relay limits. This upgraded connection uses either WebRTC or TCP dialed by the hidden
+  // peer.
   await vi.waitFor(() => {
     expect(caller.node.getConnections(hidden.peerId).some(({ limits }) => limits === undefined)).toBe(true)
   }, { timeout: 30_000 })

@@ -29,7 +29,9 @@ export async function freeUdpPort (): Promise<number> {
   return port
 }
 
-/** Replaces UDP port 0 with a free port, because the library would wrongly pick one that is only free for TCP. */
+/**
+ * Replaces UDP port 0 with a free port, because the WebRTC library only checks that the port it picks is free for TCP.
+ */
 const withUdpPort = async (address: Multiaddr): Promise<Multiaddr> =>
   address.toString().includes('/udp/0/')
     ? multiaddr(address.toString().replace('/udp/0/', `/udp/${await freeUdpPort()}/`))
@@ -43,7 +45,8 @@ export async function newMember (
 ): Promise<Libp2pTransport> {
   const listen = await Promise.all((options.listen ?? [multiaddr('/ip4/127.0.0.1/tcp/0')]).map(withUdpPort))
   const { transports, ...others } = nodeTransports({ listen, secret: options.secret ?? secret, ...parts })
-  // Node peers never dial webrtc-direct, but these peers also simulate tabs, so use a transport that can dial.
+  // Use a webrtc-direct transport that can dial. Real Node peers never dial it, but these test peers also simulate
+  // browser tabs.
   const [, direct] = webRtcTransports({ certificate: parts.certificate })
   return await createLibp2pTransport(
     {
@@ -59,7 +62,7 @@ export async function newMember (
 export const webSocketListen = [multiaddr('/ip4/127.0.0.1/tcp/0/ws')]
 export const webRtcDirectListen = [multiaddr('/ip4/127.0.0.1/udp/0/webrtc-direct')]
 
-/** Creates a peer that behaves like a tab: it cannot be dialed directly and has no discovery services. */
+/** Creates a peer that behaves like a browser tab: it cannot be dialed directly and has no discovery services. */
 export async function newHiddenMember (
   options: Partial<Libp2pTransportOptions> = {},
   listen = [multiaddr('/p2p-circuit'), multiaddr('/webrtc')],

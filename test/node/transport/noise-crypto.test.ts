@@ -5,11 +5,11 @@ import { expect, it } from 'vitest'
 import { noiseCrypto } from '../../../node/transport/noise-crypto.ts'
 
 const bytes = (length: number): fc.Arbitrary<Uint8Array> => fc.uint8Array({ minLength: length, maxLength: length })
-/** A message as a list of chunks, which the tests also concatenate. */
+/** Generates a message as a list of chunks. The tests use it both chunked and concatenated. */
 const message = fc.array(fc.uint8Array({ maxLength: 300 }), { minLength: 1, maxLength: 4 })
 const additional = fc.uint8Array({ maxLength: 40 })
 
-it('encrypts and decrypts like the library, for contiguous and chunked input', () => {
+it('encrypts and decrypts like the Noise library, for contiguous and chunked input', () => {
   fc.assert(fc.property(message, bytes(12), additional, bytes(32), (parts, nonce, ad, key) => {
     const list = new Uint8ArrayList(...parts)
     const whole = list.slice()
@@ -35,7 +35,7 @@ it('rejects a modified or truncated ciphertext', () => {
   }))
 })
 
-it('derives the same keys and hashes as the library', () => {
+it('derives the same keys and hashes as the Noise library', () => {
   fc.assert(
     fc.property(bytes(32), bytes(32), message, (one, other, parts) => {
       const [ours, theirs] = [

@@ -1,4 +1,7 @@
-/** Like test/transport/private-members.test.ts, for the libraries that only a Node peer uses. */
+/**
+ * Checks that a missing private property is reported at startup, for the libraries that only a Node peer uses. See also
+ * test/transport/private-members.test.ts.
+ */
 import type { CreateListenerOptions, Listener, Transport, Upgrader } from '@libp2p/interface'
 import { expect, it } from 'vitest'
 import { lastingListener, listenerMembers } from '../../../node/transport/lasting-listener.ts'

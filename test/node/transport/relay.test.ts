@@ -1,4 +1,4 @@
-/** Tests undialable peers, such as tabs, that meet through a relay and then connect directly. */
+/** Tests peers that cannot be dialed, such as browser tabs. They meet through a relay and then connect directly. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { stopAll } from '../../../src/component.ts'
@@ -12,7 +12,7 @@ async function start (...members: Libp2pTransport[]): Promise<void> {
 
 const address = (member: Libp2pTransport) => member.addresses()[0] ?? multiaddr('/ip4/127.0.0.1/tcp/1')
 
-/** Connects the hidden peers to the relay and waits until each has a reservation. */
+/** Connects the undialable peers to the relay and waits until each has a reservation. */
 async function meet (relay: Libp2pTransport, ...hidden: Libp2pTransport[]): Promise<void> {
   for (const member of hidden) await member.connect(address(relay))
   for (const member of hidden) {
@@ -40,7 +40,7 @@ const serveEcho = async (member: Libp2pTransport): Promise<void> => {
   })
 }
 
-it('undialable peers meet through a relay, connect directly, and lose no messages when it stops', async () => {
+it('undialable peers meet through a relay, connect directly, and lose no messages when the relay stops', async () => {
   const relay = await newMember({ listen: [multiaddr('/ip4/127.0.0.1/tcp/0/ws')] })
   const [one, other] = [await newHiddenMember({ seek: 4 }), await newHiddenMember({ seek: 4 })]
   await start(relay, one, other)
@@ -108,7 +108,7 @@ it('ignores reservation addresses that have no host', async () => {
 
 it('does not query an empty DHT in a loop while it has no relay', async () => {
   const member = await newMember({ listen: [multiaddr('/ip4/127.0.0.1/tcp/0'), multiaddr('/p2p-circuit')] })
-  // A failing query ends the loop, which would otherwise hang this test.
+  // Make the query throw, so that a query loop would end instead of hanging this test.
   const query = vi.spyOn(member.node.peerRouting, 'getClosestPeers').mockThrow(new Error('queried'))
   const relay = await newMember()
   await start(member, relay)

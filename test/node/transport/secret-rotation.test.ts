@@ -76,7 +76,7 @@ it('opens a stream to a peer with the old secret, using the address book', async
   expect(await got.promise).toBe('hello')
 })
 
-it('warns once about peers that still use the old secret, and not about others', async () => {
+it('warns once about peers that still use the old secret, and never about peers with the new secret', async () => {
   const here = collectingLogger()
   const changed = await running(both, here.logger)
   const members = await Promise.all(

@@ -64,7 +64,7 @@ async function setUp (
 
 const ids = (peers: readonly PeerId[]): string[] => peers.map(String).toSorted()
 
-it('connects to three peers at startup, permanent ones first', async () => {
+it('connects to three peers at startup, starting with those in peerAddresses', async () => {
   const { bootstrap, others, dialled } = await setUp(8, (addresses) => ({
     peerAddresses: addresses.slice(6, 8),
     knownAddresses: addresses.slice(0, 6)
@@ -177,7 +177,7 @@ it('runs one more round if lookNow is called during a round', async () => {
   expect(connect).toHaveBeenCalledTimes(2)
 })
 
-it('dials a permanent peer every five minutes, regardless of the number of connections', async () => {
+it('dials one of peerAddresses every five minutes, regardless of the number of connections', async () => {
   const { bootstrap, clock, dialled } = await setUp(2, (addresses) => ({ peerAddresses: addresses, lowWater: 1 }))
   await bootstrap.bootstrap()
   await bootstrap.start()

@@ -44,7 +44,7 @@ it.each([
   await transport.start()
   onTestFinished(() => transport.stop())
   const clock = new ManualClock()
-  // Also simulate libp2p's own timeouts, which must not end the dial earlier.
+  // Put libp2p's own timeouts on the manual clock too, to check that they do not end the dial earlier.
   vi.spyOn(AbortSignal, 'timeout').mockImplementation((ms) => {
     const late = new AbortController()
     startTimer(clock, ms, () => {

@@ -8,7 +8,10 @@ import { Dialler } from '../../../src/transport/dial/dialler.ts'
 import { SecretWatch } from '../../../src/transport/pnet/wrong-secret.ts'
 import { ManualClock, testPeer } from '../../contract/values.ts'
 
-/** Creates a dialer with a mock node that connects to one peer by relay, WebRTC or, if reachable, directly. */
+/**
+ * Creates a dialer with a mock libp2p node and one remote peer. The test can add relayed and WebRTC connections, and
+ * control whether direct dials succeed.
+ */
 function open () {
   const clock = new ManualClock()
   const log = silentLogger.forComponent('test')
@@ -76,7 +79,7 @@ it('upgrades a relayed connection to a direct one, and does so again after the d
 })
 
 it.each([['was used before', true], ['was never used', false]])(
-  'restores a lost direct connection without a new dial request if the relayed one %s',
+  'restores a lost direct connection on its own if the relayed connection %s',
   async (_, isSettled) => {
     const { clock, dialler, peer, relayed, isDirect, cut, restore } = open()
     if (isSettled) cut()

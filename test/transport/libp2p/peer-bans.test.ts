@@ -37,7 +37,7 @@ function setUp () {
   }
 }
 
-it('bans and logs a peer with too many points once, and bans it for longer each time', () => {
+it('bans a peer with too many points, logs the ban once, and makes each further ban longer', () => {
   const { misconduct, lines, refused, pass } = setUp()
   for (let times = 0; times < 30; times++) misconduct.report(testPeer(1), 'noise', 5)
   expect(refused).toEqual([testPeer(1).toString()])
@@ -52,7 +52,7 @@ it('bans and logs a peer with too many points once, and bans it for longer each 
   expect(misconduct.isRefused(testPeer(1))).toBe(false)
 })
 
-it('lets points decay over time', () => {
+it('lets penalty points decay over time', () => {
   const { misconduct, refused, pass } = setUp()
   for (let times = 0; times < 100; times++) {
     misconduct.report(testPeer(1), 'a slip', 20)
@@ -86,7 +86,7 @@ it('a token bucket never grants more than its burst size plus its rate', () => {
   }))
 })
 
-it('counts held bytes per peer and in total, and releases them', () => {
+it('HeldBytes counts buffered bytes per peer and in total, and releases them', () => {
   const held = new HeldBytes({ perPeer: 10, all: 15 })
   held.hold(testPeer(1), 10)
   held.hold(testPeer(2), 5)
@@ -101,7 +101,7 @@ it('counts held bytes per peer and in total, and releases them', () => {
   expect(held.all).toBe(0)
 })
 
-it('disconnects a banned peer and refuses its connections and messages, but not those of other peers', async () => {
+it('disconnects a banned peer and refuses its connections and messages, without affecting other peers', async () => {
   const network = createMemoryNetwork()
   const members = [1, 2, 3].map((number) => network.join(testPeer(number)))
   onTestFinished(() => stopAll(members))

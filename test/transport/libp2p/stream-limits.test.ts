@@ -56,13 +56,13 @@ it('bans the peers with the most buffered bytes until the total is within the li
   ).toEqual([3])
 })
 
-it('bans a peer with too many streams, and closes the newest of too many connections', () => {
+it('bans a peer with too many streams, and closes the newest connections of a peer with too many', () => {
   const { guilty, aborted } = watch([{ peer: 1, streams: 11 }, { peer: 2 }, { peer: 2 }, { peer: 2 }, { peer: 3 }])
   expect(guilty).toEqual([1])
   expect(aborted).toEqual([3])
 })
 
-it('checks the limits on incoming data, at most four times per second', () => {
+it('checks the limits when data arrives, at most four times per second', () => {
   let [now, checks] = [0, 0]
   const watching = new StreamWatch({
     connections: () => {

@@ -9,7 +9,10 @@ import vectors from '../../vectors/wire/keys.json' with { type: 'json' }
 const key = base16.baseDecode(vectors.pnet.secret_hex)
 const nonce = base16.baseDecode(vectors.pnet.nonce_hex)
 
-/** Creates a keystream backed by the cipher library (with the fallback past its counter limit) or by WebAssembly. */
+/**
+ * Creates a keystream that uses either WebAssembly or the cipher library. The library variant includes the fallback for
+ * positions past its counter limit.
+ */
 const streamBy = (kind: 'library' | 'wasm', position = 0): KeyStream => {
   const salsa = kind === 'wasm' ? wasmSalsa() : undefined
   if (kind === 'wasm' && salsa === undefined) throw new Error('no WebAssembly with SIMD')
@@ -70,7 +73,7 @@ describe.each(['library', 'wasm'] as const)('keystream using %s', (kind) => {
   })
 })
 
-it('parses a secret, and reports the configuration key of a malformed one without revealing it', () => {
+it('parses a secret, and reports a malformed secret by its configuration key without revealing the value', () => {
   expect(parseSecret(vectors.pnet.secret_hex.toUpperCase())).toEqual(key)
   expect(parseSecret('')).toBeUndefined()
   for (const text of ['abc', `${vectors.pnet.secret_hex}00`, 'g'.repeat(64), ` ${vectors.pnet.secret_hex}`]) {

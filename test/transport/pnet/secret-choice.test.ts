@@ -1,4 +1,6 @@
-/** Checks that during secret rotation, a peer with both secrets accepts peers that have either one. */
+/**
+ * Checks that during secret rotation, a peer with the old and the new secret accepts peers that have only one of them.
+ */
 import type { MultiaddrConnection } from '@libp2p/interface'
 import { multiaddrConnectionPair } from '@libp2p/utils'
 import fc from 'fast-check'

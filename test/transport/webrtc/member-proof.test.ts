@@ -23,7 +23,10 @@ const dialler = (other: Partial<ProofComponents> = {}): MemberProof =>
 const listener = (other: Partial<ProofComponents> = {}): MemberProof =>
   new MemberProof({ secret, role: 'listener', self: bob, remote: alice, nonce: random(), channel, ...other })
 
-/** Relays encoded frames between both sides until neither has more to send. Returns how many each sent. */
+/**
+ * Relays encoded frames between both sides until neither has more to send. Returns the number of frames that each side
+ * sent.
+ */
 function exchange (one: MemberProof, other: MemberProof): readonly number[] {
   const sent = [0, 0]
   let frames: readonly ProofFrame[] = [one.opening]
@@ -42,7 +45,7 @@ it('authenticates both sides with two frames each', () => {
   expect([one.done, other.done]).toEqual([true, true])
 })
 
-it('during secret rotation, a listener accepts either secret and responds with the same one', () => {
+it('during secret rotation, a listener accepts either secret and responds with the secret that the dialer used', () => {
   const next = new Uint8Array(32).fill(9)
   for (const used of [secret, next]) {
     const [one, other] = [dialler({ secret: used }), listener({ secret: next, others: [secret] })]
@@ -129,7 +132,7 @@ it('round-trips proof frames', () => {
   }))
 })
 
-it('handles any sequence of frames by responding or throwing one of its two error types', () => {
+it('handles any sequence of frames by responding or by throwing MemberProofError or DifferentSecretError', () => {
   const body = fc.constantFrom(new Uint8Array(32), new Uint8Array(32).fill(1), new Uint8Array(32).fill(2))
   const frames = fc.array(
     fc.oneof(fc.record({ kind: fc.constantFrom('nonce', 'proof'), body }), fc.constant({ kind: 'refusal' })),

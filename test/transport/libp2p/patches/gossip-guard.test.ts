@@ -52,7 +52,7 @@ function open () {
   return { clock, inner, guard, handled, sent, penalties, receive, messages, checked }
 }
 
-it('throttles a neighbor after its burst allowance without delaying other neighbors', async () => {
+it('throttles a neighbor that exceeds its burst allowance, without delaying other neighbors', async () => {
   const { clock, guard, receive, messages, checked } = open()
   const flood = receive(testPeer(1), { messages: messages(12_000) })
   await vi.waitFor(async () => {
@@ -114,7 +114,7 @@ it('limits the peers that a neighbor can suggest in PRUNE messages', async () =>
   expect(pruned.reduce((sum, { peers }) => sum + peers.length, 0)).toBe(16)
 })
 
-it('splits many missed messages into frames below the size limit', () => {
+it('splits a large batch of messages into frames below the size limit', () => {
   const { inner, sent } = open()
   const messages = [...Array.from({ length: 5000 }, () => 1_000), 1_000_000, 10].map((length, index) => ({
     topic: String(index),

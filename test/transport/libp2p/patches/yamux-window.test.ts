@@ -35,8 +35,9 @@ it.each([[100, 300], [1, 3_000_000]])(
       const [read] = await Promise.all([reader.read({ bytes: size }), sender.write(message)])
       expect(read.subarray()).toEqual(message)
     }
-    // One frame accepts the stream and two are the first ping and its response. Each half window, 131,072 bytes at first,
-    // then takes one window update. The send window adds at most one ping response for every 8,192 bytes.
+    // Expect three initial frames: one accepts the stream, and two are the first ping and its response. After that,
+    // expect one window update per half window (initially 131,072 bytes), and at most one ping response per 8,192
+    // bytes.
     expect(answers()).toBeLessThanOrEqual(3 + count * size * (1 / 131_072 + 1 / 8_192))
   }
 )
@@ -83,7 +84,7 @@ it.each([1, 16, 64])(
     }
     await allCame()
     const held = uploads.reduce((sum, { stream }) => sum + stream.readBufferLength + unreadBytes(stream), 0)
-    // Each of 64 streams may hold two windows of 256 KiB and the 64 KiB at which it resumes.
+    // Each of 64 streams may buffer two windows of 256 KiB, plus the 64 KiB of unread data at which the stream resumes.
     expect(held).toBeLessThan(defaultStreamLimits.bytesPerPeer * 0.6)
     // A single stream gets the maximum window.
     if (count === 1) {
