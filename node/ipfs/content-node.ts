@@ -34,7 +34,7 @@ export interface ContentNodeOptions {
   readonly sources?: (() => readonly Multiaddr[]) | undefined
 }
 
-/** Connection limit of the private node: enough for one per kubo node in a large cluster. */
+/** Maximum number of connections in `private` mode. Allows one connection to each kubo node of a large cluster. */
 const maxConnections = 1000
 
 /** Returns true for TCP and WebSocket addresses, with or without TLS, and for `/dnsaddr` names. */
@@ -54,7 +54,7 @@ const withNames = (link: ContentLink, resolve: NameResolver | undefined): Conten
     }
     const [names, direct] = [addresses.filter(isDnsaddr), addresses.filter((address) => !isDnsaddr(address))]
     if (names.length === 0) return await dial(direct)
-    // A slow DNS server must not delay the other addresses.
+    // Dial the direct addresses while the names resolve, so that a slow DNS server does not delay them.
     const resolving = resolveNames(names, resolve, { signal })
     await Promise.any([resolving.then(async (found) => await dial(found.filter(isDialable))), dial(direct)])
       .catch((error: unknown) => {

@@ -30,7 +30,10 @@ const temporary = '.tmp'
 const countBatchSize = 64
 /** Maximum number of open files. A batch may contain thousands of blocks, and file descriptors are limited. */
 const maxOpenFiles = 64
-/** Blocks that are read but not pinned are synced only once this many are pending. */
+/**
+ * Number of unsynced files that triggers a sync. Needed for blocks that are fetched but never pinned, because only pins
+ * and uploads call `sync`.
+ */
 const maxUnsynced = 4096
 /** Error codes for a full disk and for an exceeded user quota. */
 const fullCodes: ReadonlySet<string | undefined> = new Set(['ENOSPC', 'EDQUOT'])
@@ -65,13 +68,17 @@ export class FileBlocks implements BlockStorage {
   readonly #writing = new Map<string, Promise<void>>()
   #counting: Promise<void> = Promise.resolve()
   #counted = false
-  /** Keys of files that could not be read. They count as missing, but are kept: the error may be temporary. */
+  /**
+   * Keys of files that could not be read. These blocks are reported as missing, but their files are not deleted,
+   * because the error may be temporary.
+   */
   readonly #unreadable = new Set<string>()
   #onDamage: DamageHandler = (remove) => remove()
   #closed = false
   #size = 0n
   /**
-   * Random prefix for temporary file names. The process ID would not do: in a container it is the same on every start.
+   * Random prefix for temporary file names. The process ID is unsuitable, because in a container it is the same on
+   * every start.
    */
   readonly #run = randomBytes(4).toString('hex')
   #serial = 0
@@ -134,7 +141,7 @@ export class FileBlocks implements BlockStorage {
     const bytes = await read()
     if (bytes === undefined || await matchesCid(cid, bytes)) return bytes
     await this.#onDamage(async () => {
-      // An intact copy may have been stored in the meantime.
+      // Verify the block again before deleting it, because an intact copy may have been stored in the meantime.
       const current = await read()
       if (current === undefined || await matchesCid(cid, current)) return
       await this.delete(cid)
@@ -209,9 +216,9 @@ export class FileBlocks implements BlockStorage {
   async #write (key: string, bytes: Uint8Array): Promise<void> {
     const { folder, file } = this.#path(key)
     const present = await stat(file).catch(() => undefined)
-    // A damaged file is replaced.
+    // Skip the write if the file already has the right content. A damaged file is overwritten.
     if (present?.size === bytes.length && await hasBytes(file, bytes)) return
-    // The old file must be counted before it is replaced.
+    // Wait for the startup count of stored bytes, so that it includes the old file before the file is replaced.
     if (present !== undefined) await this.#counting
     const added = BigInt(bytes.length - (present?.size ?? 0))
     this.#reserve(added)
@@ -248,7 +255,7 @@ export class FileBlocks implements BlockStorage {
   async delete (cid: CID): Promise<boolean> {
     const key = blockKey(cid)
     const { file } = this.#path(key)
-    // Waits for the count, because a block that is deleted before it is counted would still be subtracted.
+    // Wait for the startup count of stored bytes. Deleting first would subtract a size that was never added.
     await this.#counting
     const wasSmall = await this.#small?.delete(key) === true
     try {
@@ -295,7 +302,7 @@ export class FileBlocks implements BlockStorage {
     for await (const files of this.#folderFiles()) {
       if (this.#closed) return
       for (let from = 0; from < files.length; from += countBatchSize) {
-        // New files were counted when they were written.
+        // Skip the files written since the count began: their sizes were added when they were written.
         const old = files.slice(from, from + countBatchSize).filter(({ key }) => !fresh.has(key))
         const found = await Promise.all(old.map(({ file }) => stat(file).catch(() => undefined)))
         for (const status of found) counted += BigInt(status?.size ?? 0)
@@ -320,7 +327,7 @@ export class FileBlocks implements BlockStorage {
     await Promise.all(this.#writing.values())
     await this.#small?.close()
     await this.#counting
-    // If the count is incomplete, the next start repeats it.
+    // Do not save the size if the count of stored bytes is incomplete. The next start then counts again.
     if (!this.#counted) return
     const path = join(this.#folder, sizeFile)
     const handle = await open(`${path}${temporary}`, 'w')

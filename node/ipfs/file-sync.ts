@@ -1,4 +1,6 @@
-/** Syncs written files to disk in batches. Calls made during one batch share the next batch. */
+/**
+ * Syncs written files to disk in batches. All sync requests made while a batch is running are served by the next batch.
+ */
 import { open } from 'node:fs/promises'
 import { forEachConcurrently } from '../../src/async/concurrently.ts'
 import { codeOf } from '../system/files.ts'

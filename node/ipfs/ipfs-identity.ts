@@ -1,4 +1,7 @@
-/** The embedded IPFS has its own identity, so that it is not mistaken for the cluster peer. */
+/**
+ * Loads or creates the identity of the embedded IPFS node. The node has its own key, so that it is not mistaken for the
+ * cluster peer.
+ */
 import { generateKeyPair, privateKeyFromProtobuf, privateKeyToProtobuf } from '@libp2p/crypto/keys'
 import type { PrivateKey } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'

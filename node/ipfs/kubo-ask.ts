@@ -16,7 +16,9 @@ export interface KuboPipeline {
   readonly close: () => void
 }
 
-/** A slow response blocks later ones on its connection, so several connections with short pipelines are used. */
+/**
+ * Uses several connections with short pipelines, because a slow response blocks all later responses on its connection.
+ */
 const settings = { connections: 4, pipelining: 16, headersTimeout: 0, bodyTimeout: 0 }
 const closing = new Set(['ECONNRESET', 'EPIPE', 'UND_ERR_SOCKET'])
 /** Maximum response size in bytes. */

@@ -1,6 +1,6 @@
 /**
- * Sends POST requests to kubo with Node's HTTP client and keep-alive connections. There are no timeouts: `fetch` fails
- * after 5 minutes without a response, but unpinning can take hours.
+ * Sends POST requests to kubo with Node's HTTP client, over keep-alive connections and without timeouts. `fetch` is
+ * unsuitable, because it fails after 5 minutes without a response and unpinning can take hours.
  */
 import type { IncomingMessage } from 'node:http'
 import { Agent, request as httpRequest } from 'node:http'
@@ -28,7 +28,7 @@ export function nodeKuboPost (): KuboPoster {
     const { protocol, host, pathname, search } = target
     const secure = protocol === 'https:'
     const send = secure ? httpsRequest : httpRequest
-    // kubo accepts only local host names.
+    // Over a Unix socket, send `localhost` as the host, because kubo accepts only local host names.
     const where = protocol === unixProtocol
       ? { socketPath: decodeURIComponent(host), path: pathname + search, host: 'localhost' }
       : {}
@@ -77,7 +77,7 @@ export function nodeKuboPost (): KuboPoster {
   }
 }
 
-/** Turns Buffers into plain Uint8Arrays, which the core expects. */
+/** Converts the response's Buffers to plain Uint8Arrays, which the platform-independent code expects. */
 async function* plain (response: IncomingMessage): AsyncGenerator<Uint8Array> {
   for await (const chunk of response as AsyncIterable<Buffer>) {
     yield new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.byteLength)

@@ -1,6 +1,7 @@
 /**
- * Stores blocks no larger than a disk page in the pin store. As a file, each would cost a full page, a dozen system
- * calls and an fsync. Here, all blocks that arrive while one batch is being written share the next batch and its fsync.
+ * Stores blocks no larger than a disk page in the key-value store that holds the pins. A separate file for each block
+ * would cost a full page, a dozen system calls and an fsync. Blocks that arrive while a batch is being written go into
+ * the next batch and share one fsync.
  */
 import { equals } from 'multiformats/bytes'
 import type { Store } from '../../src/store/store.ts'
@@ -18,7 +19,7 @@ interface PendingPut {
 }
 
 interface Added extends PendingPut {
-  /** Bytes reserved for the block: its length minus that of the damaged copy it replaces. */
+  /** Bytes reserved for the block: its length, minus the length of any damaged copy that it replaces. */
   readonly growth: number
 }
 
@@ -47,7 +48,7 @@ export class SmallBlocks {
 
   async get (key: string): Promise<Uint8Array | undefined> {
     const bytes = await this.#store.get(prefix + key)
-    // LevelDB returns a Buffer, but the core expects a plain Uint8Array.
+    // Convert the Buffer that LevelDB returns to a plain Uint8Array, which callers expect.
     return bytes === undefined ? undefined : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   }
 
@@ -84,7 +85,10 @@ export class SmallBlocks {
     this.#writing = undefined
   }
 
-  /** Returns the blocks that are new or replace a damaged copy, each once, if there is space for them. */
+  /**
+   * Reserves space for each distinct block that is new or replaces a damaged copy, and returns these blocks. Rejects
+   * the `put` of a block that does not fit.
+   */
   async #reserveAll (group: readonly PendingPut[]): Promise<readonly Added[]> {
     const stored = await this.#store.getMany(group.map(({ key }) => prefix + key))
     const added = new Map<string, Added>()

@@ -1,4 +1,7 @@
-/** The payer's files: `rewards.json` holds the terms, and `rewards/<epoch>/` holds the payout files of an epoch. */
+/**
+ * Files of the payer, the peer that calculates rewards. `rewards.json` holds the reward terms, and `rewards/<epoch>/`
+ * holds the payout files of one reward period (epoch).
+ */
 import { mkdir, rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import { decodeText, parseJsonText } from '../../src/input/text.ts'

@@ -1,4 +1,7 @@
-/** Adds content: imports UnixFS (or a CAR), streams the blocks to all allocations, and then pins the root. */
+/**
+ * Adds content: imports files as UnixFS (or reads a CAR), streams the blocks to all allocated peers, and then pins the
+ * root.
+ */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../component.ts'
@@ -12,15 +15,21 @@ export interface Delivery {
 }
 
 export interface AddedPinOptions extends AbortOptions {
-  /** Result of sending the blocks to the allocations. Omitted if no blocks were sent. */
+  /** Result of sending the blocks to the allocated peers. Undefined if no blocks were sent. */
   readonly delivery?: Delivery | undefined
   /** Called with the pin once it is committed, even if too few peers have the blocks. */
   readonly onCommitted?: ((pin: Pin) => void) | undefined
 }
 
-/** One entry of an add. Entries arrive depth first, and directories may be implied by paths. */
+/**
+ * A file, directory or symbolic link to add. Entries arrive in depth-first order. A directory needs no entry of its own
+ * if it appears in the path of another entry.
+ */
 export type AddEntry =
-  /** `whole` is the same content as a single buffer, set if all of it is already in memory. */
+  /**
+   * `whole` holds the same bytes as `content` in a single buffer. It is set only if the entire file is already in
+   * memory.
+   */
   | {
     readonly kind: 'file',
     readonly path: string,
@@ -31,7 +40,8 @@ export type AddEntry =
   | { readonly kind: 'symlink', readonly path: string, readonly target: string }
 
 /**
- * Entries of an add, iterated one by one or in batches as they arrived. Batches make thousands of small files cheap.
+ * The entries to add. Iterate over them one by one, or use `groups` to get them in batches, which is faster for
+ * thousands of small files.
  */
 export interface AddEntries extends AsyncIterable<AddEntry> {
   readonly groups?: (() => AsyncIterable<readonly AddEntry[]>) | undefined
@@ -40,11 +50,15 @@ export interface AddEntries extends AsyncIterable<AddEntry> {
 export interface AddOptions extends AbortOptions {
   readonly pin: PinOptions
   /**
-   * Receives each result instead of the iterator. The add waits for the returned promise.
+   * If set, results are passed to this callback and the iterator does not yield them. The add operation waits for the
+   * returned promise.
    * @default results are yielded
    */
   readonly onAdded?: ((added: Added) => Promise<void> | undefined) | undefined
-  /** Called with the CIDs that are about to be pinned, before any of them is. Throwing fails the add. */
+  /**
+   * Called with the CIDs that are about to be pinned, before the first pin is made. If it throws, the add operation
+   * fails.
+   */
   readonly beforePins?: ((cids: readonly CID[]) => void) | undefined
   /** @default 'unixfs' */
   readonly format?: 'unixfs' | 'car' | undefined
@@ -78,8 +92,9 @@ export interface AddOptions extends AbortOptions {
 }
 
 /**
- * A progress update (no `cid`; bytes of the file read so far) or a finished node. The last result is the root. With
- * several roots it is the last root, and with `shard` it is the cluster DAG.
+ * One result of an add operation: either a finished node, or a progress update, which has no `cid`. The final result is
+ * the root of the content (the last root, if there are several). With `shard`, the final result is the cluster DAG, the
+ * node that links all shards.
  */
 export interface Added {
   readonly name: string

@@ -53,7 +53,8 @@ class ByteReader {
   }
 
   /**
-   * Skips the trailing zeros that some programs pad a CAR with. Throws on any other trailing data, which would be lost.
+   * Skips the trailing zeros that some programs add to a CAR as padding. Throws if there is any other trailing data,
+   * because it would be silently lost.
    */
   async skipPadding (): Promise<void> {
     do {

@@ -10,15 +10,15 @@ import type { AddOptions } from './adder.ts'
 /** Returns the CID of a dag-pb or raw block, synchronously if the platform can hash synchronously. */
 export type CidMaker = (code: typeof dagPb.code | typeof raw.code, bytes: Uint8Array) => CID | Promise<CID>
 
-/** Hash functions that the Go implementation recognizes, but whose blocks kubo rejects. */
+/** Matches the names of hash functions that the Go implementation recognizes but kubo does not accept for blocks. */
 const refusedHash =
   /^(?:identity|shake-128|keccak-(?:224|384)|blake2[bs]-\d{1,3}|murmur3-x64-64|md5|x11|poseidon-bls12_381-a2-fc1|sha2-256-trunc254-padded)$/
 
 const sha256Code = 0x12
 const digestSize = 32
 /**
- * Size of the buffer shared by many CIDs. multiformats reads each array's `buffer`, which V8 allocates lazily and
- * slowly for small arrays.
+ * Size in bytes of a buffer that many CIDs share. Sharing is faster than one array per CID: multiformats reads each
+ * array's `buffer` property, and V8 is slow to allocate that buffer for a small array.
  */
 const poolSize = 8192
 

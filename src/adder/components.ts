@@ -12,14 +12,14 @@ export interface AdderComponents {
   /** Returns the peers to send the blocks to: the allocations, or every live peer. */
   readonly allocate: (options: PinOptions) => readonly PeerId[] | Promise<readonly PeerId[]>
   /**
-   * Commits a pin whose allocations are set. Rejects with FewerCopiesError if too few of them have the blocks; the pin
-   * is still committed in that case.
+   * Commits a pin whose allocations are already set. If too few of the allocated peers have the blocks, commits the pin
+   * anyway and rejects with FewerCopiesError.
    */
   readonly pin: (pin: Pin, options?: AddedPinOptions) => Promise<unknown>
   readonly isPinned: (cid: CID, options?: AbortOptions) => Promise<boolean>
   /**
-   * Unpins a shard or cluster DAG of an aborted add. The argument is both a `Pin` and its `CID`, so an implementation
-   * can take either type.
+   * Unpins a shard, or the cluster DAG that links the shards, after an add operation is aborted. The argument is both a
+   * `Pin` and a `CID`, so an implementation can declare either type.
    */
   readonly unpinPart: (part: CID & Pin) => Promise<void>
   readonly logger: ComponentLogger

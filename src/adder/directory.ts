@@ -22,7 +22,7 @@ export interface Linked {
 export type PutBlock = (block: Block, size?: number) => Promise<void> | undefined
 
 const shardingSize = 256 * 1024
-/** The Go implementation uses the first 64 of the 128 hash bits, eight per level. */
+/** Maximum depth of a HAMT. The Go implementation uses the first 64 of the 128 hash bits, eight bits per level. */
 const maxLevels = 8
 const levelSize = 256
 const prefixes = Array.from(
@@ -32,7 +32,10 @@ const prefixes = Array.from(
 
 /** UnixFS data of a flat directory, which holds only the type. */
 const plain = Uint8Array.of(0x08, 1)
-/** UnixFS data of a HAMT node: its type, a bit for each slot in use, murmur3 (0x22), and the number of slots. */
+/**
+ * Returns the UnixFS data of a HAMT node: the node type, a bitmap of the used slots, the hash function (murmur3, 0x22),
+ * and the number of slots.
+ */
 const sharded = (bits: Uint8Array): Uint8Array =>
   Uint8Array.of(0x08, 5, 0x12, bits.length, ...bits, 0x28, 0x22, 0x30, 0x80, 0x02)
 

@@ -1,7 +1,7 @@
 /**
- * Links the leaves of a file as the Go implementation does. Nodes are also created in the same order, each right after
- * its last child, because the order determines which blocks a shard holds. The importer's own layouts create the same
- * nodes, but level by level.
+ * Links the leaves of a file into a tree as the Go implementation does. Each node is created right after its last
+ * child, also as in Go, because the order determines which blocks a shard holds. The layouts of ipfs-unixfs-importer
+ * are not used, because they create the same nodes level by level.
  */
 import { UnixFS } from 'ipfs-unixfs'
 import type { InProgressImportResult } from 'ipfs-unixfs-importer'
@@ -44,7 +44,7 @@ export const balanced = (maxLinks = defaultLinks): FileLayout => async (source, 
   }
 }
 
-/** Pulls leaves lazily, because pulling a leaf also stores it. */
+/** Reads leaves from the source only on demand, because reading a leaf also stores its block. */
 class Leaves {
   readonly #source: AsyncIterator<InProgressImportResult>
   #next: InProgressImportResult | undefined

@@ -1,7 +1,8 @@
 /**
- * Reproduces the unreferenced directory nodes that the Go adder creates as a side effect: the empty directory, created
- * when the first directory is needed, and a wrapper for each top-level file, which names the file by its CID. The Go
- * implementation includes them in shards, so they are required to produce identical shards.
+ * Reproduces two kinds of unreferenced directory node that the Go adder creates as a side effect. One is the empty
+ * directory, created when the first directory is needed. The other is a wrapper directory for each top-level file, in
+ * which the file is named by its CID. The Go implementation includes these nodes in shards, so identical shards require
+ * them.
  */
 import type { AddOptions } from './adder.ts'
 import type { CidMaker } from './cid-maker.ts'

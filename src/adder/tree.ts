@@ -72,8 +72,9 @@ export class DirectoryTree {
   }
 
   /**
-   * Stores the tree if it changed since the last call, in name order with children before their parent. With `name`,
-   * stores that top-level folder; otherwise stores the root, whose path is empty.
+   * Stores the directories in name order, children before their parent. Does nothing if the tree has not changed since
+   * the last call. If `name` is given, stores only that top-level directory. Without `name`, stores the root directory,
+   * whose path is empty.
    */
   async *put (put: PutBlock, cidOf: CidMaker, name?: string): AsyncGenerator<PutFolder> {
     if (!this.#isChanged) return

@@ -98,7 +98,7 @@ export class UnixFsImport {
   add (entry: AddEntry): Promise<void> | undefined {
     if (entry.kind !== 'file' || entry.whole === undefined || !this.#isSmall(entry.whole)) return this.#add(entry)
     const segments = segmentsOf(entry.path)
-    // A new top-level entry may complete a folder, which needs the slow path.
+    // Use the slow path for a new top-level entry, because the previous top-level folder may have to be stored first.
     if (segments.length === 0 || segments[0] !== this.#top && this.#options.wrapWithDirectory !== true) {
       return this.#add(entry)
     }
@@ -126,7 +126,8 @@ export class UnixFsImport {
     const segments = segmentsOf(entry.path)
     const top = segments[0] ?? ''
     if (top !== this.#top && this.#top !== undefined && !wrapWithDirectory) {
-      // Unpinning one of several roots would remove the shards of all of them.
+      // A sharded add allows only one root, because unpinning one of several roots would remove the shards of all
+      // roots.
       if (shard) {
         throw new DecodeError('several files or folders in shards need a directory around them: wrap-with-directory')
       }
@@ -140,7 +141,7 @@ export class UnixFsImport {
     }
     const imported = await this.#import(entry, segments)
     await this.#mfs?.after(segments, imported)
-    // An unnamed file (stdin) is the only entry of its add. In a wrapper directory it is named by its CID.
+    // A file without a name (from stdin) is always the only entry. Use its CID as its name in a wrapper directory.
     this.#place(segments.length > 0 ? segments : [imported.cid.toString()], imported)
     await this.#emit({ name: displayName(segments), ...imported })
   }

@@ -35,7 +35,7 @@ const linkDecoders = new Map<number, (bytes: Uint8Array) => readonly CID[]>([
   [0x85, dagJoseLinks],
   [gitRawCode, gitLinks]
 ])
-/** raw, json, cbor and libp2p-key. */
+/** Codecs whose blocks never contain links: raw, json, cbor and libp2p-key. */
 const codecsWithoutLinks: ReadonlySet<number> = new Set([raw.code, 0x0200, 0x51, 0x72])
 
 /** Returns true if the codec has links that `linksOf` can decode. */
@@ -57,14 +57,14 @@ export function linksOf (cid: CID, bytes: Uint8Array): readonly CID[] {
 }
 
 /**
- * dag-jose is dag-cbor in which the payload of a signature (JWS) may be a binary CID. The `dag-jose` package would add
- * second copies of dag-cbor and multiformats.
+ * Returns the links of a dag-jose block. dag-jose is dag-cbor in which the payload of a signature (JWS) may be a binary
+ * CID. The `dag-jose` package is not used, because it would add second copies of dag-cbor and multiformats.
  */
 function dagJoseLinks (bytes: Uint8Array): CID[] {
   const value = dagCbor.decode<{ readonly payload?: unknown, readonly ciphertext?: unknown }>(bytes)
   const links = cidsIn(value)
   if (value.payload instanceof Uint8Array) {
-    // A JWS may also sign a JSON object, which kubo does not follow.
+    // The payload of a JWS may also be a JSON object. Skip it, because kubo does not follow links in it.
     if (value.payload[0] !== '{'.charCodeAt(0)) links.unshift(CID.decode(value.payload))
   } else if (!(value.ciphertext instanceof Uint8Array)) throw new Error('neither a JWS nor a JWE')
   return links
@@ -83,8 +83,8 @@ const dataKey = 0x0a
 export const hasPbLinks = ({ cid, bytes }: Block): boolean => cid.code === dagPb.code && bytes[0] !== dataKey
 
 /**
- * Pushes a value's children with the first on top. Avoids spreading, because a block may have more children than the
- * argument limit.
+ * Pushes the children of `value` onto the stack so that the first child is on top. Does not use spread syntax, because
+ * the number of children may exceed the maximum number of function arguments.
  */
 function pushChildren (stack: unknown[], value: object): void {
   const children = Array.isArray(value) ? value as unknown[] : Object.values(value)
@@ -104,7 +104,7 @@ function cidsIn (root: unknown): CID[] {
   return found
 }
 
-/** dag-json writes a link as `{"/": "<cid>"}`. */
+/** Returns the links of a dag-json block, which are encoded as `{"/": "<cid>"}`. */
 function dagJsonLinks (bytes: Uint8Array): CID[] {
   const found: CID[] = []
   const stack: unknown[] = [JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes))]

@@ -6,8 +6,8 @@ import { maxBlockSize } from './block.ts'
 import type { RepoStat } from './ipfs.ts'
 
 /**
- * Lowers `storageMax` to what the disk can hold. `free` is undefined if the free space is unknown. Free space of less
- * than one block counts as zero.
+ * Lowers `storageMax` to the repository size plus the free disk space, if that sum is smaller. `free` is undefined if
+ * the free space is unknown. Free space below the maximum block size counts as zero.
  */
 export function withinDisk ({ repoSize, storageMax }: RepoStat, free: bigint | undefined): RepoStat {
   if (free === undefined) return { repoSize, storageMax }

@@ -3,7 +3,9 @@ import type { CID } from 'multiformats/cid'
 import { errorText } from '../component.ts'
 import { unsupportedCodecName } from './codec-names.ts'
 
-/** No new block arrived within `pin_timeout`. The message starts like that of the Go implementation. */
+/**
+ * No new block arrived within `pin_timeout`. The error message begins with the same words as in the Go implementation.
+ */
 export class PinTimeoutError extends Error {
   override name = 'PinTimeoutError'
   /** @param timeout in milliseconds */

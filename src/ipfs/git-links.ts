@@ -12,7 +12,10 @@ function linkTo (digest: Uint8Array): CID {
   return CID.createV1(gitRawCode, create(sha1Code, digest))
 }
 
-/** An entry is `<mode> <name>\0<ID>`. Like kubo, this includes the commits of submodules. */
+/**
+ * Returns the links of a git tree, whose entries have the form `<mode> <name>\0<ID>`. As in kubo, the commits of
+ * submodules are included.
+ */
 function treeLinks (body: Uint8Array): CID[] {
   const links: CID[] = []
   for (let start = 0; start < body.length;) {
@@ -24,7 +27,10 @@ function treeLinks (body: Uint8Array): CID[] {
   return links
 }
 
-/** Headers end at the first empty line. Continuation lines, as in signatures, start with a space. */
+/**
+ * Returns the links in the header lines that match `header`. Headers end at the first empty line. Continuation lines,
+ * as used in signatures, start with a space.
+ */
 function headerLinks (body: Uint8Array, header: RegExp): CID[] {
   const links: CID[] = []
   for (const line of new TextDecoder().decode(body).split(/\r?\n/)) {

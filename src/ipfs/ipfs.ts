@@ -50,7 +50,11 @@ export interface PinProgressOptions extends AbortOptions {
 export interface GcOptions extends AbortOptions {
   /** Keep recently stored blocks, if the connector tracks them. Used for automatic collections. @default false */
   keepRecent?: boolean | undefined
-  /** Collect at once, even if that deletes blocks of adds in progress. Only kubo needs to wait for them. @default false */
+  /**
+   * Start collecting immediately, even if that deletes blocks of add operations in progress. Only the kubo connector
+   * would wait for these operations.
+   * @default false
+   */
   force?: boolean | undefined
 }
 
@@ -68,22 +72,23 @@ export interface IpfsConnector extends Startable {
    */
   pin: (pin: Pin, options?: PinProgressOptions) => Promise<void>
   /**
-   * Pins several CIDs recursively in one call. All their content must be stored locally; otherwise the call fails
-   * quickly, possibly after pinning some of them. If omitted, each CID is pinned separately.
+   * Pins several CIDs recursively in one call. If any of their content is not stored locally, the call fails quickly,
+   * possibly after pinning some of the CIDs. This method is optional: without it, each CID is pinned separately.
    */
   pinLocal?: ((cids: readonly CID[], options?: AbortOptions) => Promise<void>) | undefined
   /** Unpins a CID. Succeeds if it is not pinned. */
   unpin: (cid: CID, options?: AbortOptions) => Promise<void>
   /**
-   * Returns false only if the CID is certainly not pinned locally. Synchronous, so that millions of pins allocated to
-   * other peers cost nothing. If omitted, any CID may be pinned.
+   * Returns false only if the CID is certainly not pinned locally. It is synchronous, so that millions of pins
+   * allocated to other peers can be skipped cheaply. This method is optional: without it, callers assume that any CID
+   * may be pinned.
    */
   mayHold?: (cid: CID) => boolean
   /** Returns the status of a pin, queried in the pin's own mode. */
   pinStatus: (pin: Pin, options?: AbortOptions) => Promise<IpfsPinStatus>
   /**
    * Returns true only if every block of the pin is present. Fetches nothing and does not verify hashes. `onBytes`
-   * receives the number of bytes read since its last call. Implementations may omit it.
+   * receives the number of bytes read since its last call. This method is optional.
    */
   isWhole?:
     | ((pin: Pin, options: AbortOptions & { readonly onBytes: (bytes: number) => void }) => Promise<boolean>)
@@ -91,7 +96,8 @@ export interface IpfsConnector extends Startable {
   /** All recursive and direct pins. */
   pins: (options?: AbortOptions) => AsyncIterable<{ readonly cid: CID, readonly status: IpfsPinStatus }>
   /**
-   * Like `pins`, but yields batches keyed by `cidKey`, which scales to millions of pins. If omitted, `pins` is used.
+   * Like `pins`, but yields batches keyed by `cidKey`, which scales to millions of pins. This method is optional:
+   * without it, `pins` is used.
    */
   pinnedKeys?:
     | ((options?: AbortOptions) => AsyncIterable<ReadonlyArray<readonly [key: string, status: IpfsPinStatus]>>)
@@ -99,15 +105,17 @@ export interface IpfsConnector extends Startable {
   repoStat: (options?: AbortOptions) => Promise<RepoStat>
   repoGc: (options?: GcOptions) => AsyncIterable<RepoGcKey>
   /**
-   * Sets the source of the roots that are waiting to be pinned. `repoGc` keeps those that are stored completely,
-   * because they may have been added on this peer. If omitted, only pins protect content.
+   * Sets a function that returns the roots waiting to be pinned. `repoGc` keeps such a root if its DAG is stored
+   * completely, because the content may have been added on this peer. This method is optional: without it, only pins
+   * protect content.
    */
   awaits?: ((roots: () => Iterable<CID>) => void) | undefined
   swarmConnect: (addresses: readonly Multiaddr[], options?: AbortOptions) => Promise<void>
   swarmPeers: (options?: AbortOptions) => Promise<readonly PeerId[]>
   /**
-   * Allows exactly these nodes to fetch local content, and keeps connections to them. Calling it again with the same
-   * nodes reopens lost connections. Omitted if other nodes can find the content on their own.
+   * Allows exactly these IPFS nodes to fetch local content, and keeps connections to them. Calling it again with the
+   * same nodes reopens lost connections. This method is optional: it is not needed if other nodes can find the content
+   * on their own.
    */
   feed?: ((nodes: readonly IpfsId[]) => void) | undefined
   /** Resolves an /ipfs/, /ipns/ or /ipld/ path to a CID. */
@@ -115,13 +123,14 @@ export interface IpfsConnector extends Startable {
   /** Stores blocks as they come, with backpressure; yields each CID once it is stored. */
   blockPutStream: (blocks: AsyncIterable<Block>, options?: BlockPutOptions) => AsyncIterable<CID>
   /**
-   * Overwrites corrupt blocks with these intact copies. May delete other corrupt blocks. Omitted if the node drops
-   * corrupt blocks on read.
+   * Overwrites corrupt blocks with the given intact copies. May delete other corrupt blocks. This method is optional: a
+   * node that deletes corrupt blocks when it reads them does not need it.
    */
   replaceBlocks?: ((blocks: readonly Block[], options?: AbortOptions) => Promise<void>) | undefined
   /**
-   * Records that `block` is corrupt or missing, so that `pin` rejects for `root` until its content is intact. Without a
-   * block, removes the record. Omitted if the node tracks damage itself.
+   * Records that `block` is corrupt or missing, so that `pin` rejects for `root` until its content is intact. If
+   * `block` is undefined, removes the record. This method is optional: a node that tracks damage itself does not need
+   * it.
    */
   markDamaged?: ((root: CID, block: CID | undefined) => void) | undefined
   /**

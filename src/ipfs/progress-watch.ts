@@ -4,8 +4,8 @@ import { longestTimer } from '../component.ts'
 import { PinTimeoutError } from './errors.ts'
 
 /**
- * Maximum number of timeout extensions while a block's bytes keep arriving. This tolerates slow connections, but keeps
- * a trickle from holding up a pin forever.
+ * Maximum number of times the timeout is extended while a block's bytes keep arriving. Extensions tolerate slow
+ * connections, and the limit prevents a very slow sender from blocking a pin forever.
  */
 const maxExtensions = 8
 

@@ -3,7 +3,10 @@ import { keccak_256 as keccak } from '@noble/hashes/sha3.js'
 import { toHex } from 'multiformats/bytes'
 import { RewardsError } from './errors.ts'
 
-/** Allows only addresses that need no quoting in CSV and that spreadsheets do not interpret as formulas. */
+/**
+ * Matches a payout address of the form `scheme:address`. It allows only addresses that need no quoting in CSV and that
+ * spreadsheets do not interpret as formulas.
+ */
 export const addressPattern = /^[a-z][a-z\d-]{0,19}:[\w@.+:/-]{1,120}$/
 
 /**

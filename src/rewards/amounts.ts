@@ -1,4 +1,7 @@
-/** Amounts are integer millionths of the unit that a community pays in. */
+/**
+ * Parses, formats and divides reward amounts. An amount is an integer number of millionths of the payout unit, such as
+ * EUR.
+ */
 import { RewardsError } from './errors.ts'
 
 export const micro = 1_000_000n
@@ -21,7 +24,10 @@ export const sum = (values: Iterable<bigint>): bigint => [...values].reduce((tot
 export const ascending = <T extends string | bigint>(one: T, other: T): number =>
   Number(one > other) - Number(one < other)
 
-/** Divides `total` by weight. Leftover units go to the largest remainders, with ties broken by name. */
+/**
+ * Splits `total` into integer shares proportional to `weights`. Units left over from rounding go to the shares with the
+ * largest remainders, with ties broken by name.
+ */
 export function apportion (total: bigint, weights: ReadonlyMap<string, bigint>): ReadonlyMap<string, bigint> {
   const all = sum(weights.values())
   if (all === 0n) return weights

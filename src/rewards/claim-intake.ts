@@ -1,6 +1,6 @@
 /**
- * Peer owners cannot write to the ledger. They submit their records to the payer or an auditor, which validates them
- * here.
+ * Accepts records from peers that cannot write to the rewards ledger. Such peers submit their records to the payer or
+ * an auditor, which validates them and writes them to the ledger.
  */
 import { Mutex } from '../async/mutex.ts'
 import { within } from '../async/signals.ts'
@@ -18,8 +18,8 @@ import type { Policy } from './policy.ts'
 import { adapters } from './settle/payout.ts'
 
 /**
- * Maximum number of new claims and vouches that one ledger writer accepts per day. Identities are free to create, and
- * records are never deleted.
+ * Maximum number of new claims (requests to be paid) and vouches (confirmations of a shared owner) that one ledger
+ * writer accepts per day. The limit is needed because identities are free to create and records are never deleted.
  */
 export const claimsPerDay = 500
 

@@ -1,4 +1,7 @@
-/** Finalizes past epochs: writes the Day and Close records, the signatures, and the payer's files. */
+/**
+ * Finalizes past epochs (reward periods). Writes the auditors' summaries (Day records), the payer's result (Close
+ * record), the auditors' signatures and the payout files.
+ */
 import { timeSince } from '../component.ts'
 import type { Auditor } from './audit/auditor.ts'
 import { checkCloses, writeDay } from './audit/sign-off.ts'
@@ -22,7 +25,10 @@ export interface EpochEndComponents extends RewardsContext {
   readonly files: PayerFiles
 }
 
-/** Delay after startup, in ms, to receive the records that other peers wrote while this peer was offline. */
+/**
+ * Delay in ms between startup and finalizing any epoch. It gives this peer time to receive the records that other peers
+ * wrote while it was offline.
+ */
 const catchUpTime = 120_000
 
 export class EpochEnds {

@@ -91,8 +91,8 @@ export class Ledger implements Startable {
   }
 
   /**
-   * The peers that may write: the payer, and the current, future and previous epoch's auditors. The last still have to
-   * close their epoch.
+   * The peers that may write to the ledger: the payer, and the auditors of the previous, current and future epochs. The
+   * previous epoch's auditors are included because they still have to finalize that epoch.
    */
   get writers (): readonly string[] {
     const { community: { payer }, clock } = this.#components

@@ -1,4 +1,7 @@
-/** The payer's operations: setting the terms, admitting peers and closing epochs. */
+/**
+ * Operations of the payer, the peer that manages rewards: setting the terms, admitting peers and closing epochs (reward
+ * periods).
+ */
 import { readAddress } from './address.ts'
 import type { RewardsContext } from './context.ts'
 import { RewardsError } from './errors.ts'
@@ -71,7 +74,8 @@ export async function admit (
   const siblings = [...admitted.values()].flatMap(({ body }) =>
     body.operator === operator && body.peer !== peer ? body.peer : []
   )
-  // Without a vouch, a stranger could use another owner's address, displace that owner's peer and fail its audits.
+  // If the address already belongs to an admitted peer, require that peer's confirmation (a vouch). A stranger could
+  // otherwise use the address, displace the owner's peer and fail audits in its place.
   const isVouched = (await ledger.list('vouch', peer)).some(({ signer, body }) =>
     siblings.includes(signer) && body.operator === operator
   )
@@ -89,8 +93,8 @@ export async function admit (
 }
 
 /**
- * Closes an epoch when it is due. Closes it a second time if the first Close has too few signatures and a Day arrived
- * late.
+ * Writes the result of an epoch (a Close record) when it is due. Writes a second Close record if the first has too few
+ * signatures and an auditor's summary (Day record) arrived late.
  */
 export async function closeEpoch ({ ledger, community, clock, log }: RewardsContext, epoch: number): Promise<void> {
   const roster = await ledger.roster()

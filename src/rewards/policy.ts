@@ -1,4 +1,4 @@
-/** The terms that the payer sets, and the epoch calendar derived from them. */
+/** The reward terms that the payer sets, and the schedule of epochs (reward periods) derived from them. */
 import { base64 } from 'multiformats/bases/base64'
 import type { CID } from 'multiformats/cid'
 import * as v from 'valibot'
@@ -95,6 +95,6 @@ export const epochAt = ({ start, slots, slotSeconds }: Calendar, time: number): 
 export const beginOf = ({ start, slots, slotSeconds }: Calendar, epoch: number, slot = 0): number =>
   start + (epoch * slots + slot) * slotSeconds * 1000
 
-/** Returns the last 30 finished epochs, oldest first. Only these are still processed and listed. */
+/** Returns the last 30 finished epochs, oldest first. Older epochs are no longer processed or listed. */
 export const recentEpochs = (calendar: Calendar, time: number): readonly number[] =>
   Array.from({ length: 30 }, (_, place) => epochAt(calendar, time) - 30 + place).filter((epoch) => epoch >= 0)

@@ -41,7 +41,9 @@ export const auditSchema = v.object({
 
 const methods = {
   NotHeld: [v.null(), listOf(cidText, cidsInFrame)],
-  /** Submits a claim, a vouch or a Merkle tree root. */
+  /**
+   * Submits a signed record: a claim for rewards, a vouch for another peer of the same owner, or a Merkle tree root.
+   */
   PutClaim: [bytesOf(2048), v.null()],
   Audits: [v.object({ peer: peerText, epoch: whole() }), listOf(auditSchema, 1440)],
   AuditMe: [v.null(), auditSchema],

@@ -191,7 +191,8 @@ export class Rewards implements Startable {
   }
 
   /**
-   * Dials the ledger writers, because an auditor cannot dial a peer behind NAT, and Go peers do not relay the ledger.
+   * Dials the payer and the auditors. This peer must connect to them itself, because an auditor cannot dial a peer
+   * behind NAT, and Go peers do not relay the ledger.
    */
   async #reachWriters (): Promise<void> {
     const { self, community: { payer }, ledger, transport, clock } = this.context

@@ -14,7 +14,10 @@ export const listOf = <T extends v.GenericSchema>(item: T, max: number) =>
 export const bytesOf = (max: number) =>
   v.custom<Uint8Array>((value) => value instanceof Uint8Array && value.length <= max, `must be up to ${max} bytes`)
 
-/** A peer ID, checked only by pattern: a Day record has thousands, and an invalid one is never looked up. */
+/**
+ * Matches a peer ID by pattern, without decoding it. An auditor's epoch summary contains thousands of IDs, and an
+ * invalid ID is never looked up.
+ */
 export const peerText = v.pipe(
   v.string(),
   v.regex(/^(?:12D3KooW[^\W_]{44}|16Uiu2HA[^\W_]{45}|Qm[^\W_]{44})$/, 'must be a whole peer ID')
@@ -22,7 +25,7 @@ export const peerText = v.pipe(
 export const cidText = v.pipe(v.string(), v.regex(/^[^\W_]{8,200}$/, 'must be a CID'))
 export const link = v.custom<CID>((value) => value instanceof CID, 'must be a link')
 export const hashText = v.pipe(v.string(), v.regex(/^[\da-f]{64}$/))
-/** Text from another peer. Control characters are rejected, because it is printed to terminals. */
+/** Schema for text from another peer. Control characters are rejected, because the text is printed to terminals. */
 export const sentence = v.pipe(v.string(), v.maxLength(500), v.regex(/^\P{Cc}*$/u))
 export const asSentence = (error: unknown): string =>
   errorText(error).replaceAll(/\p{Cc}/gu, ' ').slice(0, 500).toWellFormed()

@@ -2,10 +2,12 @@
 import { amountText } from './amounts.ts'
 
 /**
+ * The state of a closed epoch (reward period):
+ *
  * - `agreed`: recomputed locally, with enough signatures. The epoch may be paid.
  * - `unsigned`: recomputed locally, but with too few signatures.
  * - `incomplete`: some records are missing locally.
- * - `wrong`: the Close does not match its records.
+ * - `wrong`: the payer's result (Close record) does not match the records that it references.
  */
 export type EpochState = 'agreed' | 'unsigned' | 'incomplete' | 'wrong'
 
@@ -16,7 +18,7 @@ export type AuditJson = {
   readonly auditor: string,
   readonly at: number,
   readonly verdict: typeof verdicts[number],
-  /** The peer's paid bytes at the time of the audit. */
+  /** The number of bytes that the peer was being paid to store at the time of the audit. */
   readonly bytes: number,
   readonly question: string,
   readonly reason: string
@@ -51,7 +53,10 @@ export type TermsJson = {
 export type OwnerJson = {
   readonly peer: string,
   readonly name: string,
-  /** The admitted payout address. `claimed` is an address awaiting admission. Each is empty if there is none. */
+  /**
+   * `operator` is the payout address that the payer has admitted, and `claimed` is an address awaiting admission. Each
+   * is an empty string if there is no such address.
+   */
   readonly operator: string,
   readonly claimed: string,
   readonly standing: string

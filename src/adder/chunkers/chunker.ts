@@ -31,7 +31,8 @@ function sized (text: string): Chunker {
 }
 
 /**
- * Parses rabin parameters. Given only an average, Go uses a third of it as the minimum and 1.5 times it as the maximum.
+ * Parses the parameters of the rabin chunker. If only the average size is given, the minimum is a third of the average
+ * and the maximum is 1.5 times the average, as in the Go implementation.
  */
 function parseRabin (parts: readonly string[]): Chunker {
   const numbers = parts.map((part) => parseSize(part.split(':').at(-1) ?? ''))

@@ -16,7 +16,7 @@ export interface RabinSizes {
   readonly max: number
 }
 
-/** Remainder of a polynomial over GF(2). */
+/** Returns `value` modulo the Rabin polynomial, treating both as polynomials over GF(2). */
 function remainder (value: bigint): bigint {
   let rest = value
   for (let bits = rest.toString(2).length - 1; rest !== 0n && bits >= degree; bits = rest.toString(2).length - 1) {
@@ -25,7 +25,7 @@ function remainder (value: bigint): bigint {
   return rest
 }
 
-/** 64-bit values split into 32-bit halves, because the digest has up to 61 bits. */
+/** A lookup table of 64-bit values, stored as 32-bit halves because the digest has up to 61 bits. */
 interface Table {
   readonly high: Uint32Array
   readonly low: Uint32Array

@@ -77,8 +77,8 @@ export class BlockStreamer {
   }
 
   /**
-   * Queues a block for every working destination. If any buffer is full, returns a promise that resolves when all have
-   * space again. `size` is the cumulative size, if known.
+   * Queues a block for every destination that has not failed. If any buffer is full, returns a promise that resolves
+   * when all buffers have space again. `size` is the cumulative size of the block and its descendants, if known.
    */
   put (block: Block, size?: number): Promise<void> | undefined {
     const node: NodeWithMeta = { ...block, cumulativeSize: size === undefined ? linkedSize(block) : BigInt(size) }
@@ -105,8 +105,8 @@ export class BlockStreamer {
   }
 
   /**
-   * Drops stalled destinations until the signal aborts. A slow destination is kept as long as it accepts any block,
-   * because several blocks may be queued for it.
+   * Drops stalled destinations until the signal aborts. A destination is stalled only if it accepts no block at all
+   * within the timeout, because a slow destination may have several blocks queued.
    */
   async #dropStalled (working: readonly Destination[], signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {

@@ -1,6 +1,6 @@
 /**
- * Sink for a sharded add. Each shard has its own allocations and pin. A cluster DAG links the shards, and the root's
- * meta pin references it.
+ * Block sink for a sharded add operation. Each shard has its own allocations and pin. A node called the cluster DAG
+ * links all shards. The content root gets a meta pin, which references the cluster DAG.
  */
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
@@ -31,7 +31,7 @@ interface Shard extends OpenStream {
   size: number
 }
 
-/** A shard, cluster DAG or root that was first pinned by an unfinished add. */
+/** A shard, cluster DAG or root that was not pinned until a still unfinished add operation pinned it. */
 interface PendingPart {
   /** Number of unfinished adds that have pinned this part. */
   adds: number
@@ -40,9 +40,9 @@ interface PendingPart {
 }
 
 /**
- * The parts pinned by this peer's unfinished adds, by CID. Several adds may pin the same shard, as when a client
- * retries while its first connection still appears open. The last add to abort unpins the part, unless one of them
- * finished.
+ * The parts pinned by this peer's unfinished add operations, by CID. Several operations may pin the same shard, for
+ * example when a client retries while its first connection still appears open. A part is unpinned only when all
+ * operations that pinned it have aborted.
  */
 export type PendingParts = Map<string, PendingPart>
 
@@ -168,7 +168,7 @@ export class ShardSink implements BlockSink {
     if (this.#copiesError !== undefined) throw this.#copiesError
   }
 
-  /** Commits a pin. An under-replicated shard is reported only after everything is pinned. */
+  /** Commits a pin. If too few peers have a shard, the error is saved and thrown after everything is pinned. */
   async #commit (pin: Pin, delivery?: Delivery): Promise<void> {
     this.#signal.throwIfAborted()
     this.#options.beforePins?.([pin.cid])
@@ -190,7 +190,7 @@ export class ShardSink implements BlockSink {
       if (!(error instanceof Error && error.name === 'FewerCopiesError')) throw error
       this.#copiesError ??= error
     }
-    // A custom `pin` function does not have to call `onCommitted`.
+    // Record the pin here too, because a custom `pin` function may not call `onCommitted`.
     if (part !== undefined) part.pin ??= pin
   }
 

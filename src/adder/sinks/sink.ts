@@ -1,4 +1,4 @@
-/** The destination for the blocks of one add. */
+/** The destination for the blocks of one add operation. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { AddOptions } from '../adder.ts'
@@ -29,7 +29,7 @@ export const noSink: BlockSink = {
   abort: async () => {}
 }
 
-/** Open block streams and the allocations that they belong to. */
+/** Open block streams, together with the peers allocated to the blocks. */
 export interface OpenStream {
   readonly allocations: readonly PeerId[]
   readonly streamer: BlockStreamer
@@ -44,8 +44,8 @@ export function streamTo (
 }
 
 /**
- * Allocates peers and opens block streams to them. With `local`, streams only to this peer, which replaces the last
- * allocation.
+ * Allocates peers and opens block streams to them. With `local`, blocks are streamed only to this peer. Unless the user
+ * specified allocations, this peer then replaces the last allocated peer if it is not already allocated.
  */
 export async function openStream (
   components: AdderComponents,

@@ -93,7 +93,10 @@ function sizeOf (node: UnixFsNode): bigint {
   return node.kind === 'file' ? node.size : 0n
 }
 
-/** An entry whose block is unavailable or unreadable is listed as a file with the size that its link declares. */
+/**
+ * Returns the directory entry for a link. If the linked block is unavailable or unreadable, the entry is listed as a
+ * file with the size that the link declares.
+ */
 async function entryOf (link: FolderLink, blockGet: BlockGet, options: AbortOptions): Promise<DirectoryEntry> {
   if (link.cid.code === raw.code) return { ...link, kind: 'raw' }
   try {

@@ -23,8 +23,8 @@ interface Step {
 }
 
 /**
- * Walks depth first, so that the queue stays short. The first failure ends the walk. A block that `get` does not have
- * is skipped. `followsLinks` is false for blocks at the depth limit.
+ * Walks a DAG depth first, which keeps the queue short, and stops at the first failure. Skips a block if `get` returns
+ * undefined. The `followsLinks` argument of `get` is false for blocks at the depth limit.
  */
 export async function walkDag (
   root: CID,
@@ -43,10 +43,11 @@ export async function walkDag (
 
   const add = (cid: CID, depth: number): void => {
     const key = blockKey(cid)
-    // The same bytes have different links under different codecs.
+    // Include the codec in the key, because the same bytes have different links under different codecs.
     const node = `${cid.code}/${key}`
     const known = depths.get(node)
-    // A depth-limited walk revisits a block that it first reached at a greater depth.
+    // Skip a block that was already visited, unless the walk has a depth limit and now reaches the block at a smaller
+    // depth.
     if (known !== undefined && (maxDepth < 0 || known <= depth)) return
     depths.set(node, depth)
     onVisit?.(key)

@@ -1,4 +1,7 @@
-/** Reads a UnixFS file in order, with bounded read-ahead. (ipfs-unixfs-exporter reads the whole file ahead.) */
+/**
+ * Reads a UnixFS file in order, prefetching a limited number of blocks. ipfs-unixfs-exporter is not used, because it
+ * prefetches the whole file.
+ */
 import { abortWith } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
 import { DecodeError } from '../../errors.ts'

@@ -1,11 +1,17 @@
-/** Paths through blocks other than DAG-PB, such as dag-cbor and dag-json. Loaded on first use, as they are rare. */
+/**
+ * Resolves paths through blocks other than DAG-PB, such as dag-cbor and dag-json. Such paths are rare, so this module
+ * is loaded on first use.
+ */
 import { walkPath } from 'ipfs-unixfs-exporter'
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../component.ts'
 
 const absent = new Set(['NotFoundError', 'BadPathError', 'NoResolverError'])
 
-/** Returns the first link on a path out of a block with the remaining segments, or undefined if there is none. */
+/**
+ * Follows `segments` inside the block until they reach a link. Returns the link's target and the remaining segments, or
+ * undefined if the path reaches no link.
+ */
 export async function followIpldLink (
   cid: CID,
   segments: readonly string[],

@@ -56,7 +56,9 @@ async function findEntry (
   return undefined
 }
 
-/** Follows the first link on a path out of a block, and returns its target with the remaining segments. */
+/**
+ * Follows `segments` inside the block until they reach a link. Returns the link's target and the remaining segments.
+ */
 async function followLink (
   cid: CID,
   segments: readonly string[],

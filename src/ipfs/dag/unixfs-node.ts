@@ -60,7 +60,10 @@ function fieldValues<T> (message: Uint8Array, field: number, read: (reader: Bina
 const fields = { nodeLinks: 2, linkName: 2, unixFsMode: 7 } as const
 const readBytes = (reader: BinaryReader): Uint8Array => reader.bytes()
 
-/** Reads the names from the block again: `@ipld/dag-pb` replaces invalid UTF-8 and drops a leading U+FEFF. */
+/**
+ * Returns the node's links. Their names are read from the raw block, because `@ipld/dag-pb` replaces invalid UTF-8 and
+ * drops a leading U+FEFF.
+ */
 function linksIn (node: dagPb.PBNode, block: Uint8Array): readonly FolderLink[] {
   const names = fieldValues(block, fields.nodeLinks, readBytes).map((link) =>
     nameOfBytes(fieldValues(link, fields.linkName, readBytes)[0] ?? new Uint8Array())
@@ -68,7 +71,10 @@ function linksIn (node: dagPb.PBNode, block: Uint8Array): readonly FolderLink[] 
   return node.Links.map(({ Tsize = 0, Hash }, index) => ({ name: names[index] ?? '', cid: Hash, size: BigInt(Tsize) }))
 }
 
-/** Reads the mode from `data`, because `unixfs.mode` has a default. As in kubo, mode 0 means that none is stored. */
+/**
+ * Returns the mode and modification time. The mode is read from the raw `data`, because `unixfs.mode` returns a default
+ * when no mode is stored. As in kubo, mode 0 is treated as absent.
+ */
 function metadataOf (data: Uint8Array, { mtime }: UnixFS): FileMetadata {
   const mode = (fieldValues(data, fields.unixFsMode, (reader) => reader.uint32()).at(-1) ?? 0) & 0o7777
   const nanoseconds = mtime?.nsecs ?? 0

@@ -22,8 +22,8 @@ export interface BlockStorage {
    */
   put: (block: Block) => Promise<void>
   /**
-   * Resolves when all earlier puts are on disk and would survive a power loss. Absent if every `put` is already
-   * durable, or if durability is not possible.
+   * Resolves when all earlier puts are on disk and would survive a power loss. This method is optional: a storage does
+   * not need it if every `put` is already durable, or if it cannot provide durability.
    */
   readonly sync?: (() => Promise<void>) | undefined
   /** Deletes a block. Returns true if it existed. */
@@ -35,11 +35,13 @@ export interface BlockStorage {
   /** Storage limit in bytes. */
   readonly storageMax: bigint
   /**
-   * Returns the free disk space in bytes regardless of `storageMax`, or undefined if unknown. Implementations may omit
-   * it.
+   * Returns the free disk space in bytes regardless of `storageMax`, or undefined if unknown. This method is optional.
    */
   readonly diskFree?: (() => Promise<bigint | undefined>) | undefined
-  /** Sets the handler for damaged blocks that `get` finds. Absent if blocks cannot be damaged. */
+  /**
+   * Sets the handler for damaged blocks that `get` finds. This method is optional: a storage whose blocks cannot be
+   * damaged does not need it.
+   */
   readonly onDamage?: ((handler: DamageHandler) => void) | undefined
   close: () => Promise<void>
 }

@@ -1,9 +1,10 @@
 /**
- * Protects new blocks and the blocks of pins in progress from garbage collection, while letting both run concurrently.
+ * Protects new blocks, and the blocks of pins in progress, from garbage collection. This lets pinning and garbage
+ * collection run concurrently.
  */
 
 export interface Protection {
-  /** Marks a block as needed from now on. */
+  /** Protects a block from garbage collection until `done` is called. */
   readonly visited: (key: string) => void
   readonly done: () => void
 }

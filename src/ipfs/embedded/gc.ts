@@ -21,16 +21,17 @@ export interface GcComponents {
   /** Returns the roots that are waiting to be pinned. */
   readonly awaited: () => Iterable<CID>
   /**
-   * Fetches a lost block without storing it, because that could wait for the space that this collection frees. The
-   * repair of the pin stores it.
+   * Fetches a missing block of a pin without storing it. Storing could block until this garbage collection frees space.
+   * The block is stored later, when the pin is repaired.
    */
   readonly fetch: (cid: CID, options: AbortOptions) => Promise<Uint8Array>
   readonly markIncomplete: (cid: CID, reason: string) => Promise<void>
 }
 
 /**
- * Removes the blocks that no pin or upload needs. The set of needed blocks is in memory, at about 100 bytes each.
- * Throws UnreadablePinError, before anything is removed, if the links of a pinned block cannot be determined.
+ * Removes the blocks that no pin or upload needs. The keys of the needed blocks are held in memory, at about 100 bytes
+ * per block. Throws UnreadablePinError, before anything is removed, if the links of a pinned block cannot be
+ * determined.
  */
 export async function* collectGarbage (components: GcComponents, options: AbortOptions): AsyncGenerator<RepoGcKey> {
   const { storage, records, guard, uploads, awaited } = components

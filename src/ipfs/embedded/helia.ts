@@ -44,7 +44,7 @@ export interface HeliaComponents {
   readonly network: ContentNetwork
   readonly logger: ComponentLogger
   readonly clock?: Clock | undefined
-  /** Fetches blocks from cluster peers. Omitted if there are none to query. */
+  /** Fetches blocks from cluster peers. Optional: leave it unset if there are no peers to query. */
   readonly members?: MemberBlocks | undefined
   /** Counters to update. @default private counters that are not reported */
   readonly measures?: Measures | undefined
@@ -62,14 +62,20 @@ export interface HeliaOptions {
   readonly unpinDisable?: boolean | undefined
 }
 
-/** How long a `keepRecent` garbage collection spares newly stored blocks, in ms. */
+/** How long newly stored blocks are protected from a garbage collection that runs with `keepRecent`, in ms. */
 const putGrace = 60_000
 /** Maximum bytes of blocks written concurrently. */
 const putBatch = 8 * 1024 * 1024
-/** How long garbage collection waits for a lost block of a pin, in ms, unless `pinTimeout` is shorter. */
+/**
+ * Timeout in ms for fetching a missing block of a pin during garbage collection. `pinTimeout` applies instead if it is
+ * shorter.
+ */
 const refetchTimeout = 10_000
 
-/** An incomplete pin is `indirect`: its blocks are retained, but it does not count as pinned. */
+/**
+ * Returns the IPFS status of a pin. An incomplete pin is reported as `indirect`: its blocks are retained, but it does
+ * not count as pinned.
+ */
 const statusOf = (maxDepth: number, isIncomplete: boolean): IpfsPinStatus =>
   isIncomplete ? 'indirect' : maxDepth === 0 ? 'direct' : 'recursive'
 
@@ -88,7 +94,10 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
   readonly #uploading = new Set<ReadonlySet<string>>()
   /** Block keys of recently finished uploads, whose pins may still be pending. */
   readonly #recent = new Set<ReadonlySet<string>>()
-  /** The key of each block that a pin is fetching. An upload of that block aborts the fetch. */
+  /**
+   * Maps the abort controller of each running fetch to its block key, so that an upload of the same block can abort the
+   * fetch.
+   */
   readonly #fetching = new Map<AbortController, string>()
   readonly #stopped = new AbortController()
   #members: MemberBlocks | undefined
@@ -122,8 +131,8 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
   }
 
   /**
-   * Sets the peer block exchange. The exchange is created after this connector, because it serves this connector's
-   * blocks.
+   * Sets the exchange that fetches blocks from cluster peers. It cannot be passed to the constructor, because the
+   * exchange serves this connector's blocks and is therefore created later.
    */
   useMembers (members: MemberBlocks): void {
     this.#members = members
@@ -191,12 +200,14 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
         }
       })
       progress.signal.throwIfAborted()
-      // The blocks must be durable before the pin record is.
+      // Sync the blocks to disk before writing the pin record.
       await this.#storage.sync?.()
-      // With an unsupported codec the pin fails, but its record protects the blocks that could be reached.
+      // Write the pin record even if an unsupported codec makes the pin fail, so that the blocks fetched so far are
+      // protected.
       await this.#pins.put(pin.cid, maxDepth, unsupported?.message ?? (fault === undefined ? undefined : null))
       if (held === undefined) this.#measures.ipfsPins++
-      // A block may have been lost after the walk read it, and a check skips pins that are not complete yet.
+      // If an integrity check was requested during the walk, request another. A block may have been lost after the walk
+      // read it, and the earlier check skipped this unfinished pin.
       if (this.#check.requests !== checks) await this.#check.request()
       if (unsupported !== undefined) throw unsupported
     } catch (error) {
@@ -291,7 +302,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     this.#awaited = roots
   }
 
-  /** Removes the blocks that no pin reaches, except those of waiting pins, pins in progress and uploads. */
+  /** Removes the blocks that belong to no pin. Keeps the blocks of queued pins, pins in progress and uploads. */
   async *repoGc ({ keepRecent = false, ...options }: GcOptions = {}): AsyncGenerator<RepoGcKey> {
     const timeout = Math.min(this.#options.pinTimeout ?? Infinity, refetchTimeout)
     yield* collectGarbage({
@@ -351,7 +362,8 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
       }
       throw error
     } finally {
-      // The caller may still pin the blocks even if it stopped iterating.
+      // Keep protecting the blocks for a grace period, because the caller may still pin them even if it stopped
+      // iterating.
       if (this.#uploading.delete(keys)) {
         this.#recent.add(keys)
         void this.#clock.sleep(putGrace, { signal: this.#stopped.signal }).catch(() => {}).finally(() => {

@@ -43,8 +43,8 @@ export interface LostPinSearch extends Startable {
 }
 
 /**
- * Creates the search. It runs in the background after `start`, which must be called once the components it notifies are
- * running.
+ * Creates a search for pins with missing blocks. The search runs in the background. Call `start` only after the
+ * components that its callbacks use are running.
  */
 export const lostPinSearch = (components: LostPinSearchComponents, options: LostPinSearchOptions = {}): LostPinSearch =>
   new Search(components, options)

@@ -1,7 +1,8 @@
 /**
- * Walks all pins of the embedded store in the background, and marks those that lack a block as incomplete. There is no
- * index from blocks to pins, so this runs whenever the storage finds a damaged block. It also runs once for a store of
- * an earlier version, which did not follow the links of all codecs. After a restart it resumes where it stopped.
+ * Walks all pins of the embedded store in the background, and marks each pin that lacks a block as incomplete. There is
+ * no index from blocks to pins, so the full check runs whenever the storage finds a damaged block. It also runs once on
+ * a store written by an earlier version, which did not follow the links of all codecs. An interrupted check resumes
+ * after a restart.
  */
 import type { CID } from 'multiformats/cid'
 import type { Logger } from '../../component.ts'
@@ -31,16 +32,19 @@ export interface PinCheckComponents {
   readonly signal: AbortSignal
 }
 
-/** Holds `done`, or the CID of the last checked pin. If it is empty or absent, all pins must be checked. */
+/**
+ * Store key for the progress of the check. Its value is `done` or the CID of the last checked pin. If the value is
+ * empty or absent, all pins must be checked.
+ */
 const progressKey = 'check/after'
 const done = 'done'
-/** Pins that are checked concurrently. Progress is saved after each group. */
+/** Number of pins that are checked concurrently. Progress is saved after each group. */
 const groupSize = 16
 
 export class PinCheck {
   readonly #components: PinCheckComponents
   #requests = 0
-  /** The current pass, if any, may have missed damage, so another one must follow. */
+  /** True if the running pass over the pins may have missed damage, in which case another pass must follow. */
   #isOutdated = false
   #running: Promise<void> | undefined
 
@@ -68,7 +72,8 @@ export class PinCheck {
     try {
       await remove?.()
     } finally {
-      // A pass that began meanwhile may still have seen the block.
+      // Invalidate the progress again, because a pass that started before the block was removed may have found it
+      // present.
       if (remove !== undefined) await this.#invalidate()
       this.#requests++
       this.#running ??= this.#run('')
@@ -85,7 +90,7 @@ export class PinCheck {
     await this.#save('', true)
   }
 
-  /** Never rejects: the check must also run on a full disk. */
+  /** Saves the progress of the check. Never rejects, because the check must also run on a full disk. */
   async #save (progress: string, sync = false): Promise<void> {
     const { store, log } = this.#components
     try {

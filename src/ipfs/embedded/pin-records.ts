@@ -1,7 +1,7 @@
 /**
- * Pin records of the embedded IPFS node: one record per root, holding its depth, so that a pin costs one write.
- * Descendants are found by walking the DAG. A pin with missing blocks keeps its record, which protects the remaining
- * blocks, and gets a second key with the reason.
+ * Pin records of the embedded IPFS node. Each root has one record, which holds the pin's depth, so a pin costs one
+ * write. Descendants are found by walking the DAG. A pin with missing blocks keeps its record, which protects the
+ * remaining blocks. A second key stores the reason why the pin is incomplete.
  */
 import { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../component.ts'
@@ -20,7 +20,7 @@ const putText = (key: string, text: string): StoreOperation => ({
 
 /**
  * Decodes a depth from decimal text: -1 is recursive, 0 is direct, and higher values limit the depth. A damaged record
- * counts as recursive, because its descendants may be the only copy.
+ * is treated as recursive, because this peer may hold the only copy of the blocks below the root.
  */
 function decodeDepth (value: Uint8Array): number {
   const text = new TextDecoder().decode(value)
@@ -50,7 +50,7 @@ export interface PinState {
 
 export class PinRecords {
   readonly #store: Store
-  /** A superset of the recorded keys. Undefined until `load` has run. */
+  /** Contains the key of every pin record, and possibly keys of deleted records. Undefined until `load` has run. */
   #keys: Set<string> | undefined
 
   constructor (store: Store) {
@@ -77,7 +77,10 @@ export class PinRecords {
     return { maxDepth: depth && decodeDepth(depth), fault: fault && new TextDecoder().decode(fault) }
   }
 
-  /** Stores the record. A `fault` marks it as incomplete, `null` removes that mark, and undefined leaves it unchanged. */
+  /**
+   * Stores a pin record. A string `fault` marks the pin as incomplete, `null` removes the mark, and undefined leaves
+   * the mark unchanged.
+   */
   async put (cid: CID, maxDepth: number, fault?: string | null): Promise<void> {
     this.#keys?.add(keyOf(cid))
     const operations = [putText(keyOf(cid), String(maxDepth))]
@@ -86,7 +89,7 @@ export class PinRecords {
     await this.#store.batch(operations)
   }
 
-  /** Returns false if the CID is not pinned, or is already marked. */
+  /** Marks a pin as incomplete. Returns false if the CID is not pinned or is already marked. */
   async markIncomplete (cid: CID, reason: string): Promise<boolean> {
     const { maxDepth, fault } = await this.get(cid)
     if (maxDepth === undefined || fault !== undefined) return false

@@ -22,9 +22,12 @@ export interface ContentNetwork {
   readonly fetch: (cid: CID, options: AbortOptions & { readonly origins: readonly Multiaddr[] }) => Promise<Uint8Array>
   readonly connect: (addresses: readonly Multiaddr[], options?: AbortOptions) => Promise<void>
   readonly peers: () => readonly PeerId[]
-  /** See `IpfsConnector.feed`. Omitted if the node serves either everyone or no one. */
+  /** See `IpfsConnector.feed`. This method is optional: a node that serves all peers, or no peers, does not need it. */
   readonly feed?: ((nodes: readonly IpfsId[]) => void) | undefined
-  /** Sends a newly stored block to nodes that are waiting for it. If omitted, they must request it again. */
+  /**
+   * Sends a newly stored block to the nodes that are waiting for it. This method is optional: without it, those nodes
+   * must request the block again.
+   */
   readonly offer?: ((cid: CID) => void) | undefined
   readonly stop: () => Promise<void>
 }
@@ -36,7 +39,10 @@ export interface RemoteFetchOptions
   readonly origins?: readonly Multiaddr[] | undefined
 }
 
-/** Fetches a block from cluster peers. If none has it, queries both the peers and the IPFS network until one does. */
+/**
+ * Fetches a block from cluster peers. If no peer has it, queries both the peers and the IPFS network until the block is
+ * found.
+ */
 export async function fetchRemote (
   members: MemberBlocks | undefined,
   network: ContentNetwork,
@@ -48,8 +54,8 @@ export async function fetchRemote (
   if (now !== undefined) return now
   const either = new AbortController()
   const detach = abortWith(either, signal)
-  // The network stores the blocks it fetches, so it can hit a full store. That also ends the search among cluster
-  // peers.
+  // The network fetch stores the block, so it fails if the store is full. In that case, also abort the search among
+  // cluster peers.
   let full: unknown
   const fromNetwork = network.fetch(cid, { signal: either.signal, origins }).catch((error: unknown) => {
     if (error instanceof StorageFullError) either.abort(full = error)

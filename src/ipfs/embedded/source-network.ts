@@ -22,11 +22,14 @@ export interface ContentLink {
   /** Returns the verified bytes of a block from any peer that is connected now or connects later. */
   readonly get: (cid: CID, options: { readonly signal: AbortSignal }) => Promise<Uint8Array>
   /**
-   * Sends a newly stored block to peers that requested it earlier. Omitted if the node serves no one, or if peers
-   * repeat their requests.
+   * Sends a newly stored block to peers that requested it earlier. This method is optional: it is not needed if the
+   * node serves no blocks, or if peers repeat their requests.
    */
   readonly offer?: ((cid: CID) => void) | undefined
-  /** Notifies the node that it now serves this peer. Omitted if the node serves either everyone or no one. */
+  /**
+   * Notifies the node that `peer` is now allowed to fetch blocks. This method is optional: a node that serves all
+   * peers, or no peers, does not need it.
+   */
   readonly reconsider?: ((peer: PeerId) => void) | undefined
   readonly stop: () => Promise<void>
 }
@@ -35,8 +38,8 @@ export interface SourceNetworkComponents {
   /** The node's identity. It differs from the cluster peer's, so that the two cannot be confused. */
   readonly id: PeerId
   /**
-   * Starts the node. It serves blocks only to peers for which `serves` returns true, unless it does its own peer
-   * discovery, in which case it serves everyone.
+   * Starts the node. A node with its own peer discovery serves blocks to all peers. Any other node serves only the
+   * peers for which `serves` returns true.
    */
   readonly open: (serves: (peer: PeerId) => boolean) => Promise<ContentLink>
   /** Returns true if the node's transports can dial this address, which includes a peer ID. */
@@ -80,7 +83,7 @@ export class SourceNetwork implements ContentNetwork {
   readonly #failed = new Map<string, number>()
   readonly #dialling = new Map<string, Promise<void>>()
   #fed: ReadonlyMap<string, PeerId> = new Map()
-  /** Served peers that have already been logged as unreachable. */
+  /** IDs of the nodes passed to `feed` that have already been logged as unreachable. */
   readonly #unreachable = new Set<string>()
   #starting: Promise<ContentLink> | undefined
 
@@ -105,7 +108,8 @@ export class SourceNetwork implements ContentNetwork {
     const dialling = this.#keepDialling(origins, either.signal)
     try {
       await this.#waitForSource(origins, either.signal)
-      // In a browser the node's code is downloaded on demand, which may never finish.
+      // Stop waiting for the node if the signal aborts. In a browser its code is downloaded on demand, and the download
+      // may never finish.
       const link = await raceSignal(this.#link(), either.signal)
       return await link.get(cid, { signal: either.signal })
     } catch (error) {
@@ -194,7 +198,7 @@ export class SourceNetwork implements ContentNetwork {
     }
   }
 
-  /** Warns once that a served node is unreachable, because its pins may need content that only this peer has. */
+  /** Warns once that a node passed to `feed` is unreachable. That node may need content that only this peer has. */
   #warnUnreachable (name: string, reason: unknown): void {
     if (!this.#fed.has(name) || this.#unreachable.has(name) || this.#stopped.signal.aborted) return
     this.#unreachable.add(name)

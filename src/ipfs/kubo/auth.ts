@@ -15,7 +15,7 @@ export function kuboAuthHeader (secret: string): string | undefined {
     : type === 'basic'
     ? `Basic ${value.includes(':') ? base64(value) : value}`
     : ''
-  // Reject characters that are invalid in a header. Otherwise every request would fail with an error that might reveal
+  // Reject characters that are invalid in a header. They would make every request fail with an error that might reveal
   // the secret.
   return value !== '' && /^[\x21-\x7e]+ [\x21-\x7e]+$/.test(header) ? header : undefined
 }

@@ -20,9 +20,10 @@ const codecNames: Readonly<Record<number, string>> = {
 const hex = (code: number): string => `0x${code.toString(16)}`
 
 /**
- * Returns the request path that stores blocks of this kind. CIDv0 uses the legacy `format=v0`, because
- * `cid-codec=dag-pb` would store a CIDv1, which a pin waiting for the `Qm…` CID would not notice. Hash functions are
- * passed by name, because kubo rejects numbers; if kubo lacks the function, its error names it.
+ * Returns the `block/put` path for blocks with the same CID version, codec and hash function as this block. CIDv0 uses
+ * the legacy `format=v0`: with `cid-codec=dag-pb`, kubo would store a CIDv1, and a pin waiting for the `Qm…` CID would
+ * not notice it. The hash function is passed by name, because kubo rejects numbers. If kubo lacks the function, its
+ * error message names it.
  */
 export const blockPutPath = ({ cid }: Block): string =>
   `block/put?allow-big-block=true&${
@@ -59,8 +60,9 @@ export const importPath = 'dag/import?pin-roots=false'
 const smallBlock = 16_384
 
 /**
- * Returns true for a small block without links. Only these are uploaded in a CAR, because a CAR import does not wake
- * pins that are waiting for a block. Such pins are woken by the parent block, and then find the leaf.
+ * Returns true for a small block without links. Only such blocks are uploaded in a CAR, because a CAR import does not
+ * notify pins that are waiting for a block. A waiting pin is notified when the parent block arrives, and then finds the
+ * leaf.
  */
 export const isSmallLeaf = ({ cid, bytes }: Block): boolean =>
   bytes.length <= smallBlock && (cid.code === raw.code || cid.code === dagPb.code && !hasPbLinks({ cid, bytes }))

@@ -27,7 +27,7 @@ export async function hasWholeDag (
     }
     return isWhole
   } catch (error) {
-    // Usually a missing block. A block-by-block check can identify it.
+    // A kubo error usually means that a block is missing. The caller can find that block with a block-by-block check.
     if (error instanceof IpfsError) return false
     throw error
   }

@@ -1,4 +1,7 @@
-/** Corrupt and missing blocks in a kubo. Kubo notices neither: it keeps the pin, and by default hashes nothing on read. */
+/**
+ * Handles corrupt and missing blocks in a kubo repository. kubo does not detect them: it keeps reporting the pin, and
+ * by default does not verify hashes on read.
+ */
 import type { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import type { AbortOptions, Logger } from '../../component.ts'
@@ -43,12 +46,18 @@ export class DamagedPins {
     return this.#marks.size > 0 && this.#marks.has(root.toString())
   }
 
-  /** Returns the pins whose bad block may have links. kubo could garbage collect that block's descendants. */
+  /**
+   * Returns the roots of pins whose corrupt or missing block may have links. kubo's garbage collection could delete the
+   * descendants of such a block.
+   */
   withBadLinks (): readonly string[] {
     return [...this.#marks].flatMap(([root, { block }]) => block.code === raw.code ? [] : [root])
   }
 
-  /** Rejects if the pin is marked and still damaged. Removes the mark if all of its blocks are intact again. */
+  /**
+   * Rechecks a pin that is marked as damaged. Rejects if it is still damaged, and removes the mark if all its blocks
+   * are intact.
+   */
   async check ({ cid: root, maxDepth }: Pin, { signal }: AbortOptions): Promise<void> {
     const mark = this.#marks.get(root.toString())
     if (mark === undefined) return
@@ -73,11 +82,12 @@ export class DamagedPins {
 }
 
 /**
- * Deletes every corrupt block of the repository, which is the only way to replace a pinned one: kubo refuses `block/rm`
- * for it, and `block/put` does not overwrite. Scans the repository twice.
+ * Deletes every corrupt block in the repository. This is the only way to replace a corrupt pinned block, because kubo
+ * refuses `block/rm` for pinned blocks and `block/put` does not overwrite. Scans the repository twice.
  */
 export async function deleteCorruptBlocks (http: KuboHttp, call: KuboCall, log: Logger): Promise<void> {
-  // With `heal`, kubo deletes a block on any read error, even a temporary one. A read-only scan checks for those first.
+  // Run a read-only scan first to detect read errors. With `heal`, kubo deletes a block on any read error, even a
+  // temporary one.
   for await (const problem of scan(http, '', call)) {
     if (isHashMismatch(problem) || isNotFound(problem)) continue
     throw new Error(
@@ -86,7 +96,7 @@ export async function deleteCorruptBlocks (http: KuboHttp, call: KuboCall, log: 
   }
   const deleteWith = async (query: string): Promise<void> => {
     for await (const problem of scan(http, query, call)) {
-      // Older versions ignore the option and only report the block.
+      // Older kubo versions ignore the `heal` and `drop` options, and report the block without removing it.
       if (!/, (removed|failed to remove)/.test(problem)) {
         throw new Error(
           'this kubo cannot replace corrupt blocks (it lacks "ipfs repo verify --heal"): upgrade to kubo 0.39 or later, then repair again'
@@ -96,7 +106,8 @@ export async function deleteCorruptBlocks (http: KuboHttp, call: KuboCall, log: 
     }
   }
   try {
-    // The timeout is short because kubo also searches its network for the blocks that are about to be put.
+    // Use a short timeout, because kubo searches its network for the deleted blocks, which this peer is about to upload
+    // anyway.
     await deleteWith('?heal=true&heal-timeout=1s')
   } catch (error) {
     if (!(error instanceof IpfsError && error.reason.includes('online mode'))) throw error
@@ -111,7 +122,7 @@ async function* scan (http: KuboHttp, query: string, call: KuboCall): AsyncGener
       yield* lines.map(decodeVerifyLine).filter((message) => message.includes(' was corrupt'))
     }
   } catch (error) {
-    // The summary is an error if any block was bad.
+    // Ignore the final summary, which kubo sends as an error if any block was corrupt.
     if (!(error instanceof IpfsError && error.reason.startsWith('verify complete'))) throw error
   }
 }

@@ -1,7 +1,8 @@
 /**
- * Free space on the disk of a kubo, which may be on another machine. `diag/sys` reports it for the default repository
- * folder (`IPFS_PATH` or `~/.ipfs`). The blocks can be elsewhere: in another repository (`--repo-dir`), on a disk of
- * their own (an absolute path in `Datastore.Spec`, a mount or a symbolic link), or in no folder at all (S3).
+ * Determines the free space on kubo's disk, which may be on another machine. `diag/sys` reports the free space for the
+ * default repository folder (`IPFS_PATH` or `~/.ipfs`). However, the blocks can be in another repository
+ * (`--repo-dir`), on a separate disk (an absolute path in `Datastore.Spec`, a mount or a symbolic link), or outside the
+ * file system (S3).
  */
 import type { AbortOptions } from '../../component.ts'
 import { IpfsError } from './http.ts'
@@ -17,13 +18,19 @@ export interface KuboDiskOptions extends AbortOptions {
   readonly isLoopback?: boolean | undefined
 }
 
-/** Two measurements of one disk may differ by the bytes written between them. */
+/**
+ * Maximum difference in bytes between two free-space measurements of the same disk. Data may be written between the
+ * measurements.
+ */
 const tolerance = 2n ** 30n
 const isAbsolute = (folder: string): boolean => /^([/\\]|[A-Za-z]:)/.test(folder)
 const isNear = (one: bigint, other: bigint): boolean => one - other < tolerance && other - one < tolerance
 const normalize = (folder: string): string => folder.split(/[/\\]/).filter((name) => !/^\.?$/.test(name)).join('/')
 
-/** Compares a folder with one that may start with `~`, the unknown home of kubo's user. */
+/**
+ * Returns true if two paths name the same folder. `other` may start with `~`, which matches any prefix because the home
+ * directory of kubo's user is unknown.
+ */
 const isSameFolder = (folder: string, other: string): boolean =>
   other.startsWith('~')
     ? normalize(folder).endsWith(`/${normalize(other.slice(1))}`) || normalize(folder) === normalize(other.slice(1))
@@ -49,7 +56,7 @@ export async function kuboDiskFree (
   { isLoopback = false, signal }: KuboDiskOptions = {}
 ): Promise<bigint | undefined> {
   const [system, blocks, actual] = await Promise.all([
-    // It fails if the default folder does not exist.
+    // `diag/sys` fails if the default repository folder does not exist.
     getJson('diag/sys').then(decodeSystem).catch(() => undefined),
     getJson('config?arg=Datastore.Spec').then(decodeBlocksFolder).catch(() => undefined),
     repositoryFolder(getJson)
@@ -58,7 +65,7 @@ export async function kuboDiskFree (
   if (blocks === undefined) return undefined
   const isDefault = system !== undefined && (actual === undefined || isSameFolder(actual, system.repo))
   const here = system === undefined ? undefined : await freeAt(system.repo)
-  // If this machine has the same folder with the same free space, kubo runs here.
+  // Assume that kubo runs on this machine if its repository folder exists here with about the same free space.
   const isLocal = (system !== undefined && here !== undefined && isNear(here, system.free))
     || (isLoopback && !isDefault)
   const repository = actual !== undefined && isAbsolute(actual) ? actual : isDefault ? system.repo : undefined

@@ -1,7 +1,7 @@
 /**
- * Protects adds from garbage collection. kubo protects only pinned blocks, and an add stores its blocks before it is
- * pinned. Unlike the embedded store, kubo cannot be told to skip blocks, so the two are mutually exclusive: a
- * collection waits for running adds, and new adds wait for the collection.
+ * Protects add operations from garbage collection. kubo protects only pinned blocks, but an add operation stores its
+ * blocks before it pins them. Unlike the embedded store, kubo cannot be told to skip blocks. Garbage collection
+ * therefore waits for running add operations, and new add operations wait for garbage collection.
  */
 import { CID } from 'multiformats/cid'
 import { backoffTime } from '../../async/backoff.ts'
@@ -38,9 +38,12 @@ export class BlocksCollectedError extends Error {
   }
 }
 
-/** Maximum time that a collection waits, in ms. */
+/** Maximum time that garbage collection waits for running add operations, in ms. */
 const maxWait = 60_000
-/** How long to expect the pin of a finished upload, in ms. It may never come, as with `no-pin`. */
+/**
+ * How long a finished upload is protected while it waits to be pinned, in ms. Some uploads are never pinned, for
+ * example with `no-pin`.
+ */
 const pinDelay = maxWait
 /** Maximum number of uploads, and of pins, listed in a GcRefusedError. */
 const maxNamed = 10
@@ -53,7 +56,7 @@ export class KuboGcGuard {
   readonly #open = new Set<Upload>()
   /** Finished uploads whose pin has not been made, with the time at which they ended. The oldest is first. */
   readonly #unpinned = new Map<Upload, number>()
-  /** Finished uploads by the CIDs that may be their root. */
+  /** Finished uploads, indexed by each CID that may be the upload's root. */
   readonly #roots = new LruMap<string, readonly Upload[]>(maxRoots)
   /** Collections that are waiting or running. */
   readonly #collections = new Set<Promise<void>>()
@@ -63,7 +66,7 @@ export class KuboGcGuard {
     this.#components = components
   }
 
-  /** Sets the source of the pins that are queued, running or failed. */
+  /** Sets a function that returns the roots of the pins that are queued, in progress or failed. */
   awaits (roots: () => Iterable<CID>): void {
     this.#awaited = roots
   }
@@ -75,7 +78,10 @@ export class KuboGcGuard {
     this.#roots.delete(key)
   }
 
-  /** Stores the batches of an add with `put`, once no collection runs. Rejects if stored blocks disappear. */
+  /**
+   * Waits until no garbage collection is running, then stores each batch of an add operation with `put`. Rejects if
+   * stored blocks disappear.
+   */
   async *upload (
     batches: AsyncIterable<readonly Block[]>,
     put: (batch: readonly Block[]) => AsyncIterable<CID>,
@@ -94,7 +100,8 @@ export class KuboGcGuard {
         yield* put(batch)
       }
       signal?.throwIfAborted()
-      // Kubo's own garbage collection does not pass through this guard.
+      // Check that a sample of the blocks still exists, because a garbage collection started directly in kubo bypasses
+      // this guard.
       const { sample } = upload
       if (sample.length > 0 && (await this.#components.stored(sample, { signal })).length < sample.length) {
         throw new BlocksCollectedError("kubo's own garbage collection (ipfs repo gc, --enable-gc) deleted blocks")
@@ -122,7 +129,7 @@ export class KuboGcGuard {
     }
   }
 
-  /** Runs `collect` when no add is in progress. Throws GcRefusedError if that takes too long. */
+  /** Runs `collect` once no add operation is in progress. Throws GcRefusedError if the wait is too long. */
   async *collect<T> (collect: () => AsyncIterable<T>, { force = false, signal }: GcOptions): AsyncGenerator<T> {
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#collections.add(promise)
@@ -142,7 +149,8 @@ export class KuboGcGuard {
     const examined = new Map<string, boolean>()
     for (let attempt = 1;; attempt++) {
       const isLast = timeSince(clock, startedAt) >= maxWait
-      // Uploads come first: when one is no longer listed, its pin is either made or among the awaited pins.
+      // List the uploads before the pins. An upload that is no longer listed has either been pinned or is among the
+      // pending pins.
       const adds = [...this.#uploads(), ...await this.#pins(examined, options)]
       if (adds.length === 0) return
       if (isLast) {
@@ -165,7 +173,10 @@ export class KuboGcGuard {
     )
   }
 
-  /** Describes the awaited pins whose content was added here. `examined` caches the results of one collection. */
+  /**
+   * Returns a description of each pending pin whose content was added on this peer. `examined` caches the results for
+   * one garbage collection.
+   */
   async #pins (examined: Map<string, boolean>, options: AbortOptions): Promise<readonly string[]> {
     const awaited = [...new Set(Array.from(this.#awaited(), String))]
     const found = awaited.filter((key) => examined.get(key) === true)
@@ -183,8 +194,9 @@ export class KuboGcGuard {
   }
 
   /**
-   * Distinguishes added content from a partial download, which can be fetched again. A complete DAG counts as added,
-   * because the upload may have happened before a restart. A shard is not a complete DAG.
+   * Returns true if the CID is unpinned content that was added here, as opposed to a partial download, which can be
+   * fetched again. Any complete DAG counts as added, because its upload may have happened before a restart. A shard is
+   * not a complete DAG, so it is recognized only by its upload.
    */
   async #isAdded (cid: CID, options: AbortOptions): Promise<boolean> {
     const { isPinned, isWhole } = this.#components

@@ -22,15 +22,15 @@ export interface KuboResponse {
   readonly status: number
   readonly body: AsyncIterable<Uint8Array>
   /**
-   * Returns the error that cut the response short. kubo sends it in a trailer, which is available once the body is
-   * read. Omitted with `fetch`, which has no trailers.
+   * Returns the error that cut the response short. kubo sends the error in a trailer, which is available once the body
+   * is read. This method is optional, because `fetch` does not support trailers.
    */
   readonly streamError?: (() => string | undefined) | undefined
 }
 
 /**
- * Sends a POST request. `fetch` is sufficient, but a platform whose `fetch` times out on slow responses provides its
- * own.
+ * Sends a POST request. The default uses `fetch`. A platform whose `fetch` times out on slow responses provides its own
+ * implementation.
  */
 export type KuboPost = (url: string, request: KuboRequest) => Promise<KuboResponse>
 
@@ -279,12 +279,14 @@ export class KuboHttp {
   }
 
   /**
-   * Throttles requests after repeated failures. Slots are not reserved ahead, because aborted callers would waste them.
+   * After repeated connection failures, waits until the next request may be sent. Send times are not reserved in
+   * advance, because a caller that aborts would waste its reservation.
    */
   async #throttle (signal: AbortSignal): Promise<void> {
     while (this.#failures > this.#failuresBeforeBrake) {
       const now = this.#clock.now()
-      // If the next slot is more than one interval away, the clock was set back.
+      // Send now if the wait is over. A wait longer than one interval means that the clock was set back, so send in
+      // that case too.
       if (now >= this.#nextSlot || this.#nextSlot - now > throttleInterval) {
         this.#nextSlot = now + throttleInterval
         return

@@ -60,7 +60,7 @@ export interface KuboOptions {
   readonly ask?: KuboPostAll | undefined
   /**
    * Measures the free disk space of a local folder, in case kubo runs on this machine.
-   * @default only kubo's own figure is used
+   * @default only the free space that kubo reports is used
    */
   readonly freeAt?: FreeAt | undefined
 }
@@ -120,8 +120,8 @@ export class KuboConnector implements IpfsConnector {
   /** Whether kubo accepts CAR imports. */
   #canImport = true
   /**
-   * Number of pins in progress. They may be waiting for a block, and kubo wakes them only for `block/put`, not for CAR
-   * imports.
+   * Number of pins in progress. CAR imports are avoided while any pin is running, because kubo notifies a pin that is
+   * waiting for a block only on `block/put`.
    */
   #pinning = 0
 
@@ -317,7 +317,8 @@ export class KuboConnector implements IpfsConnector {
 
   async *blockPutStream (blocks: AsyncIterable<Block>, options: BlockPutOptions = {}): AsyncGenerator<CID> {
     const source = batches(blocks, ({ bytes }) => bytes.length, putBatch)
-    // Blocks that are fetched for a pin must not wait for a collection: kubo makes the collection wait for that pin.
+    // Bypass the garbage collection guard for blocks that are fetched for a pin. kubo makes garbage collection wait for
+    // that pin, so waiting here would deadlock.
     if (options.caller === undefined) { for await (const batch of source) yield* this.#putBatch(batch, options) }
     else yield* this.#guard.upload(source, (batch) => this.#putBatch(batch, options), options)
   }
@@ -336,7 +337,8 @@ export class KuboConnector implements IpfsConnector {
   async replaceBlocks (blocks: readonly Block[], options: AbortOptions = {}): Promise<void> {
     await deleteCorruptBlocks(this.#http, this.#call(options), this.#log)
     for (const block of blocks) {
-      // Kubo's cache lists a deleted block until a read misses it, and ignores a put until then.
+      // Read the block first to refresh kubo's cache. The cache lists a deleted block until a read fails, and kubo
+      // ignores a put of a listed block.
       if (await this.blockGetLocal(block.cid, options) !== undefined) continue
       for await (const _ of this.#putBatch([block], options));
       if (await this.blockGetLocal(block.cid, options) === undefined) throw new BlockNotFoundError(block.cid)

@@ -103,7 +103,8 @@ class Feeder {
   }
 
   /**
-   * Waits while IPFS has the root and is making progress, because a DAG walk would needlessly read every stored block.
+   * Waits for as long as IPFS has the root block and the pin makes progress. Walking the DAG earlier would needlessly
+   * read every stored block.
    */
   async #waitForStall (pin: Pin, progressAt: () => number, signal: AbortSignal): Promise<void> {
     if (await this.#read(pin.cid, { signal }) === undefined) return
@@ -150,8 +151,8 @@ class Feeder {
   }
 
   /**
-   * Races IPFS's own network search against cluster peers. The peers are queried repeatedly for as long as IPFS is
-   * searching.
+   * Returns a block from whichever finds it first: IPFS's own network search or the cluster peers. The peers are
+   * queried repeatedly for as long as IPFS is searching.
    */
   async blockGet (cid: CID, { signal }: AbortOptions = {}): Promise<Uint8Array> {
     const local = await this.#read(cid, { signal })

@@ -40,9 +40,12 @@ const localPinTimeout = 10_000
 export class KuboPins {
   readonly #components: KuboPinsComponents
   readonly #options: KuboPinsOptions
-  /** CIDs from failed batch pins. Some may have been pinned, but are not counted yet. */
+  /** CIDs from failed batch pins. kubo may have pinned some of them, but the pin metrics do not include them yet. */
   readonly #uncounted = new Set<string>()
-  /** Whether kubo already had every pin of the last batch, in which case it probably has those of the next. */
+  /**
+   * True if kubo had already pinned every CID of the previous batch. It has then probably pinned the CIDs of the next
+   * batch too.
+   */
   #hadAll = false
 
   constructor (components: KuboPinsComponents, options: KuboPinsOptions) {
@@ -58,7 +61,7 @@ export class KuboPins {
       measures.ipfsPins++
       return
     }
-    // An update can take hours, and the CID may have been pinned in the meantime.
+    // Check again after a failed `pin/update`. It can take hours, and the CID may have been pinned in the meantime.
     if (pin.pinUpdate !== undefined && await this.#isPinned(pin, options)) return
     measures.pinRequests++
     try {
@@ -77,8 +80,8 @@ export class KuboPins {
   }
 
   /**
-   * Pins CIDs whose content is stored locally. kubo pins them in order and stops at the first missing root. It does
-   * fetch missing blocks below a root, so the timeout is short.
+   * Pins CIDs whose content is stored locally. kubo pins them in order and stops at the first missing root. The timeout
+   * is short, because kubo tries to fetch any missing block below a root.
    */
   async pinLocal (cids: readonly CID[], { signal }: AbortOptions): Promise<void> {
     const call = { signal, timeout: Math.min(localPinTimeout, this.#options.pinTimeout) }
@@ -121,7 +124,10 @@ export class KuboPins {
     return statusIn(answer, cid, type, path)
   }
 
-  /** Checks several CIDs in one request. kubo fails at the first unpinned CID and reports nothing about the others. */
+  /**
+   * Returns true if all CIDs are pinned recursively, using one request. kubo fails at the first unpinned CID and
+   * reports nothing about the remaining CIDs.
+   */
   async #hasAll (cids: readonly CID[], call: KuboCall): Promise<boolean> {
     let held = 0
     try {

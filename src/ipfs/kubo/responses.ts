@@ -55,8 +55,8 @@ export const decodeRepoStat = (value: unknown): RepoStat => ({
 })
 
 /**
- * Decodes the repository path and its free disk space from `diag/sys`. `total_space` is the space available to
- * unprivileged users, which is less than `free_space` if some is reserved for root.
+ * Decodes the repository path and its free disk space from `diag/sys`. Despite its name, `total_space` is the space
+ * available to unprivileged users. It is less than `free_space` if some space is reserved for root.
  */
 export function decodeSystem (value: unknown): { readonly repo: string, readonly free: bigint } {
   const disk = field(value, 'diskinfo')
@@ -123,7 +123,7 @@ export function decodeGcLine (value: unknown): RepoGcKey {
   return { key: typeof link === 'string' ? cidFrom(link) : undefined, error: typeof error === 'string' ? error : '' }
 }
 
-/** Returns the message in one line of `repo/verify`. Progress lines have an empty one. */
+/** Returns the message in one line of `repo/verify`. The message is empty in progress lines. */
 export const decodeVerifyLine = (value: unknown): string => text(value, 'Msg')
 
 export const decodeSwarmPeers = (value: unknown): readonly PeerId[] =>
@@ -138,8 +138,8 @@ export function decodeResolved (value: unknown): CID {
 }
 
 /**
- * Decodes the bytes read so far from one line of `dag/stat?progress=true` for a single DAG. Only the last line counts
- * unique blocks.
+ * Decodes one line of `dag/stat?progress=true` for a single DAG: the bytes read so far, and whether it is the last
+ * line. Only the last line has a count of unique blocks.
  */
 export function decodeDagStat (value: unknown): { readonly bytes: number, readonly isLast: boolean } {
   const bytes = field(list(value, 'DagStats')[0], 'Size')

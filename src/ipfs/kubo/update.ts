@@ -1,6 +1,6 @@
 /**
- * `pin/update` responds only when it finishes, which can take hours. It is therefore aborted only if kubo is waiting
- * for a block and receives none.
+ * Runs kubo's `pin/update`, which responds only when it finishes and can take hours. The request therefore has no fixed
+ * timeout, and is aborted only if kubo is waiting for a block and receives none.
  */
 import type { CID } from 'multiformats/cid'
 import { abortWith } from '../../async/signals.ts'
@@ -23,8 +23,8 @@ export interface KuboUpdateOptions extends AbortOptions {
 }
 
 /**
- * Pins `to` using its difference from the recursive pin `from`, which is kept. If this is aborted, kubo changes no
- * pins.
+ * Pins `to` by fetching only its difference from the recursive pin `from`. `from` stays pinned. If the update is
+ * aborted, kubo changes no pins.
  */
 export async function updatePin (
   components: KuboUpdateComponents,

@@ -39,15 +39,16 @@ export class Upload {
     this.#tail = [...this.#tail, ...batch.slice(-2)].slice(-2)
   }
 
-  /** Evenly spaced blocks of the stream, except for the batch that has just been stored. */
+  /** Returns the CIDs of evenly spaced blocks of the stream, excluding the most recent batch. */
   get sample (): readonly CID[] {
     return this.#sample.filter(({ index }) => index < this.#lastBatchStart).map(({ cid }) => cid)
   }
 
   /**
-   * Returns the CIDs whose pin would complete the add. The protocol does not name the root. It is the first block of
-   * most CARs, the first DAG-CBOR block of a shard, and otherwise the last block. The Go implementation sends an unpinned
-   * directory after a single file. Call this once, at the end: it releases the blocks.
+   * Returns the CIDs that may be the root of the upload, because the protocol does not name the root. The root is the
+   * first block of most CARs, the first DAG-CBOR block of a shard, and the last block in other cases. After a single
+   * file, the Go implementation sends an unpinned directory, so the second-to-last block may also be the root. Call
+   * this method once, at the end of the upload, because it releases the stored blocks.
    */
   roots (): readonly string[] {
     const [last, previous] = this.#tail.toReversed()

@@ -1,4 +1,7 @@
-/** Schedules an auditor's work: in each slot, one challenge for each assigned peer at a random time. */
+/**
+ * Schedules an auditor's storage challenges. An epoch (reward period) is divided into time slots. In each slot, every
+ * peer assigned to this auditor gets one challenge at a random time.
+ */
 import { Mutex } from '../../async/mutex.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
@@ -22,7 +25,7 @@ export class Auditor {
   readonly #catalog: Catalog
   readonly #examiner: Examiner
   readonly #scans = new Mutex()
-  /** The epoch of each slot whose audits or retries are still running. */
+  /** Maps the promise of each slot whose audits or retries are still running to the slot's epoch. */
   readonly #running = new Map<Promise<void>, number>()
   /** Start time of the most recently started slot. */
   #begun = NaN
@@ -37,8 +40,8 @@ export class Auditor {
   }
 
   /**
-   * Starts the current slot unless it has already started. The slot runs until its last retry ends or the signal
-   * aborts.
+   * Starts the audits of the current time slot, unless they have already started. They run until the last retry ends or
+   * the signal aborts.
    */
   tick (newest: Policy, options: AbortOptions): void {
     const { clock, log } = this.#context
@@ -95,12 +98,14 @@ export class Auditor {
     const policy = (await ledger.roster()).policyOf(epoch)?.body
     this.#round = undefined
     if (policy?.auditors.includes(self) !== true) {
-      // A future auditor scans the pinset early, so that the pins have reached their minimum age when it starts.
+      // If this peer becomes an auditor in a later epoch, scan the pinset now, so that the pins have reached the
+      // minimum age for rewards by then.
       if (newest.auditors.includes(self)) await this.#prepare(newest, epoch, options)
       return
     }
     const round = await this.#prepare(policy, epoch, options)
-    // A peer behind NAT would count as absent if its connection were pruned.
+    // Protect the connections to the audited peers from pruning. A peer behind NAT cannot be redialed and would count
+    // as absent.
     for (const peer of round.peers) transport.protect(peerIdOfText(peer))
     const [begin, end] = [clock.now(), beginOf(policy, epoch, slot + 1)]
     const moments = round.peers.map((peer) => ({ peer, at: begin + random() * (end - begin) })).sort((one, other) =>
@@ -134,8 +139,8 @@ export class Auditor {
   }
 
   /**
-   * Reports the largest new pins to the payer, because nothing stops a trusted peer from creating pins to benefit a
-   * friend.
+   * Reports the largest new pins to the payer for review. A trusted peer could create pins only to increase a friend's
+   * rewards.
    */
   async #noteNewPins ({ policy, holdings, siblings, onFinding }: Round, epoch: number): Promise<void> {
     const isNew = ({ seenAt, size }: PaidPin): boolean =>

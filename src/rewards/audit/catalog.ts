@@ -1,4 +1,4 @@
-/** Tracks the paid pins in this auditor's pinset, and what audits have revealed about their content. */
+/** Tracks the pins in this auditor's pinset that earn rewards, and what audits have revealed about their content. */
 import * as dagCbor from '@ipld/dag-cbor'
 import * as dagPb from '@ipld/dag-pb'
 import { CID } from 'multiformats/cid'
@@ -27,7 +27,7 @@ export interface PaidPin extends Facts {
   readonly content: string
 }
 
-/** The paid pins that each peer must hold in one slot. */
+/** The pins that earn rewards in one audit slot: those allocated to each peer, and those pinned on all peers. */
 export interface Holdings {
   readonly allocated: ReadonlyMap<string, readonly PaidPin[]>
   readonly everywhere: readonly PaidPin[]
@@ -68,7 +68,8 @@ export class Catalog {
         if (depth >= 0) continue
         gone.delete(cid)
         let pin = known.get(cid)
-        // A first-seen time in the future means that the clock has since been corrected.
+        // Record the current time for a new pin. Also reset a first-seen time in the future, which means that the clock
+        // has been corrected.
         if (pin === undefined || pin.seenAt > now) {
           const parsed = CID.parse(cid)
           pin = {

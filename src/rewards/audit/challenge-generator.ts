@@ -22,8 +22,8 @@ const spotInterval = 3_600_000
 export interface Challenge {
   readonly text: string
   /**
-   * Sends the challenge. Rejects unless the peer responds correctly and in time. Resolves with any finding about the
-   * pin.
+   * Sends the challenge. Rejects unless the peer responds correctly and in time. If the response reveals a problem with
+   * the pin itself, resolves with that finding.
    */
   readonly ask: (options: AbortOptions) => Promise<Finding | undefined>
 }
@@ -37,7 +37,9 @@ export interface Subject {
 
 export class ChallengeGenerator {
   readonly #context: RewardsContext
-  /** The offset in its pin at which each block was seen. */
+  /**
+   * Maps a pin and block to the byte offset at which a challenge last found the block. Used to detect repeated content.
+   */
   readonly #offsets = new LruMap<string, number>(10_000)
   #spottedAt = -Infinity
 
@@ -49,7 +51,8 @@ export class ChallengeGenerator {
     const { clock, random } = this.#context
     const tree = await this.#treeOf(subject, options)
     if (tree === undefined) return this.#forBlock(subject, undefined)
-    // Bytes that the tree does not cover are either duplicated or nonexistent. Only a block challenge can tell which.
+    // Use a block challenge for the part of the declared size that the tree does not cover. These bytes are either
+    // duplicated or nonexistent, and only a block challenge can tell which.
     if (random() * (subject.pin.size ?? 0) >= tree.bytes) return this.#forBlock(subject, undefined)
     if (timeSince(clock, this.#spottedAt) < spotInterval) return this.#forPiece(subject, tree)
     this.#spottedAt = clock.now()
@@ -57,8 +60,8 @@ export class ChallengeGenerator {
   }
 
   /**
-   * Returns the signed tree if the peer has it. The peer must confirm that before it learns the piece; otherwise it
-   * could get a second draw for a piece it lacks.
+   * Returns the pin's signed Merkle tree if the peer confirms that it has the tree. The peer is asked before a piece is
+   * chosen, so that it cannot avoid a piece it lacks by denying that it has the tree.
    */
   async #treeOf ({ peer, prover, pin, policy }: Subject, options: AbortOptions): Promise<SignedTree | undefined> {
     const { client, clock } = this.#context
@@ -111,7 +114,8 @@ export class ChallengeGenerator {
             await prover.withBlocks(limited, async (fetch) => await walkTo(CID.parse(cid), bytes, offset, fetch))
         )
         if (reached === undefined) return { kind: 'false size', cid, bytes, peers: [] }
-        // The signers are queried too, so that a holder cannot discredit them.
+        // Request the inclusion proof from the tree's signers too, so that the audited peer cannot discredit them by
+        // withholding it.
         if (
           tree !== undefined
           && !await isProvenInTree(

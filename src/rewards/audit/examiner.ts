@@ -18,7 +18,10 @@ import { type Challenge, ChallengeGenerator, type Subject } from './challenge-ge
 import { drawPin, heldBy, type Holder, type Share, sharesOf, totalOf } from './paid-bytes.ts'
 import type { Prover, Provers } from './provers.ts'
 
-/** Maximum number of pins drawn per audit. A drawn pin may turn out to be unpinned or to have a false size. */
+/**
+ * Maximum number of pins selected at random per audit. Another pin is selected if one turns out to be unpinned or to
+ * declare a false size.
+ */
 const maxDraws = 16
 const rootsAtOnce = 8
 
@@ -43,8 +46,8 @@ export class Examiner {
   readonly #provers: Pick<Provers, 'reach'>
   readonly #challenges: ChallengeGenerator
   /**
-   * The latest missing-pin report of each peer whose operator has several peers. An `absent` peer is not paid, so a
-   * sibling may be paid instead.
+   * The pins that each peer last reported as missing, kept only for operators with several peers. A peer that is
+   * `absent` is not paid, so another peer of the same operator may be paid for the same content.
    */
   readonly #reported = new Map<string, Holder[1] | 'absent'>()
 
@@ -84,7 +87,10 @@ export class Examiner {
     return { audit: { ...blank, verdict: 'empty', reason } }
   }
 
-  /** Contacts a peer. Returns its prover (or the reason why it is absent) and the shares that it is paid for. */
+  /**
+   * Contacts a peer. Returns a prover for challenging it (or the reason why it is absent), and the bytes of each pin
+   * that it is paid for.
+   */
   async #contact (
     peer: string,
     { policy, holdings, siblings }: Round,
@@ -95,7 +101,8 @@ export class Examiner {
       const pin = this.#catalog.find(cid)
       if (pin !== undefined) notHeld.add(pin)
     }
-    // Listing the pins of a large IPFS node takes longer than reading a block.
+    // Allow more time than for a challenge, because listing the pins of a large IPFS node takes longer than reading a
+    // block.
     const timeout = Math.max(2 * policy.deadlineMs, policy.slotSeconds * 100)
     const prover = await within(
       this.#context.clock,
@@ -121,8 +128,8 @@ export class Examiner {
   }
 
   /**
-   * Fetches as many root blocks as one deadline allows, to learn the pin sizes. A pin is unpaid until a holder provides
-   * its root.
+   * Fetches root blocks to learn the sizes of pins, until the challenge deadline expires. A pin earns no reward until a
+   * peer provides its root block.
    */
   async #learnSizes (
     pins: readonly PaidPin[],

@@ -1,4 +1,4 @@
-/** Computes how many bytes of each pin a peer is paid for, and draws a pin weighted by those bytes. */
+/** Computes how many bytes of each pin a peer is paid for, and selects a random pin weighted by those bytes. */
 import type { Holdings, PaidPin } from './catalog.ts'
 
 /** A peer and the pins that it reports as missing. */
@@ -13,8 +13,8 @@ export const heldBy = ({ allocated, everywhere }: Holdings, [peer, notHeld]: Hol
   [...allocated.get(peer) ?? [], ...everywhere].filter((pin) => !notHeld.has(pin))
 
 /**
- * Returns a peer's paid bytes per pin. `earlier` lists the same operator's peers with a lower ID; content they hold is
- * credited to them instead.
+ * Returns the number of bytes of each pin that a peer is paid for. `earlier` lists the peers of the same operator that
+ * have a lower ID. Content that they also hold is credited to them and not to this peer.
  */
 export function sharesOf (
   holdings: Holdings,
@@ -40,7 +40,7 @@ export function sharesOf (
 
 export const totalOf = (shares: readonly Share[]): number => shares.reduce((total, { bytes }) => total + bytes, 0)
 
-/** Draws a pin with a probability proportional to its bytes. `lot` is a random number in [0, 1). */
+/** Selects a pin with a probability proportional to its bytes. `lot` is a random number in [0, 1). */
 export function drawPin (shares: readonly Share[], lot: number): PaidPin | undefined {
   let left = lot * totalOf(shares)
   return (shares.find(({ bytes }) => (left -= bytes) < 0) ?? shares.at(-1))?.pin

@@ -102,7 +102,8 @@ export class Provers {
       const proven = this.#kubos.get(member)
       return proven?.id === id && timeSince(clock, proven.at) < epochs * slots * slotSeconds * 1000
     }
-    // Dial kubo every time, so that a kubo that is down makes the peer absent instead of causing a missed challenge.
+    // Dial kubo before every audit. If kubo is down, the peer then counts as absent rather than as having missed a
+    // challenge.
     await within(clock, deadlineMs, options, async (limited) =>
       await prover.withBlocks(limited, async (fetch) => {
         if (hasProven(peer, 1)) return

@@ -1,4 +1,7 @@
-/** An auditor's records after an epoch: its Day (audit summary), and whether it agrees with the payer's Close. */
+/**
+ * Writes an auditor's records after an epoch: its audit summary (Day record), and a check of the payer's result for the
+ * epoch (Close record).
+ */
 import type { RewardsContext } from '../context.ts'
 import { type LedgerRecord, ofType } from '../ledger/records.ts'
 import type { Roster } from '../ledger/roster.ts'
@@ -13,7 +16,10 @@ export async function writeDay ({ self, ledger, log }: RewardsContext, journal: 
   log.info(`wrote the Day of epoch ${epoch}: ${day.slots} slots, ${Object.keys(day.rows).length} peers`)
 }
 
-/** Recomputes each Close of an epoch and signs the result. An auditor approves at most one Close per epoch. */
+/**
+ * Recomputes each Close record (the payer's result) of an epoch, and signs whether it is correct. An auditor approves
+ * at most one Close record per epoch.
+ */
 export async function checkCloses ({ self, ledger, community, log }: RewardsContext, epoch: number): Promise<void> {
   const own = (await ledger.list('check', epoch)).filter(({ signer }) => signer === self)
   if (own.some(({ body }) => body.differs === '')) return
@@ -31,8 +37,9 @@ export async function checkCloses ({ self, ledger, community, log }: RewardsCont
 }
 
 /**
- * Checks that a Close references the right records, since it can be self-consistent without doing so. Returns the
- * discrepancy, or an empty string.
+ * Checks that a Close record references the epoch's policy, all admitted peers and this auditor's Day record.
+ * Recomputing the result does not detect wrong references. Returns a description of the discrepancy, or an empty
+ * string.
  */
 function omissionOf (
   { body }: LedgerRecord<'close'>,

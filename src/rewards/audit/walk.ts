@@ -1,5 +1,6 @@
 /**
- * Walks from a pin's root to the block at a byte offset. A node covers its own bytes first, then its links in order.
+ * Walks from a pin's root to the block at a byte offset. Offsets count a node's own bytes first, followed by the DAGs
+ * of its links in order.
  */
 import * as dagPb from '@ipld/dag-pb'
 import type { CID } from 'multiformats/cid'

@@ -25,7 +25,10 @@ import {
 } from '../schemas.ts'
 
 export const maxRecordBytes = 1 << 20
-/** Maximum number of admitted peers, chosen so that a Day with a row for each fits in one record. */
+/**
+ * Maximum number of admitted peers. An auditor's epoch summary (Day record) has one row per peer and must fit within
+ * `maxRecordBytes`.
+ */
 export const maxAdmitted = 10_000
 export const maxFindings = 100
 
@@ -33,8 +36,8 @@ const operator = v.pipe(v.string(), v.regex(addressPattern, 'must be scheme:addr
 const count = whole(0, 1440)
 
 /**
- * An auditor's report to the payer about a pin. `peers` lists the peers paid for a new pin, or the signers of a false
- * root.
+ * A finding about a pin, which an auditor reports to the payer. For a large new pin, `peers` lists the peers that are
+ * paid for it. For a false Merkle root, `peers` lists the peers that signed the root.
  */
 export const findingSchema = v.strictObject({
   kind: v.picklist(['false size', 'repeated content', 'false slice root', 'large new pin']),
@@ -70,7 +73,10 @@ const bodies = {
     days: listOf(link, maxAuditors),
     reportSha256: hashText
   }),
-  /** The result of an auditor recomputing a Close. `differs` is empty if the auditor agrees. */
+  /**
+   * An auditor's verdict on a Close record (the payer's result for an epoch). `differs` describes the discrepancy, and
+   * is empty if the auditor agrees.
+   */
   check: v.strictObject({ epoch: whole(), close: link, differs: sentence }),
   slice: v.strictObject({ cid: cidText, root: hashText, pieces: whole(1), bytes: whole() })
 }
@@ -130,7 +136,7 @@ export function readRecord (bytes: Uint8Array): LedgerRecord {
 export async function verifyRecord (bytes: Uint8Array, { clusterName, payer }: Community): Promise<LedgerRecord> {
   const record = readRecord(bytes)
   const { type, body, signer, sig } = record
-  // Require canonical encoding, or anyone could create a second version of a record by re-encoding it.
+  // Require the canonical encoding, so that no one can create a second version of a record by re-encoding it.
   if (!equals(dagCbor.encode({ type, body, signer, sig }), bytes)) throw new DecodeError('the record is not canonical')
   if (['policy', 'admission', 'close'].includes(type) && signer !== payer) {
     throw new DecodeError(`only the payer signs a record of type ${type}`)
@@ -152,7 +158,10 @@ async function isSigned (signer: string, bytes: Uint8Array, sig: Uint8Array): Pr
   }
 }
 
-/** Returns a record's subject. A signer should sign only one record per type and subject. */
+/**
+ * Returns the subject of a record, such as its epoch, peer or CID. A signer should sign only one record per type and
+ * subject.
+ */
 export function subjectOf ({ type, body }: LedgerRecord): string {
   if (type === 'policy') return String(body.version)
   if (type === 'claim' || type === 'admission') return `${body.peer}/${body.seq}`

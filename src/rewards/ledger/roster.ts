@@ -2,7 +2,10 @@
 import { sameCalendar } from '../policy.ts'
 import type { LedgerRecord } from './records.ts'
 
-/** Returns each peer's record with the highest `seq`. On a tie the first wins, which has the lowest CID. */
+/**
+ * Returns each peer's record with the highest `seq`. On a tie, the first record in the list wins, which is the record
+ * with the lowest CID.
+ */
 export function newestByPeer<R extends LedgerRecord<'claim' | 'admission'>> (
   records: readonly R[]
 ): ReadonlyMap<string, R> {

@@ -25,7 +25,7 @@ function linesOfOperator (
   const counting = days.filter((day) => auditors.includes(day.auditor) && isUsable(day, policy))
   const isCapped = BigInt(value) < sum(values.values())
   return peers.map((peer) => {
-    // Show the counts of the median auditor, because they determine the pay.
+    // Show the counts from the auditor with the median result, because that result determines the pay.
     const day = counting.find((each) => valueOf(policy, each, peer) === values.get(peer))
     const { byteSlots = '0', asked = 0, missed = 0, late = 0, absent = 0 } = day?.rows[peer] ?? {}
     const passed = asked - missed - late
@@ -60,8 +60,8 @@ function linesOfOperator (
 const maxNamed = 10
 
 /**
- * Lists misses that were reported but outvoted by the median. They may indicate a small data loss or a dishonest
- * auditor.
+ * Lists missed challenges that an auditor reported but that did not affect pay, because pay follows the median auditor.
+ * They may indicate a small data loss or a dishonest auditor.
  */
 export function outvotedMisses (report: Report): readonly string[] {
   const unblamed = linesOf(report).filter(({ missed }) => missed === 0).map(({ peer }) => peer)

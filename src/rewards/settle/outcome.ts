@@ -11,7 +11,7 @@ import { isUsable } from './settlement.ts'
 export interface Outcome {
   readonly close: LedgerRecord<'close'>
   readonly state: EpochState
-  /** The recomputed report. Present only if it matches the Close. */
+  /** The recomputed report. Present only if its hash matches the hash in the payer's Close record. */
   readonly report: Report | undefined
   /** The payer and the auditors that agree. */
   readonly signers: readonly string[]
@@ -19,7 +19,9 @@ export interface Outcome {
   readonly remarks: readonly string[]
 }
 
-/** Returns the records that a Close references, or undefined if any is missing. */
+/**
+ * Returns the records that a Close record (the payer's result for an epoch) references, or undefined if any is missing.
+ */
 function inputsOf ({ body }: LedgerRecord<'close'>, records: readonly LedgerRecord[]): Inputs | undefined {
   const find = <T extends RecordType>(type: T, cids: readonly CID[]): ReadonlyArray<LedgerRecord<T>> => {
     const byCid = new Map(ofType(records, type).map((record) => [record.cid.toString(), record]))
@@ -100,8 +102,8 @@ function remarksOn (
 }
 
 /**
- * Returns an epoch's outcome. The payer closes an epoch again if the first Close got too few signatures; an agreed
- * Close takes precedence.
+ * Returns an epoch's outcome. An epoch has two Close records if the first got too few signatures. A Close record with
+ * enough signatures takes precedence.
  */
 export function judgeEpoch (
   community: Community,

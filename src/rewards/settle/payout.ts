@@ -39,7 +39,10 @@ function accountOf (address: string): string {
 
 const jsonText = (value: object): string => `${JSON.stringify(value, null, 2)}\n`
 
-/** Each leaf includes the epoch, so that a proof is valid for only one payment. */
+/**
+ * Solidity types of a Merkle leaf: epoch, account and amount. The epoch is included so that a proof is valid for only
+ * one payment.
+ */
 const leafEncoding = ['uint256', 'address', 'uint256']
 
 export interface MerkleClaim {

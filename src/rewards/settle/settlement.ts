@@ -68,7 +68,10 @@ export const auditorsOf = (
     .sort((one, other) => ascending(one.lot, other.lot))
     .slice(0, policy.auditorsPerOperator).map(({ auditor }) => auditor)
 
-/** Returns true if the auditor was active in at least half of the slots. Otherwise its sample is too small. */
+/**
+ * Returns true if an auditor's epoch summary counts towards pay. The auditor must have been active in at least half of
+ * the slots, so that its sample is large enough.
+ */
 export const isUsable = (day: Pick<Day, 'slots'>, policy: Pick<Day, 'slots'>): boolean => 2 * day.slots >= policy.slots
 
 export function valueOf (

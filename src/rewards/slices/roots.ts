@@ -1,6 +1,6 @@
 /**
- * A Merkle root is not cryptographically tied to its pin's CID. It is trusted based on its signers, and auditors
- * spot-check that the tree includes real blocks.
+ * Decides which Merkle roots audits can rely on. A Merkle root is not cryptographically tied to its pin's CID, so it is
+ * trusted based on its signers. Auditors also spot-check that the tree includes real blocks.
  */
 import { equals } from 'multiformats/bytes'
 import { within } from '../../async/signals.ts'
@@ -11,8 +11,9 @@ import { callTimeout, type RewardsContext } from '../context.ts'
 import { isInTree, pieceCount, pieceOf, pieceSize, type Tree } from './tree.ts'
 
 /**
- * Checks that a tree's size fits its pin. Extra pieces that anyone could make up would dilute the challenges, so pins
- * of very small blocks get block challenges instead.
+ * Returns true if a tree's byte and piece counts are plausible for a pin of `size` bytes. Limiting the pieces prevents
+ * padding a tree with made-up pieces, which would weaken the challenges. A pin of very small blocks also exceeds the
+ * limit, and is audited by whole blocks instead.
  */
 export const isPlausible = ({ pieces, bytes }: Tree, size: number): boolean =>
   bytes <= size && pieces <= 1.1 * size / pieceSize + 1
@@ -21,7 +22,10 @@ export interface SignedTree extends Tree {
   readonly signers: readonly string[]
 }
 
-/** Returns the tree signed by trusted peers of at least two operators. An unpaid signer counts as its own operator. */
+/**
+ * Returns the pin's Merkle tree if trusted peers of at least two operators have signed it. A signer that is not
+ * admitted for rewards counts as a separate operator.
+ */
 export async function signedTree (
   { ledger, consensus: { trust } }: RewardsContext,
   pin: string,

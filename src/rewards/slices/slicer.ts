@@ -53,8 +53,8 @@ export class Slicer {
   }
 
   /**
-   * Returns true if a pin's tree should be kept. That includes pins being fetched or recovered, since a challenge may
-   * be open.
+   * Returns true if a pin's Merkle tree should be kept. Trees of pins that are being fetched or recovered are kept too,
+   * because an auditor may still retry a challenge for them.
    */
   async #isWanted (pin: string): Promise<boolean> {
     return this.#sizes.has(pin)

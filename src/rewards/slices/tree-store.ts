@@ -1,6 +1,7 @@
 /**
- * Stores the Merkle trees of this peer's pins. For each block it keeps the nodes that other blocks' proofs need, under
- * 1 KiB. A proof therefore reads one block, and a lost block fails only its own pieces. Keys:
+ * Stores the Merkle trees of this peer's pins. For each block, it stores the tree nodes that proofs for other blocks
+ * need, which take less than 1 KiB. A proof therefore reads only one block, and losing a block affects only the proofs
+ * of that block's pieces. Keys:
  *
  * - `/rewards/tree/<pin>`: the root, written last
  * - `/rewards/nodes/<pin>/e/<end>`: a block, by the index after its last piece
@@ -30,7 +31,10 @@ interface StoredBlock {
   readonly nodes: readonly Node[]
 }
 
-/** Adds the pieces of a block to the subtrees that have no parent yet. Returns the nodes to keep. */
+/**
+ * Hashes the pieces of a block into `open`, the subtrees that have no parent yet. Returns the nodes to store with the
+ * block.
+ */
 function grow (open: Node[], first: number, block: Uint8Array): readonly Node[] {
   const end = first + pieceCount(block)
   const kept: Node[] = []
