@@ -42,7 +42,7 @@ describe('matches recorded responses of the Go implementation', () => {
     }
   )
 
-  it('reports progress for files in a folder without the folder name', async () => {
+  it('omits the top-level folder from file names in progress updates', async () => {
     const objects = await collect(
       new FakeCluster().add([folder('d'), file('d/one.txt', 'one'), folder('d/e'), file('d/e/two.txt', 'two')], {
         progress: true
@@ -60,7 +60,7 @@ describe('matches recorded responses of the Go implementation', () => {
 })
 
 describe('pins and destinations', () => {
-  it('pins the root recursively with the allocations of the first block', async () => {
+  it('pins the root recursively on the peers that were allocated for the first block', async () => {
     const cluster = new FakeCluster()
     const objects = await collect(
       cluster.add([hello()], { pin: { ...defaultPinOptions, name: 'hello', mode: 'direct' } })
@@ -91,7 +91,7 @@ describe('pins and destinations', () => {
     expect(cluster.stores.size).toBe(2)
   })
 
-  it('stores blocks only locally with `local`, and replaces the last allocation with this peer', async () => {
+  it('with `local`, stores blocks only on this peer and makes it replace the last allocated peer', async () => {
     const cluster = new FakeCluster()
     cluster.allocations = [beta, gamma]
     await collect(cluster.add([hello()], { local: true }))
@@ -99,7 +99,7 @@ describe('pins and destinations', () => {
     expect(cluster.pins[0]?.allocations).toEqual([beta, alpha])
   })
 
-  it('keeps the allocations with `local` if the user specified some', async () => {
+  it('with `local`, leaves the allocations unchanged if the user specified them', async () => {
     const cluster = new FakeCluster()
     cluster.allocations = [beta, gamma]
     await collect(cluster.add([hello()], { local: true, pin: { ...defaultPinOptions, userAllocations: [gamma] } }))
@@ -267,7 +267,7 @@ describe('directory trees', () => {
     expect(cluster.asked).toHaveLength(1)
   })
 
-  it('pins all top-level entries before reporting that one has too few replicas', async () => {
+  it('pins all top-level entries before reporting that an entry has too few replicas', async () => {
     const cluster = new FakeCluster()
     cluster.refuse = (pin) =>
       pin.cid.toString().startsWith('Qm') && cluster.pins.push(pin) === 1
@@ -365,7 +365,7 @@ describe('directory trees', () => {
   })
 })
 
-it('accepts chunk sizes as large as the Go implementation does', async () => {
+it('accepts the same large chunk sizes as the Go implementation', async () => {
   const objects = await collect(new FakeCluster().add([file('a', '\0'.repeat(3_000_000))], { chunker: 'size-2000000' }))
   expect(shown(objects)).toEqual([{
     name: 'a',

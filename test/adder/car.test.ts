@@ -83,7 +83,7 @@ it('reports the file size if the root is a UnixFS file', async () => {
   expect((await add([await carOf([root.cid], [root])])).objects[0]).toMatchObject({ size: 5, bytes: bytes.length })
 })
 
-it('rejects a CAR with wrapping, several roots, no root, an unsupported codec or a corrupt block', async () => {
+it('rejects wrapping a CAR in a directory, and a CAR with several roots, no root, an unsupported codec or a corrupt block', async () => {
   const one = await rawBlock('one')
   const two = await rawBlock('two')
   const bytes = json.encode({ a: 1 })
@@ -124,7 +124,7 @@ it('rejects a CAR that is truncated inside a section', async () => {
       expect((error as Error).name).toBe('DecodeError')
     }
   }
-  // Only a truncation exactly between two sections is undetectable.
+  // A truncated CAR is accepted only if it ends exactly between two sections, where truncation cannot be detected.
   expect(accepted).toBeLessThanOrEqual(blocks.length)
 })
 

@@ -48,7 +48,8 @@ export class FakeCluster {
     },
     isPinned: async (cid) => this.pins.some((pin) => pin.cid.equals(cid)),
     unpinPart: async (part) => {
-      // By identity: a pin that another add has committed since then has its own CID object.
+      // Compare the CID objects by identity, so that a pin of the same CID that another add operation committed later
+      // is not removed.
       this.#remove(this.pins.find(({ cid }) => cid === part.cid))
     }
   })

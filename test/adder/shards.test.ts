@@ -41,7 +41,8 @@ describe('matches the sharded add of the Go implementation', () => {
       const { name, cid, type, max_depth, mode, shard_size, reference } = pin as Record<string, unknown>
       return { name, cid, type, max_depth, mode, shard_size, reference }
     })
-    // The recorded Go cluster pinned the shards everywhere; here they have allocations.
+    // The recorded Go cluster pinned the shards on all peers. This test allocates them to two peers, so the expected
+    // allocations are overridden.
     expect(actual).toEqual(
       ['sh-shard-0', 'sh-shard-1', 'sh-shard-2', 'sh-clusterDAG', 'sh'].map((wanted) => ({
         ...stored.find(({ name }) => name === wanted),
@@ -71,7 +72,7 @@ describe('shards', () => {
     expect(cluster.stores.get(alpha.toString())?.blockCount).toBe(5)
   })
 
-  it('links every block from exactly one shard', async () => {
+  it('links each block from exactly one shard', async () => {
     const cluster = new FakeCluster()
     await collect(
       cluster.add([file('a.bin', await bigFile()), file('b.bin', await bigFile())], {
@@ -195,7 +196,7 @@ describe('a failed sharded add', () => {
     expect(cluster.pins).toEqual([])
   })
 
-  it('keeps shards shared with a concurrent add until the last add fails', async () => {
+  it('keeps a shard that two concurrent add operations use until both have failed', async () => {
     const cluster = new FakeCluster()
     const [first, second] = [await startAdd(cluster), await startAdd(cluster)]
     await second.fail()
@@ -204,7 +205,7 @@ describe('a failed sharded add', () => {
     expect(names(cluster)).toEqual([])
   })
 
-  it('keeps shards shared with an add that has since finished', async () => {
+  it('keeps a shard if another add operation that uses it has succeeded', async () => {
     const cluster = new FakeCluster()
     const { fail } = await startAdd(cluster)
     await collect(cluster.add(await big(), sharded()))
@@ -214,7 +215,7 @@ describe('a failed sharded add', () => {
 })
 
 describe('shard link nodes', () => {
-  it("uses one level up to the link limit and two beyond it, including Go's empty last leaf", async () => {
+  it('uses one node up to the link limit and a two-level tree above it, with an empty last leaf where Go creates it', async () => {
     const link = await cidOf(1)
     const many = (count: number): CID[] => Array.from({ length: count }, () => link)
     const keys = async (count: number): Promise<number[]> =>

@@ -1,6 +1,6 @@
 /**
- * Contract tests for each `POST /add` parameter: the response of Go 1.1.6 for a file `a.txt` containing `hello`, and
- * the resulting pinset.
+ * Contract tests for each `POST /add` parameter. Each test uploads a file `a.txt` containing `hello`, compares the
+ * response with that of IPFS Cluster 1.1.6 (Go), and checks the resulting pinset.
  */
 import { expect, it } from 'vitest'
 import type { Peer } from '../../src/cluster/peer.ts'
@@ -25,7 +25,10 @@ const v0 = '{"name":"a.txt","cid":"QmWfVY9y3xjsixTgbd9AorQxH7VtMpzfx2HaWtsoUYeca
 const raw = '{"name":"a.txt","cid":"bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq","size":5}'
 const x = 'QmULKig5Fxrs2sC4qt9nNduucXfb92AFYQ6Hi3YRqDmrYC'
 
-/** Queries that respond with 200 and these lines, and create one pin unless marked 'none'. */
+/**
+ * Query strings that the API accepts with status 200, and the expected response lines. Each creates one pin, unless its
+ * `pin` is 'none'.
+ */
 const accepted: ReadonlyArray<readonly [query: string, lines: readonly string[], pin?: Partial<Pin> | 'none']> = [
   ['', [v0]],
   ['format=unixfs', [v0]],
@@ -67,15 +70,15 @@ const accepted: ReadonlyArray<readonly [query: string, lines: readonly string[],
 ]
 
 /**
- * Queries that respond with 200 and report the error in a trailer. With `stream-channels=false` they get an error
- * status.
+ * Query strings for which the API responds with 200 and reports the error in a trailer. With `stream-channels=false`,
+ * it responds with an error status instead.
  */
 const failing: ReadonlyArray<readonly [query: string, error: string]> = [
   ['chunker=nope', 'unrecognized chunker option: nope'],
   ['chunker=size-0', 'chunker size must be greater than 0'],
   ['hash=nope', 'hash function name not known'],
   ['hash=sha2-512', 'invalid cid: invalid v0 prefix'],
-  // The Go implementation accepts this hash.
+  // This case differs from the Go implementation, which accepts md5.
   [
     'hash=md5&cid-version=1',
     'hash: IPFS takes no blocks of md5; take sha2-256, sha2-512, sha3-256, blake2b-256 or blake3'
@@ -89,12 +92,12 @@ const failing: ReadonlyArray<readonly [query: string, error: string]> = [
   ['format=car&wrap-with-directory=true', 'cannot wrap a CAR file upload']
 ]
 
-/** Queries that respond with 400 and add nothing. */
+/** Query strings that the API rejects with status 400, without adding anything. */
 const refused: ReadonlyArray<readonly [query: string, message: string]> = [
   ['format=zip', 'format parameter is invalid'],
   ['layout=flat', 'layout parameter is invalid'],
   ['cid-version=x', 'parameter cid-version invalid'],
-  // The Go implementation reports these two errors in the trailer.
+  // The next two cases differ from the Go implementation, which reports them in the trailer.
   ['cid-version=7', 'bad CID Version: unknown CID version: 7'],
   ['nocopy=true', 'nocopy is not supported: blocks that refer to files of one machine cannot be sent to others'],
   ...[

@@ -3,8 +3,8 @@ import type { AllocationRequest, Allocator } from '../../src/allocator/allocator
 import { testMetric, testPeer, testPeers } from './values.ts'
 
 /**
- * Contract tests for every allocator, regardless of its ranking. `open` returns an allocator that needs only
- * `freespace`.
+ * Contract tests for every allocator, regardless of how it orders peers. `open` returns an allocator that needs only
+ * the `freespace` metric.
  */
 export function allocatorContract (name: string, open: () => Allocator): void {
   const peers = testPeers(6)
@@ -50,7 +50,7 @@ export function allocatorContract (name: string, open: () => Allocator): void {
       expect(open().allocate(request({ current }))).toEqual(current)
     })
 
-    it('replaces unavailable peers and lists the remaining ones first', () => {
+    it('replaces unavailable peers and lists the peers that it keeps first', () => {
       const chosen = ids(open().allocate(request({ current: [testPeer(9), testPeer(4)] })))
       expect(chosen).toHaveLength(3)
       expect(chosen[0]).toBe(String(testPeer(4)))
@@ -72,7 +72,7 @@ export function allocatorContract (name: string, open: () => Allocator): void {
       expect(chosen).toHaveLength(2)
     })
 
-    it('never chooses a blacklisted, ineligible or unmeasured peer', () => {
+    it('never chooses a peer that is blacklisted, ineligible or without a valid metric', () => {
       const metrics = new Map([['freespace', [
         ...freespace([1, 2, 3, 4, 5]).get('freespace') ?? [],
         testMetric('freespace', testPeer(6), { valid: false })
@@ -90,7 +90,7 @@ export function allocatorContract (name: string, open: () => Allocator): void {
       expect(chosen.toSorted()).toEqual(ids([testPeer(1), testPeer(2), testPeer(3)]).toSorted())
     })
 
-    it('does not count a blacklisted or unmeasured peer as holding the pin', () => {
+    it('does not count a peer that is blacklisted or has no metric as holding the pin', () => {
       const chosen = ids(
         open().allocate(
           request({ current: [testPeer(1), testPeer(2)], blacklist: [testPeer(1)], metrics: freespace([1, 2, 3]) })

@@ -47,7 +47,7 @@ export function blockStorageContract (name: string, create: (storageMax?: bigint
       expect(await names(storage)).toEqual([cid.toString()])
     })
 
-    it('stores only the viewed bytes of a subarray', async () => {
+    it('stores only the bytes of a subarray, not its whole underlying buffer', async () => {
       const storage = await open()
       const { cid, bytes } = await numberedBlock(1)
       const wide = new Uint8Array(10_000)

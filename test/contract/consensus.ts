@@ -122,7 +122,7 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
       await log.put(testPin(1, { name: 'late' }), { unlessChanged: one })
       await log.delete(testCid(1), { unlessChanged: one })
       expect((await read())?.name).toBe('two')
-      // The same applies within a single batch.
+      // The write is also skipped if the pin is changed earlier in the same batch.
       await Promise.all([
         log.put(testPin(2)),
         log.delete(testCid(1)),
@@ -249,7 +249,7 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
       expect(consensus.log.pinset.count()).toBe(0)
     })
 
-    it('cleans its state only while stopped', async () => {
+    it('allows `clean` to delete its state only while it is stopped', async () => {
       const member = await openOne()
       await member.consensus.log.put(testPin(1, { name: 'one', expireAt: 1_700_000_001_000 }))
       await expect(member.consensus.clean()).rejects.toThrow('stopped')
@@ -271,10 +271,10 @@ export function consensusContract (name: string, openCluster: OpenConsensus, { h
       await expect(consensus.log.put(testPin(1))).rejects.toThrow()
     })
 
-    // With voters (Raft), the log defines the peerset and every voter is trusted.
+    // Skip the remaining tests for Raft, where the log defines the peerset and every voter is trusted.
     if (hasVoters) return
 
-    it('reports itself and the senders of ping metrics as the sorted peerset', async () => {
+    it('returns a sorted peerset of itself and the peers that sent ping metrics', async () => {
       const [member] = await openMany(2)
       if (member === undefined) throw new Error('no member')
       expect((await member.consensus.peerset.peers()).map(String)).toContain(member.peerId.toString())

@@ -26,7 +26,7 @@ export const nodeBlock = async (children: readonly Block[], version: 0 | 1 = 1):
   return { cid: version === 0 ? CID.createV0(digest) : CID.createV1(dagPb.code, digest), bytes }
 }
 
-/** Builds a DAG with a root, two inner nodes and three leaves under each, one of them shared. */
+/** Builds a DAG with a root and two inner nodes. Each inner node has three leaves, and one leaf belongs to both. */
 export async function sampleDag (seed: string): Promise<{ readonly root: Block, readonly blocks: readonly Block[] }> {
   const leaves = await Promise.all([0, 1, 2, 3, 4].map((index) => rawBlock(`${seed} leaf ${index}`)))
   const left = await nodeBlock(leaves.slice(0, 3))
@@ -127,7 +127,7 @@ export function ipfsConnectorContract (name: string, open: () => Promise<Connect
       await ipfs.unpin(root.cid)
     })
 
-    it('pins directly with only the root block stored', async () => {
+    it('creates a direct pin when only the root block is stored', async () => {
       const { root } = await sampleDag('direct')
       await putAll(ipfs, [root])
       const pin = pinWith(root.cid, { mode: 'direct' })
@@ -171,7 +171,7 @@ export function ipfsConnectorContract (name: string, open: () => Promise<Connect
       expect(await ipfs.pinStatus(pinWith(root.cid))).toBe('unpinned')
     })
 
-    it('times out on a pin of unavailable content and leaves it unpinned', async () => {
+    it('times out when pinning unavailable content, and leaves the CID unpinned', async () => {
       const { root, blocks } = await sampleDag('missing')
       await putAll(ipfs, blocks.slice(1))
       await expect(ipfs.pin(pinWith(root.cid))).rejects.toThrow(/context canceled|not found/)

@@ -67,7 +67,7 @@ export function monitorContract (name: string, open: (settings: MonitorSettings)
       }
     })
 
-    it('does not publish metrics that are only logged', async () => {
+    it('does not publish a metric that is passed to `log`', async () => {
       const { node, metric, network } = await setup(one, two)
       node(0).monitor.log(metric('ping', three))
       await network.settled()

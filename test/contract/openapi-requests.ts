@@ -119,7 +119,7 @@ function pairs (parameter: DescribedParameter, isValid: boolean): Arbitrary<read
 const escaped = (text: string): string => encodeURIComponent(text.toWellFormed())
 const encoded = (name: string, text: string): string =>
   name === 'path' ? text.split('/').map(escaped).join('/') : escaped(text)
-/** Excludes path variables with an empty, `.` or `..` segment, which would change the route. */
+/** Returns false for a path variable with an empty, `.` or `..` segment, which would change the route. */
 const isPathLike = (text: string): boolean => text.split('/').every((part) => !['', '.', '..'].includes(part))
 
 const files = fc.array(fc.tuple(fc.stringMatching(/^[a-z]{1,4}(\/[a-z.]{1,4}){0,2}$/), fc.string({ maxLength: 200 })), {
@@ -156,8 +156,8 @@ function bodies (
 const headerText = (text: string): string => text.replaceAll(/[^\u0020-\u007e\u00a0-\u00ff]/g, '').trim()
 
 /**
- * Generates requests for one operation, mixing valid and invalid values. `roots` supplies the root CIDs of paths, for
- * tests in which their availability matters.
+ * Generates requests for one operation, mixing valid and invalid values. `roots` generates the root CIDs used in paths,
+ * so that a test can control whether that content is available.
  */
 export function requestsTo (
   template: string,

@@ -1,4 +1,7 @@
-/** Validates REST API responses against the API's OpenAPI description, allowing nothing undocumented. */
+/**
+ * Validates REST API responses against the API's OpenAPI description. Anything that the description does not document
+ * is an error.
+ */
 import addFormats from 'ajv-formats'
 import type { ValidateFunction } from 'ajv/dist/2020.js'
 import { Ajv2020 } from 'ajv/dist/2020.js'
@@ -44,7 +47,10 @@ export interface TestResponse {
   readonly trailers: ReadonlyArray<readonly [string, string]>
 }
 
-/** Makes a schema reject unknown properties, which the published description allows for forward compatibility. */
+/**
+ * Returns a copy of the schema that rejects unknown properties. The published description allows them for forward
+ * compatibility.
+ */
 function closed (schema: unknown): unknown {
   if (Array.isArray(schema)) return schema.map(closed)
   if (typeof schema !== 'object' || schema === null) return schema

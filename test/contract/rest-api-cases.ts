@@ -106,7 +106,7 @@ const broken = (after: number) => async (cluster: MemoryCluster): Promise<void> 
 const second = async (cluster: MemoryCluster): Promise<void> => {
   await cluster.pin(CID.parse(unknown), { name: 'here too', metadata: { owner: 'ana', k: '' } })
 }
-/** Pin filters, and which of the two pins each one matches. */
+/** Filter queries, each with the CIDs of the test pins that it matches. */
 const selections: ReadonlyArray<readonly [query: string, found: readonly string[]]> = [
   ['name=here', [cid]],
   ['name=her', []],

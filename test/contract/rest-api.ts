@@ -103,7 +103,7 @@ export function restApiContract (name: string, openWay: OpenApiTransport): void 
       for (const { question } of samples.filter(({ isOpen }) => !isOpen)) {
         const none = await ask(question)
         if (question.method === 'HEAD') {
-          // The response has no body to compare.
+          // Check only the status, because a HEAD response has no body.
           expect([question.path, none.status]).toEqual([question.path, 401])
           continue
         }

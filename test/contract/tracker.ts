@@ -57,8 +57,9 @@ const self = testPeer(1)
 const other = testPeer(2)
 
 /**
- * Contract tests for every tracker. `open` returns an unstarted tracker for peer 1, in which pins older than a day or
- * attempted more than five times lose priority. `here` holds the pin fields that allocate a pin to this peer.
+ * Contract tests for every tracker. `open` returns an unstarted tracker for peer 1. That tracker must remove priority
+ * from pins that are older than a day or were attempted more than five times. `here` holds the pin fields that allocate
+ * a pin to peer 1.
  */
 export function trackerContract (
   name: string,
@@ -349,7 +350,7 @@ export function trackerContract (
       await has(2, 'pin_queued')
     })
 
-    it('keeps a failed unpin until that CID is recovered', async () => {
+    it('keeps reporting unpin_error until that CID is recovered', async () => {
       const { tracker, connector, has } = await setup()
       connector.fail('unpin', new Error('busy'))
       tracker.untrack(testCid(1))
@@ -394,7 +395,7 @@ export function trackerContract (
       expect(await list(tracker.statusAll(parseStatusFilter('remote')))).toEqual([])
     })
 
-    it('lists every status by filter, direct pins included', async () => {
+    it('filters the status listing by each status, and includes direct pins', async () => {
       const { tracker, connector, pinHere, pinElsewhere, has } = await setup()
       tracker.track(pinHere(1))
       tracker.track(pinHere(2, { maxDepth: 0, mode: 'direct' }))
@@ -426,7 +427,7 @@ export function trackerContract (
       expect(await filtered('pinning')).toEqual([])
     })
 
-    it('reports a pin that completes during a listing as pinned', async () => {
+    it('reports the status pinned for a pin that completes during a listing', async () => {
       const { tracker, connector, pinHere } = await setup()
       const held = gate()
       connector.before('pin', () => held.promise)
@@ -451,7 +452,7 @@ export function trackerContract (
       expect((await listing.next()).done).toBe(true)
     })
 
-    it('lists pins that IPFS has lost while another listing is being read slowly', async () => {
+    it('reports pins that IPFS has lost even while another status listing is still open', async () => {
       const { tracker, connector, pinHere, has } = await setup()
       pinHere(1)
       const slow = tracker.statusAll(0)[Symbol.asyncIterator]()

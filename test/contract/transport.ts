@@ -96,7 +96,7 @@ export function transportContract (name: string, open: OpenTransports): void {
       await expect(stream.write(sent)).rejects.toThrow()
     })
 
-    it('lets the remote side respond after the local side is closed', async () => {
+    it('lets the remote side respond after the local side has finished writing', async () => {
       const [one, other] = await connectTwo()
       await other.handle(protocol, (stream) => {
         void (async () => {
@@ -271,7 +271,7 @@ export function transportContract (name: string, open: OpenTransports): void {
       expect(delivered.filter((line) => line.endsWith('0'))).toEqual([])
     })
 
-    it('publishes to an empty topic without error, and stops delivering after unsubscribe', async () => {
+    it('publishes to a topic without subscribers, and stops delivering to a listener that has unsubscribed', async () => {
       const [one, other] = await connectTwo()
       await one.pubsub.publish('empty', Uint8Array.of(1))
       const delivered: Array<number | undefined> = []
@@ -292,7 +292,7 @@ export function transportContract (name: string, open: OpenTransports): void {
       expect(delivered.length).toBe(before)
     })
 
-    it('rejects a dial to an unreachable peer or with an aborted signal', async () => {
+    it('rejects a dial if the peer is unreachable or the signal is already aborted', async () => {
       const [one, other, third] = await openMany(3)
       if (one === undefined || other === undefined || third === undefined) {
         throw new Error('three transports were asked for')

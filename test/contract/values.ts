@@ -106,7 +106,7 @@ const waiting: Array<() => void> = []
 channel.port1.onmessage = () => {
   waiting.shift()?.()
 }
-// In Node.js an open port keeps the process alive. Browsers have no `unref`.
+// Unreference the port, because in Node.js an open port keeps the process alive. Browsers have no `unref`.
 if ('unref' in channel.port1 && typeof channel.port1.unref === 'function') channel.port1.unref()
 
 /** Waits for the next event loop turn, without the minimum delay of timers. */

@@ -15,7 +15,7 @@ it.each([
     0x0129,
     new TextEncoder().encode(JSON.stringify([{ '/': links[0].toString() }, numbers, { '/': links[1].toString() }]))
   ]
-])('finds the links of a %s block in order, next to a very long list', (_, code, bytes) => {
+])('finds the links of a %s block in order, even if the block contains a very long list', (_, code, bytes) => {
   expect(linksOf(CID.createV1(code, testCid(3).multihash), bytes).map(String)).toEqual(links.map(String))
 })
 

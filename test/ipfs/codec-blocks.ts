@@ -1,4 +1,4 @@
-/** Sample blocks of the codecs that the embedded store follows. */
+/** Sample blocks for the codecs whose links the embedded store follows. */
 import * as dagCbor from '@ipld/dag-cbor'
 import { toHex } from 'multiformats/bytes'
 import { CID } from 'multiformats/cid'
@@ -20,7 +20,10 @@ export async function gitObject (type: string, ...parts: ReadonlyArray<string | 
   return { cid: CID.createV1(0x78, await sha1.digest(bytes)), bytes }
 }
 
-/** A tag of a signed merge commit. Each kind of git link is the only path to at least one block. */
+/**
+ * Builds a git DAG whose root is a tag of a signed merge commit. For each kind of git link, at least one block is
+ * reachable only through that kind.
+ */
 export async function gitDag (name: string): Promise<{ readonly root: Block, readonly blocks: readonly Block[] }> {
   const blocks: Block[] = []
   const add = async (...args: Parameters<typeof gitObject>): Promise<Uint8Array> => {

@@ -29,9 +29,9 @@ import type { RunInside } from '../node/commands/run-inside.ts'
 import { runInside } from '../node/commands/run-inside.ts'
 
 export interface KuboPeersOptions {
-  /** Awaited before each request to kubo. May return another URL for it. */
+  /** Awaited before each request to kubo. If it returns a URL, the request is sent to that URL instead. */
   readonly onRequest?: (url: string) => Promise<string | undefined> | string | undefined
-  /** Awaited before the tracker pins. */
+  /** Awaited each time before the tracker pins a CID. */
   readonly beforePin?: () => Promise<void>
 }
 
@@ -57,9 +57,9 @@ export async function kuboPeers (kubo: Kubo, { onRequest, beforePin }: KuboPeers
   onTestFinished(poster.close)
   const post: KuboPost = async (url, request) => await poster.post(await onRequest?.(url) ?? url, request)
   const clock = new ManualClock()
-  // Kubo responds in real time, so the peers run on the system clock.
+  // Run the peers on the system clock, because kubo responds in real time.
   const cluster = new TestCluster()
-  // Their consensus keeps the cluster's clock, which follows the system clock.
+  // The peers' consensus still uses the test cluster's manual clock, so advance that clock regularly.
   const ticking = setInterval(() => void cluster.clock.advance(50), 10)
   onTestFinished(() => {
     clearInterval(ticking)

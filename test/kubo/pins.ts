@@ -1,7 +1,7 @@
 /**
- * The pins of the mock kubo, with kubo's semantics (boxo, `pinning/pinner/dspinner/pin.go`): `pin/add` removes an
- * existing recursive pin, walks the whole DAG, and pins at the end. If the client disconnects or the walk fails, the
- * CID is no longer pinned.
+ * The pins of the mock kubo, which behave as in kubo (boxo, `pinning/pinner/dspinner/pin.go`). `pin/add` removes an
+ * existing recursive pin, walks the whole DAG, and only then pins the CID. If the client disconnects or the walk fails,
+ * the CID is no longer pinned.
  */
 
 export interface KuboAnswer {

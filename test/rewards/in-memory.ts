@@ -171,7 +171,7 @@ export class MemoryCommunity {
     return this.member(name)
   }
 
-  /** Starts a peer and has the payer admit it without a claim. */
+  /** Starts a peer and admits it for rewards directly, without waiting for the peer to send a claim. */
   async admit (name: string, settings: MemberSettings = {}): Promise<Member> {
     const member = await this.join(name, settings)
     await this.payer.admit(member.id, settings.payTo ?? `test:${name.replaceAll(/\W/g, '')}`)

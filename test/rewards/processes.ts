@@ -64,8 +64,8 @@ export async function deleteBlocks ({ folder }: Pick<Member, 'folder'>, count: n
 }
 
 /**
- * Sets up and starts a payer and an owner with the commands in docs/rewards.md, up to the point at which the owner
- * awaits admission. Both peers must be stopped.
+ * Sets up and starts a paying peer and a storage peer (`owner`) with the commands in docs/rewards.md. Returns the
+ * storage peer's ID once it is waiting for admission. Both peers must be stopped before the call.
  */
 export async function foundPair (payer: PeerProcess, owner: PeerProcess, payTo: string): Promise<string> {
   await output(
@@ -86,13 +86,16 @@ export async function foundPair (payer: PeerProcess, owner: PeerProcess, payTo: 
     owner.env
   )
   await owner.start()
-  // The peer name arrives with a ping metric, which may come after the claim.
+  // Wait for the peer name too. It arrives with a ping metric, which may come after the peer's claim for rewards.
   return await eventually(async () => (await rewardsAt(payer).overview()).owners.find(({ name }) => name !== '')?.peer)
 }
 
 export const auditors = ['payer', 'second', 'third']
 
-/** Starts three auditors and the given owners, which are admitted and hold one pin. */
+/**
+ * Starts three auditors and the given storage peers (`owners`). The storage peers are admitted for rewards and hold one
+ * pin.
+ */
 export async function startCommunity (
   owners: readonly MemberSettings[],
   terms: Partial<Terms>,
@@ -133,7 +136,7 @@ export async function startCommunity (
   }
 }
 
-/** Waits until the next full epoch has ended and been agreed. */
+/** Waits until the next full epoch has ended and its result has enough signatures. */
 export async function nextEpoch (at: Member): Promise<EpochJson> {
   const { now } = await rewardsAt(at).overview()
   if (now === null) throw new Error('there is no policy')

@@ -26,7 +26,7 @@ it.each(golden.vectors)('vector: $name', ({ input, expected }) => {
 })
 
 describe('epoch settlement', () => {
-  it('produces the same report for any record order, and none while an input is missing', () => {
+  it('produces the same report for any record order, and no report while an input record is missing', () => {
     fc.assert(
       fc.property(fc.shuffledSubarray(records), (arrived) => {
         const isWhole = [policy, ...claims, ...days, close].every((record) => arrived.includes(record))
@@ -52,7 +52,7 @@ describe('epoch settlement', () => {
     expect(judgeEpoch(community, 1, records.slice(0, -1))?.state).toBe('agreed')
   })
 
-  it('reports two Day records from one auditor, and counts at most one', async () => {
+  it('reports an auditor that signed two summaries for one epoch, and counts at most one summary', async () => {
     const second = await sign('day', { ...day, rows: {} }, keys[1])
     expect(judgeEpoch(community, 1, [second, ...records])).toMatchObject({
       report,
@@ -71,7 +71,7 @@ describe('epoch settlement', () => {
   })
 })
 
-it('the ledger rejects an invalid record from its key and value alone, and gives the reason', async () => {
+it('the ledger rejects invalid records using only their key and value, and gives the reason', async () => {
   const of = async (record: LedgerRecord, bytes = record.bytes): Promise<unknown> =>
     await refusalOf(community, keyOf(record), bytes)
   const { type, body, signer, sig } = policy

@@ -8,7 +8,7 @@ import { isInTree } from '../../src/rewards/slices/tree.ts'
 import { MemoryStore } from '../../src/store/memory.ts'
 import { contentOf, leavesOf } from './values.ts'
 
-/** RFC 6962, section 2.1. */
+/** Computes the Merkle tree hash as defined in RFC 6962, section 2.1. */
 function treeHash (pieces: readonly Uint8Array[]): Uint8Array {
   if (pieces.length === 1) return sha256(concat([Uint8Array.of(0), ...pieces]))
   const left = 2 ** Math.ceil(Math.log2(pieces.length) - 1)

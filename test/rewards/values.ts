@@ -32,7 +32,7 @@ export interface Content {
   readonly size: number
 }
 
-/** Builds a root over the leaves. `times` inflates the leaf sizes that the root declares. */
+/** Builds a root block that links the leaves. The leaf sizes that the root declares are multiplied by `times`. */
 export function contentOf (leaves: readonly Block[], times = 1): Content {
   const root = blockOf(
     dagPb.encode({ Links: leaves.map(({ cid, bytes }) => ({ Hash: cid, Tsize: bytes.length * times })) }),

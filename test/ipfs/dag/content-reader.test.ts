@@ -172,7 +172,7 @@ it('rejects files whose declared sizes are wrong', async () => {
   })
 })
 
-it('throws only DecodeError when decoding arbitrary bytes as a block', async () => {
+it('throws no error other than DecodeError when decoding arbitrary bytes as a block', async () => {
   const { cid } = await rawBlock('any')
   fc.assert(
     fc.property(

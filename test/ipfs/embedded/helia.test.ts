@@ -183,7 +183,7 @@ it('follows links only to the depth of the pin', async () => {
   expect(await collect(ipfs.repoGc())).toEqual([])
 })
 
-it('revisits a node that is reachable by a shorter path in a depth-limited pin', async () => {
+it('revisits a node when a depth-limited pin reaches it again by a shorter path', async () => {
   const leaf = await rawBlock('below')
   const shared = await nodeBlock([leaf])
   const long = await nodeBlock([await nodeBlock([shared, await rawBlock('other')]), shared])
@@ -193,7 +193,7 @@ it('revisits a node that is reachable by a shorter path in a depth-limited pin',
   expect(await ipfs.blockGetLocal(leaf.cid)).toEqual(leaf.bytes)
 })
 
-it('fails a pin at StorageMax, and accepts it after garbage collection', async () => {
+it('rejects a pin that would exceed StorageMax, and accepts it after garbage collection', async () => {
   const first = await rawBlock('a'.repeat(600))
   const second = await rawBlock('b'.repeat(600))
   const ipfs = helia({ storage: new MemoryBlockStorage(1000n), members: membersWith([first, second]) })
@@ -208,7 +208,7 @@ it('fails a pin at StorageMax, and accepts it after garbage collection', async (
   expect(await ipfs.repoStat()).toEqual({ repoSize: 600n, storageMax: 1000n })
 })
 
-it('reports a full store when the network fails to store a fetched block', async () => {
+it('reports a full store if a block fetched from the IPFS network does not fit', async () => {
   const block = await rawBlock('c'.repeat(600))
   const storage = new MemoryBlockStorage(500n)
   const network: ContentNetwork = {
@@ -275,7 +275,7 @@ it('lists its pins after a restart on the same store', async () => {
     .toEqual([[root.cid.toString(), 'recursive']])
 })
 
-it('spares newly stored blocks with `keepRecent` only during the grace period', async () => {
+it('protects newly stored blocks from a `keepRecent` garbage collection only during the grace period', async () => {
   const clock = new ManualClock()
   const ipfs = new HeliaConnector({
     storage: new MemoryBlockStorage(),
@@ -295,7 +295,7 @@ it('spares newly stored blocks with `keepRecent` only during the grace period', 
   await ipfs.stop()
 })
 
-it('spares a complete DAG that is waiting to be pinned, regardless of its age', async () => {
+it('does not garbage collect a complete DAG that is waiting to be pinned, regardless of its age', async () => {
   const clock = new ManualClock()
   const ipfs = new HeliaConnector({
     storage: new MemoryBlockStorage(),
@@ -364,7 +364,7 @@ it('answers `mayHold` without querying the store, including after a restart', as
     new HeliaConnector({ storage, store, network: silentNetwork, logger: silentLogger })
   const first = open()
   await putAll(first, blocks)
-  // The records are not loaded yet, so any CID may be pinned.
+  // Before `start` loads the pin records, `mayHold` returns true for every CID.
   expect(first.mayHold(other.cid)).toBe(true)
   await first.start()
   await first.pin(pinWith(root.cid))

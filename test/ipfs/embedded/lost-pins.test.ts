@@ -121,7 +121,7 @@ it('corrects the status of pins whose root block is missing', async () => {
   expect(await status(one.root.cid)).toBe('remote')
   const complete = (await collect(connector.pins())).filter(({ status }) => status === 'recursive')
   expect(complete.map(({ cid }) => cid.toString())).toEqual([kept.root.cid.toString()])
-  // The records remain, and protect the other blocks.
+  // The pin records remain, so that the remaining blocks are protected from garbage collection.
   expect(await connector.pinStatus(pinWith(one.root.cid))).toBe('indirect')
 })
 
@@ -208,7 +208,7 @@ it('stops immediately, even if it was never started', async () => {
   expect(await waiting.done()).toBe(0)
 })
 
-it('keeps its schedule when the clock is set back', async () => {
+it('does not delay the search when the clock is set back', async () => {
   const { hold, search, clock, storage } = await setup()
   const [one, other] = [await sampleDag('one'), await sampleDag('other')]
   for (const { root, blocks } of [one, other]) await hold(blocks, pinWith(root.cid, everywhere))

@@ -6,7 +6,7 @@ import type { KuboRequest } from '../../../src/ipfs/kubo/http.ts'
 import { KuboConnector } from '../../../src/ipfs/kubo/kubo.ts'
 
 it.each([
-  // These match ConvertAuthSecret in kubo's config package.
+  // The expected headers match those of ConvertAuthSecret in kubo's config package.
   ['bearer:secret-token', 'Bearer secret-token'],
   ['secret-token', 'Bearer secret-token'],
   ['bearer:a:b', 'Bearer a:b'],

@@ -17,7 +17,7 @@ const line = (size: number, last = false): string =>
 it.each([
   ['has all of it', [line(10), line(30), line(30, true)], '', true],
   ['breaks off with a reason', [line(10)], 'error traversing DAG: ipld: could not find QmX', false],
-  // `fetch` cannot read trailers.
+  // With `fetch` the error text is unavailable, because `fetch` cannot read trailers.
   ['breaks off without one', [line(10)], '', false],
   ['answers nothing', [], '', false]
 ])('checks DAG completeness against a kubo that %s', async (_what, lines, streamError, isWhole) => {

@@ -88,7 +88,7 @@ it('formats kubo errors as the Go implementation does', async () => {
   )
 })
 
-it('pins several CIDs in one call, and requires the response to list as many', async () => {
+it('pins several CIDs in one call, and fails unless the response lists the same number of pins', async () => {
   const cids = (await Promise.all(['x', 'y'].map(rawBlock))).map(({ cid }) => cid)
   const requested: string[] = []
   await kubo({ 'pin/add': '{"Pins":["x","y"]}\n' }, {}, requested).pinLocal?.(cids)
@@ -279,7 +279,7 @@ it('throttles requests after ten failures until one succeeds', async () => {
   expect(slept).toEqual([1000, 1000, 1000])
 })
 
-it('recovers within a second of kubo, regardless of how many throttled requests were aborted', async () => {
+it('sends requests again within a second after kubo recovers, even if many throttled requests were aborted', async () => {
   const clock = new ManualClock()
   let down = true
   const http = new KuboHttp('http://127.0.0.1:5001', {

@@ -63,7 +63,7 @@ it('copies blocks that only cluster peers have into IPFS while pinning', async (
   expect(ipfs.blockCount).toBe(8)
 })
 
-it('supplies the blocks below the depth of a shard, because kubo pins it recursively', async () => {
+it('also supplies blocks beyond the depth limit of a shard, because kubo pins shards recursively', async () => {
   const { root, blocks } = await sampleDag('shard')
   const ipfs = waiting()
   const kubo = replacing<IpfsConnector>(ipfs, { pin: (pin, options) => ipfs.pin({ ...pin, maxDepth: -1 }, options) })

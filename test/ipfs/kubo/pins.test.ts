@@ -1,4 +1,4 @@
-/** Tests against a mock with kubo's pin semantics that existing pins survive client disconnects and failures. */
+/** Tests that existing pins survive client disconnects and failures. Uses a mock that handles pins as kubo does. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { Clock } from '../../../src/component.ts'
@@ -85,7 +85,7 @@ it('does not re-add pins that kubo already has, individually or in a batch', asy
   expect([kubo.has(one.toString()), kubo.has(two.toString())]).toEqual([true, true])
 })
 
-it('keeps all pins when many are renamed at once and a DAG walk would stall', async () => {
+it('keeps all pins when many are renamed at once, even though re-adding a pin would hang', async () => {
   const { state, kubo, connector } = setup({ pinTimeout: 50 })
   const [pinset, clock] = [new TestPinset(), new ManualClock()]
   const tracker = statelessTracker({
@@ -136,7 +136,7 @@ it('sends no pin/add if the pin/ls check fails', async () => {
   expect(asked.filter((path) => !path.startsWith('pin/ls'))).toEqual([])
 })
 
-it('checks the next pins while kubo is still working on the first', async () => {
+it('sends pin/ls for later pins while kubo is still working on the first pin', async () => {
   const { state, asked, connector } = setup()
   const pinset = new TestPinset()
   const tracker = statelessTracker({
@@ -157,7 +157,7 @@ it('checks the next pins while kubo is still working on the first', async () => 
   expect(tracker.counts().pinning).toBe(10)
 })
 
-it('checks a batch in one request if kubo had the whole previous batch, and rechecks each CID on a miss', async () => {
+it('checks a batch in one request if the previous batch was already pinned, and checks each CID separately if that request fails', async () => {
   const { asked, measures, connector } = setup()
   await connector.pinLocal([one, two])
   await connector.pinLocal([one, two])
@@ -169,7 +169,7 @@ it('checks a batch in one request if kubo had the whole previous batch, and rech
   expect(measures).toMatchObject({ ipfsPins: 3, pinRequests: 3 })
 })
 
-it('counts each pin once, including those of a batch that failed partway', async () => {
+it('counts each pin once in the metrics, including the pins of a batch that failed partway', async () => {
   const { state, measures, connector } = setup()
   await connector.pinLocal([one])
   let walks = 0

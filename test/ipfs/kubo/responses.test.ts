@@ -13,7 +13,7 @@ it('decodes the largest uint64, which JSON.parse rounds up', () => {
     .toEqual({ repoSize: 5n, storageMax: 2n ** 64n - 1n })
 })
 
-it.each([Infinity, -1])('does not accept %d as a count', (number) => {
+it.each([Infinity, -1])('does not accept the value %d as a size or block count', (number) => {
   expect(() => decodeRepoStat({ RepoSize: number, StorageMax: 1 })).toThrow('IPFS answered without RepoSize')
   expect(() => decodeExchange({ BlocksReceived: number })).toThrow('IPFS answered without BlocksReceived')
   expect(decodePinProgress({ Progress: number, Bytes: number })).toEqual({ done: false, blocks: 0, bytes: undefined })

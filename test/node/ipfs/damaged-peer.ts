@@ -134,13 +134,17 @@ export class DamagedPeer {
   async damage ({ cid, bytes }: Block, kind: Damage): Promise<void> {
     const file = this.#file(cid)
     await rm(file, { force: true })
-    // The link has a size, but reading it fails with EISDIR, also for root.
+    // Simulate an I/O error with a symbolic link to a directory. `stat` succeeds, but reading fails with EISDIR, even
+    // for the root user.
     if (kind === 'I/O error') await symlink(this.#folder, file)
     else if (kind === 'truncated') await writeFile(file, bytes.subarray(1))
     else if (kind === 'flipped bit') await writeFile(file, bytes.with(0, (bytes[0] ?? 0) ^ 1))
   }
 
-  /** Returns the CIDs of the blocks that have no intact file. It bypasses the store, which would notice the damage. */
+  /**
+   * Returns the CIDs of the blocks that have no intact file. Reads the files directly, because reading through the
+   * store would trigger its damage handling.
+   */
   async lacking (blocks: readonly Block[]): Promise<string[]> {
     const files = await Promise.all(blocks.map(({ cid }) => readFile(this.#file(cid)).catch(() => undefined)))
     return blocks.filter(({ bytes }, index) => files[index]?.equals(bytes) !== true).map(({ cid }) => cid.toString())

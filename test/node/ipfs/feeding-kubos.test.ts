@@ -85,7 +85,7 @@ const getsNothing = async ({ exchange }: Node, cid: CID): Promise<void> => {
   })
 }
 
-it('serves the nodes passed to `feed` over one connection each, but not nodes that it only fetched from', async () => {
+it('serves each node passed to `feed` over one connection, and does not serve a node that it only fetched from', async () => {
   const store = await openStore()
   const [here, there] = [await sampleDag('of the cluster'), await sampleDag('of an origin')]
   await putAll(store, here.blocks)
@@ -99,7 +99,7 @@ it('serves the nodes passed to `feed` over one connection each, but not nodes th
   await getsNothing(kubo, here.root.cid)
 })
 
-it('answers a pending request as soon as the block is stored or the requester is allowed', async () => {
+it('answers a pending request as soon as the block is stored or the requester is passed to `feed`', async () => {
   const store = await openStore()
   const [late, own] = [await sampleDag('comes later'), await sampleDag('of the kubo')]
   const kubo = await openNode({ blocks: own.blocks })

@@ -137,7 +137,7 @@ describe('FileSync', () => {
       return join(folder, name)
     }))
 
-  it('syncs added files for concurrent callers, and ignores removed files', async () => {
+  it('syncs the added files when called concurrently, and ignores files that were deleted', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'pinswarm-sync-'))
     onTestFinished(async () => {
       await rm(folder, { recursive: true, force: true })

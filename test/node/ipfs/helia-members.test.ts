@@ -133,7 +133,7 @@ it('completes a pin when the peer with the content connects later', async () => 
 })
 
 describe.runIf(has('kubo'))(`with a real kubo${needs('kubo')}`, () => {
-  it('pins content in kubo that only an embedded node has', async () => {
+  it('lets kubo pin content that only an embedded node has', async () => {
     const [helia, kubo] = [await heliaMember(), await kuboMember()]
     await connected(helia, kubo)
     const bytes = someBytes(8 * 1024 * 1024)
@@ -148,7 +148,7 @@ describe.runIf(has('kubo'))(`with a real kubo${needs('kubo')}`, () => {
     await expectContent(kubo, root, bytes)
   })
 
-  it('pins content in an embedded node that only kubo has', async () => {
+  it('lets an embedded node pin content that only kubo has', async () => {
     const [helia, kubo] = [await heliaMember(), await kuboMember()]
     await connected(helia, kubo)
     const bytes = someBytes(8 * 1024 * 1024)

@@ -1,4 +1,7 @@
-/** The embedded store fetches from origins behind `/dnsaddr` names and TLS WebSockets, as pinning services have them. */
+/**
+ * Tests that the embedded store fetches from origins with `/dnsaddr` names and TLS WebSocket addresses, which pinning
+ * services use.
+ */
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { webSockets } from '@libp2p/websockets'
 import { dns, RecordType } from '@multiformats/dns'

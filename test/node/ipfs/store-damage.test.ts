@@ -1,4 +1,4 @@
-/** The embedded store with damaged block files: garbage collection, pin status and repair. */
+/** Tests garbage collection, pin status and repair in an embedded store with damaged block files. */
 import * as dagCbor from '@ipld/dag-cbor'
 import fc from 'fast-check'
 import { CID } from 'multiformats/cid'
@@ -42,7 +42,7 @@ describe('garbage collection', () => {
     const message = `garbage collection deleted nothing because pin ${dag.root.cid} is unreadable`
     await expect(gc(peer)).rejects.toThrow(message)
     await peer.reaches(dag, 'pin_error')
-    // The failed pin still protects its blocks, also from automatic collection and after a restart.
+    // The failed pin still protects its blocks after a restart, including from automatic garbage collection.
     await peer.start()
     await expect(evictUnpinned(peer.connector, {})).rejects.toThrow(message)
     expect(await peer.lacking(dag.blocks)).toEqual([dag.root.cid.toString()])
@@ -68,7 +68,7 @@ describe('garbage collection', () => {
     await peer.reaches(dag, 'pinned')
   })
 
-  it('frees space in a full store even if the lost root does not fit', async () => {
+  it('frees space in a full store even if there is no space to store the refetched root block', async () => {
     const peer = await open(2000n)
     const dag = await sampleDag('full')
     await peer.add(dag)
@@ -83,7 +83,7 @@ describe('garbage collection', () => {
     expect(await peer.lacking(dag.blocks)).toEqual([])
   })
 
-  it('fails at a pinned block that cannot be decoded', async () => {
+  it('fails if a pinned block cannot be decoded', async () => {
     const peer = await open()
     const [root, other] = [await blockOf(dagCbor.code, Uint8Array.of(0x82, 1)), await rawBlock('maybe linked')]
     await putAll(peer.connector, [root, other])
@@ -92,7 +92,7 @@ describe('garbage collection', () => {
     expect(await peer.lacking([root, other])).toEqual([])
   })
 
-  it('is not stopped by lost blocks whose links it does not need', async () => {
+  it('succeeds if the only missing blocks are raw leaves or direct pins', async () => {
     const peer = await open()
     const [lost, direct] = [await leaf('lost'), await sampleDag('direct')]
     await peer.add(await over(lost))
@@ -101,7 +101,7 @@ describe('garbage collection', () => {
     expect(await gc(peer)).toBe(direct.blocks.length - 1)
   })
 
-  it('follows a block that is linked both as raw and as dag-pb', async () => {
+  it('follows the links of a block that is referenced both as raw and as dag-pb', async () => {
     const peer = await open()
     const inner = await sampleDag('twice')
     const asRaw = single({ ...inner.root, cid: CID.createV1(0x55, inner.root.cid.multihash) })
@@ -124,7 +124,7 @@ describe('a corrupt block', () => {
     ['a read', (peer, cid) => peer.connector.blockGet(cid).catch(() => {})],
     ['serving a member', (peer, cid) => peer.connector.blockGetLocal(cid)],
     ['verify', (peer) => peer.verify(false)]
-  ])('found by %s puts every pin that contains it into pin_error', async (_, find) => {
+  ])('when found by %s, sets pin_error on every pin that contains it', async (_, find) => {
     const { peer, shared, dags, unrelated } = await sharing()
     await peer.damage(shared, 'flipped bit')
     await find(peer, shared.cid)
@@ -138,7 +138,7 @@ describe('a corrupt block', () => {
     expect(await peer.lacking([shared])).toEqual([])
   })
 
-  it.each(['flipped bit', 'I/O error'] as const)('is reported and fetched again automatically: %s', async (kind) => {
+  it.each(['flipped bit', 'I/O error'] as const)('causes a pin_error event and is refetched automatically: %s', async (kind) => {
     const { peer, shared } = await sharing()
     peer.othersHave([shared])
     await peer.damage(shared, kind)
@@ -149,7 +149,7 @@ describe('a corrupt block', () => {
     expect(peer.events).toContainEqual(expect.stringContaining(`pin_error block ${shared.cid} was not found`))
   })
 
-  it('still fails the affected pins after a restart that interrupted the pin check', async () => {
+  it('sets pin_error on the affected pins even if a restart interrupted the integrity check', async () => {
     const { peer, shared, dags } = await sharing()
     await peer.damage(shared, 'flipped bit')
     const listing = vi.spyOn(peer.store, 'entries').mockImplementation(() => {
@@ -163,7 +163,7 @@ describe('a corrupt block', () => {
     for (const dag of dags) await peer.reaches(dag, 'pin_error')
   })
 
-  it('is noticed by a pin in progress that had already read it', async () => {
+  it('sets pin_error on a pin that was in progress and had already read the block', async () => {
     const peer = await open()
     const first = await leaf('first')
     const dag = await over(first)
@@ -191,7 +191,7 @@ describe('a corrupt block', () => {
     expect(await peer.lacking([shared])).toEqual([])
   })
 
-  it('stops being fetched when the same content is added again', async () => {
+  it('is no longer requested from other peers once the same content is added again', async () => {
     const [peer, dag, fetching] = [await open(), await sampleDag('added again'), Promise.withResolvers<void>()]
     peer.connector.useMembers({
       fetchNow: async () => undefined,
@@ -208,7 +208,7 @@ describe('a corrupt block', () => {
     await peer.reaches(dag, 'pinned')
   })
 
-  it('is replaced in the store of small blocks, too', async () => {
+  it('is also replaced in the key-value store that holds small blocks', async () => {
     const [folder, store] = [await mkdtemp(join(tmpdir(), 'pinswarm-small-')), new MemoryStore()]
     onTestFinished(() => rm(folder, { recursive: true, force: true }))
     const block = await rawBlock('small')
@@ -258,7 +258,7 @@ describe('pins written by versions 0.1.0 and 0.2.0', () => {
     return peer
   }
 
-  it('are either completed or set to pin_error, without losing blocks', async () => {
+  it('are completed if the missing blocks are available, are set to pin_error if not, and lose no blocks', async () => {
     const [git, payload, whole] = [await gitDag('old'), await sampleDag('payload'), await gitDag('whole')]
     const [signed, unknown] = [single(await jws(payload.root.cid.bytes)), single(await blockOf(0xb0, utf8('header')))]
     // Some blocks below the git root are stored, but cannot be reached yet.
@@ -287,7 +287,7 @@ describe('pins written by versions 0.1.0 and 0.2.0', () => {
     })
     const batch = peer.store.batch.bind(peer.store)
     const stopped = Promise.withResolvers<void>()
-    // The first write is the progress after the first group of pins.
+    // Stop the connector at the first write, which saves the check's progress after the first group of pins.
     vi.spyOn(peer.store, 'batch').mockImplementationOnce(async (operations) => {
       stopped.resolve(peer.connector.stop())
       await batch(operations)
@@ -305,7 +305,7 @@ describe('pins written by versions 0.1.0 and 0.2.0', () => {
   })
 })
 
-// fast-check prints the seed of a failure. Set DAMAGE_SEED to repeat it, or to try other cases.
+// fast-check prints the seed of a failure. Set DAMAGE_SEED to reproduce the failure, or to try other cases.
 it('never deletes an intact pinned block or returns corrupt data, for any order of events', async () => {
   const [shared, git] = [await sampleDag('shared'), await gitDag('property')]
   const list = await blockOf(dagCbor.code, dagCbor.encode([shared.root.cid, git.root.cid]))
@@ -316,7 +316,7 @@ it('never deletes an intact pinned block or returns corrupt data, for any order 
     { root: signed, blocks: [signed, list, ...shared.blocks, ...git.blocks] }
   ]
   const blocks = [...new Map(dags.flatMap((dag) => dag.blocks).map((block) => [`${block.cid}`, block])).values()]
-  // Keeps counterexamples readable.
+  // Print each block as its CID, so that counterexamples stay readable.
   for (const block of blocks) Object.assign(block, { [fc.toStringMethod]: () => block.cid.toString() })
   const anyBlock = fc.constantFrom(...blocks)
   const step = fc.oneof(
@@ -332,12 +332,13 @@ it('never deletes an intact pinned block or returns corrupt data, for any order 
     }
     try {
       for (const dag of dags) await peer.add(dag)
-      // Repairs run in the background, so a block counts as intact from the moment it is seen intact.
+      // CIDs of the blocks that may be missing. Repairs run in the background, so a block is removed from this list as
+      // soon as it is found intact.
       let damaged: readonly string[] = []
       for (const event of steps) {
         if (event[0] === 'damage') {
           damaged = [...damaged, event[1].cid.toString()]
-          // A repair may write the file at the same time.
+          // Ignore errors, because a background repair may write the file at the same time.
           await peer.damage(event[1], event[2]).catch(() => {})
         } else if (event[0] === 'read') {
           expectBytes(await peer.connector.blockGetLocal(event[1].cid), event[1])
@@ -353,7 +354,7 @@ it('never deletes an intact pinned block or returns corrupt data, for any order 
         expect(lacking.filter((cid) => !damaged.includes(cid)), `deleted by ${event[0]}`).toEqual([])
         damaged = lacking
       }
-      // The damaged blocks alone are enough to repair all pins.
+      // Give the other peers only the damaged blocks, which must be enough to repair all pins.
       peer.othersHave(blocks.filter(({ cid }) => damaged.includes(cid.toString())))
       await vi.waitFor(async () => {
         await peer.verify(true)

@@ -1,4 +1,7 @@
-/** A short run of `npm run lab:cheats`. */
+/**
+ * Checks that each cheating strategy is detected and paid as predicted. This is a short version of `npm run
+ * lab:cheats`.
+ */
 import { expect, it } from 'vitest'
 import { cheats, losing, lostShare, measure } from '../../rewards/lab/cheats.ts'
 import { isWithin } from '../../rewards/lab/law.ts'

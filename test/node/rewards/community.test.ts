@@ -13,7 +13,7 @@ const content = contentOf(leavesOf('content', 20))
 const { size } = content
 const pin = content.root.cid.toString()
 
-/** Creates a community with one owner, who holds the content from epoch 0. */
+/** Creates a rewards community with one storage peer (`owner`), which holds the content from epoch 0. */
 async function open (terms: Partial<Terms> = {}) {
   const community = new MemoryCommunity()
   onTestFinished(async () => await community.stop())
@@ -29,7 +29,7 @@ const problemsOf = async (rewards: Rewards): Promise<string> =>
   (await rewards.overview(new Map(), {})).problems.join('\n')
 
 describe('paid bytes', { timeout: 60_000 }, () => {
-  it('counts two CIDs of the same content once, and pays a pin-everywhere pin `copies` times in total', async () => {
+  it('pays once for two CIDs of the same content, and pays for `copies` replicas in total of a pin on all peers', async () => {
     const { community, owner, paid } = await open({ copies: 1 })
     const other = await community.admit('other')
     await community.pin({ ...content, root: { ...content.root, cid: CID.parse(pin).toV0() } }, [owner])
@@ -37,7 +37,7 @@ describe('paid bytes', { timeout: 60_000 }, () => {
     expect([await paid(0), await paid(0, other)]).toEqual([size * 1.5, size / 2])
   })
 
-  it('excludes recent pins, and excludes pins reported as missing without a penalty', async () => {
+  it('does not pay for recent pins, and neither pays nor penalizes a peer for pins that it reports as missing', async () => {
     const { community, owner, paid } = await open({ minAgeSeconds: 30 })
     expect(await paid(0)).toBe(size / 2)
     owner.connector.losePin(content.root.cid)
@@ -69,7 +69,7 @@ describe('the policy', { timeout: 60_000 }, () => {
 })
 
 describe('claims', { timeout: 60_000 }, () => {
-  it('pays from the epoch after admission, and requires a vouch for an address already in use', async () => {
+  it('pays a peer from the epoch after its admission, and requires the existing owner to vouch for a reused payout address', async () => {
     const { community, owner, payer } = await open()
     const next = await community.join('next', { payTo: `eth:0x${'1'.repeat(40)}` })
     await expect(payer.admit(next.id, undefined)).rejects.toThrow('has sent no claim')
@@ -81,14 +81,14 @@ describe('claims', { timeout: 60_000 }, () => {
     expect([(await community.closed(2)).lines.length, (await community.closed(3)).lines.length]).toEqual([1, 2])
   })
 
-  it('reports to the owner if the payout adapter cannot pay the claimed address', async () => {
+  it('reports a problem to the peer if the payout format cannot pay to its address', async () => {
     const { community } = await open({ adapter: 'merkle' })
     const { rewards } = await community.join('banked', { payTo: 'iban:DE89370400440532013000' })
     await community.runTo(2)
     expect(await problemsOf(rewards)).toMatch('cannot be paid by a Merkle distributor')
   })
 
-  it('rejects replayed, forwarded, too frequent and flooding claims', async () => {
+  it('rejects claims that are outdated, sent by another peer, too frequent, or over the daily limit', async () => {
     const desk = new ClaimIntake((await open()).payer.context)
     const claim = async (name: string, seq: number, from = name): Promise<void> => {
       const key = await keyNamed(name)
@@ -116,7 +116,7 @@ describe('the ledger', { timeout: 60_000 }, () => {
     expect(await collect(payer.context.consensus.log.pinset.pins())).toHaveLength(1)
   })
 
-  it.each(['owner', 'payer'])('rebuilds the ledger from scratch on the %s', async (name) => {
+  it.each(['owner', 'payer'])('rebuilds the ledger when the %s peer restarts with an empty store', async (name) => {
     const { community } = await open()
     const before = await community.closed(0)
     const { rewards } = await community.join(name, { payTo: '' })
@@ -124,7 +124,7 @@ describe('the ledger', { timeout: 60_000 }, () => {
     expect(await rewards.reader.epoch(0)).toEqual(before)
   })
 
-  it('pays in full if auditors restart or are partitioned', async () => {
+  it('pays peers in full even if auditors restart or are partitioned', async () => {
     const { community, paid } = await open()
     await community.runTo(0, 3)
     await community.join('payer', { payTo: '', store: community.member('payer').store })
@@ -138,7 +138,7 @@ describe('the ledger', { timeout: 60_000 }, () => {
 })
 
 describe('Merkle piece challenges', { timeout: 60_000 }, () => {
-  it('challenges pieces once two trusted peers have signed a root, and detects data loss', async () => {
+  it('uses piece challenges once two trusted peers have signed a Merkle root, and detects data loss', async () => {
     const { community, owner, paid } = await open({ sliceMinBytes: 1 })
     const kinds = async (epoch: number): Promise<unknown> =>
       new Set(
@@ -152,7 +152,7 @@ describe('Merkle piece challenges', { timeout: 60_000 }, () => {
     expect([await paid(5), await kinds(5)]).toEqual([0, new Set(['piece'])])
   })
 
-  it('discards a false root and names the signers that were reachable', async () => {
+  it('discards a false Merkle root and reports its connected signers', async () => {
     const { community, owner } = await open({ sliceMinBytes: 1 })
     const plotters = [owner, community.member('second'), community.member('third')]
     // The signers build the tree from zeros, which need no storage.

@@ -1,4 +1,6 @@
-/** End-to-end tests of rewards as a payer and an owner use them, with real programs and files. */
+/**
+ * End-to-end tests of rewards with real programs and files, run by the paying peer and by the owner of a storage peer.
+ */
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
@@ -19,7 +21,7 @@ async function ctl (peer: PeerProcess, ...args: string[]): Promise<string> {
 }
 
 it(
-  'admits a joining owner, pays the exact amount, and detects when the content is lost',
+  'admits a new storage peer, pays it the exact amount, and detects when it loses the content',
   { timeout: 240_000 },
   async () => {
     const [payer, owner] = [await create('payer'), await create('owner')]
@@ -56,7 +58,7 @@ it(
 )
 
 it(
-  'rejects invalid rewards commands with a remedy, and leaves the configuration unchanged',
+  'rejects invalid rewards commands, explains how to fix them, and leaves the configuration unchanged',
   { timeout: 120_000 },
   async () => {
     const { env, folder } = await create('alone')

@@ -11,7 +11,10 @@ export interface Cheat {
   readonly predicted: { readonly seen: number, readonly pay: number }
   readonly content?: Content
   readonly settings?: MemberSettings
-  /** The report remark that counts as detection. @default any challenge that is not passed counts as detection */
+  /**
+   * Text in the report's remarks that shows that the cheat was detected.
+   * @default any challenge that is not passed counts as detection
+   */
   readonly remark?: string
   readonly play?: (community: MemoryCommunity, cheater: Member) => Promise<unknown> | void
 }
@@ -56,7 +59,8 @@ export const cheats: readonly Cheat[] = [
   },
   {
     name: 'answers late',
-    // A few challenges pass, because the block has just been fetched or is the root.
+    // The predicted pay is above zero because a few challenges pass: those for the root block or for a block that was
+    // just fetched.
     predicted: { seen: 1, pay: 0.02 },
     play: ({ clock }, { connector }) => {
       const ordered = new Set<string>()

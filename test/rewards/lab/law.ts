@@ -1,6 +1,6 @@
 /** Predictions of sampling theory for detection rates and pay. */
 
-/** Returns the binomial probability of each number of hits. */
+/** Returns the binomial distribution: element `k` is the probability of exactly `k` hits. */
 export function binomial (trials: number, chance: number): readonly number[] {
   let ways = 0
   return Array.from({ length: trials + 1 }, (_, hits) => {

@@ -151,7 +151,7 @@ describe.runIf(has('kubo'))(`produces the same CIDs as a real kubo${needs('kubo'
     expect(await adderCid(base, options)).toBe(await kuboCid(base, ...flags))
   })
 
-  it('for a HAMT-sharded folder that contains files and subfolders', async () => {
+  it('produces the same CID for a HAMT-sharded folder that contains files and subfolders', async () => {
     const names = Array.from({ length: 4000 }, (_, index) => `${'name '.repeat(8)}${index}`)
     const base = await tree(
       Object.fromEntries(names.map((name, index) => [index % 10 === 0 ? `${name}/x` : name, name]))
@@ -161,7 +161,7 @@ describe.runIf(has('kubo'))(`produces the same CIDs as a real kubo${needs('kubo'
     )
   })
 
-  it('for a HAMT-sharded folder that consists of subfolders', async () => {
+  it('produces the same CID for a HAMT-sharded folder that consists of subfolders', async () => {
     const names = Array.from({ length: 3500 }, (_, index) => `${'folder '.repeat(8)}${index}`)
     const base = await tree({ 'top.txt': 'x' }, names)
     expect(await adderCid(base, { cidVersion: 1 })).toBe(

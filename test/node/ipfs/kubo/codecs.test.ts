@@ -1,4 +1,4 @@
-/** The embedded store follows the same links as a real kubo. */
+/** Tests that the embedded store follows the same links as a real kubo. */
 import * as dagCbor from '@ipld/dag-cbor'
 import { multiaddr } from '@multiformats/multiaddr'
 import { CID } from 'multiformats/cid'
@@ -82,7 +82,7 @@ describe.runIf(has('kubo'))(`codecs, compared with a real kubo${needs('kubo')}`,
     )
   })
 
-  it('supports the codecs that kubo supports, and names all others as kubo does', async () => {
+  it('supports the same codecs as kubo, and uses the same names for unsupported codecs', async () => {
     const list = async (supported: boolean) =>
       JSON.parse(await call(`cid/codecs?supported=${supported}`)) as Array<{ Code: number, Name: string }>
     const supported = new Set((await list(true)).map(({ Code }) => Code))

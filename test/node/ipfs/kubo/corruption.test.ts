@@ -63,10 +63,10 @@ const deletions = ({ requests }: Stored): readonly string[] =>
 describe.runIf(has('kubo')).each([false, true])(`a corrupt block, with HashOnRead %s${needs('kubo')}`, (hashOnRead) => {
   const { store, corrupt, cat } = useKubo(hashOnRead)
 
-  it('is never returned or served, and is read from another peer instead', async () => {
+  it('never returns or serves the corrupt block, and reads it from another peer instead', async () => {
     const { ctl, connector, otherIpfs, root, leaves: [leaf], text } = await store()
     await corrupt(leaf)
-    // Other peers are served from `blockGetLocal`.
+    // Check `blockGetLocal`, because it provides the blocks that are served to other peers.
     await expect(connector.blockGetLocal(leaf)).rejects.toMatchObject({ name: 'CorruptBlockError' })
     expect(await ctl('cat', root.toString())).toMatchObject({ code: 0, stdout: text })
     otherIpfs.loseBlock(leaf)
@@ -75,7 +75,7 @@ describe.runIf(has('kubo')).each([false, true])(`a corrupt block, with HashOnRea
     expect(stdout).not.toContain(text.slice(21, 100))
   })
 
-  it('is found by verify --full, fails its pin, and is replaced by --repair without unpinning', async () => {
+  it('verify --full finds the corrupt block and sets pin_error, and --repair replaces the block without unpinning', async () => {
     const stored = await store()
     const { ctl, peer, hasStatus, root, leaves: [leaf], text } = stored
     await corrupt(root)
@@ -85,7 +85,7 @@ describe.runIf(has('kubo')).each([false, true])(`a corrupt block, with HashOnRea
     await peer.recover(root, { local: true })
     await hasStatus(root, 'pin_error')
     expect((await stored.infoOf(root))?.error).toMatch(/is corrupt.*--repair/)
-    // Kubo would follow the corrupt link, and delete the first leaf.
+    // Garbage collection must be refused, because kubo would follow the corrupt link and delete the first leaf.
     expect(await ctl('ipfs', 'gc', '--local')).toMatchObject(outcome(1, `damaged pins (${root.toString()})`))
     expect(deletions(stored)).toEqual([])
 
@@ -114,12 +114,13 @@ describe.runIf(has('kubo'))(`ipfs verify --repair, with an offline kubo${needs('
     expect(await cat(root)).toBe(text)
   })
 
-  it('deletes nothing while kubo cannot read some other block', async () => {
+  it('deletes nothing if kubo cannot read an unrelated block', async () => {
     const stored = await store()
     const unrelated = await store()
     const path = await fileOf(unrelated.root)
     await rm(path)
-    // Unlike missing permissions, a link to itself is unreadable for root, too.
+    // Make the file unreadable with a symbolic link to itself. Unlike removing permissions, this also works for the
+    // root user.
     await symlink(path, path)
     await corrupt(stored.leaves[0])
     const result = await stored.ctl(...repair)
@@ -135,7 +136,7 @@ describe.runIf(has('kubo'))(`ipfs verify --repair, with an offline kubo${needs('
     await hasStatus(root, 'pin_error')
   })
 
-  it('lets recover clear the error without a repair after the block is restored manually', async () => {
+  it('clears the error on `recover`, without a repair, after the block is restored manually', async () => {
     const { ctl, peer, hasStatus, root, leaves: [leaf] } = await store()
     await corrupt(leaf)
     await ctl('ipfs', 'verify', '--full')

@@ -31,7 +31,7 @@ describe.runIf(has('kubo'))(`garbage collection with kubo${needs('kubo')}`, () =
   const blockCount = async (): Promise<number> => (await kubo.call('refs/local')).split('\n').length
   const isWhole = async (cid: CID): Promise<boolean> => await kubo.cat(cid.toString()) !== undefined
 
-  /** A promise that is resolved by the test, or when the test ends. */
+  /** Returns a promise that the test can resolve. It is resolved automatically when the test ends. */
   function gate (): PromiseWithResolvers<void> {
     const result = Promise.withResolvers<void>()
     onTestFinished(() => {
@@ -61,7 +61,10 @@ describe.runIf(has('kubo'))(`garbage collection with kubo${needs('kubo')}`, () =
   const isWaiting = async ({ clock }: KuboPeers): Promise<void> => {
     await expect.poll(() => clock.waiting, eventually).toBe(1)
   }
-  /** Advances the clock of a waiting collection by `ms`, and then by its 2 s polling interval. */
+  /**
+   * Advances the clock of a waiting garbage collection by `ms` and then by the 2 s polling interval. Returns the result
+   * of the collection.
+   */
   async function after<T> (peers: KuboPeers, ms: number, collecting: Promise<T>): Promise<T> {
     let isDone = false
     void collecting.finally(() => {
@@ -77,7 +80,7 @@ describe.runIf(has('kubo'))(`garbage collection with kubo${needs('kubo')}`, () =
   const remoteGc = async ({ other, peer }: KuboPeers): Promise<string | undefined> =>
     (await other.repoGc()).get(peer.peerId.toString())?.error
 
-  it.each(['peer', 'other'] as const)('waits for an upload to the %s and for its pin', async (name) => {
+  it.each(['peer', 'other'] as const)('waits until an upload has finished and is pinned (uploaded through: %s)', async (name) => {
     const peers = await kuboPeers(kubo)
     const garbage = await rawBlock(`garbage ${name}`)
     await putAll(peers.connector, [garbage])
@@ -93,7 +96,7 @@ describe.runIf(has('kubo'))(`garbage collection with kubo${needs('kubo')}`, () =
     expect(await isWhole(await added)).toBe(true)
   })
 
-  it('refuses after 60 s and names the upload, whether requested by ctl, another peer or the proxy', async () => {
+  it('refuses to run after waiting 60 s and names the blocking upload, whether ctl, another peer or the proxy requested it', async () => {
     const peers = await kuboPeers(kubo)
     const { added, resume } = await pausedAdd(peers.other)
     const refusal = new RegExp(`refused.*upload from peer ${peers.other.peerId.toString()}, \\d+ blocks.*--force`)
@@ -120,12 +123,12 @@ describe.runIf(has('kubo'))(`garbage collection with kubo${needs('kubo')}`, () =
       return (await other.pin(root.cid)).cid
     }
   }
-  it.each(Object.entries(queuedAdds))('refuses while the pin of %s is queued, and names it', async (_, add) => {
+  it.each(Object.entries(queuedAdds))('refuses to run while the pin of %s is queued, and names that pin', async (_, add) => {
     const queue = gate()
     const peers = await kuboPeers(kubo, { beforePin: () => queue.promise })
     await add(peers)
     const pins = (await collect(peers.other.pins())).filter(({ type }) => type !== 'meta-pin')
-    // The cluster DAG is stored only on the peer that adds.
+    // Exclude the cluster DAG, which is stored only on the peer that added the content.
     const stored = pins.filter(({ type }) => type !== 'clusterdag-pin')
     for (const { cid } of pins) await peers.hasStatus(cid, 'pinning')
     const before = await blockCount()
@@ -146,7 +149,7 @@ describe.runIf(has('kubo'))(`garbage collection with kubo${needs('kubo')}`, () =
     expect(await remoteGc(peers)).toBe('')
   })
 
-  it('collects an aborted upload immediately, and an unpinned upload after 60 s', async () => {
+  it('removes the blocks of an aborted upload immediately, and those of an upload that is never pinned after 60 s', async () => {
     const peers = await kuboPeers(kubo)
     await remoteGc(peers)
     const before = await blockCount()
@@ -163,7 +166,7 @@ describe.runIf(has('kubo'))(`garbage collection with kubo${needs('kubo')}`, () =
     expect(await blockCount()).toBe(before)
   })
 
-  it('delays an add that starts during a collection until the collection ends', async () => {
+  it('delays an add operation that starts during garbage collection until the collection ends', async () => {
     const [started, running] = [gate(), gate()]
     const requests: string[] = []
     const peers = await kuboPeers(kubo, {
@@ -217,7 +220,7 @@ async function proxyGc (peer: Peer, query: string): Promise<string> {
   return await answer.response.text() + String(await answer.trailers)
 }
 
-/** Replaces the header of a CAR that has no roots. */
+/** Returns a copy of a CAR that has no roots, with a new header that names `root`. */
 function carWithRoot (root: CID, car: Uint8Array): Uint8Array {
   const header = dagCbor.encode({ roots: [root], version: 1 })
   return Uint8Array.of(header.length, ...header, ...car.subarray(carOf([]).length))

@@ -1,4 +1,4 @@
-/** Tests kubo responses that only Node's HTTP client can distinguish. */
+/** Tests the kubo connector with Node's HTTP client, in cases that `fetch` cannot detect. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { once } from 'node:events'
 import type { RequestListener } from 'node:http'
@@ -178,7 +178,7 @@ it('aborts unanswered pin checks when the caller aborts', async () => {
   expect(added).toEqual([])
 })
 
-it('returns an intact response that was partly received when another request was cancelled', async () => {
+it('returns a complete response even if cancelling another request interrupted it', async () => {
   const left = new AbortController()
   let tries = 0
   const server = createServer(({ url }, response) => {
@@ -197,7 +197,7 @@ it('returns an intact response that was partly received when another request was
   })
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
   const kept = ask([`${url}/kept`], { signal: new AbortController().signal })
-  // Send enough requests that one of them shares the connection.
+  // Send enough requests that at least one shares a connection with the `/kept` request.
   const others = Array.from({ length: 16 }, () => `${url}/cancelled`)
   await expect(ask(others, { signal: left.signal })).rejects.toThrow('nobody waits for it')
   expect((await kept).map(({ body }) => Buffer.from(body).toString())).toEqual(['whole'])
