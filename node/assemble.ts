@@ -49,7 +49,7 @@ export interface Assembled {
   readonly components: PeerComponents
   readonly options: PeerOptions
   readonly network: MemberNetwork
-  /** Returns the context of the peer created from `components`. */
+  /** Returns the peer's context. Throws if no peer has been created from `components` yet. */
   readonly context: () => PeerContext
 }
 

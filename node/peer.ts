@@ -27,7 +27,10 @@ import { runPeer } from './running-peer.ts'
 export interface NodePeerOptions {
   /** Folder for the configuration, identity and data. Defaults to `IPFS_CLUSTER_PATH`, or else `~/.ipfs-cluster`. */
   readonly folder?: string | undefined
-  /** Defaults to the folder's service.json. If that is missing, a new one that uses the embedded store is written. */
+  /**
+   * The configuration. Defaults to the folder's service.json. If that file is missing, a new configuration that uses
+   * the embedded store is written.
+   */
   readonly config?: Config | undefined
   /** Defaults to the folder's identity.json. */
   readonly identity?: Identity | undefined
@@ -43,7 +46,7 @@ export interface NodePeerOptions {
   readonly trustBootstrap?: boolean | undefined
   /**
    * Start with an empty pinset if the folder contains a Go peer's state, and sync it from the other peers. Otherwise
-   * `start` rejects in that case.
+   * `start` rejects for such a folder.
    * @default false
    */
   readonly resync?: boolean | undefined
@@ -60,8 +63,8 @@ export interface NodePeer extends Startable {
   readonly name: string
   readonly config: Config
   /**
-   * Applies the settings that need no restart: trusted peers and API credentials. Returns the changed keys that were
-   * applied, and those that require a restart.
+   * Applies the settings that need no restart: trusted peers and API credentials. Returns the changed keys in two
+   * lists: `taken` (applied now) and `waiting` (require a restart).
    */
   readonly reconfigure: (config: Config) => Pick<TakenOver, 'taken' | 'waiting'>
   /** The complete cluster API. The other methods of this interface are shortcuts to its most common operations. */
@@ -75,8 +78,8 @@ export interface NodePeer extends Startable {
   /** Returns the multiaddrs of the IPFS proxy, or an empty list if it is disabled. */
   readonly proxyAddresses: () => readonly string[]
   /**
-   * Resolves once the peer's IPFS node has responded and the peer participates in the cluster. The API is available
-   * earlier.
+   * Resolves once the peer's IPFS node has responded and the peer participates in the cluster. The HTTP APIs already
+   * accept requests before then.
    */
   readonly ready: (options?: AbortOptions) => Promise<void>
   /**
@@ -220,7 +223,7 @@ class FullPeer implements NodePeer {
       resync
     }, abort)
     const { consensus } = this.#peer
-    // Raft handles joining itself, because it must first decide what to do with its log.
+    // Join here only with CRDT. Raft joins by itself, because it must first decide what to do with its existing log.
     if (consensus.name === 'crdt') this.#joining = this.#join()
     consensus.ended?.then(async (reason) => {
       this.#log.warn('this peer stops:', reason.message)
@@ -249,7 +252,7 @@ class FullPeer implements NodePeer {
 
   async #stop (): Promise<void> {
     this.#abort.abort(new Error('the peer stops'))
-    // A startup error was already reported to the caller of `start`.
+    // Ignore a startup error, because the caller of `start` has already received it.
     await this.#starting?.catch(() => {})
     await this.#joining
     await this.#running?.stop()

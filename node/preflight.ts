@@ -93,7 +93,7 @@ async function inspectStore (folder: Folder, config: Config): Promise<void> {
   const { raft } = config.consensus
   if (raft !== undefined) return await new RaftFolder(folder, raft, silentLogger.forComponent('raft')).refuseGoData()
   await refuseForeign(folder, config)
-  // Opening the store would be conclusive but would modify it, so inspect its log files instead.
+  // Look for a Go peer's marker in LevelDB's log files. Opening the store would be more reliable, but would modify it.
   const place = folder.at(config.datastore.leveldb.folder)
   const logs = await Promise.all(['LOG', 'LOG.old'].map(async (name) => await readIfExists(`${place}/${name}`)))
   if (logs.some((text) => text?.includes('log@legend') === true)) {

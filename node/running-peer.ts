@@ -116,8 +116,8 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
       )
     }
     const apis = hasApis ? await openApis({ peer, transport, connector, tracing, rewards }, options) : {}
-    // Stop the APIs concurrently. Each has a grace period for requests, and their sum would exceed the `docker stop`
-    // timeout.
+    // Stop the APIs concurrently. Each API gives running requests a grace period, and stopping them one after another
+    // could exceed the `docker stop` timeout.
     closing(async () => {
       await Promise.all(
         Object.values(apis).map(async (api) => {
@@ -152,7 +152,10 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
   }
 }
 
-/** Prevents a Go peer's state from being opened as pinswarm's, or silently ignored in favor of an empty pinset. */
+/**
+ * Checks the folder for a Go peer's state, which must be neither opened nor silently ignored. Throws if such state
+ * exists, unless `resync` is set. With `resync`, renames a Go peer's LevelDB.
+ */
 async function checkForeign ({ folder, config, resync, logger }: RunOptions): Promise<void> {
   const { datastore, consensus: { crdt } } = config()
   if (!resync) {

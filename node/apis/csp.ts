@@ -19,8 +19,8 @@ export const pagePolicy = [
 ].join('; ')
 
 /**
- * Embeds the policy in the HTML, because the page displays untrusted content and a third-party web server may not send
- * the header.
+ * Creates a Vite plugin that embeds the Content-Security-Policy in the HTML. The dashboard displays untrusted content,
+ * and a third-party web server that hosts it may not send the policy as a header.
  */
 export const policyInPage = (): Plugin => ({
   name: 'page-policy',

@@ -30,8 +30,9 @@ export interface ApiHost {
 }
 
 /**
- * Opens the access log file of an API. Returns undefined if none is configured, in which case requests go to the
- * logger. After an error, the next request reopens the file, since the disk may have been full or not yet mounted.
+ * Opens the access log file of an API. Returns undefined if no file is configured, in which case requests go to the
+ * logger. After a file error, the next request reopens the file, because the error may be temporary (a full or
+ * unmounted disk).
  */
 export function openAccessLog (
   path: string,
@@ -65,8 +66,8 @@ export function openAccessLog (
 }
 
 /**
- * Creates the server without starting it. `section` is also its log facility. Throws InvalidConfigError if a configured
- * file is unreadable.
+ * Creates the HTTP server of an API without starting it. `section` names the API's configuration section and its
+ * logger. Throws InvalidConfigError if a configured file is unreadable.
  */
 export async function openHttpApi (
   section: 'restapi' | 'pinsvcapi',
@@ -134,7 +135,10 @@ export async function openHttpApi (
   }
 }
 
-/** Serves the same API over a dedicated libp2p host. Returns undefined if none is configured. */
+/**
+ * Creates a dedicated libp2p host that passes its connections to `server`. Returns undefined if no libp2p listen
+ * address is configured.
+ */
 async function openOverLibp2p (
   section: string,
   { id, privateKey, libp2pListenMultiaddress: listen }: HttpApiConfig,
@@ -142,7 +146,7 @@ async function openOverLibp2p (
 ): Promise<Libp2pHttpHost | undefined> {
   if (listen.length === 0) return undefined
   const identity = decodeIdentity(id, privateKey, `api.${section}`)
-  // Imported lazily, because most peers do not use it.
+  // Imported lazily, because most peers do not serve an API over libp2p.
   const { openLibp2pHttp } = await import('../http/libp2p-http.ts')
   return await openLibp2pHttp({
     privateKey: identity.privateKey,

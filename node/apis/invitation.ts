@@ -9,7 +9,10 @@ import { browserAddresses } from '../../src/join/browser-addresses.ts'
 import type { NameResolver } from '../../src/transport/dial/dns-addresses.ts'
 import { isDnsaddr, resolveNames } from '../../src/transport/dial/dns-addresses.ts'
 
-/** Builds an invitation. A joining peer trusts this peer and every peer that this peer trusts. */
+/**
+ * Builds an invitation: the settings that a join link passes to a new peer. The new peer will trust this peer and every
+ * peer that this peer trusts.
+ */
 export function invitationOf (
   { cluster, rewards, consensus: { crdt, raft } }: Config,
   self: PeerId,

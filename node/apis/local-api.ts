@@ -14,23 +14,26 @@ import { readIfExists } from '../system/files.ts'
 
 const pathIn = (folder: Folder): string => folder.at('api')
 
-/** Replaces `0.0.0.0` and `::` with loopback. Not every system can connect to them. */
+/**
+ * Replaces the wildcard addresses `0.0.0.0` and `::` with loopback addresses, because some systems cannot connect to a
+ * wildcard address.
+ */
 export const dialable = (address: string): string =>
   address.replace(/^\/ip4\/0\.0\.0\.0\//, '/ip4/127.0.0.1/').replace(/^\/ip6\/::\//, '/ip6/::1/')
 
-/** Returns the server, extended to keep the `api` file in the folder while it runs. */
+/** Wraps the server so that it writes the `api` file on start and removes the file on stop. */
 export const withApiFile = (server: HttpServer, folder: Folder, isTls: boolean, log: Logger): HttpServer => ({
   ...server,
   start: async () => {
     await server.start()
     const lines = server.addresses().filter((address) => !address.includes('/p2p/')).map(dialable)
     try {
-      // A file left over from a crash may belong to another user.
+      // Remove the file before writing it, because a file left over from a crash may belong to another user.
       rmSync(pathIn(folder), { force: true })
       // Synchronous, so that the file exists before the first response.
       writeFileSync(pathIn(folder), [...isTls ? ['tls'] : [], ...lines, ''].join('\n'))
     } catch (error) {
-      // The peer must also start on a full disk.
+      // Log a warning instead of throwing, so that the peer can start on a full disk.
       log.warn(`${pathIn(folder)} cannot be written, so pinswarm commands need --host:`, errorText(error))
     }
   },
@@ -51,7 +54,9 @@ export interface LocalApi {
   readonly credentials: { readonly user: string, readonly password: string } | undefined
 }
 
-/** Returns undefined if no peer with a REST API runs in the folder. */
+/**
+ * Reads the REST API's addresses from the `api` file. Returns undefined if no peer with a REST API runs in the folder.
+ */
 export async function localApi (folder: Folder, { restapi }: Config['api']): Promise<LocalApi | undefined> {
   const lines = (await readIfExists(pathIn(folder)))?.split('\n') ?? []
   const host = lines.filter((line) => line.startsWith('/')).join(',')

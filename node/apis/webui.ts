@@ -36,8 +36,8 @@ const plain = (status: number, text: string, headers: HeaderList = []): ApiRespo
 const toDashboard = (): ApiResponse => new ApiResponse({ status: 307, headers: [['Location', '/webui/'], ...common] })
 
 /**
- * Maps a URL path to a relative file path, or to undefined if it is invalid. No dashboard file name starts with a dot
- * or needs escaping.
+ * Maps a URL path to a relative file path. Returns undefined if a path segment starts with a dot or contains characters
+ * that need escaping, because the dashboard has no such files.
  */
 function fileOf (path: string): string | undefined {
   if (path === '') return 'index.html'
@@ -60,7 +60,7 @@ async function contentOf (folder: string, file: string): Promise<Uint8Array | un
  * Serves the files of a folder under `/webui/`. Files are read on each request, so a rebuild takes effect immediately.
  */
 export const webUi = (folder: string): Pages => async ({ method, headers }, path) => {
-  // Other clients still get the API's 404 for `/`, as from the Go implementation.
+  // Redirect only browsers from `/` to the dashboard. Other clients get a 404, as they do from the Go implementation.
   if (path === '/' && method === 'GET' && headers.get('accept')?.includes('text/html') === true) return toDashboard()
   if (path !== '/webui' && !path.startsWith('/webui/')) return undefined
   if (method !== 'GET' && method !== 'HEAD') return plain(405, 'the dashboard is only read\n', [['Allow', 'GET, HEAD']])

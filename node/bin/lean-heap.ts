@@ -11,14 +11,14 @@ import { noBackgroundCode } from './node-version.ts'
 /** Flag for the size of the young generation, in MiB. Can only be set at process start. */
 const youngLimit = '--max-semi-space-size'
 /**
- * Flag that counts buffers as part of the heap. By default, V8 marks the whole heap after every 64 MB of buffer
- * allocations, however short-lived, which happens every 15 MiB of an upload. V8 rejects unknown flags, so this one is
- * only passed to tested Node.js versions.
+ * V8 flag that counts buffers as part of the heap. Without the flag, V8 runs a full garbage collection after every 64
+ * MB of buffer allocations, even short-lived ones. An upload allocates that much for every 15 MiB of data. V8 rejects
+ * unknown flags, so the flag is only passed to tested Node.js versions.
  */
 const countBuffers = '--external-memory-accounted-in-global-limit'
 /**
- * Environment variable that limits glibc's arenas; other C libraries ignore it. The threads allocate so little that
- * sharing an arena has no cost.
+ * Environment variable that limits the number of glibc's arenas (per-thread heaps). Other C libraries ignore it. The
+ * peer's threads allocate so little memory that sharing an arena does not slow them down.
  */
 const arenaLimit = 'MALLOC_ARENA_MAX'
 

@@ -9,9 +9,10 @@ export const noBackgroundCode = '--no-maglev-build-code-on-background'
  */
 export function checkNode (versions: { readonly node: string } = process.versions): void {
   const [major = 0, minor = 0] = versions.node.split('.').map(Number)
-  // Node 24 can deadlock on exit: `process.exit` waits for V8's workers, while a compiling worker waits for a garbage
-  // collection on the main thread. Long-running programs re-execute without background compilation (lean-heap.ts).
-  // The others just disable Maglev, because workers read its other flags, and V8 crashes if those change at run time.
+  // Work around a deadlock on exit in Node 24: `process.exit` waits for V8's worker threads, while a worker that is
+  // compiling waits for a garbage collection on the main thread. Long-running programs restart with background
+  // compilation turned off (lean-heap.ts). Short-lived programs disable the Maglev compiler instead. They must not
+  // change Maglev's other flags at run time, because the workers read those flags and V8 would crash.
   if (major === 24 && !process.execArgv.includes(noBackgroundCode)) setFlagsFromString('--no-maglev')
   if (major > 22 || (major === 22 && minor >= 19)) return
   process.stderr.write(

@@ -14,7 +14,7 @@ const [node = process.execPath, , ...args] = process.argv
 const [name = '', ...rest] = args
 if (['ctl', 'service', 'follow'].includes(name)) {
   const program = join(import.meta.dirname, `ipfs-cluster-${name}${extname(import.meta.filename)}`)
-  // The program may restart its process with these arguments.
+  // Rewrite `process.argv`, because the imported program may use it to restart the process.
   process.argv = [node, program, ...rest]
   await import(pathToFileURL(program).href)
 } else {

@@ -4,7 +4,9 @@ import { existsSync } from 'node:fs'
 import { isatty } from 'node:tty'
 import { printableLines } from '../../src/encoding/printable.ts'
 
-/** Detects a container. A container's output is logged, even if stdout is a terminal. */
+/**
+ * Returns true if the process runs in a container. A container's output is saved to a log even if stdout is a terminal.
+ */
 const isContainer = (): boolean =>
   ['container', 'KUBERNETES_SERVICE_HOST'].some((name) => process.env[name] !== undefined)
   || ['/.dockerenv', '/run/.containerenv'].some((path) => existsSync(path))
@@ -13,7 +15,7 @@ const clearLine = '\r\u001b[K'
 
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
-/** True while a peer is running. A peer ignores errors writing its log, such as a full disk or a closed terminal. */
+/** True while a peer is running. Errors on stdout, such as a full disk or a closed terminal, are then ignored. */
 let isServing = false
 
 process.stderr.on('error', () => {}) // stderr errors cannot be reported anywhere

@@ -20,7 +20,10 @@ const dist = join(root, 'dist')
 const peers = ['pinswarm', 'ipfs-cluster-service', 'ipfs-cluster-follow']
 const ctl = 'ipfs-cluster-ctl'
 
-/** Modules that are not bundled: native addons, and multiformats, so that users share the same CID class. */
+/**
+ * Matches the modules that are not bundled: native addons and multiformats. multiformats stays external so that
+ * pinswarm and the application use the same CID class.
+ */
 const externals = /^(?:multiformats|node-datachannel|classic-level\/binding\.js)(?:\/|$)/
 /** classic-level's JavaScript is bundled; its binaries are copied to dist/prebuilds. */
 const level = { folder: join(root, 'node_modules/classic-level'), binding: join(root, 'node/build/level-binding.cjs') }
@@ -138,7 +141,7 @@ async function buildPackage (): Promise<void> {
       entryPoints: { ...entries, node: 'node/index.ts', ...programs(peers) },
       chunkNames: 'chunks/node/[name]-[hash]'
     }),
-    // `ctl` is run often, including in loops. A separate build has fewer chunks and starts faster.
+    // Build `ctl` separately, so that it has fewer chunks and starts faster. It is run often, including in loops.
     build({ ...forNode, entryPoints: programs([ctl]), chunkNames: 'chunks/ctl/[name]-[hash]' }),
     // Build the portable entry points a second time, for browser bundlers.
     build({

@@ -32,8 +32,8 @@ export const scoreCalls: readonly string[] = [
 ]
 
 /**
- * Unused gossipsub code, replaced from `begin` to the end of the file: metrics (5 kB gzipped), scoring (3 kB) and score
- * parameter validation (1 kB).
+ * Stubs for unused gossipsub code: metrics (5 kB gzipped), scoring (3 kB) and score parameter validation (1 kB). In
+ * each file, the code from `begin` to the end is replaced with `instead`.
  */
 const stubs = [
   {
@@ -64,11 +64,14 @@ const unixfs = {
   file: '/@helia/unixfs/dist/src/unixfs.js',
   unused: /^\.\/commands\/(cat|chmod|cp|ls|mkdir|rm|stat|touch)\.js$/
 }
-/** pinswarm builds directories itself, so the importer's tree builder is unused. */
+/** The importer's tree builder is left out of the bundle, because pinswarm builds directories itself. */
 const fileImporter = { file: '/ipfs-unixfs-importer/dist/src/index.js', unused: './tree-builder.js' }
 const leftOut = '\0left-out:'
 
-/** Unused shortcuts and iterators of idb. The stores use IndexedDB directly once the database is open. */
+/**
+ * Marks the shortcut methods and iterators of idb for removal. The stores do not need them, because they use IndexedDB
+ * directly once the database is open.
+ */
 const idbExtras = { file: '/idb/build/index.js', begin: 'const readMethods = ', end: 'export {' }
 /** Browser replacement for @ipld/dag-json. */
 const dagJson = { name: '@ipld/dag-json', instead: join(import.meta.dirname, '../../web/ipfs/dag-json.ts') }
@@ -80,8 +83,8 @@ const pure: ReadonlySet<string> = new Set(['@dnsquery/dns-packet', '@leichtgewic
 const namespaces = /^export (?:var|let) (\w+);\n\(function \(\1\) \{\n([\s\S]*?)\n\}\)\(\1 \|\| \(\1 = \{\}\)\);$/gm
 
 /**
- * Rewrites enums and namespaces as pure calls, so that unused ones are dropped. Those with several declarations are
- * left unchanged.
+ * Rewrites enums and namespaces as pure calls, so that the bundler can drop them if they are unused. An enum or
+ * namespace that is declared more than once is left unchanged.
  */
 const markPure = (code: string): string =>
   code.replaceAll(
@@ -95,7 +98,7 @@ const markPure = (code: string): string =>
 /** Matches the unused streaming field decoders of libp2p's messages (4 kB gzipped). */
 const fieldReaders = /^( +)\}, function\* \(reader, length, prefix, opts = \{\}\) \{\n[\s\S]*?\n\1\}\);/gm
 
-/** Trace-level log statements of libp2p, which no option of pinswarm enables. */
+/** Matches libp2p's trace-level log statements. No option of pinswarm enables that log level. */
 const traceLogs = /^ +(?:\w+\.)*log\??\.trace\(.*\);$/gm
 
 export function shrinkBundle (): Plugin {

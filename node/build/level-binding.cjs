@@ -1,6 +1,7 @@
 /**
- * Replaces classic-level/binding.js in the built package, which ships LevelDB binaries for all common platforms. A
- * separate dependency would need an install script, which npm, pnpm and yarn block or prompt about.
+ * Replaces classic-level/binding.js in the built package, and loads one of the LevelDB binaries that pinswarm ships for
+ * common platforms. Depending on classic-level instead would require an install script, which npm, pnpm and yarn block
+ * or prompt about.
  */
 const { join } = require('node:path')
 const load = require('node-gyp-build')

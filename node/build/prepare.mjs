@@ -15,9 +15,12 @@ const node = ['node_modules/node/bin/node.exe', 'node_modules/node/bin/node'].fi
 const hasTools = () => existsSync('node_modules/esbuild') && existsSync('node_modules/typescript')
 
 /**
- * Returns true if npm is installing this folder as a package elsewhere, rather than installing its dependencies. With
- * `--global` and a git URL, the `npm install` that should fetch the build tools inherits `--global` and links npm's
- * temporary clone into the prefix instead. npm then reports success unless this script fails.
+ * Returns true if npm is installing this folder as a package elsewhere, rather than installing the folder's
+ * dependencies.
+ *
+ * This detects a broken `npm install --global <git URL>`. npm starts a nested `npm install` to fetch the build tools,
+ * but that command inherits `--global` and links npm's temporary clone into the global prefix instead. npm reports
+ * success unless this script fails.
  */
 function isInstallation () {
   const { npm_config_global: global, npm_config_location: location, npm_config_local_prefix: project } = process.env
@@ -25,7 +28,7 @@ function isInstallation () {
 }
 
 if (hasTools()) process.exitCode = run(node, ['node/build/build.ts', '--if-changed'])
-// `npm pack` in a fresh clone: `npm ci` runs this script again, which then builds.
+// For `npm pack` in a fresh clone, install the build tools. `npm ci` runs this script again, and that run builds dist/.
 else if (process.env.npm_lifecycle_event === 'prepack') {
   process.exitCode = run('npm', ['ci', '--include=dev', '--dry-run=false', '--no-audit', '--no-fund'], {
     shell: process.platform === 'win32'

@@ -4,8 +4,8 @@ import { parseBool } from '../../src/encoding/go/bool.ts'
 import { InvalidValueError } from '../../src/errors.ts'
 
 /**
- * Lists the flags of a command and its subcommands, and whether each is boolean. A short name can be both: `-f` is
- * --force in one command and --file in another.
+ * Lists the flags of a command and its subcommands, and whether each flag is boolean. A short name may be listed as
+ * both boolean and non-boolean: `-f` is --force in one command and --file in another.
  */
 const flagsOf = (command: Command): ReadonlyArray<readonly [name: string, isSwitch: boolean]> => [
   ...command.options.flatMap(({ long, short, required, optional }) =>

@@ -11,26 +11,26 @@ import { parseFlags } from './ctl/parse.ts'
 import type { ProgramStreams } from './ctl/program.ts'
 
 const config = text('folder', 'configuration and data folder', 'c')
-/** The --host flag without its default value, to detect whether it was given. */
+/** The --host flag with its default value removed, so that an omitted flag can be detected. */
 const host: Flag<string | undefined> = { ...globalFlags.host, initial: undefined }
 const parse = (args: readonly string[]): ReturnType<typeof parseFlags> =>
   parseFlags(args, { ...globalFlags, config, host }, { leading: true })
 
-/** Returns whether the arguments of `pinswarm` name a command for `runClient`. */
+/** Returns true if the arguments of `pinswarm` name a client command, such as `add` or `status`. */
 export function isClientCommand (args: readonly string[]): boolean {
   try {
     const { args: [first = '', second = ''], help, values } = parse(args)
     const name = first === 'help' ? second : first
     return !help && values['version'] !== true && name !== 'completion' && commandNames.includes(name)
   } catch {
-    // Either the flags are for starting a peer, or they are invalid and that command's parser reports them.
+    // Not a client command. The arguments go to the parser that starts a peer, which reports any invalid flags.
     return false
   }
 }
 
 /**
- * Finds the API of the local peer. Returns undefined, which selects the default address, if no folder is given and the
- * default folder has no configuration. The peer may then be a system service or a container.
+ * Finds the API of the local peer. Returns undefined if no folder is given and the default folder has no configuration.
+ * The caller then uses the default API address, because the peer may be running as a system service or in a container.
  */
 async function findApi (path: string, environment: Environment): Promise<LocalApi | undefined> {
   const [{ readConfig }, { localApi }, { exists }, { defaultFolder, folderAt, readDocument }, { invocation }] =

@@ -8,9 +8,12 @@ export const quoted = (text: string): string =>
   /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
 
 /**
- * Returns `pinswarm` if the user's shell finds it, or else the path of this installation's program. npm adds
- * `node_modules/.bin` to the PATH of its own child processes only. `npx pinswarm` is never suggested: outside the
- * project that installed it, npx would download a package of that name from the registry.
+ * Returns the command that runs pinswarm: `pinswarm` if it is on the user's PATH, or else `node` with the path of this
+ * installation's program.
+ *
+ * `node_modules/.bin` entries in the PATH are ignored, because npm adds them only for its own child processes. `npx
+ * pinswarm` is never suggested, because outside the project that installed pinswarm, npx would download a package of
+ * that name from the registry.
  */
 export const installedName = (path: string, folder: string): string =>
   path.split(delimiter).some((entry) => !/node_modules[\\/]\.bin$/.test(entry) && existsSync(join(entry, 'pinswarm')))

@@ -109,8 +109,8 @@ export async function inspectFolder (
 }
 
 /**
- * Warns if CLUSTER_SECRET differs from the configured secret, because a restart without the variable would use the
- * configured one.
+ * Warns if CLUSTER_SECRET differs from the secret in the configuration, because a restart without the variable would
+ * switch back to the configured secret.
  */
 function inspectSecret (document: JsonObject, { cluster }: Config, environment: Environment, findings: Findings): void {
   const own = secretOf(document)
@@ -165,7 +165,10 @@ export async function loadFolder (
   return { config, identity, document }
 }
 
-/** Separates the identity that legacy configurations contain from the rest of the document. */
+/**
+ * Splits a legacy configuration, which contains the peer's ID and private key, into that identity and the rest of the
+ * document.
+ */
 export function withoutLegacyIdentity (
   document: JsonObject
 ): { readonly rest: JsonObject, readonly id?: string, readonly key?: string } {

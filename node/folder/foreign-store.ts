@@ -1,7 +1,7 @@
 /**
- * Detects state that a Go peer left in a configuration folder. pinswarm cannot read its storage engines (Pebble,
- * Badger, Raft's BoltDB), and its LevelDB has a different layout. That data is never modified. A peer refuses to start
- * with an empty pinset next to it, unless `--resync` is given.
+ * Detects state that a Go peer left in a configuration folder. pinswarm cannot read the Go storage engines (Pebble,
+ * Badger, Raft's BoltDB), and a Go peer's LevelDB has a different layout. The Go peer's data is never modified. If the
+ * folder contains such data but no pinswarm state, the peer refuses to start unless `--resync` is given.
  */
 import { rename } from 'node:fs/promises'
 import { basename, join } from 'node:path'
@@ -30,7 +30,7 @@ export class ForeignStoreError extends Error {
   }
 }
 
-/** Matches the files that these engines create on first use. */
+/** Matches the names of the files that the Go storage engines create on first use. */
 const dataFile = /^(?:CURRENT|MANIFEST.*|raft\.db|.+\.(?:sst|vlog|mem|wal|snap))$/
 
 /** Throws ForeignStoreError if a Go peer's store has data and no pinswarm store exists. */

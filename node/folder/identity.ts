@@ -20,8 +20,8 @@ const identityOf = (privateKey: PrivateKey): Identity => ({ privateKey, peerId: 
 export const createIdentity = async (): Promise<Identity> => identityOf(await generateKeyPair('Ed25519'))
 
 /**
- * Decodes a base64 libp2p private key and checks it against `id`. Errors identify the values by `at` or `names`, and
- * never include the key.
+ * Decodes a base64 libp2p private key and checks that it matches the peer ID `id`. Error messages never include the
+ * key. They refer to the two values by `names`, which default to `<at>.id` and `<at>.private_key`.
  */
 export function decodeIdentity (
   id: string,
@@ -44,7 +44,10 @@ export function decodeIdentity (
   return identity
 }
 
-/** Loads the identity from a file. Environment variables override its values. Returns undefined if neither exists. */
+/**
+ * Loads the identity from a file. `CLUSTER_ID` and `CLUSTER_PRIVATEKEY` override the file's values. Returns undefined
+ * if there is no file and neither variable is set.
+ */
 export async function loadIdentity (path: string, environment: Environment): Promise<Identity | undefined> {
   const bytes = await bytesIfExists(path)
   const stored = bytes === undefined ? {} : lowerFields(parseDocument(bytes, 'identity.json'))

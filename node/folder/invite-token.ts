@@ -1,6 +1,6 @@
 /**
- * Manages a folder's `invite.token`. The token authorizes only `GET /invite`, which reveals the cluster secret. This
- * grants nothing new, since anyone who can read the folder can read the secret.
+ * Manages a folder's `invite.token`. The token authorizes only `GET /invite`, which reveals the cluster secret. Storing
+ * the token in the folder is safe, because anyone who can read the folder can already read the secret.
  */
 import { createHash, timingSafeEqual } from 'node:crypto'
 import type { TokenGate } from '../../src/api/auth/token-gate.ts'

@@ -1,17 +1,18 @@
 /**
  * Restricts a configuration folder to one process, using `cluster.lock`.
  *
- * Node.js has no file locks, so the file records its owner's process ID and start time. The start time detects an ID
- * reused after a crash or reboot. On systems without `/proc` (macOS, Windows), a process that started after the file
- * was written is not considered its owner.
+ * Node.js has no file locks, so the file records its owner's process ID and start time. The start time reveals whether
+ * the ID was reused after a crash or reboot. On systems without `/proc` (macOS, Windows), a process that started after
+ * the file was written is not considered its owner.
  *
  * The lock is created as a hard link to a complete file, so it is never read half-written. exFAT and some network
- * shares lack hard links, so a process that finds an empty lock file reads it a second time.
+ * shares lack hard links, so there the file is written directly. A process that finds an empty lock file therefore
+ * waits and reads it again.
  *
- * A Go peer's lock file is empty; `/proc/locks` shows whether it is held.
+ * A Go peer's lock file is empty; `/proc/locks` shows whether that lock is held.
  *
- * If two processes find the same stale lock, a rename decides the race. In any case, the data is protected by LevelDB's
- * own lock, which the OS releases when the process exits.
+ * If two processes find the same stale lock, both try to rename it, and only one succeeds. The data is also protected
+ * by LevelDB's own lock, which the OS releases when the process exits.
  */
 import { randomBytes } from 'node:crypto'
 import { link, readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
@@ -45,13 +46,14 @@ interface Owner {
 }
 
 /**
- * Returns a process's start time (clock ticks since boot) and the boot ID, which distinguish it from a later process
- * with the same ID. Returns an empty string if they are unavailable.
+ * Returns a process's start time (clock ticks since boot) and the boot ID as one string, which distinguishes the
+ * process from a later process with the same ID. Returns an empty string if this information is unavailable.
  */
 async function startOf (pid: number): Promise<string> {
   try {
     const [line, boot] = await Promise.all([readFile(`/proc/${pid}/stat`, 'utf8'), bootId()])
-    // The command name in parentheses may contain spaces, so count from its end: field 22 is the 20th after it.
+    // The start time is field 22. The command name (field 2, in parentheses) may contain spaces, so count the fields
+    // from its closing parenthesis.
     return `${line.slice(line.lastIndexOf(')') + 2).split(' ')[19] ?? ''}@${boot}`
   } catch {
     return ''
@@ -79,8 +81,9 @@ function ownerOf (text: string): Owner | undefined {
 }
 
 /**
- * Returns true if the machine has rebooted since the lock was taken. Another process may then have the same ID, and a
- * sandbox such as systemd's `ProtectProc` hides its start time.
+ * Returns true if the machine has rebooted since the lock was taken. After a reboot another process may have the
+ * owner's ID. Comparing start times would not always reveal this, because a sandbox such as systemd's `ProtectProc`
+ * hides them.
  */
 async function isOfEarlierBoot ({ started }: Owner): Promise<boolean> {
   const [, boot] = started.split('@')
@@ -180,13 +183,16 @@ async function linkOrWrite (finished: string, path: string, content: string): Pr
     await link(finished, path)
   } catch (error) {
     if (codeOf(error) === 'EEXIST') throw error
-    // Assume that the file system lacks hard links, since the error code for that varies. Any other failure recurs in
-    // this write.
+    // The error code for missing hard link support varies, so fall back to a plain write after any error. If the error
+    // had another cause, this write fails too.
     await writeFile(path, content, { flag: 'wx', mode: 0o600 })
   }
 }
 
-/** Removes a stale lock file. Restores it if another process replaced it in the meantime. */
+/**
+ * Removes a stale lock file whose content is `text`. If another process has taken the lock in the meantime, puts that
+ * process's lock file back.
+ */
 async function removeStale (path: string, text: string, aside: string): Promise<void> {
   try {
     await rename(path, aside)

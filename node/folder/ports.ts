@@ -60,8 +60,8 @@ const releaseAll = async (held: readonly Held[]): Promise<void> => {
 }
 
 /**
- * Extracts the host and port. Returns undefined for Unix sockets, DNS names and QUIC, which pinswarm does not listen
- * on.
+ * Extracts the host and port of a listen address. Returns undefined for Unix sockets and DNS names, and for QUIC
+ * addresses because pinswarm does not listen on QUIC.
  */
 function bindingOf (address: Multiaddr): Binding | undefined {
   const [, host, transport, port, rest = ''] = /^\/ip[46]\/([^/]+)\/(tcp|udp)\/(\d+)(.*)$/.exec(address.toString())
@@ -131,8 +131,8 @@ export async function takenAddresses (config: Config): Promise<ReadonlyArray<rea
 }
 
 /**
- * Replaces the ports that `replace` selects with free ones. If the peer name is the host name, appends the first new
- * port to it, to distinguish it from another peer on the same machine.
+ * Replaces the ports that `replace` selects with free ports. If the peer is named after the host, appends the first new
+ * port to the name, so that two peers on one machine have different names.
  */
 async function withFreePorts (config: Config, replace: (address: Multiaddr) => Promise<boolean>): Promise<Config> {
   // Keep all ports bound until the end, so that they are distinct.

@@ -84,8 +84,8 @@ async function newDocument (options: SetupOptions): Promise<JsonObject> {
     : usual
   const ported = options.randomPorts === true ? await withRandomPorts(base) : base
   const environment = options.environment ?? {}
-  // In the Go implementation, an empty secret means an unprotected network. Here each peer would generate its own
-  // secret, and the peers could never connect.
+  // Reject an empty CLUSTER_SECRET. In the Go implementation it means an unprotected network, but here each peer would
+  // generate its own secret, and the peers could never connect.
   if (environment['CLUSTER_SECRET'] === '' && options.secret === undefined) {
     throw new InvalidConfigError(
       'CLUSTER_SECRET',

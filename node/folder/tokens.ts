@@ -19,7 +19,8 @@ export async function readTokens (folder: Folder): Promise<readonly TokenRecord[
   try {
     return decodeTokens(text)
   } catch (error) {
-    // If the text is not valid JSON, this throws an error with the position.
+    // Parse the text again to throw a better error: for invalid JSON, this call reports the position of the syntax
+    // error.
     parseJsonText(text, 'tokens.json')
     throw error
   }
@@ -67,7 +68,8 @@ export function tokensOf (folder: Folder, log: Logger): TokenSource {
     try {
       return new Map((await readTokens(folder)).map((record) => [record.id, record]))
     } catch (error) {
-      // Retry after a system error, which may clear without the file changing.
+      // After a system error, read the file again on the next lookup, because the error may go away without the file
+      // changing.
       if (codeOf(error) !== undefined) version = undefined
       log.error('tokens.json cannot be read, no scoped token is let in:', error)
       return new Map()

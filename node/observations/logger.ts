@@ -25,8 +25,8 @@ const colours: Readonly<Record<Level, string>> = {
 }
 
 /**
- * The facilities that a level without a facility applies to. Those in `quiet` keep their level unless it is set
- * explicitly.
+ * The facilities (logger names) whose level is set by a plain level such as `--loglevel debug`. The facilities in
+ * `quiet` below keep their own level unless they are named explicitly.
  */
 const clusterFacilities = new Set([
   'cluster',
@@ -135,7 +135,7 @@ function fill (message: string, values: readonly unknown[]): string {
 /** Returns the source location of the logger's caller, as `folder/file.ts:12`. */
 function callerOf (): string {
   const usual = Error.stackTraceLimit
-  // Limit the stack depth: each extra frame costs as much as formatting the rest of the line.
+  // Limit the stack depth, because capturing one extra frame takes as long as formatting the rest of the log line.
   Error.stackTraceLimit = 4
   const frame = (new Error('where').stack ?? '').split('\n')[4] ?? ''
   Error.stackTraceLimit = usual

@@ -16,7 +16,10 @@ export interface MetricsComponents {
   readonly logger: ComponentLogger
 }
 
-/** Metrics of the process, shared by all peers in it, because their observers cannot be removed. */
+/**
+ * Metrics of the Node.js process. All peers in the process share one registry, because the observers that collect these
+ * metrics cannot be removed.
+ */
 let processMetrics: Registry | undefined
 function ofProcess (): Registry {
   if (processMetrics === undefined) {

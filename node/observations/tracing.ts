@@ -1,6 +1,6 @@
 /**
- * Sends a peer's traces to an OpenTelemetry collector (OTLP over HTTP). Only loaded if `observations.tracing` enables
- * it.
+ * Sends a peer's traces to an OpenTelemetry collector (OTLP over HTTP). This module is only loaded if tracing is
+ * enabled in `observations.tracing`.
  */
 import type { Context, Span as RecordedSpan, TextMapGetter, Tracer as Recorder } from '@opentelemetry/api'
 import { ROOT_CONTEXT, SpanKind, SpanStatusCode, trace, TraceFlags } from '@opentelemetry/api'
@@ -125,8 +125,9 @@ function withErrorLog (exporter: SpanExporter, url: string, log: Logger): SpanEx
 class PeerTracer implements Tracer {
   readonly #recorder: Recorder
   /**
-   * The current span, tracked per peer and independently of other tracing in the process. Code that outlives its
-   * request, such as a connection, still sees that request's span, so ended spans are ignored.
+   * Holds the current span, separately for each peer and independently of other tracing in the process. Code that
+   * outlives its request, such as a connection handler, still finds that request's span here, so spans that have ended
+   * are ignored.
    */
   readonly #storage = new AsyncLocalStorage<PeerSpan>()
 

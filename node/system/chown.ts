@@ -1,14 +1,14 @@
 /**
- * Gives new files and folders the owner of their parent folder. When root runs a command on a service's folder, the
- * service can then still use the files that it creates.
+ * Gives new files and folders the owner of their parent folder, so that a service can still use the files that root
+ * creates by running a command on the service's folder.
  */
 import type { Stats } from 'node:fs'
 import { lchown, lstat, mkdir, stat } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 
 /**
- * Returns the stats of a path, for its owner. Returns undefined if the path is missing or the process is not root,
- * since only root can change ownership.
+ * Returns the stats of a path, which include its owner. Returns undefined if the path is missing, or if the process is
+ * not root and therefore cannot change ownership.
  */
 export const ownerOf = async (path: string): Promise<Stats | undefined> =>
   process.getuid?.() === 0 ? await stat(path).catch(() => undefined) : undefined
@@ -19,7 +19,7 @@ export async function chownToFolder (folder: string, names: readonly string[]): 
   if (owner === undefined || owner.uid === 0) return
   for (const path of names.map((name) => join(folder, name))) {
     const file = await lstat(path).catch(() => undefined)
-    // Skip files with several hard links, which may belong to another location.
+    // Skip files with several hard links, because changing their owner would also affect a file elsewhere.
     if (file?.uid === 0 && file.nlink === 1) await lchown(path, owner.uid, owner.gid).catch(() => {})
   }
 }

@@ -22,8 +22,8 @@ export async function bytesIfExists (path: string): Promise<Buffer | undefined> 
 export const readIfExists = async (path: string): Promise<string | undefined> => (await bytesIfExists(path))?.toString()
 
 /**
- * Returns a string that changes whenever a file or its permissions change. A missing or unreadable file also has a
- * version.
+ * Returns a version string that changes whenever the file or its permissions change. For a missing or inaccessible
+ * file, returns the error code as the version.
  */
 export async function fileVersion (path: string): Promise<string> {
   try {

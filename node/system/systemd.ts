@@ -45,7 +45,10 @@ export function startWatchdog (environment: Environment, log: Logger): () => Pro
   }
 }
 
-/** How long service startup waits for IPFS or a Raft leader, in ms. The system boot may be waiting for it too. */
+/**
+ * How long to wait for IPFS or a Raft leader before reporting the service as started, in ms. The wait is limited
+ * because the system boot may be waiting for this service.
+ */
 const startTimeout = 30_000
 
 export interface StartOptions {
@@ -53,13 +56,13 @@ export interface StartOptions {
   readonly lacking: () => readonly string[]
   /** Location of the IPFS node, for the status message. */
   readonly ipfs: string
-  /** True with Raft, which depends on other peers and so may never become ready. @default false */
+  /** Whether the peer uses Raft. A Raft peer depends on other peers, so it may never become ready. @default false */
   readonly isRaft?: boolean | undefined
   /** Time in ms until the service counts as started even if the peer is not ready. @default 30_000 */
   readonly patience?: number | undefined
 }
 
-/** Returns the status and the remedy if the peer is waiting for IPFS or for a Raft leader. */
+/** If the peer is waiting for IPFS or for a Raft leader, returns a status message and advice for the operator. */
 function obstacleOf ({ lacking, ipfs, isRaft }: StartOptions): readonly [status: string, remedy: string] | undefined {
   if (!lacking().includes('consensus')) {
     return [

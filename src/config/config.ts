@@ -21,7 +21,7 @@ export type IpfsConnectorConfig = { readonly kind: 'ipfshttp', readonly ipfshttp
 /** All settings of a peer. Durations are in ms and sizes in bytes. An undefined component is disabled. */
 export interface Config {
   readonly cluster: ClusterConfig
-  /** If `raft` is set, `crdt` holds its defaults and is ignored. */
+  /** The consensus settings. If `raft` is set, `crdt` contains only default values and is ignored. */
   readonly consensus: GroupValues<'consensus'>
   readonly api: GroupValues<'api'>
   readonly ipfsConnector: IpfsConnectorConfig

@@ -33,7 +33,7 @@ export function encodeConfig (config: Config, original: JsonObject = {}): JsonOb
     // The Go implementation writes no datastore section for Raft.
     if (key === 'datastore' && config.consensus.raft !== undefined && kept.size === 0) continue
     const running = runningIn(config, name)
-    // If the file names a Go storage engine, keep it as the only datastore.
+    // If the original file has a section for a Go storage engine, keep that section and write no `leveldb` section.
     const hasGoEngine = key === 'datastore' && foreignEngines.some((engine) => kept.has(engine))
     const components = [...new Set([...sections.keys(), ...kept.keys()])].toSorted().flatMap((component) => {
       const schema = sections.get(component)?.schema

@@ -12,7 +12,10 @@ import { allGroups, prefixOf, schemaOf } from './sections.ts'
 import { clusterSchema } from './sections/cluster.ts'
 import { rewardsSchema } from './sections/rewards.ts'
 
-/** Adds the default section of each implicitly enabled component that an environment variable refers to. */
+/**
+ * Adds a default section for each component that runs without a section in the file, if an environment variable sets
+ * one of the component's keys.
+ */
 function withImplied (document: JsonObject, environment: Environment): JsonObject {
   const hasRewards = ['CLUSTER_REWARDS_PAYER', 'CLUSTER_REWARDS_PAYTO'].some((name) => (environment[name] ?? '') !== '')
   let complete = hasRewards && spellingOf(document, 'rewards') === undefined ? { ...document, rewards: {} } : document
@@ -22,7 +25,7 @@ function withImplied (document: JsonObject, environment: Environment): JsonObjec
       const prefix = `${prefixOf(component)}_`
       if (!Object.entries(environment).some(([name, text]) => name.startsWith(prefix) && text !== undefined)) continue
       const kept = componentsIn(complete, key)
-      // Only one IPFS connector is allowed.
+      // Do not add a section if `helia` is configured, because only one IPFS connector is allowed.
       if (kept.has(component) || kept.has('helia')) continue
       const group = { ...Object.fromEntries(kept), [component]: encodeSection(schema, defaultsOf(schema)) }
       complete = { ...complete, [spellingOf(complete, key) ?? key]: group }
@@ -43,7 +46,7 @@ export function applyEnvironment (document: JsonObject, environment: Environment
 }
 
 export function withVariables (document: JsonObject, environment: Environment, findings: Findings): JsonObject {
-  // In the Go implementation, an empty secret means an open network.
+  // Warn that an empty secret is ignored, because in the Go implementation it means an open network.
   if (environment['CLUSTER_SECRET'] === '') {
     findings.warn('CLUSTER_SECRET', ' is set, but empty: cluster.secret of the configuration counts')
   }

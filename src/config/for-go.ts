@@ -1,4 +1,4 @@
-/** Converts a configuration for a Go peer, removing or rejecting anything that it would misread. */
+/** Converts a configuration for use by a Go peer. Settings that the Go peer would misread are removed or rejected. */
 import { formatDuration, parseDuration } from '../encoding/go/duration.ts'
 import { isObject, spellingOf } from '../encoding/object-fields.ts'
 import { InvalidConfigError } from '../errors.ts'
@@ -20,7 +20,8 @@ const isBrowserListener = (address: Json): boolean =>
   typeof address === 'string' && /\/(?:webrtc-direct|tls\/ws|wss)(?:\/|$)/.test(address)
 
 /**
- * Converts days and weeks, which Go durations lack, to hours. An invalid duration is left for the Go peer to reject.
+ * Converts days and weeks in a duration to hours, because Go durations have no such units. An invalid duration is
+ * returned unchanged, for the Go peer to reject.
  */
 function hours (text: string): string {
   try {
@@ -30,7 +31,10 @@ function hours (text: string): string {
   }
 }
 
-/** Removes the keys that the schema marks as extensions, and converts durations. */
+/**
+ * Removes the pinswarm-only keys (marked `extension` in the schema) from a section, and converts durations to Go's
+ * syntax.
+ */
 function sectionForGo (section: Schema<Fields>, value: JsonObject): JsonObject {
   return Object.fromEntries(
     Object.entries(value).flatMap(([name, item]): Array<[string, Json]> => {
@@ -47,7 +51,7 @@ function sectionForGo (section: Schema<Fields>, value: JsonObject): JsonObject {
 const isExtension = ({ fields }: Schema<Fields>): boolean =>
   Object.values(fields).every((field) => isSchema(field) ? isExtension(field) : field.extension === true)
 
-/** Converts every section. A top-level section that has only extensions is removed. */
+/** Converts every section for a Go peer. A top-level section that has only pinswarm-only keys is removed. */
 const sectionsForGo = (document: JsonObject): JsonObject =>
   [...sections, { path: ['rewards'], schema: rewardsSchema }].reduce(
     (whole, { path: [group = '', component], schema }) => {
@@ -64,10 +68,11 @@ const sectionsForGo = (document: JsonObject): JsonObject =>
   )
 
 /**
- * Converts the document so that a Go peer can run it. Replaces LevelDB with Pebble, because a Go peer would open
- * pinswarm's LevelDB as its own, and removes pinswarm-only keys and listeners. Throws InvalidConfigError if a Go peer
- * cannot behave equivalently. For example, it would ignore `ipfs_connector.helia` and use the IPFS node on port 5001
- * instead.
+ * Converts the document so that a Go peer can run it. Removes pinswarm-only keys and listeners. Replaces LevelDB with
+ * Pebble, because a Go peer would mistake pinswarm's LevelDB for its own.
+ *
+ * Throws InvalidConfigError for settings that have no equivalent in Go. For example, a Go peer would ignore
+ * `ipfs_connector.helia` and use the IPFS node on port 5001 instead.
  */
 export function configForGo (document: JsonObject): JsonObject {
   const connector = spellingOf(document, 'ipfs_connector')

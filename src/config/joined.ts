@@ -17,7 +17,7 @@ export interface Offer {
 
 /** The settings that a peer needs to belong to a cluster. */
 export interface Membership extends Offer {
-  /** Peer ID of the rewards payer. Omitted if the cluster has no rewards. */
+  /** Peer ID of the peer that pays storage rewards. Undefined if the cluster has no rewards. */
   readonly payer?: string | undefined
   readonly secret: string
   readonly clusterName: string
@@ -28,7 +28,7 @@ export interface Membership extends Offer {
   readonly isReader?: boolean | undefined
   /** Whether the cluster uses Raft instead of CRDT consensus. @default false */
   readonly isRaft?: boolean | undefined
-  /** If omitted, the current setting is kept. */
+  /** Whether the cluster allows light peers, which run in browser tabs. If omitted, the current setting is kept. */
   readonly allowLightPeers?: boolean | undefined
 }
 
@@ -62,7 +62,10 @@ export const withPayer = (document: JsonObject, payer: string | undefined, payTo
     ? withKeys(document, { rewards: undefined })
     : withSection(document, ['rewards'], { payer, ...payTo === undefined ? {} : { pay_to: payTo } })
 
-/** Sets the storage budget. Also sets the embedded store's own limit, which could otherwise be reached first. */
+/**
+ * Sets the storage budget. Also sets the embedded store's own limit to the same value, so that the store does not fill
+ * up before the budget is reached.
+ */
 const withStorage = (document: JsonObject, bytes: number): JsonObject =>
   replaced(
     withSection(document, ['pin_tracker', 'stateless'], { max_storage: bytes }),
@@ -71,9 +74,9 @@ const withStorage = (document: JsonObject, bytes: number): JsonObject =>
   )
 
 /**
- * Replaces the membership settings in the document. `pinset` names a new state folder, if the peer already had state.
- * Both change in one write, because the new secret combined with the old pinset would leak the old pins into the new
- * cluster.
+ * Replaces the membership settings in the document. If the peer already had state, `pinset` names a new datastore
+ * folder. The secret and the folder change in the same document, because the new secret combined with the old pinset
+ * would leak the old pins into the new cluster.
  */
 export function joined (
   document: JsonObject,
@@ -97,11 +100,12 @@ export function joined (
       crdt: withKeys(isObject(crdt) ? crdt : {}, { cluster_name: clusterName, trusted_peers: trusted })
     }
   })
-  // A Raft configuration may lack the datastore section.
+  // Add a datastore section if one is needed, because a Raft configuration may not have one.
   const whole = spellingOf(consensus, 'datastore') === undefined && (isRaft !== true || pinset !== undefined)
     ? { ...consensus, datastore: { leveldb: {} } }
     : consensus
-  // Drop the sections of Go storage engines, which do not determine where this peer stores its state.
+  // When switching to a new datastore folder, keep only `leveldb`. The sections of Go storage engines have no effect on
+  // where this peer stores its state.
   return pinset === undefined ? whole : replaced(whole, 'datastore', (engines) => {
     const name = spellingOf(engines, 'leveldb')
     const leveldb = name === undefined ? undefined : engines[name]

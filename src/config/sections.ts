@@ -35,7 +35,10 @@ export interface Section {
   readonly absent: 'off' | 'defaults' | 'refused' | JsonObject
 }
 
-/** The sections by group, in written order. A group's property name is its key in camelCase. */
+/**
+ * The sections by group, in the order in which they are written to the file. Property names are the file's keys in
+ * camelCase.
+ */
 export const groups = {
   consensus: { crdt: { schema: crdtSchema, absent: 'refused' }, raft: { schema: raftSchema, absent: 'off' } },
   api: {

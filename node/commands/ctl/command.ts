@@ -20,7 +20,7 @@ export interface Flag<T> {
   readonly value: string | undefined
   readonly help: string
   readonly initial: T
-  /** Parses one occurrence of the flag, given its previous value. Throws UsageError if the text is invalid. */
+  /** Parses one occurrence of the flag. `before` is the flag's value so far. Throws UsageError if `text` is invalid. */
   read(text: string, name: string, before: T): T
 }
 

@@ -60,20 +60,24 @@ export interface Destination {
   /** The CID or path of the content. */
   readonly source: string
   /**
-   * Whether this exact name existed before the download. If not, an entry found at the path has a name that the file
-   * system treats as equal, for example in another case or Unicode normalization.
+   * Whether an entry with exactly this name existed before the download. If false, an entry found at `path` is a name
+   * conflict: the file system treats two names as equal, for example because they differ only in case or Unicode
+   * normalization.
    */
   readonly existed: boolean
 }
 
-/** Applies the stored mode and mtime as kubo does: the mode regardless of the umask, and never to a link. */
+/** Applies the stored mode and mtime as kubo does. The mode ignores the umask and is not applied to symlinks. */
 async function restore (path: string, { kind, mode, mtime }: FileMetadata & Pick<RemoteNode, 'kind'>): Promise<void> {
   if (mode !== undefined && kind !== 'symlink') await chmod(onDisk(path), mode)
-  // Node replaces a negative number with the current time, but takes a string as it is.
+  // Pass the time as a string, because Node.js replaces a negative number (before 1970) with the current time.
   if (mtime !== undefined) await lutimes(onDisk(path), String(mtime), String(mtime))
 }
 
-/** Creates a file or link under a temporary name, so that it appears complete. Returns false if its name is taken. */
+/**
+ * Creates a file or symlink under a temporary name and then renames it, so that a partial file is never visible.
+ * Returns false if the final name is taken.
+ */
 async function place (
   { path, existed }: Destination,
   node: RemoteNode,
@@ -94,7 +98,10 @@ async function place (
   }
 }
 
-/** Creates or reuses a directory, and returns the names that it already has. Returns undefined if its name is taken. */
+/**
+ * Creates or reuses a directory, and returns the names of its existing entries. Returns undefined if the directory's
+ * name conflicts with another entry.
+ */
 async function makeFolder ({ path, existed }: Destination, { mode }: FileMetadata): Promise<Set<string> | undefined> {
   // The owner needs full access until the entries are written.
   const writable = (mode ?? 0o777) & 0o777 | 0o700
@@ -126,7 +133,7 @@ export async function download (
   const links: Array<readonly [Destination, Extract<RemoteNode, { kind: 'symlink' }>]> = []
   const folders: Array<readonly [string, FileMetadata]> = []
   const skipped: Destination[] = []
-  // The caller's timeout applies to the root only. Its entries may take as long as the peer allows.
+  // The caller's timeout applies only to the root. Entries below the root may take as long as the peer allows.
   const nodeAt = async (remote: string, timeout: number | undefined): Promise<RemoteNode> =>
     await nodeOf(await client.content(remote, { signal, timeout }))
 
@@ -165,8 +172,8 @@ export async function download (
       }
       names.add(name)
       if (type === 'directory') await write(await nodeAt(cid, 0), child, run)
-      // A peer reports a directory as a file if it could not read it in time. In that case, download its files within
-      // this task. As separate tasks, they could deadlock waiting for this task's slot.
+      // A peer lists a directory as a file if it could not read the directory in time. Such a directory's files are
+      // downloaded within this task, because separate tasks could deadlock while waiting for this task's slot.
       else {
         await run(async () => {
           await write(await nodeAt(cid, 0), child, async (task) => {

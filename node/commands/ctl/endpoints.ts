@@ -7,7 +7,7 @@ import type { Endpoint } from '../../http/client-transport.ts'
 import type { Libp2pHttpClient } from '../../http/libp2p-http.ts'
 import { UsageError } from './command.ts'
 
-/** For hosts that end in /p2p/<peer ID>. */
+/** Options for reaching the API over libp2p, used for hosts that end in /p2p/<peer ID>. */
 export interface Libp2pOptions {
   /** Cluster secret as 64 hex characters, or empty if the API is not in a private network. */
   readonly secret: string
@@ -31,7 +31,7 @@ function asMultiaddr (text: string): string {
   } catch {
     throw invalid(text, 'must begin with /, or be a host and a port')
   }
-  // A bare word other than `localhost` is unlikely to be a host name.
+  // Reject a bare word other than `localhost`, because it is unlikely to be a host name.
   if (!hasScheme && !/^(?:localhost|[^/]*[.:][^/]*)\/?$/.test(text)) throw invalid(text, 'must begin with /')
   const host = url.hostname.replace(/^\[|\]$/g, '')
   const port = url.port === '' ? hasScheme ? '' : `/tcp/${defaultPort}` : `/tcp/${url.port}`
@@ -132,8 +132,9 @@ async function proxied (
 }
 
 /**
- * Parses a comma-separated list of multiaddrs into endpoints, in order, with proxied endpoints last. The Go
- * implementation tries the proxy first, and so cannot reach peers that the proxy does not know.
+ * Parses a comma-separated list of multiaddrs into endpoints, in the order in which to try them. Direct connections
+ * come before connections through an HTTP proxy. The Go implementation tries the proxy first, so it cannot reach peers
+ * that the proxy cannot reach.
  */
 export async function parseHosts (
   list: string,

@@ -6,7 +6,10 @@ import type { JsonObject } from '../../../src/encoding/go/json.ts'
 import { asText } from '../../../src/encoding/go/json.ts'
 import { DecodeError } from '../../../src/errors.ts'
 
-/** Yields the report in parts, grouped by peer. A peer's first part has no keys, and its error, if any, comes last. */
+/**
+ * Yields the garbage collection report in parts, grouped by peer. The first part for a peer contains no keys. If the
+ * peer reported an error, the error is in its last part.
+ */
 export async function* gcPartsOf (body: AsyncIterable<Uint8Array>): AsyncGenerator<GcPart> {
   const parser = new JSONParser({
     paths: ['$.peer_map.*.peername', '$.peer_map.*.keys.*', '$.peer_map.*.error'],

@@ -18,7 +18,10 @@ function wrapped (text: string, width: number): readonly string[] {
   return lines
 }
 
-/** Formats two columns. The left one is never wrapped; if it is too long, the right one starts on the next line. */
+/**
+ * Formats rows as two columns. The left cell is never wrapped. If it is too wide, the right cell starts on the next
+ * line.
+ */
 function columns (rows: ReadonlyArray<readonly [left: string, right: string]>): string {
   const widest = Math.max(0, ...rows.map(([left]) => left.length))
   const width = Math.min(widest, lineWidth / 2)

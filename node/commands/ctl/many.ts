@@ -10,8 +10,8 @@ export class PartlyFailedError extends Error {
 }
 
 /**
- * Calls `call` for each item and prints the results. A single item's error is thrown; with several items, errors are
- * reported and counted.
+ * Calls `call` for each item and prints the results. With a single item, an error is rethrown. With several items, each
+ * error is printed, and PartlyFailedError is thrown at the end.
  */
 export async function printEach<T extends Json> (
   { out, tell, signal }: Pick<CommandContext<Flags>, 'out' | 'tell' | 'signal'>,

@@ -10,7 +10,10 @@ export const jsonIndent = '    '
 /** Formats a value as JSON with four-space indentation and a trailing newline. */
 export const prettyJson = (value: Json): string => `${encodeJson(value, jsonIndent)}\n`
 
-/** Escapes every string and key, so that a name can neither add a line to text output nor control the terminal. */
+/**
+ * Escapes control characters in every string and key, so that a name can neither add a line to text output nor control
+ * the terminal.
+ */
 export function printableJson<T extends Json> (value: T): T {
   const escape = (item: Json | undefined): Json | undefined => {
     if (typeof item === 'string') return printable(item)
@@ -18,7 +21,7 @@ export function printableJson<T extends Json> (value: T): T {
     if (Array.isArray(item)) return (item as readonly Json[]).map((each) => escape(each) ?? null)
     return Object.fromEntries(Object.entries(item).map(([key, each]) => [printable(key), escape(each)]))
   }
-  // Only the content of strings changes.
+  // The cast is safe, because only the content of strings changes.
   return escape(value) as T
 }
 

@@ -31,7 +31,10 @@ export interface Caller {
   readonly name: string
   /** Additional global flags of the program, if any. */
   readonly flags?: Flags | undefined
-  /** Finds the API if `--host` is absent. If omitted, the default address is used. */
+  /**
+   * Finds the API address when `--host` is not given. This function is optional: without it, the default address is
+   * used.
+   */
   readonly findApi?: (() => Promise<LocalApi | undefined>) | undefined
 }
 
@@ -89,7 +92,10 @@ function encodingOf (flags: Globals): Encoding {
   throw new UsageError('error : unsupported encoding')
 }
 
-/** Formats one line per listed peer, plus one line per reason with the number of unlisted peers. */
+/**
+ * Formats the allocation candidates of an API error: one line per named peer, plus a line per reason that counts the
+ * peers that the error does not name.
+ */
 const formatCandidates = (candidates: readonly Candidates[] = []): string =>
   candidates.length === 0 ? '' : `  Peers:\n${
     candidates.map(({ reason, count, peers }) =>
@@ -104,7 +110,10 @@ const formatCandidates = (candidates: readonly Candidates[] = []): string =>
     ).join('')
   }`
 
-/** Prints an error to the same stream as the Go implementation, and returns the exit code. */
+/**
+ * Prints an error and returns the exit code. As in the Go implementation, API errors go to stdout and other errors go
+ * to stderr.
+ */
 async function reportError (error: unknown, encoding: Encoding, streams: ProgramStreams): Promise<number> {
   if (named(error, 'ApiError')) {
     const { code, message, candidates } = error as ApiError

@@ -124,7 +124,8 @@ function contentOf (
     const length = readSync(file, content)
     if (length === before.size) return content.subarray(0, length)
     const rest = readFileSync(file)
-    // Virtual files, such as those in /proc, report a size of 0 and have not changed.
+    // Do not report a file of size 0 as changed. Virtual files, such as those in /proc, report that size but have
+    // content.
     if (before.size > 0) onModified(path, 'changed')
     return Buffer.concat([content.subarray(0, length), rest])
   } catch (cause) {

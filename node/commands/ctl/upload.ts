@@ -90,8 +90,9 @@ function sourceOf (given: string, stdinName: string, { recursive }: WalkOptions)
 }
 
 /**
- * Validates and deduplicates the paths before anything is sent. Rejects different files with the same name, since one
- * would be lost in the wrapping directory. `-` means stdin, which is named `stdinName`.
+ * Validates and deduplicates the paths before anything is sent. Rejects different files with the same name, because the
+ * wrapping directory could hold only one of them. The path `-` means stdin, which is uploaded under the name
+ * `stdinName`.
  */
 export async function sourcesOf (
   paths: readonly string[],

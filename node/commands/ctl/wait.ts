@@ -51,8 +51,8 @@ async function settledStatus (
 }
 
 /**
- * Waits until the pin reaches the target status. Shows a progress bar unless several pins are awaited concurrently.
- * Throws WaitTimeoutError on timeout.
+ * Waits until the pin reaches the target status on `limit` peers (0 for all). Shows a progress bar unless `isAlone` is
+ * false, which means that several pins are awaited at once. Throws WaitTimeoutError on timeout.
  */
 export async function waitUntil (
   { client, signal, tell }: Pick<CommandContext<Flags>, 'client' | 'signal' | 'tell'>,
@@ -121,8 +121,8 @@ export async function printOutcome (
 }
 
 /**
- * Pins or unpins each target and prints the result. Prints the status for a single target. For several targets, prints
- * one line each, or their statuses if `--wait` is set.
+ * Pins or unpins each CID or path in `targets` and prints the result. For a single item, prints its status. For several
+ * items, prints one line per pin, or each pin's status if `--wait` is set.
  */
 export async function printChanges (
   targets: readonly string[],

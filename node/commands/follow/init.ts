@@ -37,7 +37,10 @@ function sourceUrl (given: string, gateway: string): { readonly url: string, rea
   return { url: `${gatewayUrl(gateway)}${isPath ? path : `/ipns/${given}`}`, notice }
 }
 
-/** Initializes a follower and returns the exit code. With `again`, an existing configuration is not an error. */
+/**
+ * Initializes a follower and returns the exit code. If the follower is already configured, throws FollowError, or does
+ * nothing if `again` is true.
+ */
 export async function init (
   context: FollowContext,
   given: string | undefined,

@@ -1,5 +1,6 @@
 /**
- * `ipfs-cluster-follow <name> list`: lists the pins of the running peer, or reads them from its store if it is stopped.
+ * `ipfs-cluster-follow <name> list`: lists the follower's pins through its API, or reads them from its datastore if the
+ * follower is stopped.
  */
 import { readdir } from 'node:fs/promises'
 import { ApiError } from '../../../src/api/errors.ts'
@@ -58,8 +59,8 @@ async function online (context: FollowContext): Promise<boolean> {
 }
 
 /**
- * Finds pinswarm's LevelDB in the folder, or returns undefined if there is none yet. Does not use the configuration,
- * whose source may be offline.
+ * Finds pinswarm's LevelDB in the folder, or returns undefined if there is none yet. Searches the folder instead of
+ * reading the configuration, because the configuration's remote source may be offline.
  */
 async function storeOf ({ path, at }: FollowContext['folder']): Promise<string | undefined> {
   const folders = (await readdir(path, { withFileTypes: true })).filter((each) =>

@@ -26,8 +26,8 @@ const inner = (value: Json | undefined, key: string): JsonObject => {
 }
 
 /**
- * Applies the follower's local settings to the source document. The only API is REST on the Unix socket, whose address
- * an environment variable can override.
+ * Applies the follower's local settings to the configuration fetched from the remote source. Replaces all APIs with one
+ * REST API on the Unix socket. An environment variable can override that address.
  */
 function ofFollower (given: JsonObject, { ipfs, maxStorage }: FollowSettings, socket: string): JsonObject {
   const document = lowerFields(given)
@@ -50,8 +50,8 @@ function ofFollower (given: JsonObject, { ipfs, maxStorage }: FollowSettings, so
 }
 
 /**
- * Enforces settings that the source cannot override: a follower exports no metrics or traces and never changes the
- * pinset. Its storage budget also limits its embedded store.
+ * Enforces settings that the remote source cannot override: a follower exports no metrics or traces and never changes
+ * the pinset. Also limits the embedded store to the follower's storage budget.
  */
 function forced (config: Config, maxStorage: number): Config {
   const { ipfsConnector: ipfs, pinTracker: { stateless }, observations } = config

@@ -27,7 +27,7 @@ export interface RunFlags extends InitFlags {
 const attempts = 10
 const pause = 500
 
-/** Retries `run` while the folder is locked. `list` locks it briefly when no peer is running. */
+/** Retries `run` while the folder is locked. The `list` command locks the folder briefly when no peer is running. */
 async function withFolder (run: () => Promise<void>, onWait: () => void): Promise<void> {
   for (let attempt = 1;; attempt++) {
     try {
@@ -54,7 +54,7 @@ const followLogger = (environment: Environment): NodeLogger =>
 /** Runs the follower and returns the exit code. */
 export async function run (context: FollowContext, flags: RunFlags): Promise<number> {
   const { folder, name, out, environment } = context
-  // Treat output before the peer starts as log output too, so that write errors are not fatal.
+  // Ignore output errors from here on, so that a failure to print the startup messages does not end the process.
   context.serving?.()
   if (flags.init === undefined || flags.init === '') await askForUnit(context, flags)
   else await init(context, flags.init, flags, true)
@@ -68,7 +68,8 @@ export async function run (context: FollowContext, flags: RunFlags): Promise<num
   const load = async (abort?: AbortOptions): Promise<Loaded> =>
     await loadFollower(context, flags, logger.forComponent('config'), abort)
   try {
-    // A configuration served by kubo's gateway cannot be loaded until kubo is running.
+    // Ignore a failure here and retry below: a configuration served by kubo's gateway cannot be loaded until kubo is
+    // running.
     loaded = await load().catch(() => undefined)
     const ipfs = loaded?.config.ipfsConnector
     if (ipfs?.kind === 'helia' || await usesHelia(context, flags)) {

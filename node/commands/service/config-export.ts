@@ -35,7 +35,8 @@ export async function configExport (context: ServiceContext, { for: program, fil
     await doing('exporting the configuration', async () => {
       const source = sourceOf(document)
       if (source === undefined) return configForGo(document)
-      // Keep the reference to the remote source if a Go peer accepts its content unchanged.
+      // If a Go peer would accept the remote configuration unchanged, export the reference to it instead of its
+      // content.
       const fetched = await fetchSource(source, { fetch: proxiedFetch })
       const changed = configForGo(fetched)
       return configText(changed) === configText(fetched) ? document : changed
@@ -45,7 +46,8 @@ export async function configExport (context: ServiceContext, { for: program, fil
   if (file === undefined || file === '') context.out(text)
   else {
     await doing('writing the configuration', async () => {
-      // The file contains the secret, and its folder may be shared with other users.
+      // Make the file readable only by its owner. It contains the cluster secret, and its folder may be shared with
+      // other users.
       await writeAtomic(file, text, 0o600, file)
     })
   }

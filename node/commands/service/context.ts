@@ -11,7 +11,10 @@ export interface ServiceContext extends Streams {
   readonly logger: NodeLogger
   /** Registers a listener for SIGINT, SIGTERM and SIGHUP. Returns a function that removes it. */
   readonly onSignal: (listener: (signal: string) => void) => () => void
-  /** Makes output errors non-fatal from this call on. If omitted, they end the process. */
+  /**
+   * Tells the process to ignore output errors from now on. This function is optional: without it, an output error ends
+   * the process.
+   */
   readonly serving?: (() => void) | undefined
   /**
    * If true, SIGHUP means that the terminal was closed, rather than a request to reload the configuration.
@@ -26,7 +29,7 @@ export interface ServiceContext extends Streams {
   readonly exitNow: (code: number) => void
 }
 
-/** Ends the program with `error <doing>: <reason>` on stderr. */
+/** An error that ends the program. It is printed to stderr as `error <doing>: <reason>`. */
 export class CommandError extends Error {
   override name = 'CommandError'
   readonly exitCode: number

@@ -1,6 +1,6 @@
 /**
- * Replaces ports that are in use with free ones, and saves them. Used for `--randomports` and for a second peer on the
- * same machine.
+ * Replaces configured ports that are in use with free ports, and saves the configuration. Used for `--randomports` and
+ * for a second peer on the same machine.
  */
 import { errorText } from '../../../src/component.ts'
 import type { Config } from '../../../src/config/config.ts'
@@ -14,7 +14,7 @@ import { CommandError, doing } from './context.ts'
 
 /** Rewrites `service.json` if it lists ports that another program is using. */
 export async function takeFreePorts ({ folder, tell }: Pick<ServiceContext, 'folder' | 'tell'>): Promise<void> {
-  // Take the lock first: if this folder's peer is running, its own ports must not be replaced.
+  // Take the lock first. It fails if this folder's peer is running, so that peer's own ports are never replaced.
   const lock = await doing('obtaining execution lock', async () => await lockFolder(folder.path))
   try {
     await doing('looking for free ports', async () => {
@@ -37,8 +37,9 @@ export async function takeFreePorts ({ folder, tell }: Pick<ServiceContext, 'fol
 }
 
 /**
- * Returns a function that adds the ports already in use to a startup error, because some libraries omit them. Call it
- * before starting, or this process's own ports may be reported.
+ * Returns a function that extends a startup error with the ports that are already in use, because some libraries do not
+ * name the port in their errors. Call `startErrors` before starting the peer, so that the peer's own ports are not
+ * reported.
  */
 export async function startErrors (
   config: Config,

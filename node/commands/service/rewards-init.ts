@@ -1,4 +1,7 @@
-/** `ipfs-cluster-service rewards init`: makes this peer the cluster's payer and first auditor. */
+/**
+ * `ipfs-cluster-service rewards init`: makes this peer the cluster's payer (the peer that sets the reward terms) and
+ * its first auditor (a peer that checks what others store).
+ */
 import { configText } from '../../../src/config/encode.ts'
 import { applyEnvironment } from '../../../src/config/environment.ts'
 import { withPayer, withTrusted } from '../../../src/config/joined.ts'
@@ -53,7 +56,7 @@ export async function rewardsInit (
       poolMicro: readAmount(flags.pool),
       start: Math.floor(Date.now() / day) * day
     }
-    // Omit `closes`, so that it is derived from the number of auditors.
+    // Omit `closes` from the terms file, so that its value is derived from the number of auditors.
     const terms = { ...readTerms(given, payer), closes: undefined }
     const changed = withPayer(flags.onlyThisPeerPins === true ? withTrusted(document, [payer]) : document, payer)
     decoded(applyEnvironment(changed, environment))

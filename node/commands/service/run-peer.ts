@@ -19,7 +19,10 @@ import { startErrors } from './free-ports.ts'
 import { Reloader } from './reloader.ts'
 
 export interface RunOptions {
-  /** The command to suggest with `--randomports` if a port is in use. If omitted, none is suggested. */
+  /**
+   * The command that the error message for a port in use suggests rerunning with `--randomports`. By default, the
+   * message has no suggestion.
+   */
   readonly command?: string | undefined
   /** Addresses of the peers to join through. */
   readonly bootstrap: readonly Multiaddr[]
@@ -75,7 +78,7 @@ async function runUntilStopped (context: ServiceContext, options: RunOptions): P
       void reloader?.reload()
       return
     }
-    // npm forwards the SIGINT that the terminal has already sent to the whole process group.
+    // Ignore a duplicate signal: npm forwards the SIGINT that the terminal has already sent to the whole process group.
     if (first?.signal === signal && performance.now() - first.at < echoTime) return
     if (first !== undefined) {
       context.tell('\nStopping now, without waiting for running work. What was acknowledged is on disk.\n')

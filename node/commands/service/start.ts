@@ -40,8 +40,8 @@ const dashboardRow = (rest: readonly string[], isTls: boolean, token: string | u
     : 'not built: npm run build:webui'
 
 /**
- * Returns the token to include in the printed dashboard URL. It is only shown on a private terminal, and only if the
- * API has no credentials.
+ * Returns the invite token to include in the printed dashboard URL. Returns undefined unless the output goes to a
+ * terminal that is not logged and the API has no credentials configured.
  */
 export const shownToken = async (
   { outIsPrivate, folder }: Pick<ServiceContext, 'outIsPrivate' | 'folder'>,
@@ -108,9 +108,10 @@ async function start (context: ServiceContext, flags: StartFlags, onReady?: (pee
     )
     context.tell(`configuration written to ${folder.config}.\n`)
   }
-  // A new peer automatically picks free ports if another peer uses the defaults.
+  // A new peer automatically picks free ports if another peer already uses the default ports.
   if (isNew || flags.randomports === true) await takeFreePorts(context)
-  // The printed commands must work in this shell, and in one without IPFS_CLUSTER_PATH.
+  // The printed commands omit `-c` only if this folder is the default both in this shell and in a shell without
+  // IPFS_CLUSTER_PATH.
   const isDefaultFolder = [environment, { HOME: environment['HOME'] }].every((each) =>
     folder.path === folderAt(defaultFolder(each)).path
   )
@@ -171,8 +172,8 @@ async function joinAndStart (
 const daily = ['add', 'cat', 'get', 'pin', 'status', 'peers', 'id']
 
 /**
- * Lists the commands of ../client.ts in the help. Their actions only run if they follow an option that does not apply
- * to them.
+ * Registers the client commands (see ../client.ts) so that the help lists them. The actions registered here only print
+ * an error. They are reached if a client command follows an option that applies only to starting a peer.
  */
 function listClientCommands (program: Command): void {
   for (const name of daily) {
@@ -237,7 +238,7 @@ export async function runStart (args: readonly string[], streams: ProcessContext
   joinOptions(program.command('join')).action(async (invitation: string | undefined, flags: JoinFlags) => {
     await joinAndStart(await context(), invitation, { ...program.opts<StartFlags>(), ...flags })
   })
-  // Set last, because commands inherit it.
+  // Set this option after defining the subcommands, so that they do not inherit it.
   program.allowExcessArguments()
   try {
     await program.parseAsync(args, { from: 'user' })

@@ -11,7 +11,7 @@ export interface Finding {
   readonly level: 'error' | 'warning'
   /** The dotted key, environment variable or file concerned. */
   readonly key: string
-  /** The message, worded to follow the key. */
+  /** The message text, which is printed directly after the key. */
   readonly text: string
   /** The value as truncated JSON, or undefined if it may be secret. */
   readonly value?: string | undefined
@@ -47,7 +47,8 @@ export class Findings {
   }
 
   /**
-   * Records an error. `value` must be safe to display. `name` is given if the environment variable itself is invalid.
+   * Records an error. `value` is displayed, so it must not be secret. Pass `name` to attribute the error to an
+   * environment variable whose own value is invalid.
    */
   refuse (key: string, reason: string, value?: Json, name?: string): void {
     const variable = name === undefined ? this.#variables.get(key) : { name, isEmpty: false }
@@ -63,7 +64,10 @@ export class Findings {
     else this.refuse(at, errorText(error))
   }
 
-  /** Records a warning. `text` follows the key, as in ` has no effect: …`. */
+  /**
+   * Records a warning. `text` is printed directly after the key, so it starts with a space or a colon, as in ` has no
+   * effect: …`.
+   */
   warn (key: string, text: string, value?: Json): void {
     this.all.push({ level: 'warning', key, text, value: shown(value), variable: this.#variables.get(key)?.name })
   }

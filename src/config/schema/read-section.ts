@@ -49,7 +49,7 @@ export function readSection<F extends Fields> (
     return defaultsOf(section)
   }
   const { found, unknown } = match(section.fields, value)
-  // Omit the value, which may be a secret under a misspelled key.
+  // Do not show the value of an unknown key, because it may be a secret whose key was misspelled.
   for (const key of unknown) findings.warn(`${at}.${key}`, ' is not a known key: ignored, and kept in the file')
   const before = findings.errors.length
   const values = Object.fromEntries(

@@ -16,7 +16,10 @@ export interface Kind<T> {
   readonly emptyVariable?: EmptyVariable
 }
 
-/** `refused` prevents startup, `kept` keeps the value from the file, and `taken` uses the empty value. */
+/**
+ * The effect of an empty environment variable: `refused` prevents startup, `kept` keeps the value from the file, and
+ * `taken` uses the empty value.
+ */
 export type EmptyVariable = 'refused' | 'kept' | 'taken'
 
 export interface FieldOptions<T> {
@@ -27,29 +30,34 @@ export interface FieldOptions<T> {
    */
   readonly zeroIsDefault?: boolean
   /**
-   * Overrides the effect of an empty environment variable, for keys that the Go implementation treats differently from
-   * others of their type. By default, it is derived from `required`, `zeroIsDefault` and the type.
+   * Overrides the effect of an empty environment variable. Needed for keys that the Go implementation treats
+   * differently from other keys of the same type. By default, the effect is derived from `required`, `zeroIsDefault`
+   * and the type.
    */
   readonly emptyVariable?: EmptyVariable
-  /** The consequence to mention in the warning when an empty environment variable clears the file's value. */
+  /**
+   * Describes what happens if an empty environment variable clears the file's value. The text is appended to the
+   * warning.
+   */
   readonly whenEmptied?: string
   /** Never display the value in messages. @default false */
   readonly secret?: boolean
   /** When to omit the key from the written file. By default, it is always written. */
   readonly hide?: 'at default' | 'when zero'
-  /** The value to use if the section lacks the key, when that differs from the default. */
+  /** The value to use if the section exists but lacks the key. Only needed if that value differs from the default. */
   readonly whenMissing?: T
   /** Reject a section that lacks the key. @default false */
   readonly required?: boolean
   /**
-   * Marks a key that is parsed and preserved but has no effect, with a short reason. Setting the key causes a warning.
+   * Marks a key that is parsed and preserved but has no effect. The string gives the reason, which is shown in a
+   * warning if the key is set.
    */
   readonly unused?: string
   /** The Go implementation does not have this key, so `config export --for go` removes it. @default false */
   readonly extension?: boolean
   /** Returns the reason why a value is invalid, or undefined if it is valid. */
   check?(value: T): string | undefined
-  /** Returns a warning about a value that is accepted anyway, worded to follow the key. */
+  /** Returns a warning for a value that is valid but questionable. The text is printed directly after the key. */
   doubt?(value: T): string | undefined
 }
 
@@ -59,8 +67,8 @@ export interface Field<T> extends FieldOptions<T> {
 }
 
 /**
- * A section's fields in written order, with a nested schema for each nested object. Property names are the keys in
- * camelCase.
+ * A section's fields, in the order in which they are written to the file. A nested object has a nested schema. Property
+ * names are the file's keys in camelCase.
  */
 export type Fields = { readonly [property: string]: Field<unknown> | Schema<Fields> }
 

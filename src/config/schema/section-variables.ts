@@ -67,14 +67,14 @@ function fromVariable (
 /** Normalizes a value for comparison. For example, `""` and `"0s"` can be the same duration. */
 function writtenAs ({ kind }: Field<unknown>, value: Json): string {
   let written = value
-  // The file's value may be invalid, which is harmless because the variable overrides it.
+  // Compare an invalid value from the file as it is. It causes no error, because the environment variable overrides it.
   try {
     written = kind.encode(kind.decode(value))
   } catch {}
   return JSON.stringify(written)
 }
 
-/** Warns that an empty environment variable changed a value. Versions up to 0.1 ignored empty variables. */
+/** Warns if an empty environment variable changes a value, because pinswarm 0.1 and earlier ignored empty variables. */
 function warnEmptied (
   field: Field<unknown>,
   before: Json | undefined,
@@ -82,7 +82,7 @@ function warnEmptied (
   key: string,
   findings: Findings
 ): void {
-  // An invalid value is reported later, when the section is decoded.
+  // Do not warn if the empty value is invalid. It is reported as an error later, when the section is decoded.
   if (field.check?.(field.kind.decode(now)) !== undefined) return
   const former = before ?? field.kind.encode('whenMissing' in field ? field.whenMissing : field.default)
   const [formerText, text] = [writtenAs(field, former), writtenAs(field, now)]

@@ -68,7 +68,8 @@ export const clusterSchema = schema({
   }),
   previousSecrets: field(textList, [], {
     extension: true,
-    // Ignore an empty variable, as for CLUSTER_SECRET. Otherwise peers with the old secret would be disconnected.
+    // Ignore an empty environment variable, as for CLUSTER_SECRET. Clearing the list would disconnect peers that still
+    // use an old secret.
     zeroIsDefault: true,
     secret: true,
     hide: 'when zero',

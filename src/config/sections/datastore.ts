@@ -15,7 +15,7 @@ export const foreignEngines: readonly string[] = ['pebble', 'badger3', 'badger']
 /** The keys that are read from a Go engine's section. Other keys are preserved. */
 export const foreignSchema = schema({ folder: text('', { zeroIsDefault: true }) })
 
-/** A Go storage engine that the file names, and that LevelDB replaces. */
+/** A Go storage engine that is configured in the file. pinswarm uses LevelDB instead. */
 export interface ReplacedEngine {
   readonly engine: string
   /** The Go peer's data folder, relative to the configuration folder. */
@@ -53,8 +53,8 @@ export const leveldbSchema = schema({
       isForeignFolder(value) ? 'is the name of another engine’s folder: LevelDB needs one of its own' : undefined
   }),
   /**
-   * Calls fsync for each group of changes, so that acknowledged changes survive a power loss. Without it they survive
-   * only a kill of the process.
+   * Whether to call fsync for each group of changes, so that acknowledged changes survive a power loss. If false,
+   * changes survive a killed process but may be lost in a power loss.
    */
   sync: flag(true, { hide: 'at default' }),
   leveldbOptions: field<Json>(

@@ -10,8 +10,8 @@ export const heliaSchema = schema({
   /** Folder for blocks and pins, relative to the configuration folder. */
   folder: text('helia', { zeroIsDefault: true }),
   /**
-   * Calls fsync, so that added and pinned content survives a power loss. Without it the content survives only a kill of
-   * the process.
+   * Whether to call fsync, so that added and pinned content survives a power loss. If false, the content survives a
+   * killed process but may be lost in a power loss.
    */
   sync: flag(true),
   /** Storage capacity in bytes. The `freespace` metric reports the unused part. */

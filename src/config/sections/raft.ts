@@ -6,7 +6,7 @@ import type { Field, SchemaValues } from '../schema/schema.ts'
 import { schema } from '../schema/schema.ts'
 import { peerList } from '../schema/value-types.ts'
 
-/** The Go implementation treats a zero value as an absent key. */
+/** Field options that treat a zero value like an absent key, as the Go implementation does. */
 const given = { zeroIsDefault: true }
 const atLeast = (least: number, value: number): Field<number> =>
   duration(value, { ...given, check: (ms) => ms >= least ? undefined : `must be at least ${least}ms` })

@@ -1,6 +1,6 @@
 /**
- * The `rewards` section: the payer whose ledger this peer follows, and the owner's payout address. Rewards are disabled
- * if it is absent.
+ * The `rewards` section: the payer (the peer that pays for storage, and whose ledger this peer follows) and the payout
+ * address of this peer's owner. Rewards are disabled if the section is absent.
  */
 import { readPeerId } from '../../input/peer-id.ts'
 import { readAddress } from '../../rewards/address.ts'

@@ -56,7 +56,7 @@ function requestOf (given: AddFlags, paths: readonly string[]): AddRequest {
   }
   return {
     ...pinRequest(given, Date.now()),
-    // The server reports an unknown format or layout.
+    // `format` and `layout` are not validated here, because the server reports unknown values.
     format: given.format as AddRequest['format'],
     layout: given.layout as AddRequest['layout'],
     chunker: given.chunker,
@@ -121,7 +121,7 @@ A path may be a file, a directory (with -r), an http(s) URL, or - for stdin.`,
     if (given.quieter) await printOne(last, given, out)
     else if (given.noStream && out.encoding === 'json') await out.text(prettyJson(added))
     else for (const one of added) await printOne(one, given, out)
-    // Wait only after printing, because the content is added even if the wait times out.
+    // Print the CIDs before waiting for the pin, because the content is added even if the wait times out.
     if (given.wait && !given.noPin) {
       await waitUntil(
         context,

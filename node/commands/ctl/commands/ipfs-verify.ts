@@ -20,7 +20,8 @@ export function formatCheck (pin: JsonObject): string {
   const [name, error] = [asText(pin['name'], 'name'), asText(pin['error'], 'error')]
   const missing = pin['missing'] === undefined ? undefined : count(pin, 'missing')
   const corrupt = pin['corrupt'] === undefined ? 0 : count(pin, 'corrupt')
-  // If the CID is not pinned, the status explains the problem. Otherwise show the error, as the disk may be failing.
+  // Show the error text only for `pinned` and `pin_error`, where it may reveal a failing disk. Any other status already
+  // explains the problem.
   const hasReason = ['pinned', 'pin_error'].includes(asText(pin['status'], 'status')) && corrupt === 0
   const reason = hasReason && pin['mended'] === undefined && error !== '' ? [error] : []
   return [

@@ -71,7 +71,8 @@ be fetched. Existing pins are not changed, so you can interrupt the command and 
       if (!(error instanceof PartlyFailedError)) throw error
       failure = error
     }
-    // Even if some pins failed, fetch the others: the user needs their content before closing the old account.
+    // Even if some pins failed, wait for the content of the successful pins. The user needs that content before closing
+    // the account at the old service.
     if (flags.noWait) {
       tell(`the peers fetch the content now: \`${context.program} status --filter error\` lists what nobody has\n`)
     } else {
@@ -125,7 +126,7 @@ async function untilFetched (
         asObject(info, 'peer_map')
       )
       if (infos.some((info) => info['status'] === 'pinning' || info['status'] === 'pin_queued')) busy++
-      // One pinned copy is enough, because the other peers can fetch from it.
+      // Report a CID as missing only if no peer has pinned it. One copy is enough for the other peers to fetch from.
       else if (!infos.some((info) => info['status'] === 'pinned')) {
         missing.set(cid, infos.map((info) => asText(info['error'], 'error')).find((error) => error !== '') ?? '')
       }

@@ -57,8 +57,8 @@ const gcLine = (key: JsonObject): string => {
 }
 
 /**
- * Formats each peer's name and removed CIDs. An error is printed next to the name, or below the CIDs if it arrived
- * after them.
+ * Formats a garbage collection report: each peer's name, followed by the CIDs that it removed. A peer's error is
+ * printed next to its name, or below the CIDs if the error arrived after them.
  */
 export async function* formatRepoGc (parts: AsyncIterable<GcPart>): AsyncGenerator<string> {
   const heading = ({ peer, peername }: GcPart, error = ''): string =>

@@ -23,8 +23,8 @@ const month = 30 * day
 const year = 12 * month
 
 /**
- * Time units by upper bound. A duration below the bound is divided by the divisor; without a divisor, the text is used
- * alone.
+ * Time units, each with an upper bound in ms. A duration uses the first row whose bound exceeds it. If the row has a
+ * divisor, the text is preceded by the duration divided by that divisor.
  */
 const magnitudes: ReadonlyArray<readonly [below: number, text: string, divisor?: number]> = [
   [2 * second, '1 second'],

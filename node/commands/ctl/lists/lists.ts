@@ -24,7 +24,7 @@ export const listFlags = {
   dryRun: toggle('with --from: show what was found and change nothing; the exit code is that of the real run')
 } as const
 
-/** Maximum size of a list, enough for about two million CIDs. */
+/** Maximum size of a list in bytes, enough for about two million CIDs. */
 const maxBytes = 128 * 2 ** 20
 const sampleRows = 5
 
@@ -121,14 +121,17 @@ export async function readList (
   return list
 }
 
-/** Throws PartlyFailedError if there are problems. `done` is `pinned`, `would be pinned` or the like. */
+/**
+ * Throws PartlyFailedError if there are problems. `done` completes the message "not everything …", for example with
+ * `would be pinned`.
+ */
 export function failOn (problems: readonly string[], done: string): void {
   if (problems.length > 0) throw new PartlyFailedError(`not everything ${done}: ${problems.join(', ')}`)
 }
 
 /**
- * Throws UsageError if `--from` is combined with incompatible arguments or flags, or if a list flag is given without
- * `--from`. An ignored `--dry-run` would change pins.
+ * Throws UsageError if `--from` is combined with incompatible arguments or flags, or if `--dry-run` or `--field` is
+ * given without `--from`. Ignoring `--dry-run` instead would change pins against the user's intent.
  */
 export function checkListFlags ({ args, flags }: Pick<CommandContext<Flags>, 'args' | 'flags'>): void {
   if (flags['from'] === '') {

@@ -16,17 +16,20 @@ export interface Page {
 export interface PageQuery {
   readonly limit: number
   readonly status: string
-  /** Unix ms, or infinite for no bound. */
+  /** Bounds on the creation time, in Unix ms. An infinite value means no bound. */
   readonly after: number
   readonly before: number
-  /** True if the query may go beyond the specification, so that a rejection is not an error. */
+  /**
+   * True if the query may exceed what the Pinning Service specification allows. The service may then reject the query
+   * without causing an error.
+   */
   readonly isOptional?: boolean
 }
 
 /** Resolves to undefined if the service rejects an optional query. */
 export type FetchPage = (query: PageQuery) => Promise<Page | undefined>
 
-/** The largest limit that the specification allows, and the largest that is tried. */
+/** `pageSize` is the largest `limit` that the specification allows. `maxLimit` is the largest `limit` that is tried. */
 const pageSize = 1000
 const maxLimit = 50_000
 const statuses = ['queued', 'pinning', 'pinned', 'failed']
@@ -39,15 +42,19 @@ export function createdOf (entry: Json): number | undefined {
   return time > 0 && time < farFuture ? time : undefined
 }
 
-/** Identifies an entry across pages. Its status and delegates can change between them. */
+/**
+ * Returns a key that identifies an entry across pages. The key omits the status and the delegates, because they can
+ * change between requests.
+ */
 function keyOf (entry: Json): string {
   if (!isObject(entry)) return JSON.stringify(entry)
   return JSON.stringify([entry['requestid'], entry['created'], isObject(entry['pin']) ? entry['pin']['cid'] : ''])
 }
 
 /**
- * Splits the range at a creation time from `page`. The halves overlap by `step` ms, so that they cover the range
- * whether its bounds are inclusive or not. Returns undefined if the range is too narrow.
+ * Splits the query's time range in two, at a creation time taken from the page. The halves overlap by `step` ms, so
+ * that they cover the range whether or not the service treats bounds as inclusive. Returns undefined if the range is
+ * too narrow to split.
  */
 function split (query: PageQuery, { results }: Page, step: number): readonly [PageQuery, PageQuery] | undefined {
   const { after, before } = query
@@ -64,7 +71,7 @@ function split (query: PageQuery, { results }: Page, step: number): readonly [Pa
 
 class Listing {
   readonly entries = new Map<string, Json>()
-  /** The count of the first response. */
+  /** The total number of pins, as reported in the service's first response. */
   count = 0
   readonly #fetch: FetchPage
   readonly #onPage: ((received: number, count: number) => void) | undefined
@@ -86,13 +93,14 @@ class Listing {
   }
 
   #isComplete ({ limit }: PageQuery, { count, results: { length } }: Page): boolean {
-    // A full page is not trusted, because `count` may be missing or may count only this page.
+    // A page that reaches `limit` is treated as incomplete, because `count` may be missing or may count only this page.
     if (length === 0 || (length >= count && length < limit)) return true
-    // A short page was not truncated. Some services overcount by one, or count all pins regardless of the filter.
+    // A page that is shorter than an earlier page was not truncated, so accept it despite two known errors in `count`:
+    // some services overcount by one, and some count all pins regardless of the filter.
     return length < this.#longestPage && (count === length + 1 || count === this.count)
   }
 
-  /** Fetches the entries of `query` that are missing from `page`, its first response. */
+  /** Fetches the remaining entries of `query`. `page` is the first response to that query. */
   async complete (query: PageQuery, page: Page, finestStep = 1000): Promise<void> {
     if (this.#isComplete(query, page)) return
     if (this.#canRaiseLimit && page.count >= pageSize && page.count < maxLimit) {
@@ -114,7 +122,8 @@ class Listing {
         await this.complete(newer, newerPage, finestStep)
         return await this.complete(older, olderPage, finestStep)
       }
-      // Either all entries lie in the overlap, or the service ignores the bounds.
+      // Both halves returned the same entries as the whole range. Either all entries lie in the overlap, or the service
+      // ignores the time bounds.
       if (step > 1) return await this.complete({ ...query, after: newer.after - 1, before: older.before + 1 }, page, 1)
     }
     if (page.count <= page.results.length) return
@@ -131,7 +140,8 @@ export async function listAll (
   await listing.complete(everything, await listing.request(everything))
   const entries = [...listing.entries.values()]
   if (entries.length > 0 && listing.count === entries.length + 1) {
-    // If the service also reports a count of 1 for a range that must be empty, it overcounts and no pin is missing.
+    // Check whether the service overcounts by one: if it reports a count of 1 for a time range that must be empty, no
+    // pin is missing.
     const empty = await fetch({ ...everything, after: farFuture, isOptional: true })
     if (empty?.count === 1 && empty.results.length === 0) return { entries, count: entries.length }
   }

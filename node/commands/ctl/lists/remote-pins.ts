@@ -1,7 +1,8 @@
 /**
  * Lists the pins of a remote Pinning Service, respecting its rate limits.
  *
- * No generated client is used, because those handle neither pagination nor rate limits, which are most of the work.
+ * A generated API client would not help here: most of the work is pagination and rate limiting, and generated clients
+ * handle neither.
  */
 import { backoffTime } from '../../../../src/async/backoff.ts'
 import type { Clock } from '../../../../src/component.ts'
@@ -54,8 +55,9 @@ const maxDelay = 120_000
 const maxOrigins = 10
 
 /**
- * Returns the retry delay in ms. `X-RateLimit-Reset` is either a Unix time in seconds or a number of seconds to wait.
- * They are distinguished by magnitude, since no rate limit lasts for years.
+ * Returns the delay in ms before a retry, from the response headers or else `usual`. `X-RateLimit-Reset` may be a Unix
+ * time in seconds or a number of seconds to wait. A value of several years is taken as a Unix time, because no rate
+ * limit lasts that long.
  */
 function retryDelay (headers: Headers, usual: number, now: number): number {
   const after = headers.get('retry-after') ?? headers.get('x-ratelimit-reset') ?? ''
@@ -91,7 +93,8 @@ function pinOf ({ pin, delegates }: JsonObject, isUsable: (address: string) => b
   const metadata = Object.entries(isObject(meta) ? meta : {}).map(([key, value]) =>
     [key, typeof value === 'string' ? value : JSON.stringify(value)] as const
   )
-  // Sort UDP addresses last, so that they are dropped first: the embedded store cannot dial them.
+  // Sort UDP addresses last, because the embedded store cannot dial them. They are then the first to be dropped if
+  // there are too many origins.
   const origins = [...new Set([...textsOf(delegates), ...textsOf(given)])].filter(isUsable)
     .sort((a, b) => Number(a.includes('/udp/')) - Number(b.includes('/udp/')))
   return {
@@ -119,7 +122,7 @@ function explanationIn (body: string, token: string): string {
   )
   const text = (parts.length > 0 ? parts.join(': ') : body.slice(0, 4096).replaceAll(/<[^<>]*>/g, ' '))
     .replaceAll(/[\s\p{C}]+/gu, ' ').trim()
-  // Redact the token, which some services echo. Skip short tokens, which could match ordinary words.
+  // Redact the token, which some services echo. Do not redact a short token, because it could match ordinary words.
   return text === '' ? '' : `: ${(token.length < 8 ? text : text.replaceAll(token, '<token>')).slice(0, 300)}`
 }
 
@@ -140,7 +143,7 @@ async function fetchPage (
       const { ok, status } = response
       const body = await response.text()
       const { count, results } = ok ? parsed(body) : {}
-      // Go encodes an empty list as null.
+      // Accept null as well, because services written in Go encode an empty list as null.
       if (Array.isArray(results) || (results == null && count === 0)) {
         return { count: Number(count ?? 0) || 0, results: (results ?? []) as readonly Json[] }
       }

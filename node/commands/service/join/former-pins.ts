@@ -47,8 +47,9 @@ export const countPins = async (context: ServiceContext, config: Config): Promis
   )
 
 /**
- * Exports the pinset to `pins.json` in `aside`, and records its pins as former pins in the new store at `place`, along
- * with undecided pins from earlier clusters. Returns the total number.
+ * Exports the old pinset to `pins.json` in the backup folder `aside`, and records its pins in the new store at `place`
+ * as former pins (pins that the user has yet to keep or drop). Former pins from earlier clusters are carried over too.
+ * Returns the total number of former pins.
  */
 export async function saveFormerPins (
   context: ServiceContext,

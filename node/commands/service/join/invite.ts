@@ -42,8 +42,8 @@ function joinAddresses (config: Config, peerId: string, interfaces: Interfaces):
 /** Maximum number of addresses in an invitation, to keep it short enough to copy. */
 const maxInvited = 4
 /**
- * Maximum length of an invitation that is printed for copying, in characters. Longer ones must be passed in a file:
- * shell arguments are limited to 128 KiB, and terminals truncate pasted text much earlier.
+ * Maximum length of an invitation that is printed for copying, in characters. A longer invitation must be passed in a
+ * file, because shell arguments are limited to 128 KiB and terminals truncate pasted text much earlier.
  */
 const maxCopied = 16_384
 const file = 'invitation.txt'
@@ -55,7 +55,7 @@ const maxCode = 2953
 interface PeerInvitation {
   /** The peer's addresses, in order of preference. */
   readonly addresses: readonly [string, ...string[]]
-  /** The argument of `join`. */
+  /** The encoded invitation, to be passed as the argument of `join`. */
   readonly whole: string
 }
 

@@ -40,8 +40,8 @@ export function expand (address: Multiaddr, interfaces: Interfaces): readonly Mu
 const queryTimeout = 2000
 
 /**
- * Queries the running peer for the addresses that browsers can dial. Returns undefined if this folder's peer is not
- * running. Only a running peer knows its webrtc-direct certificate.
+ * Queries the running peer for the addresses that browsers can dial. These include the webrtc-direct address, whose
+ * certificate only a running peer knows. Returns undefined if this folder's peer is not running.
  */
 export async function runningAddresses (
   folder: Folder,
@@ -106,7 +106,7 @@ function dashboards (config: Config, interfaces: Interfaces): readonly string[] 
 export interface JoinLinks {
   /** The links, in order of preference. */
   readonly urls: readonly string[]
-  /** The first link with fewer addresses, so that its QR code fits in a terminal. */
+  /** A variant of the first link that has fewer addresses, so that its QR code fits in a terminal. */
   readonly short?: string | undefined
   /** True if the links only work on this machine. */
   readonly isLocal: boolean

@@ -6,7 +6,7 @@ import { isLocal, withoutPeer } from '../../../../src/transport/addresses.ts'
 
 /** Time in ms to wait for a connection before reporting that no peer was reached. */
 const warnAfter = 20_000
-/** Interval between peer counts, in ms. */
+/** Interval between checks of the number of connected peers, in ms. */
 const interval = 1000
 
 export interface JoinReportOptions {
@@ -68,7 +68,8 @@ export async function reportJoin (options: JoinReportOptions, abort: AbortOption
     previous = count
     if (count === 0 && clock.now() >= warnAt) {
       warnAt = Infinity
-      // A Raft peer that is not admitted gives up after `wait_for_leader_timeout`.
+      // Promise further attempts only if the peer is ready. A Raft peer that has not been admitted gives up after
+      // `wait_for_leader_timeout`.
       const outlook = cluster() === undefined ? '' : 'This peer keeps trying. Ctrl-C stops it.\n'
       tell(unreachedText(options, errors) + outlook)
     }

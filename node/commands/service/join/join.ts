@@ -85,9 +85,9 @@ const peerstoreOf = (folder: Folder, { cluster: { peerstoreFile } }: Config): st
 
 /** Pasted input is considered complete after this many ms without a new line. */
 const pasteGap = 300
-/** Maximum line length that Linux terminals accept. */
+/** Maximum line length that Linux terminals accept, in characters. */
 const maxTyped = 4095
-/** Input beyond this length is no longer re-parsed after each line. */
+/** Once the input exceeds this many characters, it is no longer parsed again after each line. */
 const maxBroken = 65_536
 
 /** Reads lines until they contain an invitation, which may span several lines or be surrounded by other text. */
@@ -136,7 +136,10 @@ async function decide (context: ServiceContext, choice: FormerChoice): Promise<v
   context.tell(`${nextStart[choice]}, once it has heard another member.\n`)
 }
 
-/** Backs up the configuration and peerstore. If `place` names a new store, also preserves the old pinset. */
+/**
+ * Backs up the configuration and the peerstore. If `place`, the folder of a new store, is given, also preserves the old
+ * pinset.
+ */
 async function backUp (
   context: ServiceContext,
   config: Config,

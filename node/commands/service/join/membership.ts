@@ -14,8 +14,8 @@ export const decoded = (document: JsonObject): Config =>
   decodeConfig(document, { peername: defaultPeerName(), warn: () => {} })
 
 /**
- * Combines an invitation with the current configuration into a membership. Plain addresses specify neither the cluster
- * name nor the trusted peers.
+ * Computes the peer's new membership settings from an invitation and the current configuration. If the invitation
+ * consists only of addresses, the cluster name and the trusted peers get default values.
  */
 export function membershipOf (
   invited: Invited & Offer,

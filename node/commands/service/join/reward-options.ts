@@ -8,7 +8,7 @@ export interface OfferFlags {
   readonly maxStorage?: string
 }
 
-/** Minimum storage in bytes. A smaller value suggests a forgotten unit. */
+/** Smallest accepted `--max-storage` value, in bytes. A smaller value suggests that the user forgot the unit. */
 const minStorage = 1e6
 
 /** Parses the reward flags. Throws if one is invalid. */

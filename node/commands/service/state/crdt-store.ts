@@ -42,8 +42,8 @@ export async function useCrdtState<T> (
 }
 
 /**
- * Replaces the store. On failure, removes a newly created store, which would otherwise be mistaken for the peer's
- * state.
+ * Replaces the store. If the import fails and there was no store before, removes the new store, so that it is not
+ * mistaken for the peer's state.
  */
 async function replaceFolder (context: ServiceContext, { datastore, consensus }: Config, fill: Fill): Promise<void> {
   const path = context.folder.at(datastore.leveldb.folder)
@@ -71,7 +71,7 @@ async function replaceState (
 ): Promise<void> {
   const old = await doing('opening the datastore', async () => {
     if (await hasStore(path)) return await openLevelStore(path)
-    // An import must not delete the remains of a damaged store.
+    // Throw if the folder holds the remains of a damaged store, because the import would delete them.
     await checkFolder(path)
     return undefined
   })

@@ -84,7 +84,7 @@ export async function crdtRepair (context: ServiceContext): Promise<void> {
     }
     return await doing('repairing the datastore', async () => {
       if (raft === undefined) return countsText(await repairState(path, { namespace, logger, onDamage }))
-      // A Raft peer also has these stores, and their error messages suggest this command.
+      // Repair the store of a Raft peer too, because the error message for a damaged store suggests this command.
       await repairStore(path, { onDamage })
       return 'The Raft data is checked at each start, and mended by joining anew.'
     })

@@ -3,18 +3,19 @@ import type { Pin } from '../../../../src/pin/pin.ts'
 import type { PinsetReader } from '../../../../src/pinset/pinset.ts'
 
 /**
- * Fills a new pinset by calling `importPins` once, which resolves with the number of imported pins. `former` is the
- * size of the old pinset.
+ * A callback that fills a new pinset. It must call `importPins` once, which resolves with the number of imported pins.
+ * `former` is the number of pins in the old pinset.
  */
 export type Fill = (importPins: (pins: AsyncIterable<Pin>) => Promise<number>, former: number) => Promise<void>
 
 export interface FolderState {
   readonly read: (use: (pinset: PinsetReader) => Promise<void>) => Promise<void>
-  /** Counts the pins that `clear` would remove, without creating a store. Implementations may omit it. */
+  /** Counts the pins that `clear` would remove, without creating a store. This method is optional. */
   readonly count?: () => Promise<number>
   readonly clear: () => Promise<void>
   /**
-   * Replaces the pinset. If `fill` fails or is interrupted, the old pinset, including a Go peer's, is left unchanged.
+   * Replaces the pinset. If `fill` fails or is interrupted, the old pinset is left unchanged, even if a Go peer wrote
+   * it.
    */
   readonly replace: (fill: Fill) => Promise<void>
 }

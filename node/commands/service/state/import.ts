@@ -32,7 +32,7 @@ export interface ImportFlags {
   readonly allocations?: string
 }
 
-/** Maximum size of a pin, which must fit in one CRDT delta. */
+/** Maximum size of an encoded pin, in bytes. A pin must fit in one CRDT delta. */
 const maxPinBytes = maxDeltaBytes - 4096
 
 type Overrides = Partial<Pick<Pin, 'replicationFactorMin' | 'replicationFactorMax' | 'allocations'>>
@@ -75,8 +75,8 @@ type Importer = Pick<Loaded, 'config' | 'identity'>
 const isValidRange = (min: number, max: number): boolean => (min < 0) === (max < 0) && min <= max
 
 /**
- * Fills in missing replication factors from the cluster defaults. If a default conflicts with the pin's other factor,
- * that factor is used for both.
+ * Fills in a pin's missing replication factors from the cluster defaults. If the pin sets only one factor and the
+ * default for the other conflicts with it, the pin's own factor becomes both the minimum and the maximum.
  */
 function withFactors (pin: Pin, { config: { cluster }, identity }: Importer): Pin {
   const { replicationFactorMin: min, replicationFactorMax: max } = pin
@@ -87,7 +87,8 @@ function withFactors (pin: Pin, { config: { cluster }, identity }: Importer): Pi
   ] as const
   const [fewest, most] = isValidRange(...factors) ? factors : [min === 0 ? max : min, max === 0 ? min : max]
   const factored = { ...pin, replicationFactorMin: fewest, replicationFactorMax: most }
-  // Allocate the pin to this peer, the only one known offline. Otherwise no peer would store it.
+  // Allocate a pin without allocations to this peer, so that at least one peer stores it. No other peer is known
+  // offline.
   return isEverywhere(factored) || pin.allocations.length > 0
     ? factored
     : { ...factored, allocations: [identity.peerId] }
@@ -165,7 +166,8 @@ export async function stateImport (
         if (pin.type === 'pin' && pin.allocations.length < pin.replicationFactorMin) short++
         return pin
       }))
-      // Empty input usually means that the previous command in the pipeline failed.
+      // Refuse to replace existing pins with empty input, which usually means that the previous command in a pipeline
+      // failed.
       if (count === 0 && former > 0) {
         throw new Error(
           `there is no pin in it, and the ${former} of this peer stay: to remove them, run \`state export\` first and then \`state cleanup\``

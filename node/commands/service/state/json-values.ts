@@ -15,8 +15,8 @@ export interface JsonPiece {
 }
 
 /**
- * Creates the error for an unterminated object. The usual cause is a missing quote, so an earlier syntax error is
- * reported if there is one.
+ * Creates the error for an unterminated object. If the object's text contains a syntax error, reports that error
+ * instead, because the usual cause is a missing quote.
  */
 function unterminated (text: string, place: Place, reason: string): DecodeError {
   const fault = faultIn(text, place)
@@ -28,8 +28,8 @@ function unterminated (text: string, place: Place, reason: string): DecodeError 
 }
 
 /**
- * Yields each top-level object. Only whitespace and array brackets and commas may appear between objects. Throws
- * DecodeError otherwise.
+ * Yields the text of each top-level object. Throws DecodeError if anything other than whitespace, array brackets and
+ * commas appears between objects.
  */
 export async function* jsonObjects (chunks: AsyncIterable<string>): AsyncGenerator<JsonPiece> {
   let [line, column] = [1, 0]
