@@ -45,8 +45,8 @@ export interface NodePeerOptions {
   /** Trust the `bootstrap` peers until this peer stops. @default true */
   readonly trustBootstrap?: boolean | undefined
   /**
-   * Start with an empty pinset if the folder contains a Go peer's state, and sync it from the other peers. Otherwise
-   * `start` rejects for such a folder.
+   * If the folder contains a Go peer's state, start with an empty pinset and sync from the other peers. If this option
+   * is false, `start` rejects for such a folder.
    * @default false
    */
   readonly resync?: boolean | undefined

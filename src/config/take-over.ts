@@ -14,7 +14,10 @@ export interface TakenOver {
   readonly waiting: readonly string[]
 }
 
-/** Keys are compared down to group, component and key. Anything deeper is part of the value. */
+/**
+ * Number of nesting levels at which changes are reported: group, component and key. A deeper change is reported as a
+ * change of that key.
+ */
 const depth = 3
 
 /** Returns the dotted keys whose values differ. */
@@ -27,7 +30,10 @@ function changedKeys (one: Json | undefined, other: Json | undefined, path: read
   return JSON.stringify(one) === JSON.stringify(other) ? [] : [path.join('.')]
 }
 
-/** Updates an API's credentials. Enabling or disabling authentication requires a restart. */
+/**
+ * Updates an API's credentials. Leaves the API unchanged if the update would enable or disable authentication, because
+ * that requires a restart.
+ */
 const withCredentials = <T extends HttpApiConfig | undefined>(
   api: T,
   { basicAuthCredentials = null }: Partial<HttpApiConfig> = {}

@@ -509,7 +509,7 @@ describe('environment variables', () => {
     )
   })
 
-  test('apply to components that run without a section, but not to an absent allocator or an unused connector', () => {
+  test('apply to components that run without a section, except the allocator and a connector that is not in use', () => {
     const bare = ['ipfs_connector', 'pin_tracker', 'monitor', 'allocator'].reduce<JsonObject>(
       (document, name) => Object.fromEntries(Object.entries(document).filter(([key]) => key !== name)),
       fresh()
@@ -538,7 +538,7 @@ describe('environment variables', () => {
     ).toBeUndefined()
   })
 
-  test('are named in parse errors, without their values', () => {
+  test('are named in parse errors, which do not reveal their values', () => {
     expect(() => with_({ CLUSTER_PUBSUB_DFACTOR: 'four' })).toThrow('CLUSTER_PUBSUB_DFACTOR: expected an integer')
     expect(() => with_({ CLUSTER_FOLLOWERMODE: 'maybe' })).toThrow('CLUSTER_FOLLOWERMODE: expected true or false')
     expect(() => with_({ CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'hunter2' })).toThrow(

@@ -35,7 +35,7 @@ const withValue = (document: Json | undefined, [key, ...rest]: readonly string[]
     ? value
     : { ...document as JsonObject, [key]: withValue((document as JsonObject)[key], rest, value) }
 
-test('empty Raft variables: numbers are rejected, the peerset is cleared, and other values are kept', () => {
+test('an empty Raft variable is rejected for a number, clears init_peerset, and keeps any other value from the file', () => {
   const raft = { init_peerset: [testPeer(1).toString()], data_folder: 'log', heartbeat_timeout: '900ms' }
   const document = { ...unusual, consensus: { raft } }
   const before = read(document, {}).written
@@ -48,7 +48,7 @@ test('empty Raft variables: numbers are rejected, the peerset is cleared, and ot
   }
 })
 
-test('every non-Raft variable has an expected behavior for an empty value', () => {
+test('every non-Raft variable is listed in one of the tables of expected behavior for empty values', () => {
   const all = sections.filter(({ schema }) => schema !== raftSchema).flatMap(({ schema, prefix }) =>
     variablesOf(schema, prefix)
   )
@@ -89,7 +89,7 @@ test('an empty variable causes no warning if the file has an equivalent value', 
   )
 })
 
-test('empty number, boolean and required variables are rejected by name', () => {
+test('an empty number, boolean or required variable causes an error that names the variable', () => {
   for (const variable of [...refused, ...ours.refused]) {
     expect(read(documentFor(variable), { [variable]: '' }).errors, variable).toEqual([
       expect.stringMatching(new RegExp(`^${variable}: .*set, but empty`))

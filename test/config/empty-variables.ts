@@ -1,6 +1,7 @@
 /**
- * How a Go peer handles each environment variable that is set but empty, as with `VAR: ${UNSET}` in a Compose file.
- * Derived from its source code, and verified against the program by test/interop/empty-variables.test.ts.
+ * Lists how a Go peer handles each environment variable that is set but empty, as with `VAR: ${UNSET}` in a Compose
+ * file. The lists are derived from the Go source code, and test/interop/empty-variables.test.ts verifies them against
+ * the Go program.
  */
 import type { Json, JsonObject } from '../../src/config/json.ts'
 
@@ -26,8 +27,8 @@ const httpApi = {
 }
 
 /**
- * A configuration for both implementations with non-default values, so that a kept value can be distinguished from a
- * default.
+ * A configuration that both pinswarm and the Go implementation accept. It uses non-default values, so that tests can
+ * tell a value kept from the file from a default.
  */
 export const unusual: JsonObject = {
   cluster: {

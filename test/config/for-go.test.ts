@@ -14,7 +14,7 @@ const listen = [
   '/ip4/0.0.0.0/tcp/9100/wss'
 ]
 
-test('replaces LevelDB with Pebble, removes pinswarm-only settings and keeps the rest', () => {
+test('replaces LevelDB with Pebble, removes pinswarm-only settings and keeps all other settings', () => {
   const kept = {
     consensus: { crdt: { trusted_peers: ['*'] } },
     ipfs_connector: { ipfshttp: { node_multiaddress: '/ip4/127.0.0.1/tcp/5001' } },
@@ -69,7 +69,7 @@ test('rejects the embedded IPFS connector, which a Go peer would ignore', () => 
   expect(configForGo({ ipfs_connector: { helia: null } })).toEqual({ ipfs_connector: { helia: null } })
 })
 
-test('the rewards section and the storage budget are removed', () => {
+test('removes the rewards section and the storage budget', () => {
   expect(
     configForGo({ Rewards: { payer: 'p' }, pin_tracker: { stateless: { Max_Storage: '1GB', concurrent_pins: 3 } } })
   ).toEqual({ pin_tracker: { stateless: { concurrent_pins: 3 } } })
@@ -108,7 +108,7 @@ test('every schema key either exists in the Go implementation or is marked as an
         ? [keyOf(property)]
         : []
     )
-  // These two sections are rejected or replaced as a whole.
+  // Skip `helia` and `leveldb`, because the export rejects the former and replaces the latter as a whole.
   const exported = sections.filter(({ path }) => !path.includes('helia') && !path.includes('leveldb'))
   expect(exported.flatMap(({ schema }) => wrong(schema))).toEqual([])
 })

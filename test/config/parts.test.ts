@@ -22,7 +22,7 @@ describe('remote configuration', () => {
     expect(sourceOf({ Source: 'https://x/y' })).toBe('https://x/y')
     expect(await fetchSource('https://x/y', answer('{"cluster": {}}'))).toEqual({ cluster: {} })
   })
-  test('is fetched with credentials from the URL, which errors never include', async () => {
+  test('is fetched with the credentials in the URL, and errors do not reveal them', async () => {
     const asked: unknown[] = []
     const get = (body: string): { readonly fetch: typeof fetch } => ({
       fetch: async (address, init) => {
@@ -49,7 +49,7 @@ describe('remote configuration', () => {
       .rejects.toThrow('could not fetch configuration from source: http://x/y')
     await expect(fetchSource('http://x/y', answer('x'.repeat(5 * 2 ** 20)))).rejects.toThrow('is larger than')
   })
-  test('broken JSON is reported by position, without its text', () => {
+  test('reports invalid JSON by position, without quoting the text', () => {
     expect(() => parseDocument('{"secret": "abcdef" oops', 'service.json')).toThrow(
       /^service\.json: not valid JSON at line 1 column 21$/
     )

@@ -1,6 +1,6 @@
 /**
- * Tests every flag of the three programs: an invalid value is named on stderr and causes exit code 1, without any
- * request or change.
+ * Tests every flag of the three programs. For an invalid value, the program must name the flag on stderr and exit with
+ * code 1, without sending a request or changing anything.
  */
 import type { Command } from 'commander'
 import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'

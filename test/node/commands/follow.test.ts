@@ -160,7 +160,7 @@ describe('a follower', () => {
         peer_addresses: [`${listen[0]}/p2p/${id}`]
       },
       consensus: { crdt: { ...(document['consensus'] as { crdt: object }).crdt, trusted_peers: [id] } },
-      // The connector that a Go follower would use.
+      // Serve a kubo connector, as the configuration for a Go follower would.
       ipfs_connector: { ipfshttp: { node_multiaddress: '/ip4/127.0.0.1/tcp/5001' } }
     })
     await Promise.all(Array.from({ length: 8 }, async (_, number) => {
@@ -201,7 +201,10 @@ describe('a follower', () => {
     }
   }
   const launch = (...args: readonly string[]): ReturnType<typeof launchAs> => launchAs('birds', ...args)
-  /** Waits until eight CIDs are listed, `pinned` of them pinned and the rest remote. Returns the pinned CIDs. */
+  /**
+   * Waits until `list` shows eight CIDs, of which `pinned` have the status pinned and all others are remote. Returns
+   * the pinned CIDs.
+   */
   const lists = async (pinned: number, log: () => string): Promise<readonly string[]> =>
     await vi.waitFor(async () => {
       const lines = (await printed('birds', 'list')).trim().split('\n').map((line) => line.split(/\s+/))

@@ -70,7 +70,7 @@ describe('commands', () => {
     expect(await pinswarm(['--version'])).toEqual({ code: 0, stdout: `pinswarm version ${version}\n`, stderr: '' })
   })
 
-  test('help and usage errors name pinswarm', async () => {
+  test('help and usage errors refer to the program as pinswarm', async () => {
     for (
       const [line, code] of [
         ['add --help', 0],
@@ -94,7 +94,7 @@ describe('commands', () => {
     expect(isClientCommand(['-c', 'join', '--enc', 'json', 'status'])).toBe(true)
   })
 
-  test('hints name pinswarm if the shell finds it, and otherwise its path, never npx', async () => {
+  test('suggested commands use the name pinswarm if it is on the PATH, or else the full program path, but never npx', async () => {
     const [global, local] = [join(home, 'bin'), join(home, 'node_modules/.bin')]
     for (const bin of [global, local]) {
       await mkdir(bin, { recursive: true })
@@ -105,7 +105,7 @@ describe('commands', () => {
   })
 })
 
-test('both programs warn about an unauthenticated, exposed API at their default log level', async () => {
+test('pinswarm and ipfs-cluster-service warn at their default log level about an exposed API without credentials', async () => {
   await init(quiet)
   // Holding the lock aborts the startup before anything listens.
   onTestFinished((await lockFolder(folder)).release)
@@ -117,7 +117,7 @@ test('both programs warn about an unauthenticated, exposed API at their default 
   }
 })
 
-test('commands find a peer with a certificate, credentials and any port, and join reports the connection', async () => {
+test('commands connect to a local peer that uses TLS, credentials and a random port, and join reports the connection', async () => {
   const launch = (args: readonly string[], env: Variables) => {
     const child = spawn(process.execPath, [programPath('pinswarm'), ...args], { env: { HOME: home, ...quiet, ...env } })
     onTestFinished(async () => await end(child, 'SIGKILL'))
@@ -158,7 +158,8 @@ test('commands find a peer with a certificate, credentials and any port, and joi
   expect((await pinswarm([...host, '--no-check-certificate', 'id'])).stdout).toContain('Code: 401')
 
   const { stdout } = await pinswarm(['invite'], true)
-  // Only the running peer knows the port of its WebSocket listener.
+  // The output has a join link only if `invite` queried the running peer, because the WebSocket port is chosen at
+  // startup.
   expect(stdout).toContain('#join=')
   const second = launch(['-c', join(home, 'second'), 'join', /pinswarm join (\S+)/.exec(stdout)?.[1] ?? ''], {})
   await second.shows('Connected to 1 peer.\n')

@@ -1,6 +1,6 @@
 /**
- * Tests each input file in the encodings that editors and Windows produce. It must either parse identically or cause an
- * error that names the problem.
+ * Tests each kind of input file in the encodings that editors and Windows produce. Each variant must either parse to
+ * the same result as the plain UTF-8 file or cause an error that names the problem.
  */
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -163,7 +163,7 @@ test('keys are case-insensitive, except component names and user-defined keys', 
   )
   expect(upper).toContain('"CLUSTER": {')
   const read = inFile('service.json', async () => (await loadFolder(folder, {}, log)).config)
-  // `tags` is both a component name and one of its keys.
+  // `tags` is left in lower case, because it is both a component name and a key of that component.
   expect(await read(Buffer.from(upper))).toEqual(await read(Buffer.from(configText(config))))
   expect(
     await inFile('identity-of.json', async (path) => (await loadIdentity(path, {}))?.peerId.toString())(

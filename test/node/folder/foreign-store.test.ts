@@ -1,6 +1,6 @@
 /**
- * Tests folders that contain a Go peer's state: it is never modified, and a peer never accidentally starts with an
- * empty pinset next to it.
+ * Tests folders that contain a Go peer's state. That state must never be modified, and a peer must not accidentally
+ * start with an empty pinset in such a folder.
  */
 import { spawn } from 'node:child_process'
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
@@ -62,7 +62,7 @@ test('rejects the store of each Go engine with migration instructions, and leave
   }
 })
 
-test('an import creates a new store next to the Go store, which is used from then on', async () => {
+test('an import creates a pinswarm store next to the Go store, and later commands use the new store', async () => {
   expect((await service(['init', '--datastore', 'pebble'])).code).toBe(0)
   await mkdir(join(folder, 'pebble'))
   await writeFile(join(folder, 'pebble/MANIFEST-000001'), '')
@@ -85,7 +85,7 @@ test('detects a Go store in a custom folder set in the configuration', async () 
   )
 })
 
-test('resync starts next to a Go store, and is needed only once', async () => {
+test('the resync option lets a peer start next to a Go store, and is not needed for later starts', async () => {
   expect((await service(['init', '--ipfs', 'helia'])).code).toBe(0)
   await mkdir(join(folder, 'pebble'))
   await writeFile(join(folder, 'pebble/MANIFEST-000001'), '')

@@ -68,7 +68,7 @@ test('environment variables override the identity file', async () => {
   expect(await loadIdentity(join(folder, 'none'), {})).toBeUndefined()
 })
 
-test('errors for invalid identity files name the field and never include the private key', async () => {
+test('an invalid identity file causes an error that names the field and does not reveal the private key', async () => {
   const other = identityText(await createIdentity())
   const cases: ReadonlyArray<readonly [string, string]> = [
     ['{', 'identity.json: not valid JSON'],

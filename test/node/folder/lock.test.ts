@@ -65,7 +65,7 @@ test('a lock file that is empty, invalid or names a reused process ID counts as 
   expect(await readdir(folder)).toEqual([])
 })
 
-test('without a recorded start time, a process younger than the lock file is not considered its owner', async () => {
+test('if the lock file has no start time, a process that started after the file was written is not its owner', async () => {
   const path = join(folder, 'cluster.lock')
   const other = spawn(process.execPath, ['-e', 'setInterval(() => {}, 1000)'])
   onTestFinished(() => {
@@ -79,7 +79,7 @@ test('without a recorded start time, a process younger than the lock file is not
 })
 
 test.runIf(hasNamespaces)(
-  'a lock from an earlier boot is stale, even if /proc hides the process that now has its ID',
+  'a lock from an earlier boot is stale, even if /proc hides the process that reuses the recorded process ID',
   () => {
     const path = join(folder, 'cluster.lock')
     const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()

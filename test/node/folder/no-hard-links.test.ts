@@ -19,7 +19,7 @@ afterAll(async () => {
   await rm(folder, { recursive: true, force: true })
 })
 
-test('exactly one of many concurrent attempts gets the lock without hard links', async (context) => {
+test('on a file system without hard links, exactly one of many concurrent attempts gets the lock', async (context) => {
   if (unmount === undefined) context.skip('this machine cannot mount a file system without hard links')
   const path = join(folder, 'disk')
   const results = await Promise.allSettled(Array.from({ length: 20 }, async () => await lockFolder(path)))

@@ -66,7 +66,7 @@ test('detects TCP and UDP ports that are in use and replaces only those', async 
   expect((await withoutTakenPorts(changed)).cluster).toEqual(changed.cluster)
 })
 
-test('random ports keep a custom peer name and make the default name unique', async () => {
+test('switching to random ports keeps a custom peer name and makes the default peer name unique', async () => {
   const config = listening('/ip4/127.0.0.1/tcp/9096')
   expect((await withRandomPorts({ ...config, cluster: { ...config.cluster, peername: 'ana' } })).cluster.peername).toBe(
     'ana'
@@ -95,7 +95,7 @@ test('createNodePeer picks free ports for a new peer if the configured ones are 
   expect(cluster.listen_multiaddress[0]).not.toBe(`/ip4/127.0.0.1/tcp/${taken}`)
 })
 
-test('daemon names a port that is in use and suggests --randomports, which replaces it', async () => {
+test('daemon reports a port that is in use and suggests --randomports, which replaces that port', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-ports-'))
   onTestFinished(async () => {
     await rm(folder, { recursive: true })

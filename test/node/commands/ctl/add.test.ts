@@ -1,4 +1,7 @@
-/** Tests that `ipfs-cluster-ctl add` either adds its input completely or rejects it by name before uploading. */
+/**
+ * Tests that `ipfs-cluster-ctl add` either adds its input completely or, before uploading, fails with an error that
+ * names the input.
+ */
 import { execFileSync } from 'node:child_process'
 import { appendFileSync, rmSync } from 'node:fs'
 import { link, mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'

@@ -1,6 +1,6 @@
 /**
- * Tests `ipfs-cluster-ctl` against the API of an in-memory cluster: first recorded runs of the Go implementation, then
- * pinswarm's extensions.
+ * Tests `ipfs-cluster-ctl` against the API of an in-memory cluster. The first test replays recorded runs of the Go
+ * implementation; later tests cover pinswarm's extensions.
  */
 import { CID } from 'multiformats/cid'
 import * as Digest from 'multiformats/hashes/digest'
@@ -310,7 +310,7 @@ test('add and get round-trip symlinks, empty files, dotfiles and unusual names',
   expect([none.code, none.stdout.toString().split('\n')[1]]).toEqual([2, '  Code: 404'])
 })
 
-test('get can download a directory twice, with names of the maximum length', async () => {
+test('get can download the same directory twice when its file names have the maximum length', async () => {
   const long = join(folder, 'long')
   await mkdir(long)
   const names = ['a', 'b'].map((last) => `${'長'.repeat(84)}${last}`)
@@ -446,7 +446,7 @@ test('supports stdin, multiple paths and Go-style flags', async () => {
   }
 })
 
-test('--host falls back to the next host, also from libp2p, and rejects invalid addresses', async () => {
+test('--host tries the next host if an HTTP or libp2p host is unreachable, and rejects invalid addresses', async () => {
   expect((await inProcess(['--host', `/ip4/127.0.0.1/tcp/1,${host}`, 'version'])).stdout.toString()).toBe('1.1.6\n')
   expect((await inProcess(['--host', host.replace('/ip4/127.0.0.1', '/dns4/localhost'), 'version'])).stdout.toString())
     .toBe('1.1.6\n')

@@ -36,7 +36,10 @@ vi.mock('../../../../node/commands/ctl/upload-files.ts', async (original) => {
 const setUp = async (): ReturnType<typeof ctlFor> => await ctlFor((await runningCluster(1)).at(0).peer)
 const latin1 = (text: string): Buffer => Buffer.from(text, 'latin1')
 
-/** Describes a tree by path, with one character per byte. */
+/**
+ * Maps each path in a directory tree to a description of its entry. Names and contents are read as Latin-1, so that
+ * each byte is one character.
+ */
 function treeOf (root: string, { metadata = false } = {}, below = ''): Record<string, string> {
   const path = latin1(root + below)
   const stats = lstatSync(path)
@@ -111,7 +114,7 @@ describe.each([
 })
 
 test.runIf(has('kubo') && process.platform === 'linux')(
-  `mode and mtime are restored as by kubo${needs('kubo')}`,
+  `restores mode and mtime as kubo does${needs('kubo')}`,
   async () => {
     const { ctl, folder } = await setUp()
     const repository = join(folder, 'kubo')

@@ -129,7 +129,7 @@ test('--timeout aborts a request that gets no response', async () => {
   ])
 })
 
-test('a plain HTTP request loads neither fetch nor TLS, which would dominate the run time', async () => {
+test('a plain HTTP request does not load the slow fetch and TLS modules', async () => {
   const host = await serve('/ip4/127.0.0.1/tcp/0')
   const listing = `data:text/javascript,${
     encodeURIComponent(

@@ -123,7 +123,7 @@ describe('multiple CID arguments', () => {
     }
   })
 
-  it('are still processed if one fails, and the failure is reported', async () => {
+  it('are all processed even if one of them fails, and the failure is reported', async () => {
     await ctl('pin', 'add', one)
     const removed = await ctl('pin', 'rm', two, one)
     expect(removed).toEqual({
@@ -142,7 +142,7 @@ describe('multiple CID arguments', () => {
     expect(cluster.pinset.size).toBe(0)
   })
 
-  it('are rejected by commands that take only one, naming the extra argument', async () => {
+  it('are rejected by commands that take a fixed number of CIDs, with an error that names the extra argument', async () => {
     expect(await ctl('get', one, two)).toMatchObject({
       code: 1,
       stderr: expect.stringContaining(`unexpected argument "${two}"`) as string
@@ -184,12 +184,13 @@ describe('a pin list given with --from', () => {
     ])
   })
 
-  it.skipIf(spawnSync('script', ['--version']).status !== 0)('stays pinned on Ctrl-C at the prompt', async () => {
+  it.skipIf(spawnSync('script', ['--version']).status !== 0)('is not unpinned if the user presses Ctrl-C at the confirmation prompt', async () => {
     const file = await list('old.txt', one)
     await ctl('pin', 'add', one)
     const child = spawn('script', [
       '-qec',
-      // Without `exec`, dash remains as an intermediate process, and its death by the signal is reported instead.
+      // Use `exec` to replace the shell. Without it, dash would be killed by the signal, and its exit status would be
+      // reported instead of the program's.
       `exec '${process.execPath}' '${programPath('ipfs-cluster-ctl')}' --host ${host} pin rm --from '${file}'`,
       '/dev/null'
     ], { stdio: ['pipe', 'pipe', 'inherit'] })
@@ -232,7 +233,7 @@ describe('a pin list given with --from', () => {
     expect(cluster.pinset.size).toBe(0)
   })
 
-  it('is required by --dry-run, which otherwise fails without changing pins', async () => {
+  it('is required for --dry-run: without a list, the command fails and changes no pins', async () => {
     await ctl('pin', 'add', one)
     for (const command of ['add', 'rm']) {
       expect(await ctl('pin', command, '--dry-run', one), command).toMatchObject({
@@ -271,7 +272,7 @@ describe('a pin list given with --from', () => {
     expect([...cluster.pinset.keys()]).toEqual([one])
   })
 
-  it('unpins only the pin listed by pin ls, even if its name contains another CID', async () => {
+  it('made by pin ls unpins only the listed pin, even if the pin name contains another CID', async () => {
     await ctl('pin', 'add', two)
     for (const name of [two, `old\n${two}`, `a | ${two}`, `a\r${two} recursive`]) {
       await ctl('pin', 'add', '--name', name, one)

@@ -65,7 +65,7 @@ async function list (service: Service): Promise<RemotePins & { readonly requests
 const spread = (number: number): number => number * 7001
 const bursts = (number: number): number => Math.floor(number / 700) * 1000 + number % 700
 
-describe.each(['newest', 'oldest', 'none'] as const)('with the order %s', (order) => {
+describe.each(['newest', 'oldest', 'none'] as const)('with results in sort order "%s"', (order) => {
   it.each<[string, Service]>([
     ['pins over hours', { timeOf: spread }],
     ['inclusive bounds', { timeOf: spread, isInclusive: true, truncates: 'all' }],

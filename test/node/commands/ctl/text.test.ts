@@ -20,7 +20,7 @@ test('ordinary names are printed as they are', () => {
   expect(printable(text)).toBe(text)
 })
 
-test('a pin name is one escaped line in text, and exact in JSON', async () => {
+test('prints a pin name on one escaped line in text output, and unchanged in JSON output', async () => {
   const { ctl, folder } = await ctlFor(new MemoryCluster())
   await ctl('pin', 'add', '--no-status', other)
   await ctl('pin', 'add', '--no-status', '--name', name, one)

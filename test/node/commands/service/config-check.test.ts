@@ -120,7 +120,7 @@ test('reports invalid certificates, missing files and an unparsable service.json
   expect(linesOf(await check())).toEqual(['error: service.json: line 1 is not UTF-8: save it as UTF-8'])
 })
 
-test('config export prints the same findings to stderr', async () => {
+test('config export prints configuration errors and warnings to stderr, as config check does', async () => {
   await edit((document) => {
     Object.assign(document, {
       shard_size: 1,

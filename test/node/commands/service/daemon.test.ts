@@ -180,7 +180,7 @@ describe('a daemon', () => {
       (await (await fetch(`${url}/peers`)).text()).trim().split('\n').map((line) =>
         JSON.parse(line) as { id: string, error: string }
       )
-    // The joining peer lists the other one with the reason for the failure. The other peer does not list it.
+    // The joining peer (beta) lists alpha with the reason for the failure. Alpha does not list beta.
     expect(await peersAt(beta)).toEqual([
       expect.objectContaining({ id: beta.id, error: '' }),
       expect.objectContaining({ id: alpha.id, error: expect.stringContaining('ipfs-cluster-service join') as string })

@@ -105,7 +105,7 @@ describe('join', () => {
     expect((await service('b', ['state', 'export'], { env: { CLUSTER_LEVELDB_FOLDER: 'leveldb' } })).stdout).toContain(
       cid
     )
-    // Former pins also survive a second join.
+    // The pins of the original cluster are still on record after a second join.
     expect((await service('b', ['join', '--yes', '--cluster-name', 'third', member], { stdin: secret })).code).toBe(0)
     expect((await service('b', ['join', '--drop-pins'])).stderr).toContain('gives up the content of the former pins')
   })
@@ -139,7 +139,7 @@ describe('join', () => {
     expect(await readdir(home)).toEqual([])
   })
 
-  test('names environment variables that would override the membership, and refuses to start with them', async () => {
+  test('warns about environment variables that would override the new membership, and does not start the peer while they are set', async () => {
     const env = { CLUSTER_SECRET: 'ab'.repeat(32) }
     expect((await service('b', ['join', member], { stdin: secret, env })).stderr).toMatch(
       /stronger than service\.json at the next start: CLUSTER_SECRET\./

@@ -41,7 +41,7 @@ const logs = async (peer: PeerProcess, text: string | RegExp): Promise<void> => 
   }, patience)
 }
 
-test('reloads trusted peers: syncs a newly trusted peer, and ignores its pins once untrusted', async () => {
+test('reloads trusted peers: syncs the pins of a newly trusted peer, and ignores its new pins after trust is removed', async () => {
   const secret = randomBytes(32).toString('hex')
   const alpha = await create({ name: 'alpha', secret })
   const beta = await create({ name: 'beta', secret })
@@ -178,7 +178,7 @@ test('stopping the reloader does not wait for an unresponsive configuration sour
   await reloading
 }, 10_000)
 
-test('logs only the changed trusted peers, at most ten by name', async () => {
+test('logs only the trusted peers that were added or removed, and lists at most ten peer IDs', async () => {
   const lines: string[] = []
   const log = {
     ...silentLogger.forComponent('config'),

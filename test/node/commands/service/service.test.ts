@@ -1,5 +1,6 @@
 /**
- * Tests the `ipfs-cluster-service` commands that need no running peer against recorded runs of the Go implementation.
+ * Tests the `ipfs-cluster-service` commands that need no running peer. Their output is compared with recorded runs of
+ * the Go implementation.
  */
 import { mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -167,7 +168,7 @@ describe('daemon refuses to start', () => {
     })
   })
 
-  test('with an invalid value, naming its key without printing the secret', async () => {
+  test('with an invalid configuration value, and names the key without printing the secret', async () => {
     await service(['init'])
     const good = await config()
     const cases: ReadonlyArray<readonly [object, string]> = [

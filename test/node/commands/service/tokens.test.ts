@@ -100,7 +100,7 @@ test('a token can be created, used, listed and revoked while the API runs', asyn
 })
 
 test.skipIf(process.getuid?.() !== 0)(
-  'retries reading the token file after a permission error, even if it is unchanged [as root only]',
+  'retries reading the token file after a permission error, even if the file has not changed [as root only]',
   async () => {
     await enableAuth()
     const token = (await service('token', 'create', 'ana', '--scope', 'read')).stdout.trim()
