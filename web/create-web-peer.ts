@@ -1,6 +1,6 @@
 /**
- * Creates a preconfigured light peer that joins a cluster by join link. Tabs of one browser that join the same cluster
- * share a peer, unless they specify different stores.
+ * Creates a preconfigured browser peer that joins a cluster through a join link. Tabs of one browser that join the same
+ * cluster share a peer, unless they set different `store` options.
  */
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
@@ -30,8 +30,8 @@ const pollInterval = 250
 const leaveTimeout = 10_000
 
 /**
- * Returns the channel and lock names shared by all tabs of one peer. The version 0.1.0 store has one peer per cluster;
- * any other store has a single peer.
+ * Returns the channel and lock names shared by all tabs of one peer. The store of version 0.1.0 can run one peer per
+ * cluster, so its leader lock is named per cluster. Any other store runs a single peer.
  */
 const sharedBy = ({ store, databases }: Profile) => {
   const scope = store === firstStore ? databases : store
@@ -111,7 +111,7 @@ class TabPeer implements WebPeer {
     if (before !== undefined && before.ending === undefined) return
     if (before !== undefined) {
       await before.ending?.catch(() => {})
-      // Another caller may have started the peer while this one waited.
+      // Returns if another caller has started the peer in the meantime.
       if (this.#session !== before) return
     }
     const session = this.#open()
@@ -168,8 +168,8 @@ class TabPeer implements WebPeer {
     const channel = tabChannel(shared.channel)
     try {
       channel.send({ kind: 'left', cluster: this.#profile.databases })
-      // Acquiring the leader lock means that all other tabs have stopped their peer. After the timeout, the databases
-      // are deleted anyway.
+      // Waits for the leader lock, which becomes free once all other tabs have stopped their peer. If the wait times
+      // out, the databases are deleted anyway.
       const turn = await new Election(shared.locks).next(AbortSignal.timeout(leaveTimeout)).catch(() => undefined)
       try {
         await forget(this.#profile)
@@ -214,7 +214,8 @@ class TabPeer implements WebPeer {
         this.#hasLeft = true
         fail(new LeftError())
       } else if (message.kind === 'leader' && message.cluster !== cluster) {
-        // Peers of different clusters can run concurrently, unless one of them runs in a version 0.1.0 page.
+        // Another tab leads a different cluster. This is an error if the tabs share a store that runs a single peer, or
+        // if the other tab is a version 0.1.0 page.
         if (store !== firstStore) fail(new OtherClusterError())
         else {
           void election.isHeldByOlderPage().then((isHeld) => {

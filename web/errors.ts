@@ -56,8 +56,8 @@ export class SleepingTabError extends Error {
 }
 
 /**
- * Another tab runs a peer of a different cluster, and the two cannot run concurrently. This happens if the app uses the
- * same store for both, or if the other page is version 0.1.0.
+ * Another tab runs a peer of a different cluster, and the two peers cannot run concurrently. This happens if the app
+ * uses the same `store` option for both clusters, or if the other page runs pinswarm 0.1.0.
  */
 export class OtherClusterError extends Error {
   override name = 'OtherClusterError'
@@ -68,7 +68,7 @@ export class OtherClusterError extends Error {
   }
 }
 
-/** This browser profile has left its cluster, from this tab or another. */
+/** This browser profile has left its cluster, because `leave` was called in this tab or in another tab. */
 export class LeftError extends Error {
   override name = 'LeftError'
   constructor () {
@@ -76,7 +76,10 @@ export class LeftError extends Error {
   }
 }
 
-/** Converts the SecurityError of denied storage (sandboxed frame, blocked cookies) to an UnsupportedPageError. */
+/**
+ * Converts a SecurityError to an UnsupportedPageError. Browsers throw SecurityError when they deny storage, for example
+ * in a sandboxed frame or with cookies blocked.
+ */
 export function asDenied (error: unknown): unknown {
   const reasons = error instanceof Error ? [error, error.cause] : []
   return reasons.some((reason) => reason instanceof Error && reason.name === 'SecurityError')

@@ -8,8 +8,8 @@ export interface LifecycleListener {
   /** Called when the page becomes visible, resumes or goes online, which is a good time to reconnect to peers. */
   readonly woken: () => void
   /**
-   * Called when the page is hidden or shown. Hidden pages run timers at most once a minute. A closing page is hidden
-   * first, so `true` is reported only after a short delay.
+   * Called when the page is hidden or shown. Hidden pages run timers at most once a minute. The call with `true` is
+   * slightly delayed, because a page is also hidden just before it closes.
    */
   readonly hidden: (isHidden: boolean) => void
   /** Called when the page closes permanently. Only work that starts immediately still runs. */
@@ -19,7 +19,7 @@ export interface LifecycleListener {
 /** The timer interval in ms. A gap of more than `stall` ms between ticks means that the page was stalled or frozen. */
 const tick = 5_000
 const stall = 15_000
-/** A page that still runs this many ms after it was hidden is not closing. */
+/** Delay in ms before a page is reported as hidden. A page that is still running after this delay is not closing. */
 const hiddenDelay = 1_500
 
 export function watchLifecycle (listener: LifecycleListener): Startable {
@@ -50,7 +50,7 @@ export function watchLifecycle (listener: LifecycleListener): Startable {
           listener.woken()
         }, { signal })
       }
-      // A `persisted` page is not closed, but frozen in the back/forward cache.
+      // Ignores `pagehide` if `persisted` is set: the page is then frozen in the back/forward cache, not closed.
       globalThis.addEventListener('pagehide', ({ persisted }) => {
         if (!persisted) listener.closing?.()
       }, { signal })

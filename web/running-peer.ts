@@ -43,17 +43,20 @@ export interface RunOptions
 {
   readonly profile: Profile
   readonly logger: ComponentLogger
-  /** The leadership term that permits writing to the databases. */
+  /** This tab's current term as leader. Only the leader may write to the databases. */
   readonly turn: Pick<Turn, 'isContested' | 'confirm'>
   /** Called when one of the peer's databases is deleted or closed externally. */
   readonly onLost: (error: Error) => void
 }
 
-/** Dial timeout in ms. A tab may dial distant peers, or dial through a relay. */
+/** Dial timeout in ms. It is long enough to reach distant peers and to dial through a relay. */
 const dialTimeout = 10_000
 /** A tab stops dialing further peers once it has this many connections. */
 const enoughNeighbours = 8
-/** TTL of pings from hidden pages, in ms. Their timers run once a minute, so two pings may be missed. */
+/**
+ * TTL in ms of the ping metric while the page is hidden. Timers in a hidden page run once a minute, so this allows for
+ * two missed pings.
+ */
 const hiddenTtl = 180_000
 /** Interval in ms at which a tab with too few connections looks for peers. */
 const lookInterval = 5_000
@@ -88,7 +91,7 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
     }).then(keepOpen)
     const freeReserve = async (): Promise<boolean> => await (await blocks).freeReserve()
     const [state, pins, storage] = await Promise.all([
-      // If the pinset runs out of space, replicated content is evicted.
+      // If the pinset runs out of space, frees the reserved space or evicts replicated content.
       openIdbStore(names.state, {
         ...lost,
         makeRoom: async () => await freeReserve() || await copies.evict()
@@ -217,7 +220,8 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
       transport,
       api,
       stop: async () => {
-        // If another tab has taken over, the peer keeps running there and must not announce that it is leaving.
+        // Announces the departure only if this tab is still the leader. After a takeover, the same peer keeps running
+        // in another tab.
         if (await turn.confirm().then(() => true, () => false)) await announce({ isLeaving: true })
         await stopAll(opened)
       }

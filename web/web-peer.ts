@@ -63,7 +63,10 @@ export interface WebPeerEvents {
   'peer:failed': CustomEvent<Error>
 }
 
-/** A light peer, or a proxy for the peer running in another tab. Every method works in both cases. */
+/**
+ * A cluster peer that runs in this tab, or a proxy for the peer that runs in another tab. Every method works in both
+ * cases.
+ */
 export interface WebPeer extends Startable {
   readonly role: WebPeerRole
   /** A client for the peer's full API, regardless of which tab runs the peer. */
@@ -79,7 +82,7 @@ export interface WebPeer extends Startable {
   /**
    * Adds and pins files. When iteration ends, the files are stored in this browser. The last entry's `durable` field
    * reports whether a server in the cluster also has them. With the `durable` option, iteration ends only once a server
-   * does. To wait for that later, call `client.waitFor(cid, 'pinned', { durable: true })`.
+   * has the files. To wait for a server's copy later instead, call `client.waitFor(cid, 'pinned', { durable: true })`.
    */
   readonly add: (
     entries: readonly UploadEntry[],

@@ -16,7 +16,8 @@ test('reports no pin errors after a tab closes, and add --wait still completes',
     const before = (await ctl(node, 'add', '-Q', file)).trim()
     await expect.poll(async () => (await statusesOf(node, before))[tab]).toBe('pinned')
     await page.close()
-    // The tab's final ping may be lost, so its previous ping can stay valid for a while. The result must be the same.
+    // A closing tab sends a final ping. If that ping is lost, the tab still appears to be online for a while. The
+    // checks in this loop must pass in both cases.
     for (let count = 0; count < 5; count++) {
       expect(Object.values(await statusesOf(node, before))).toEqual(expect.not.arrayContaining(['cluster_error']))
       await writeFile(file, randomBytes(1000))

@@ -1,4 +1,4 @@
-/** A tab replicates other peers' pins only up to `copyMax`. Its own user's content takes priority. */
+/** A tab stores at most `copyMax` bytes of other peers' pins. The limit does not apply to content added in the tab. */
 import { randomBytes } from 'node:crypto'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

@@ -52,7 +52,8 @@ test('pins a pasted or uploaded CID list with its names and shows the rejected l
   await page.getByRole('button', { name: 'Pin 2 CIDs' }).click()
   await expect(run).toContainText('2 pinned')
   await page.goto(`${node.base}/webui/#/pins`)
-  // The table renders only visible rows, and pins created in the same second have no defined order.
+  // Searches for the pin, because its row may not be rendered: the table renders only visible rows, and pins created in
+  // the same second have no defined order.
   await page.getByLabel('Search pins by name or CID').fill('photo 299')
   await expect(page.getByText('photo 299').first()).toBeVisible()
   expect(errors).toEqual([])

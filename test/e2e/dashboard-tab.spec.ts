@@ -51,7 +51,7 @@ test('joins by link, adds files, keeps the pins across a reload and unpins', asy
   expect(errors).toEqual([])
 })
 
-test('prompts for the secret if the link has none, and again after a reload if it was not saved', async ({ page, cluster }) => {
+test('prompts for the secret if the link omits it, and prompts again after a reload if the secret was not saved', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
   const link = await cluster.link([node])
   const fields = JSON.parse(Buffer.from(link.slice('join='.length), 'base64url').toString()) as Record<string, unknown>
@@ -99,7 +99,8 @@ test('a second tab uses the peer of the first tab and keeps working after that t
 
 test('lists the missing browser requirements on an insecure origin', async ({ cluster, launchOptions, playwright }) => {
   const node = await cluster.peer('node')
-  // Without HTTPS, only localhost is a secure context.
+  // Opens the dashboard under the host name cluster.test, which is insecure: without HTTPS, only localhost is a secure
+  // context.
   const browser = await playwright.chromium.launch({
     ...launchOptions,
     args: [...launchOptions.args ?? [], '--host-resolver-rules=MAP cluster.test 127.0.0.1']

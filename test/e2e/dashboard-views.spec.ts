@@ -41,8 +41,8 @@ test('invites a tab by link, lists it as a peer, and lets it leave the cluster',
   await page.getByRole('button', { name: 'Invite' }).click()
   const dialog = page.getByRole('dialog', { name: 'Invite to this cluster' })
   const shown = dialog.getByTestId('join-link')
-  // Without a token, the page's requests look like those of any local program or proxied client, so no secret is
-  // offered.
+  // Without the invite token, the peer cannot distinguish this page from any other local program or proxied client, so
+  // the dialog does not offer the cluster secret.
   await expect(dialog.getByText('pinswarm invite')).toBeVisible()
   await expect(dialog.getByText('pass it on as you would a password')).toBeHidden()
   await expect(dialog.getByLabel('Put the secret into the link')).toBeHidden()

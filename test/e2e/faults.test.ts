@@ -48,7 +48,7 @@ describe('unavailable content', () => {
     await peer.remove()
   })
 
-  test('reports pin_error after a stall, does not affect other pins, and recovers once the content is available', async () => {
+  test('reports pin_error when fetching stalls, keeps pinning other CIDs, and recovers once the content is available', async () => {
     const file = await fileOf('later', randomBytes(700_000))
     const cid = (await text(peer, 'add', '-Q', '--no-pin', file)).trim()
     await text(peer, 'ipfs', 'gc')
@@ -167,7 +167,8 @@ describe('a full disk', () => {
       }
       expect([await pin(), await pin()]).toEqual(['', ''])
       const ballast = join(folder, 'ballast')
-      // Fills the disk to the last byte, because a log file has some space already allocated.
+      // Fills the disk completely. Later writes may still succeed at first, because the datastore's log file has some
+      // space already allocated.
       spawnSync('dd', ['if=/dev/zero', `of=${ballast}`, 'bs=4096'])
       let refusal = ''
       for (let tries = 0; refusal === '' && tries < 20; tries++) refusal = await pin()

@@ -1,6 +1,6 @@
 /**
- * A cross-origin page in a real browser cannot modify a local peer that has no authentication, using any request that
- * browsers send without a CORS preflight.
+ * Checks that a cross-origin page cannot modify a local peer that has no authentication. The test sends the kinds of
+ * request that browsers allow without a CORS preflight.
  */
 import { freePort } from '../processes.ts'
 import { ctl, expect, test } from './support/fixtures.ts'

@@ -1,4 +1,7 @@
-/** Phones freeze hidden pages. A frozen leader tab must not block other tabs or corrupt data when it resumes. */
+/**
+ * Phones freeze hidden pages. If the leader tab (the tab that runs the peer) is frozen, it must not block other tabs,
+ * and it must not corrupt data when it resumes.
+ */
 import type { Page } from '@playwright/test'
 import { isLive } from './support/dashboard.ts'
 import { ctl, expect, joinTab, test } from './support/fixtures.ts'
@@ -8,8 +11,8 @@ const add = async (page: Page, name: string): Promise<string> =>
   await page.evaluate(async (given) => await lab.addBytes(given, new TextEncoder().encode(given)), name)
 
 /**
- * Pauses the page between two IndexedDB transactions, because Chromium never freezes a page whose transaction is
- * blocking others.
+ * A script that pauses the page while no IndexedDB transaction is open. This matches Chromium, which never freezes a
+ * page whose transaction blocks other pages.
  */
 const stopBetweenTransactions = `(async () => {
   const { transaction } = IDBDatabase.prototype
@@ -27,8 +30,9 @@ const stopBetweenTransactions = `(async () => {
 })()`
 
 /**
- * Pauses a page so that it keeps its locks and connections but receives no events, and returns a function that resumes
- * it. `Page.setWebLifecycleState` does not freeze pages opened by Playwright.
+ * Simulates a frozen page: pauses it in the debugger, so that it keeps its locks and connections but receives no
+ * events. Returns a function that resumes the page. The debugger is needed because `Page.setWebLifecycleState` does not
+ * freeze pages opened by Playwright.
  */
 async function freeze (page: Page): Promise<() => Promise<void>> {
   const devtools = await page.context().newCDPSession(page)

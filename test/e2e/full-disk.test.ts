@@ -53,7 +53,7 @@ test('allocates new pins to peers with free space, and fails an add that require
         .toContain(fullId)
     }
 
-    // The disk fills up after the peer has reported free space.
+    // Second case: the peer reports free space, and its disk then fills up during an add.
     await rm(join(small, 'ballast'))
     await vi.waitFor(async () => {
       expect((await freeSpace()).trim().split('\n')).toHaveLength(3)

@@ -119,7 +119,8 @@ test('a newly joined tab shows the same replica counts as a server', async ({ br
     other: /silent, last seen/
   })
   await phone.reload()
-  // A peer that has just started waits three ping intervals before it reports another peer as silent.
+  // Expects "not heard yet" after the reload, because a peer that has just started waits three ping intervals before it
+  // reports another peer as silent.
   await expectViews(phone, cid, { row: ['pinned', '1/2'], holders: '1 of 2 durable copies', other: 'not heard yet' })
   await context.close()
 })

@@ -1,4 +1,4 @@
-/** Tests the Rewards view in the dashboards of the payer and of a peer owner. */
+/** Tests the Rewards view on two peers: the peer that pays rewards (the payer) and a peer that earns them. */
 import { readFile } from 'node:fs/promises'
 import { createPeerProcess } from '../processes.ts'
 import { eventually } from '../raft/processes.ts'
@@ -6,7 +6,7 @@ import { addFor, foundPair, rewardsAt } from '../rewards/processes.ts'
 import { errorsOf, expectAccessible, expectInside } from './support/dashboard.ts'
 import { expect, test } from './support/fixtures.ts'
 
-test('the payer admits a peer, whose owner sees the payout and recomputes it', async ({ page }) => {
+test('the paying peer admits a storage peer, whose owner then sees the payout and recomputes it', async ({ page }) => {
   const create = async (name: string) => await createPeerProcess({ name, secret: '18'.repeat(32), ipfs: 'helia' })
   const [payer, owner] = [await create('payer'), await create('attic')]
   try {

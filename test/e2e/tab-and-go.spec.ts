@@ -22,7 +22,7 @@ test.describe(`a tab among two Go peers${missing}`, () => {
       const kubo = await createKubo()
       kubos.push(kubo)
       await kubo.start()
-      // Tabs dial WebSocket.
+      // Adds a WebSocket listener to kubo, because tabs connect over WebSocket.
       const { Value: swarm } = JSON.parse(await kubo.call('config?arg=Addresses.Swarm')) as { Value: string[] }
       await kubo.call(
         `config?arg=Addresses.Swarm&arg=${
@@ -109,7 +109,7 @@ test.describe(`a tab among two Go peers${missing}`, () => {
 
     // Partition: both Go peers are stopped, and each side adds a pin before they reconnect.
     for (const peer of gos) await peer.stop()
-    // The content is pinned even though the add fails with too few replicas.
+    // The add fails because there are too few replicas, but the content is still pinned.
     const answer = await page.evaluate(async () =>
       await lab.addBytes('alone.txt', new Uint8Array([8])).then((cid) => cid, String)
     )

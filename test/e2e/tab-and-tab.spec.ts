@@ -4,7 +4,7 @@
 import { createHash, randomBytes } from 'node:crypto'
 import { ctl, expect, idOf, joinTab, statusesOf, test } from './support/fixtures.ts'
 
-test('two tabs connect directly, and keep pubsub, pins and content when the relay is killed', async ({ browser, cluster, tabs }) => {
+test('two tabs connect directly and still exchange pins and content after the relay is killed', async ({ browser, cluster, tabs }) => {
   const relay = await cluster.peer('relay')
   const link = await cluster.link([relay])
   const [one, other] = [await tabs.open(browser), await tabs.open(browser)]
@@ -35,7 +35,9 @@ test('two tabs connect directly, and keep pubsub, pins and content when the rela
   await expect.poll(async () => (await statusesOf(relay, late))[otherId], { timeout: 60_000 }).toBe('pinned')
 })
 
-/** The number of tabs. They form a full mesh, so twenty keep two cores busy for minutes. */
+/**
+ * The number of tabs to open. Every tab connects to every other tab, so 20 tabs keep two CPU cores busy for minutes.
+ */
 const tabCount = Number(process.env['TABS'] ?? 10)
 
 test(`${tabCount} tabs on one relay all join the cluster and share the pinset`, async ({ browser, cluster, tabs }) => {

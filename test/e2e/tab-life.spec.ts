@@ -113,8 +113,8 @@ test('a tab that exceeds its quota does not store the new file and keeps existin
   expect(await page.evaluate(async (cid) => (await lab.digest(cid)).size, kept)).toBe(200_000)
   await session.send('Storage.overrideQuotaForOrigin', { origin })
   const after = await page.evaluate(async () => await lab.addBytes('after.txt', new Uint8Array([1])))
-  // An unpin makes the tab check its free space again. The browser may keep rejecting writes for 30 s after space is
-  // freed.
+  // Adds and unpins a small file on each poll, because an unpin makes the tab check its free space again. The browser
+  // may keep rejecting writes for 30 s after space is freed.
   await expect.poll(async () => {
     await page.evaluate(async () =>
       await lab.peer.client.json.unpin(await lab.addBytes('passing.txt', new Uint8Array([2])))

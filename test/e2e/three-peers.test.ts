@@ -11,7 +11,10 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import type { PeerProcess } from '../processes.ts'
 import { createPeerProcess } from '../processes.ts'
 
-/** Large enough for a DAG with two levels of links. One level holds 174 blocks of 256 KiB. */
+/**
+ * The size of the big file in bytes. It needs a DAG with two levels of links, because one level holds only 174 blocks
+ * of 256 KiB.
+ */
 const bigSize = 60 * 2 ** 20
 const settings = { timeout: 120_000, interval: 500 }
 const peers: PeerProcess[] = []
@@ -113,13 +116,14 @@ test('a tree and a big file are added, replicated twice and read back from every
   expect(await text(peer(2), 'cat', `${treeCid}/d1/file 1.bin`).then((bytes) => bytes.length > 0)).toBe(true)
 })
 
-test('repins the content of a killed peer, which still has its acknowledged pins after a restart', async () => {
+test('repins the content of a killed peer, and that peer still has its acknowledged pins after a restart', async () => {
   const names = ['alpha', 'beta', 'gamma']
   const lost = names.indexOf((await holders(peer(0), bigCid)).find((name) => name !== 'alpha') ?? '')
   const late = (await text(peer(lost), 'add', '-Q', '--name', 'late', join(files, 'tree', 'd1', 'file 1.bin'))).trim()
   await peer(lost).stop('SIGKILL')
   const left = names.filter((_, index) => index !== lost).toSorted()
-  // The peer was killed right after responding, so the others may receive its last pin only once it restarts.
+  // Does not check the `late` pin yet. The peer was killed right after accepting that pin, so the other peers may not
+  // receive it until the peer restarts.
   await vi.waitFor(async () => {
     for (const cid of [treeCid, bigCid]) expect(await holders(peer(0), cid)).toEqual(left)
   }, settings)

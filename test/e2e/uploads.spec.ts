@@ -40,7 +40,7 @@ for (const [width, height] of [[390, 844], [1440, 900]] as const) {
   })
 }
 
-test('several files keep their own names', async ({ page, cluster }) => {
+test('names each pin after its file when several files are added together', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
   await page.goto(`${node.base}/webui/#/add`)
   await isLive(page)
@@ -101,7 +101,8 @@ test('shows a running upload in every view and asks for confirmation before the 
   await release()
   await expect(page.getByText('Added slow.txt')).toBeVisible()
   await expect(mark).toBeHidden()
-  // No prompt is expected now. If one appeared, dismissing it would keep the page open.
+  // The upload has finished, so the page must close without a prompt. This handler dismisses any prompt, which would
+  // keep the page open and fail the test.
   page.on('dialog', (question) => {
     void question.dismiss()
   })

@@ -13,7 +13,7 @@ const png = Buffer.from(
   'base64'
 )
 
-/** Adds a folder with this one file; returns the CID of the folder. */
+/** Adds a folder that contains a single file and returns the folder's CID. */
 async function addFolder (node: PeerProcess, name: string, text: string): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-spec-'))
   try {
@@ -25,7 +25,7 @@ async function addFolder (node: PeerProcess, name: string, text: string): Promis
   }
 }
 
-test('opens and downloads a directly pinned photo under its pin name', async ({ page, cluster }) => {
+test('opens and downloads a photo that was pinned as a single file, using the pin name as the file name', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
   await page.goto(`${node.base}/webui/`)
   await addFile(page, { name: 'Küste (2026)', mimeType: '', buffer: png })

@@ -182,7 +182,7 @@ describe.skipIf(!present)(
 )
 
 test.runIf(has('go'))(
-  `the Go ctl authenticates with a scoped token as the user name or as the password${needs('go')}`,
+  `the Go ctl authenticates with a scoped token passed as the user name or as the password${needs('go')}`,
   async () => {
     const { token, record } = await newToken({ owner: 'ana', scopes: ['read', 'pin'] }, Date.now())
     const login = loginWith({ root: 'password' })

@@ -13,12 +13,15 @@ import type { Kubo } from './programs.ts'
 import { createKubo, newSecret } from './programs.ts'
 
 vi.setConfig({ testTimeout: 600_000, hookTimeout: 600_000 })
-/** A Go peer may take 156 s to rebroadcast a pin that it added before joining the pubsub mesh. */
+/**
+ * Polling options. The timeout is long because a Go peer may take 156 s to rebroadcast a pin that it added before
+ * joining the pubsub mesh.
+ */
 const wait = { timeout: 200_000, interval: 500 }
 
 const root = join(import.meta.dirname, '../..')
 const page = await readFile(join(root, 'docs/from-go.md'), 'utf8')
-/** The shell code blocks of the page, each split into lines. */
+/** The shell code blocks of docs/from-go.md, each split into lines. */
 const blocks = [...page.matchAll(/^ *```sh\n([\s\S]*?)^ *```$/gm)].map(([, block = '']) =>
   block.split('\n').map((line) => line.trim()).filter((line) => line !== '')
 )
@@ -97,7 +100,8 @@ async function createHost (name: string, secret: string): Promise<Host> {
     if (code !== 0) throw new Error(`${line} ended with ${String(code)}: ${stdout}${stderr}`)
     return stdout
   }
-  // The environment variables apply to `init` only. Later commands use the configuration file, as an operator's would.
+  // Passes the `setUp` environment variables to `init` only. Later commands read the configuration file, as in a real
+  // deployment.
   await shell('"$GO"/ipfs-cluster-service init', setUp)
   let daemon: ChildProcess | undefined
   const base = `http://127.0.0.1:${rest}`
@@ -200,8 +204,8 @@ describe.runIf(has('go', 'kubo'))(
     })
 
     /**
-     * Adds a pin on each peer, then waits until both have all pins in their pinset and kubo, and list each other under
-     * their original IDs.
+     * Adds a pin on each peer. Then waits until both peers have every pin in their pinset and in kubo, and list each
+     * other under their original peer IDs.
      */
     async function agree (): Promise<void> {
       for (const member of [one, other]) cids.push(await pin(member, `pin-${cids.length}`))
@@ -229,7 +233,7 @@ describe.runIf(has('go', 'kubo'))(
       }, wait)
     }
 
-    test('migrates to pinswarm: the first peer resyncs the pinset and the last peer keeps its own', async () => {
+    test('migrates to pinswarm: the first peer resyncs the pinset, and the last peer keeps its stored pinset', async () => {
       const before = await pinsOf(one)
       await runAll(one, look)
       await one.stop()
@@ -249,7 +253,7 @@ describe.runIf(has('go', 'kubo'))(
       for (const { folder } of [one, other]) await access(join(folder, 'pebble'))
     })
 
-    test('migrates back to Go: the first peer resyncs the pinset and the last peer keeps its own', async () => {
+    test('migrates back to Go: the first peer resyncs the pinset, and the last peer keeps its stored pinset', async () => {
       await one.stop()
       await runAll(one, makeBack)
       await one.start(runBack?.[0] ?? '')

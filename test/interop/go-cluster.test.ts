@@ -41,7 +41,7 @@ describe.runIf(present).each(
       return output.stdout.toString()
     }
     const both = { pinned: { go: 'pinned', ours: 'pinned' }, unpinned: { go: 'unpinned', ours: 'unpinned' } }
-    /** Waits until both implementations' ctl report the expected per-peer status for the CID. */
+    /** Waits until both the Go ctl and the pinswarm ctl report the expected per-peer status for the CID. */
     const agree = async (cid: string, expected: Record<string, string>): Promise<void> => {
       await vi.waitFor(async () => {
         expect(statuses(parse(go.ctl('--enc', 'json', 'status', cid)))).toEqual(expected)
@@ -80,7 +80,7 @@ describe.runIf(present).each(
       }, wait)
     })
 
-    test('both peers pin and report content added on either side, and an unpin from the other side removes it', async () => {
+    test('content added on either peer is pinned on both, and an unpin on the other peer removes it', async () => {
       for (const side of ['go', 'ours'] as const) {
         const file = join(ours.folder, `${side}.txt`)
         await writeFile(file, `added by ${side} over ${transport} ${Math.random()}`)

@@ -57,7 +57,7 @@ describe.skipIf(program === undefined)(
   `Go and pinswarm configuration folders${needs('go')}`,
   () => {
     test.each(['pebble', 'badger3', 'badger', 'leveldb'])(
-      'refuses a Go folder on %s until it is migrated with state export and import',
+      'refuses a Go folder with a %s datastore until it is migrated with state export and import',
       async (engine) => {
         go('a', 'init', '--datastore', engine)
         await writeFile(join(home, 'in.json'), pins)
@@ -88,7 +88,7 @@ describe.skipIf(program === undefined)(
   }
 )
 
-test('refuses to export a configuration with the embedded IPFS store for Go', async () => {
+test('refuses to export a configuration for Go if it uses the embedded IPFS store', async () => {
   await done('a', 'init', '--ipfs', 'helia')
   const refused = await ours('a', 'config', 'export')
   expect([refused.code, refused.stdout.toString(), refused.stderr]).toEqual([

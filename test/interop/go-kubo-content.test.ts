@@ -63,7 +63,7 @@ describe.runIf(has('go', 'kubo'))(
       expect((JSON.parse(await kubo.call('swarm/peers')) as { Peers: unknown[] }).Peers).toHaveLength(1)
     }, 2 * wait.timeout)
 
-    test('recovers a pin on a kubo that was down when it arrived and announces only loopback addresses', async () => {
+    test('recovers a pin that arrived while kubo was down, even if kubo announces only loopback addresses', async () => {
       await kubo.call('config?arg=Addresses.AppendAnnounce&arg=[]&json=true')
       await kubo.stop()
       const [cid = ''] = await addHere(1, 300_000)

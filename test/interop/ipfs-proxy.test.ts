@@ -92,7 +92,7 @@ describe.runIf(has('kubo')).each(['helia', 'kubo', 'kubo behind TLS'] as const)(
       expect(peer.log()).toContain(`IPFS Proxy: ${api} -> ${behind === undefined ? 'the embedded store' : node}`)
     })
 
-    test('content is added, pinned, listed, replaced and removed', async () => {
+    test('adds, pins, lists, replaces and removes content', async () => {
       const [first, second] = [await works(['add', '-Q'], 'one'), await works(['add', '-Q', '--pin=false'], 'two')]
       expect(await works(['pin', 'ls'])).toBe(`${first} recursive`)
       expect(await works(['pin', 'update', first, second])).toBe(`updated ${first} to ${second}`)
@@ -181,7 +181,7 @@ describe.runIf(has('kubo')).each(['helia', 'kubo', 'kubo behind TLS'] as const)(
       }
     })
 
-    test('content is read back, blocks are put and pinned, garbage is collected', async () => {
+    test('reads content back, puts and pins blocks, and collects garbage', async () => {
       const root = await works(['add', '-Q', '-w', '--stdin-name=a.txt'], 'read me')
       expect(await works(['cat', `/ipfs/${root}/a.txt`])).toBe('read me')
       expect(await works(['ls', root])).toMatch(/a\.txt$/)
@@ -196,7 +196,7 @@ describe.runIf(has('kubo')).each(['helia', 'kubo', 'kubo behind TLS'] as const)(
       expect(await works(['repo', 'stat', '--size-only'])).toMatch(/RepoSize: +[1-9]/)
     })
 
-    test('reports commands that the embedded store does not support, and forwards them if there is a kubo', async () => {
+    test('reports an unsupported command on the embedded store, and forwards the same command when backed by kubo', async () => {
       const { code, stderr } = await ipfs(['files', 'ls', '/'])
       expect([code, stderr.trim()]).toEqual(
         store !== 'helia' ? [0, ''] : [1, 'Error: command "files/ls" is not supported: this peer has no kubo behind it']

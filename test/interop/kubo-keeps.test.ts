@@ -1,6 +1,6 @@
 /**
- * The kubo behind a pinswarm peer keeps its existing pins through cluster changes while garbage collection runs. Each
- * pin has a name in kubo, which would be lost if the pin were removed and recreated.
+ * Checks that the kubo behind a pinswarm peer keeps its existing pins through cluster changes while garbage collection
+ * runs. The tests name each pin in kubo, so a lost name reveals a pin that was removed and recreated.
  */
 import { randomBytes } from 'node:crypto'
 import { mkdir, rm, writeFile } from 'node:fs/promises'
@@ -54,7 +54,7 @@ describe.runIf(has('kubo'))(
     const addressOf = async (one: PeerProcess): Promise<string> =>
       (await idOf(one)).addresses.find((address) => /\/127\.0\.0\.1\/tcp\/\d+\/p2p\//.test(address)) ?? ''
 
-    /** Pins all CIDs in the cluster concurrently under this name. */
+    /** Pins all CIDs in the cluster concurrently, with `name` as the pin name. */
     async function pinAll (name: string): Promise<void> {
       const allocations = [(await idOf(peer)).id, (await idOf(holder)).id].join(',')
       const responses = await Promise.all(
@@ -154,7 +154,8 @@ describe.runIf(has('kubo'))(
     })
 
     test('survive the death of another peer that held the same pins', async () => {
-      // The spare peer starts only now, so that no peer could take over the pins during the earlier restarts.
+      // Starts the spare peer only now. If it had run earlier, it could have taken over the pins during the restarts in
+      // the previous tests.
       await spare.start()
       const { id } = await idOf(spare)
       await vi.waitFor(async () => {

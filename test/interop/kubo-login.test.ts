@@ -104,13 +104,13 @@ describe.runIf(usable)(`connecting to kubo${needs('kubo')}`, () => {
     })
     await peer.start()
     const cid = await addsAndPins(peer)
-    // Cluster-handled commands use the connector's credentials. Forwarded requests use the proxy's, unless they carry
-    // their own.
+    // Commands that the cluster handles use the connector's credentials. Requests that are forwarded to kubo use the
+    // proxy's credentials, unless the client sends credentials itself.
     expect((await runIpfs(proxy, ['pin', 'ls'], '', peer.folder)).stdout).toContain(cid)
     expect((await runIpfs(proxy, ['cat', cid], '', peer.folder)).stdout).toContain('private_key')
     expect((await runIpfs(proxy, ['refs', 'local'], '', peer.folder)).stderr).toContain('Access Denied')
     expect((await runIpfs(proxy, ['--api-auth', secret, 'refs', 'local'], '', peer.folder)).code).toBe(0)
-    // The log line is written only after the whole response has been sent.
+    // Polls the log, because the log line is written only after the whole response has been sent.
     await vi.waitFor(() => {
       expect(peer.log()).toContain('api-auth=hidden')
     })

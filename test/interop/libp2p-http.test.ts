@@ -1,6 +1,6 @@
 /**
- * Tests the HTTP APIs over libp2p across implementations: each ctl against the other's peer, with and without a private
- * network, and the pinswarm client against both Pinning Service APIs.
+ * Tests the HTTP APIs over libp2p. Runs the Go ctl against a pinswarm peer and the pinswarm ctl against a Go peer, with
+ * and without a private network. Also runs the pinswarm client against the Pinning Service API of both implementations.
  */
 import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
@@ -13,7 +13,7 @@ import { createPeerProcess, freePort, run } from '../processes.ts'
 import type { GoPeer, Kubo } from './programs.ts'
 import { createGoPeer, createKubo, goCtl, newSecret } from './programs.ts'
 
-/** Returns the environment for a libp2p API host and the address to reach it at. */
+/** Returns the environment variables that serve an API over libp2p, and the multiaddr of that API. */
 async function apiHost (
   section: 'RESTAPI' | 'PINSVCAPI'
 ): Promise<{ readonly env: NodeJS.ProcessEnv, readonly host: string }> {

@@ -17,7 +17,7 @@ import { createGoPeer, createKubo, goCtl, newSecret } from './programs.ts'
 export type Side = 'go' | 'ours'
 export const sides: readonly Side[] = ['go', 'ours']
 
-/** Polling options for state that four peers must converge on. */
+/** Polling options for waiting until the peers of a cluster agree. */
 export const wait = { timeout: 120_000, interval: 500 }
 
 export interface MemberSettings {
@@ -47,9 +47,15 @@ export interface Member {
   readonly stop: (signal?: NodeJS.Signals) => Promise<void>
   /** Sends a GET to the peer's REST API and returns the body. Throws on failure. */
   readonly get: (path: string) => Promise<string>
-  /** Runs the ctl of the peer's own implementation against it and returns stdout. Throws on failure. */
+  /**
+   * Runs ipfs-cluster-ctl against this peer, using the same implementation as the peer. Returns stdout, or throws on
+   * failure.
+   */
   readonly ctl: (...args: string[]) => Promise<string>
-  /** Runs the service program of the peer's own implementation on its folder and returns stdout. Throws on failure. */
+  /**
+   * Runs ipfs-cluster-service on this peer's folder, using the same implementation as the peer. Returns stdout, or
+   * throws on failure.
+   */
   readonly service: (...args: string[]) => Promise<string>
 }
 
@@ -75,7 +81,10 @@ const pause = async (): Promise<void> => {
   await new Promise((resolve) => setTimeout(resolve, wait.interval))
 }
 
-/** Shorter intervals than the defaults: a lost peer is detected in about ten seconds, and expired pins within two. */
+/**
+ * Shorter intervals than the defaults: a lost peer is detected in about ten seconds, and an expired pin within two
+ * seconds.
+ */
 const common: NodeJS.ProcessEnv = {
   CLUSTER_MONITORPINGINTERVAL: '3s',
   CLUSTER_PUBSUBMON_CHECKINTERVAL: '1s',
@@ -164,7 +173,7 @@ export async function pinnedAt (member: Pick<Member, 'get'>): Promise<string[]> 
   ).toSorted()
 }
 
-/** Returns the peer responsible for the CID, which is the closest one. */
+/** Returns the peer whose ID is closest to the CID. That peer is responsible for repinning and expiring the pin. */
 export function closestOf (cid: string, members: readonly Member[]): Member {
   const closest = members.find((one) =>
     closestAmong(peerIdFromString(one.id), members.flatMap(({ id }) => id === one.id ? [] : [peerIdFromString(id)]))(

@@ -95,7 +95,10 @@ export async function unpin (session: Session, cids: readonly string[]): Promise
   return true
 }
 
-/** Retries failed pins on all peers. Asks for confirmation if there are several CIDs, because this loads every peer. */
+/**
+ * Retries failed pins on all peers. Asks for confirmation if there are several CIDs, because recovery puts load on
+ * every peer.
+ */
 export async function recover (session: Session, cids: readonly string[]): Promise<void> {
   const many = cids.length > 1
   if (
@@ -107,7 +110,7 @@ export async function recover (session: Session, cids: readonly string[]): Promi
     })
   ) return
   const outcome = await forAll(cids, async (cid) => await session.client.recover(cid))
-  // Status changes on other peers emit no local events, so the cached statuses are invalidated.
+  // Invalidates the cached statuses, because status changes on other peers emit no local events.
   for (const cid of cids) pinListOf(session).feed.invalidate(cid)
   reportFailures('Could not recover', outcome)
   if (outcome.done.length > 0) {

@@ -47,7 +47,7 @@ export function App ({ link }: { readonly link: TakenLink }): JSX.Element {
   }, [])
   /** Closes the current session before starting another. */
   const replace = useCallback(async (next: Start) => {
-    // A session that fails to close cleanly still counts as closed.
+    // Ignores errors, because a session that fails to close cleanly is replaced anyway.
     if (state.kind === 'session') await state.session.close().catch(() => {})
     navigate('pins')
     go(next)

@@ -1,6 +1,6 @@
 /**
- * Tallies the statuses that peers report for one pin. Only copies on reachable servers count as durable, and tabs never
- * count against a pin's health.
+ * Counts the statuses that peers report for one pin; the result is called a tally. Only copies on reachable servers
+ * count as durable. A tab's failures never make a pin look unhealthy.
  */
 import type { PinInfoShort } from '../../src/pin/pin-info.ts'
 import type { TrackerStatus } from '../../src/pin/status.ts'
@@ -33,7 +33,7 @@ const kinds: Readonly<Partial<Record<TrackerStatus, keyof Tally>>> = {
   cluster_error: 'away'
 }
 
-/** Returns the tally category for a peer's status, or undefined if the status does not count. */
+/** Returns the `Tally` field that a peer's status increments, or undefined if the status is not counted. */
 export function kindOf (
   status: TrackerStatus,
   member: { readonly isTab: boolean, readonly isSilent: boolean }
@@ -49,7 +49,10 @@ type Known = Pick<Members, 'isTab' | 'isSilent' | 'fullCount' | 'silentCount'>
 export const wantedOf = (wanted: number, members: Pick<Known, 'fullCount'>): number =>
   wanted < 0 ? members.fullCount : wanted
 
-/** Tallies a pin's statuses. Unreachable servers are not queried, so they are inferred from the missing statuses. */
+/**
+ * Counts a pin's statuses by category. Unreachable servers are not queried, so their number is inferred from the
+ * missing statuses.
+ */
 export function tallyOf (
   statuses: Iterable<readonly [peer: string, info: Pick<PinInfoShort, 'status'>]>,
   wanted: number,
@@ -66,7 +69,7 @@ export function tallyOf (
   return { ...tally, away: tally.away + Math.max(0, Math.min(silent, wantedOf(wanted, members) - reported)) }
 }
 
-/** Returns the color and label that summarize a tally. */
+/** Returns the color and label that summarize a pin's status counts. */
 export function conditionOf ({ durable, tabs, busy, failed, away }: Tally): readonly [Tone, string] {
   if (failed > 0) return ['bad', failed === 1 ? 'error' : `${failed} errors`]
   if (busy > 0) return ['busy', 'in progress']

@@ -13,12 +13,12 @@ export interface FullDisk {
   readonly free: number
 }
 
-/** With fewer free bytes than this, a typical file no longer fits. */
+/** A server with fewer free bytes than this counts as full, because a typical file no longer fits. */
 const minFree = 100e6
 
 /**
- * Returns the servers that are full. `own` is the connected peer's storage state, which is more detailed than its
- * metric.
+ * Returns the servers that are full. `own` is the storage state of the peer that the dashboard is connected to. It is
+ * more detailed than that peer's free space metric.
  */
 export function fullDisks (
   metrics: readonly Metric[],
@@ -28,7 +28,8 @@ export function fullDisks (
   const free = new Map(
     metrics.filter(({ value }) => /^\d+$/.test(value)).map(({ peer, value }) => [peer.toString(), Number(value)])
   )
-  // The threshold is lowered for a small configured store, so that it does not count as full from the start.
+  // The free space threshold per peer. It is lowered if the connected peer has a small storage limit, so that an empty
+  // store does not count as full.
   const enough = new Map([...free].map(([id]) => [id, minFree]))
   if (own !== undefined) {
     const { repoSize, storageMax } = own.storage

@@ -18,7 +18,7 @@ export interface RunState {
   /** Number of CIDs that were already pinned and are left unchanged. */
   readonly before: number
   readonly failed: readonly FailedPin[]
-  /** `stopped` means stopped by the user or because of `reason`. A stopped run can be resumed. */
+  /** `stopped` means that the user stopped the run, or that the error in `reason` did. A stopped run can be resumed. */
   readonly kind: 'running' | 'ended' | 'stopped'
   readonly reason: string | undefined
   /** Time in ms since the run started or resumed. */
@@ -64,7 +64,10 @@ export class PinRun {
     this.#set(undefined)
   }
 
-  /** Processes the list from the start. CIDs that are already pinned cost only a lookup. */
+  /**
+   * Runs or resumes the bulk pin. It always starts at the top of the list, because a CID that is already pinned costs
+   * only a lookup.
+   */
   async resume (): Promise<void> {
     const { client } = this.#session
     const { signal } = this.#abort = new AbortController()

@@ -1,4 +1,7 @@
-/** Translates the operator-oriented errors of peers into messages for dashboard users, including a remedy. */
+/**
+ * Translates peer errors, which are written for operators, into messages that tell dashboard users the cause and the
+ * remedy.
+ */
 import { errorText } from '../../src/component.ts'
 import { plural } from './format.ts'
 
@@ -59,7 +62,7 @@ export function problemText (error: unknown): string {
   const text = errorText(error)
   if (code === 413) return 'the server before this peer takes no uploads of this size. Who runs it can raise the limit'
   if (isUnreachable(error) && code > 0) return away
-  // An HTML error page from a proxy.
+  // A body that starts with "<" is an HTML error page from a proxy.
   if (code > 0 && text.startsWith('<')) return `the server before this peer refused it (${code})`
   if (code > 0 || !(error instanceof Error) || error.name !== 'ApiError' || error.cause === undefined) {
     return meaningOf(text)

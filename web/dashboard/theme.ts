@@ -22,7 +22,7 @@ export function applyTheme (theme: Theme): void {
     if (theme === 'system') localStorage.removeItem(key)
     else localStorage.setItem(key, theme)
   } catch {
-    // The theme still applies if the browser blocks storage.
+    // Ignores the error. If the browser blocks storage, the theme is applied but not saved.
   }
 }
 

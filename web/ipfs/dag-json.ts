@@ -1,6 +1,6 @@
 /**
- * A minimal dag-json decoder for tabs, which only resolve paths. It handles links and plain JSON values. The full
- * library also handles bytes and big integers, but adds 4 kB gzipped.
+ * A minimal dag-json decoder that handles links and plain JSON values. This is enough for tabs, which decode dag-json
+ * only to resolve paths. The full library also handles bytes and big integers, but adds 4 kB gzipped.
  */
 import { CID } from 'multiformats/cid'
 

@@ -9,12 +9,15 @@ import { StorageFullError } from '../../src/ipfs/errors.ts'
 /** By default, replication stops once this many bytes are stored. */
 export const defaultCopyMax = 50_000_000n
 /**
- * The app counts as idle after `idleAfter` ms without a request. A block waits at most `maxWait` ms for that, because
- * some apps are never idle.
+ * The app counts as idle after `idleAfter` ms without a request. A block fetch waits at most `maxWait` ms for the app
+ * to become idle, because some apps are never idle.
  */
 const idleAfter = 250
 const maxWait = 1_000
-/** Average fetch rate in bytes per ms. It leaves the page time to decrypt, verify and store the blocks. */
+/**
+ * The target fetch rate in bytes per ms. It is low enough to leave the page time to decrypt, verify and store the
+ * blocks.
+ */
 const rate = 2_500
 const longestRest = 1_000
 
@@ -65,8 +68,8 @@ export class IdleReplication {
       if (stored >= this.#max) throw new StorageFullError(stored, this.#max)
       const grown = Number(stored - (this.#before ?? stored))
       this.#before = stored
-      // Skips the delay in a hidden page, which need not render smoothly and whose timers are throttled to a second or
-      // a minute.
+      // Skips the delay if the page is hidden. A hidden page does not need to render smoothly, and its timers fire only
+      // once a second or once a minute.
       const isVisible = typeof document === 'undefined' || document.visibilityState !== 'hidden'
       if (isVisible) await systemClock.sleep(Math.min(Math.max(0, grown) / rate, longestRest), { signal })
       for (

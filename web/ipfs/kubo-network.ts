@@ -1,6 +1,6 @@
 /**
- * A tab's access to IPFS outside the cluster protocols, limited to cluster peers' kubo nodes that a browser can dial.
- * No other node learns of the tab or is served by it.
+ * Connects a tab to the kubo nodes of cluster peers, if a browser can dial them. This is the tab's only access to IPFS
+ * outside the cluster protocols. The tab neither contacts nor serves any other IPFS node.
  */
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
@@ -18,7 +18,7 @@ export interface KuboNetworkOptions {
   /** The blocks that peers' kubo nodes may fetch from this tab. @default no blocks are served */
   readonly blocks?: LocalBlocks | undefined
   /**
-   * Whether the page was loaded over HTTPS and so cannot open unencrypted connections.
+   * Whether the page was loaded over HTTPS and therefore cannot open unencrypted connections.
    * @default detected from the page
    */
   readonly secure?: boolean | undefined
@@ -35,7 +35,7 @@ export function isBrowserDialable (
   { secure, webRtc }: { readonly secure: boolean, readonly webRtc: boolean }
 ): boolean {
   const names = address.getComponents().map(({ name }) => name)
-  // A /dnsaddr name would be looked up at public resolvers.
+  // Excludes /dnsaddr addresses too, because their names would be looked up at public resolvers.
   if (names.includes('p2p-circuit') || names.includes('dnsaddr')) return false
   if (names.includes('webrtc-direct')) return webRtc && names.includes('certhash')
   const encrypted = names.includes('wss') || (names.includes('ws') && names.includes('tls'))
@@ -43,8 +43,9 @@ export function isBrowserDialable (
 }
 
 /**
- * Creates the network. Its node starts only when no cluster peer has a block and there is an address to dial. Its
- * identity lasts for the lifetime of the page.
+ * Creates the network that exchanges blocks with kubo nodes. Its libp2p node starts lazily, when a block is not
+ * available from any cluster peer and a kubo address can be dialed. The node's identity lasts for the lifetime of the
+ * page.
  */
 export async function kuboNetwork (
   { sources, logger, blocks = { get: async () => undefined }, ...given }: KuboNetworkOptions

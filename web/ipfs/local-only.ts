@@ -22,7 +22,10 @@ export interface AddHereOptions extends AddCallOptions {
   readonly durable?: boolean | undefined
 }
 
-/** The interval between status requests, and the timeout after which the pin's existence is checked again, in ms. */
+/**
+ * `interval` is the time between status requests. `roundTimeout` is the time after which the peer checks again that the
+ * pin still exists. Both are in ms.
+ */
 const interval = 500
 const roundTimeout = 30_000
 
@@ -48,8 +51,8 @@ export class LocalOnlyContent {
     const release = this.#hold()
     let last: Added | undefined
     try {
-      // Yields each entry only when the next one arrives. The last entry is thus yielded after the pin is created, so a
-      // caller that stops reading there loses nothing.
+      // Holds each entry back until the next entry arrives. The last entry is therefore yielded only after the pin is
+      // created, so the caller can safely stop iterating at the last entry.
       for await (const added of this.#client.add(entries, options)) {
         if (last !== undefined) yield last
         last = added
@@ -61,7 +64,8 @@ export class LocalOnlyContent {
       }
       yield { ...last, durable: wanted !== undefined }
     } catch (error) {
-      // An add also fails if too few other peers stored the content, but the pin is still created.
+      // Yields the last entry before rethrowing. If the add failed because too few other peers stored the content, the
+      // pin was still created.
       if (last !== undefined) yield { ...last, durable: false }
       throw error
     } finally {
@@ -89,8 +93,9 @@ export class LocalOnlyContent {
   }
 
   /**
-   * Enables the confirmation prompt on page close until the returned function is called. The listener is then removed,
-   * because pages with a beforeunload listener are excluded from the back/forward cache.
+   * Enables the confirmation prompt on page close, and returns a function that disables it. The beforeunload listener
+   * is removed as soon as it is not needed, because pages with such a listener are excluded from the back/forward
+   * cache.
    */
   #hold (): () => void {
     if (!this.#prompts) return () => {}

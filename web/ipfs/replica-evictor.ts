@@ -1,6 +1,7 @@
 /**
- * Evicts replicas of other peers' pins when a tab's storage is full, provided that another peer has them. The databases
- * trigger eviction. They are opened before the peer exists, so nothing is evicted until `begin` is called.
+ * Frees space when a tab's storage is full by evicting replicas of other peers' pins. A replica is evicted only if
+ * another peer has the content. The databases trigger eviction, but they are opened before the peer exists, so nothing
+ * is evicted until `begin` is called.
  */
 import type { CID } from 'multiformats/cid'
 import { systemClock } from '../../src/component.ts'
@@ -31,7 +32,8 @@ export class ReplicaEvictor {
   async evictForBlock (isFirst: boolean): Promise<boolean> {
     if (this.#components?.connector.isAdding !== true) return false
     if (await this.evict()) return true
-    // For one second after a rejected write, the storage counts as full without checking the browser's estimate.
+    // Waits one second before the only retry. For that long after a rejected write, the storage is treated as full
+    // without checking the browser's estimate.
     if (isFirst) await systemClock.sleep(1000)
     return isFirst
   }
@@ -54,7 +56,8 @@ export class ReplicaEvictor {
       if (++count === batchSize) break
     }
     const removed = await evictUnpinned(connector, {}).catch((error: unknown) => {
-      // The storage stays full. The connector has logged the unreadable pin, and its status shows the error.
+      // Frees nothing if a pin is unreadable. The connector has already logged that pin, and the pin's status shows the
+      // error.
       if (error instanceof UnreadablePinError) return 0
       throw error
     })

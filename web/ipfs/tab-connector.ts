@@ -11,7 +11,10 @@ import type { Store } from '../../src/store/store.ts'
 
 /** Key prefix for pins whose content was added in this browser. */
 const ownPrefix = 'web/own/'
-/** Number of recently added block keys to remember. A root block is added last and is pinned soon afterwards. */
+/**
+ * Number of recently added block keys to remember, so that `pin` can recognize locally added content. This suffices
+ * because a root block is added last and is pinned soon afterwards.
+ */
 const maxRecent = 10_000
 
 export class TabConnector extends HeliaConnector {

@@ -6,7 +6,7 @@ import { every, systemClock } from '../../src/component.ts'
 import type { Store } from '../../src/store/store.ts'
 import type { Libp2pTransport } from '../../src/transport/libp2p/libp2p.ts'
 
-/** This key lies outside the consensus namespace. */
+/** The datastore key of the saved addresses. It lies outside the key namespace of the consensus component. */
 const key = 'web/known-addresses'
 const interval = 15_000
 const maxAddresses = 200
@@ -40,7 +40,7 @@ export function keepAddresses (
     written = text
   }
   return {
-    // Errors are ignored because the next round retries the write.
+    // Ignores write errors, because the write is retried at the next interval.
     start: async () => {
       running = every(systemClock, interval, write, { signal: abort.signal, onError: () => {} })
     },

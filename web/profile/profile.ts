@@ -26,7 +26,7 @@ export interface Profile {
   readonly store: string
   /** Prefix of this cluster's databases, so that two clusters never share a pinset. */
   readonly databases: string
-  /** The peer name set by the app at this or an earlier start. */
+  /** The peer name that the app set, either on this start or on an earlier start. */
   readonly name: string | undefined
 }
 
@@ -88,7 +88,7 @@ export const linkToKeep = (link: JoinLink, { keepSecret }: Pick<WebPeerOptions, 
   encoder.encode(encodeJoinFragment(keepSecret === false ? { ...link, secret: undefined } : link))
 
 /**
- * Writes the entries that have changed. Quota errors are ignored unless `isNeeded` is set, so that a browser with full
+ * Writes the entries that have changed. Quota errors are thrown only if `isNeeded` is set, so that a browser with full
  * storage can still open its existing data.
  */
 export async function keep (
@@ -137,7 +137,7 @@ export async function deleteCluster ({ store, databases, link }: Profile): Promi
     const gone = known.length === 0
       ? Object.values(keys)
       : joined?.clusterName === link.clusterName
-          // Without `keepSecret`, the stored link can be matched only by cluster name.
+          // A link that was stored without its secret (`keepSecret: false`) is matched by cluster name only.
           && (joined.secret ?? link.secret).toLowerCase() === link.secret.toLowerCase()
       ? [keys.joined]
       : []
@@ -157,8 +157,8 @@ export function givenLink (join: WebPeerOptions['join']): JoinLink | undefined {
 }
 
 /**
- * Returns the link to join, including its secret. `before`, the previously joined link, is the default and supplies the
- * secret for a cluster with the same name.
+ * Returns the link to join, including its secret. `before` is the previously joined link. It is used if `join` is not
+ * set, and it supplies a missing secret if its cluster has the same name.
  */
 export function withSecret ({ join, secret }: ProfileOptions, before: JoinLink | undefined): FullLink {
   const link = join ?? before

@@ -1,7 +1,7 @@
 /**
- * Selects the profile for a page that specifies no store. Each cluster has its own profile, and a page uses that of the
- * cluster last joined from its URL path, so two apps on one origin do not share a membership. Clusters joined with
- * version 0.1.0 stay in that version's single profile.
+ * Selects the profile (the stored identity and join link) for a page that does not set the `store` option. Each cluster
+ * has its own profile. A page uses the profile of the cluster that was last joined from its URL path, so two apps on
+ * one origin do not share a membership. Clusters joined with version 0.1.0 stay in that version's single profile.
  */
 import type { JoinLink } from '../../src/join/join-link.ts'
 import { InvalidJoinLinkError, noTabsInRaft } from '../../src/join/join-link.ts'
@@ -25,7 +25,7 @@ import {
 } from './profile.ts'
 
 /**
- * The store name used by version 0.1.0. Its profile also indexes the joined clusters by database prefix, and records
+ * The store name used by version 0.1.0. This store also holds two indexes: the joined clusters by database prefix, and
  * the cluster last joined from each directory of the site.
  */
 export const firstStore = 'pinswarm'
@@ -36,7 +36,7 @@ const encoder = new TextEncoder()
 const decoder = new TextDecoder()
 
 interface Known {
-  /** The link last joined from this page's path, or else by version 0.1.0. */
+  /** The link last joined from this page's path. Falls back to the link that version 0.1.0 last joined. */
   readonly before: JoinLink | undefined
   /** The joined clusters, keyed by database prefix. */
   readonly clusters: ReadonlyMap<string, JoinLink>

@@ -13,10 +13,11 @@ export interface BudgetOptions {
 
 /** A tenth of the quota, up to this many bytes, is left free for the pinset and other non-content data. */
 const maxReserve = 64 * 1024 * 1024
-/** The quota to assume if the browser reports none. */
+/** The quota in bytes to assume if the browser reports no quota. */
 const unknownQuota = 2 * 1024 ** 3
 /**
- * The estimate is refreshed after `refreshAfter` bytes are written, or every `refreshInterval` ms if space is short.
+ * The quota estimate is refreshed after `refreshAfter` bytes are written. When space is low, it is refreshed at most
+ * every `refreshInterval` ms.
  */
 const refreshAfter = 64 * 1024 * 1024
 const refreshInterval = 1000
@@ -54,15 +55,15 @@ export class StorageBudget {
   }
 
   /**
-   * Refreshes the estimate if much has been written since the last one, or if it leaves too little space for `adding`
-   * bytes.
+   * Prepares for a write of `adding` bytes. Refreshes the quota estimate if many bytes were written since the last
+   * refresh, or if the write would not fit under the current estimate.
    */
   async prepare (used: number, adding: number): Promise<void> {
     const short = used + adding > this.limit(used) && timeSince(this.#options, this.#refreshedAt) >= refreshInterval
     if (short || this.#written >= refreshAfter) await this.refresh()
   }
 
-  /** Records bytes written, or deleted if negative. */
+  /** Records a change in the number of stored bytes. `bytes` is negative for a deletion. */
   wrote (bytes: number): void {
     this.#written += Math.abs(bytes)
     // Deleted bytes count as free only once the browser's estimate reflects them.

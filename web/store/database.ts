@@ -15,8 +15,9 @@ export interface Migration {
   /** Runs atomically in the version change transaction, after missing object stores have been created. */
   readonly change?: (transaction: IDBTransaction) => void
   /**
-   * Migrates data too large for one transaction, after the version change. Each call runs in its own transaction and
-   * starts at the key that the previous call returned, or at '' for the first call. Returns undefined when done.
+   * Migrates one batch of data that is too large for a single transaction. It is called repeatedly after the version
+   * change, each time in a new transaction. `from` is the key that the previous call returned, or '' on the first call.
+   * Returns undefined when done.
    */
   readonly piece?: (transaction: IDBTransaction, from: string) => Promise<string | undefined>
 }
@@ -26,7 +27,7 @@ export interface DatabaseOptions {
   readonly onClosed?: ((error: StoreError) => void) | undefined
   /** How long to wait, in ms, for a database that another tab is changing. @default 10_000 */
   readonly openTimeout?: number | undefined
-  /** Whether to fence off the previous leader tab, which may still be writing. @default false */
+  /** Whether to block further writes by the previous leader tab, which may still be running. @default false */
   readonly takeOver?: boolean | undefined
   /**
    * The migrations from version 1 to the current version, one step per version.
@@ -45,11 +46,11 @@ export class TurnLostError extends StoreError {
 }
 
 /**
- * Key of a fencing counter in the last object store. A tab increments it when it takes over, and every write checks
- * that it has not changed since the database was opened.
+ * The key of a fencing counter, stored in the last object store. A tab increments the counter when it takes over as
+ * leader. Every write checks that the counter has not changed since the database was opened.
  */
 const turnKey = 'web/turn'
-/** Key, in the last object store, of the position at which an unfinished migration resumes. */
+/** The key that stores where an unfinished migration resumes. It is in the last object store. */
 const pieceKey = 'web/piece'
 
 export class Database {
@@ -100,8 +101,9 @@ export class Database {
   }
 
   /**
-   * Calls `write` within the transaction unless another tab has taken over. `write` must make all its requests
-   * synchronously. Earlier requests of the transaction have succeeded by then. Use `committed` to get the outcome.
+   * Calls `write` within the transaction, unless another tab has taken over as leader. `write` must make all its
+   * requests synchronously. When it is called, the earlier requests of the transaction have succeeded. Use `committed`
+   * to get the outcome.
    */
   ifLeader (transaction: IDBTransaction, write: () => void): void {
     const turn = transaction.objectStore(this.#turnStore).get(turnKey)
@@ -129,7 +131,7 @@ export class Database {
     }
   }
 
-  /** Throws if the database is closed or lost. */
+  /** Throws if the database has been closed, deleted, or taken over by another tab. */
   check (): void {
     if (this.#gone !== undefined) throw this.#gone
     if (this.#database === undefined) throw new StoreError('closed', 'the store is closed')
@@ -224,7 +226,10 @@ export class Database {
     }
   }
 
-  /** Migrates one piece and returns false if none was left. Each piece runs only once, even with concurrent tabs. */
+  /**
+   * Runs the next batch of an incremental migration. Returns false if no batch was left. Each batch runs only once,
+   * even if several tabs migrate concurrently.
+   */
   async #rewrite (piece: NonNullable<Migration['piece']>): Promise<boolean> {
     const transaction = this.transaction([...this.#database?.objectStoreNames ?? []], 'readwrite')
     const notes = transaction.objectStore(this.#turnStore)
@@ -235,7 +240,7 @@ export class Database {
       if (next === undefined) notes.delete(pieceKey)
       else notes.put(next, pieceKey)
     } catch (error) {
-      // Aborts so that a partly migrated piece is not committed.
+      // Aborts the transaction so that a partly migrated batch is not committed.
       if (transaction.error === null) transaction.abort()
       throw error
     }
@@ -275,7 +280,7 @@ function openError (name: string, error: unknown): StoreError {
   return new StoreError(reason, `the database ${name} ${what}: ${errorText(error)}`, { cause: error })
 }
 
-/** Deletes a database; waits until every tab has closed it. One that is not there is no error. */
+/** Deletes a database once every tab has closed it. Does nothing if the database does not exist. */
 export async function deleteDatabase (name: string): Promise<void> {
   await deleteDB(name)
 }

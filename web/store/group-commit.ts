@@ -1,6 +1,6 @@
 /**
- * Group commit: items that arrive while a transaction runs share the next one, because the overhead of a transaction
- * outweighs the cost of its content.
+ * Groups the items that arrive while a transaction runs into the next transaction, because the fixed cost of a
+ * transaction is higher than the cost of its items.
  */
 
 interface Waiting<Item, Result> {

@@ -1,7 +1,7 @@
 /**
- * Block storage in IndexedDB. Concurrent writes share transactions, as do concurrent reads. The byte count is updated
- * in the same transaction as the blocks. `put` reads the bytes back and compares them before it resolves. Keys have the
- * form `<blockKey>.<bytes>`, so sizes are known without reading the blocks.
+ * Stores blocks in IndexedDB. Concurrent writes are grouped into one transaction, and so are concurrent reads. The
+ * count of stored bytes is updated in the same transaction as the blocks. `put` verifies each block by reading it back
+ * before it resolves. Keys have the form `<blockKey>.<size in bytes>`, so sizes are known without reading the blocks.
  */
 import { base32 } from 'multiformats/bases/base32'
 import { equals } from 'multiformats/bytes'
@@ -32,8 +32,8 @@ export interface IdbBlocksOptions extends Omit<DatabaseOptions, 'makeRoom'> {
   /** Returns the browser's quota estimate. @default navigator.storage */
   readonly room?: (() => Promise<QuotaEstimate | undefined>) | undefined
   /**
-   * Frees space when a block does not fit. `isFirst` is true on the block's first attempt. Returns true to retry the
-   * write.
+   * Frees space when a block does not fit, and returns true if the write should be retried. `isFirst` is true after the
+   * first failed attempt to write that block.
    * @default the write fails
    */
   readonly makeRoom?: ((isFirst: boolean) => Promise<boolean>) | undefined
@@ -79,7 +79,7 @@ const countStore = 'counts'
 const usedKey = 'bytes'
 /** Migration steps, one per version after the first. Append a step for each format change. */
 const steps: readonly Migration[] = []
-/** Limits on the bytes per write, blocks per read and keys per listing. */
+/** The maximum bytes per write transaction, blocks per read transaction, and keys per page of a listing. */
 const writeLimit = 16 * 1024 * 1024
 const readLimit = 64
 const listLimit = 1000
@@ -251,7 +251,8 @@ class IdbBlocks implements IdbBlockStorage {
     const broken = await this.#broken(changes)
     const outcomes = await this.#write(changes, broken).catch(async (error: unknown) => {
       if (adding > 0 || !(error instanceof StorageFullError)) throw error
-      // When storage is full, the browser rejects transactions that write but accepts those that only delete.
+      // Retries with deletions only. When storage is full, the browser rejects transactions that write but accepts
+      // transactions that only delete.
       return await this.#write(changes, broken, true)
     })
     const lost = await this.#lost(changes, outcomes)
@@ -264,7 +265,7 @@ class IdbBlocks implements IdbBlockStorage {
     return outcomes
   }
 
-  /** Returns the keys of the `check` changes whose blocks are actually corrupt. */
+  /** Verifies the blocks named by `check` changes and returns the keys of the corrupt blocks. */
   async #broken (changes: readonly Change[]): Promise<ReadonlySet<string>> {
     const checks = changes.filter((change) => change.type === 'check')
     if (checks.length === 0) return new Set()
@@ -277,8 +278,8 @@ class IdbBlocks implements IdbBlockStorage {
   }
 
   /**
-   * Applies the changes in one transaction, first deleting the blocks in `broken`. With `uncounted`, deletes the stored
-   * byte count too; the next change or startup restores it.
+   * Deletes the blocks in `broken` and applies the changes, all in one transaction. If `uncounted` is true, deletes the
+   * stored byte count instead of updating it. The next change or the next startup restores the count.
    */
   async #write (
     changes: readonly Change[],

@@ -24,9 +24,9 @@ interface Batch {
 }
 
 /**
- * Opens or creates the store. A batch resolves once the browser process has received it (durability `relaxed`), after
- * which it survives a reload, close or crash of the tab. Only `sync` batches wait for the disk (`strict`). Database
- * failures are thrown as StoreError.
+ * Opens or creates the store. By default, a batch resolves once the browser process has received it (IndexedDB
+ * durability `relaxed`), and from then on it survives a reload, close or crash of the tab. A batch with the `sync`
+ * option also waits for the disk (durability `strict`). Database failures are thrown as StoreError.
  */
 export async function openIdbStore (name: string, options: DatabaseOptions = {}): Promise<Store> {
   return new IdbStore(await Database.open(name, [objectStore], { steps, ...options }))
@@ -120,7 +120,7 @@ class IdbStore implements Store {
           this.#request(transaction, last)
         } catch (error) {
           failure = error
-          // Without an abort, the requests made before the error would still be committed.
+          // Aborts the transaction so that the requests made before the error are not committed.
           transaction.abort()
         }
       })

@@ -1,6 +1,8 @@
 /** Queries the origin's storage quota and whether the browser may evict its data. */
 
-/** The browser's storage estimate in bytes. Usage includes data that its databases have not compacted yet. */
+/**
+ * The browser's storage estimate in bytes. `usage` includes data that the browser's databases have not compacted yet.
+ */
 export interface QuotaEstimate {
   readonly usage: number
   readonly quota: number

@@ -1,19 +1,22 @@
 /**
- * Reserves space for the pinset by writing filler bytes. Browsers report more space than they grant, so content could
- * use all of it, and only space already written is guaranteed. Content is stored only while the reserve exists. The
- * reserve is deleted when the pinset needs the space.
+ * Reserves storage space for the pinset by writing filler bytes, called the reserve. Browsers report more free space
+ * than they grant, so content could fill the storage, and only space that is already written is guaranteed. Content is
+ * stored only while the reserve exists. The reserve is deleted when the pinset needs the space.
  */
 import { systemClock, timeSince } from '../../src/component.ts'
 import type { Database } from './database.ts'
 import { committed } from './transaction.ts'
 
 const key = 'reserve'
-/** Size of the reserve in bytes. It shrinks if the browser grants less than this from the start. */
+/** Maximum and minimum size of the reserve in bytes. The reserve shrinks if it does not fit even in empty storage. */
 const maxBytes = 4 * 1024 * 1024
 const minBytes = 65_536
 /** Maximum bytes per `crypto.getRandomValues` call. */
 const randomLimit = 65_536
-/** Browsers notice freed space within `seenWithin` ms. Until then, a failed write is retried every `interval` ms. */
+/**
+ * A browser may take up to `seenWithin` ms to notice freed space. During that time, a failed write is retried every
+ * `interval` ms.
+ */
 const seenWithin = 40_000
 const interval = 1000
 
@@ -53,8 +56,8 @@ export class Reserve {
   }
 
   /**
-   * Writes the reserve in the transaction that writes content. Its size is capped at a fraction of `quota` (in bytes).
-   * The filler is random, because compressible bytes would reserve no space.
+   * Writes the reserve as part of a transaction that writes content. The size is capped at a twentieth of `quota` (in
+   * bytes). The filler is random, because compressible bytes would reserve no space.
    */
   put (transaction: IDBTransaction, quota: number): void {
     const bytes = new Uint8Array(Math.min(this.#size, Math.floor(quota / 20)))
@@ -71,7 +74,8 @@ export class Reserve {
 
   /** Deletes the reserve. Returns true if space may now be available. */
   async free (database: Database): Promise<boolean> {
-    // The removal completes after any running content write, whose bytes may be the reason that storage is full.
+    // Awaiting the removal also waits for any content write in progress, whose bytes may be the reason that storage is
+    // full.
     await this.#remove(database, key)
     if (!this.exists) return timeSince(Date, this.#refusedAt) < interval || await this.#freed.waitForRetry()
     this.exists = false
@@ -80,9 +84,9 @@ export class Reserve {
   }
 
   /**
-   * Called after the browser rejects a content write. Chromium counts the bytes of such a write while it runs,
-   * sometimes until the next commit, and rejects all other writes meanwhile. A deletion always commits, even for a
-   * missing key.
+   * Commits a no-op deletion after the browser has rejected a content write. Chromium counts the bytes of a rejected
+   * write against the quota, sometimes until the next commit, and meanwhile rejects all other writes. A deletion always
+   * commits, even if the key does not exist.
    */
   async refused (database: Database): Promise<void> {
     this.#refusedAt = Date.now()

@@ -1,9 +1,9 @@
 /** Turns the events of IndexedDB transactions into promises. */
 
 /**
- * Resolves when the transaction commits with the requested durability, or rejects with the abort reason. Do not use it
- * to wait for reads: Chromium completes an explicitly committed transaction before delivering values over 64 KiB, which
- * it stores in files.
+ * Resolves when the transaction commits with the requested durability, or rejects with the abort reason. Do not use
+ * this function to wait for reads. Chromium stores values over 64 KiB in files, and completes an explicitly committed
+ * transaction before it delivers those values.
  */
 export async function committed (transaction: IDBTransaction): Promise<void> {
   const { promise, resolve, reject } = Promise.withResolvers<void>()
@@ -16,7 +16,10 @@ export async function committed (transaction: IDBTransaction): Promise<void> {
   await promise
 }
 
-/** Returns the results of requests that were made in this order on one transaction. */
+/**
+ * Waits for requests of one transaction and returns their results. `requests` must be in the order in which they were
+ * made.
+ */
 export async function results<R extends IDBRequest> (
   transaction: IDBTransaction,
   requests: readonly R[]
@@ -53,7 +56,7 @@ export async function settled<R extends IDBRequest> (
       resolve(request.result)
     }
     request.onerror = (event) => {
-      // An unhandled error would abort the transaction and fail the other requests.
+      // Marks the error as handled, because an unhandled error would abort the transaction and fail the other requests.
       event.preventDefault()
       event.stopPropagation()
       resolve(unreadable)

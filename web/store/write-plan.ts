@@ -3,13 +3,16 @@ import type { CID } from 'multiformats/cid'
 import { StorageFullError } from '../../src/ipfs/errors.ts'
 import { tight } from './transaction.ts'
 
-/** A change to one block. `check` removes the block if it is corrupt. */
+/** A change to one block. A change of type `check` verifies the block and removes it if it is corrupt. */
 export type Change =
   | { readonly type: 'put', readonly key: string, readonly bytes: Uint8Array }
   | { readonly type: 'delete', readonly key: string }
   | { readonly type: 'check', readonly key: string, readonly cid: CID }
 
-/** The result of a change: true if it modified the store, or an error if there was no free space. */
+/**
+ * The result of a change: a boolean that is true if the change modified the store, or StorageFullError if the block did
+ * not fit.
+ */
 export type Outcome = boolean | StorageFullError
 
 /** Returns a block's size in bytes, parsed from its stored key. */
@@ -33,7 +36,7 @@ export class WritePlan {
     return this.#used
   }
 
-  /** Removes the blocks in `broken`, then applies the changes in order. */
+  /** Removes the corrupt blocks whose keys are in `broken`, then applies the changes in order. */
   apply (changes: readonly Change[], broken: ReadonlySet<string>): readonly Outcome[] {
     for (const key of broken) this.#remove(key)
     return changes.map((change) => {

@@ -19,8 +19,8 @@ export interface TabClient {
   /** Fails all pending requests. */
   readonly fail: (error: Error) => void
   /**
-   * Called when no other tab is the leader any more. Requests that can be retried go to `next` and the rest fail.
-   * Without `next`, all pending requests fail.
+   * Closes the client once no other tab is the leader. Pending requests that can be retried are sent to `next`, and all
+   * other pending requests fail. If `next` is omitted, every pending request fails.
    */
   readonly close: (next?: Transport) => void
 }
@@ -40,7 +40,7 @@ const noLeader: Transport = async () => {
 export function tabClient (channel: TabChannel, { cluster, locks }: TabClientOptions): TabClient {
   const tab = crypto.randomUUID()
   const present = holdPresence(tab, locks)
-  // Each request awaits this promise and reports its error.
+  // Avoids an unhandled rejection. Each request awaits `present` and reports the error itself.
   present.catch(() => {})
   const calls = new Map<string, Call>()
   /** Number of requests that are being prepared and are not yet in `calls`. */
@@ -139,7 +139,7 @@ class Call {
       this.#cancel(reason as Error)
     })
     void this.#trailers.promise.finally(leave).catch(() => {})
-    // The request is sent when the leader replies to `who`.
+    // Asks which tab is the leader. The request itself is sent when the leader replies.
     channel.send({ kind: 'who' })
     return await this.#head.promise
   }
@@ -172,7 +172,7 @@ class Call {
         header: (name) => reply.headers.find(([known]) => known === name.toLowerCase())?.[1] ?? null
       })
     } else if (reply.kind === 'data') {
-      // A real leader waits while the window is full, so more data is a protocol violation.
+      // Cancels the request if the leader exceeds the flow-control window, which a correct leader never does.
       if (this.#chunks.length >= window) this.#cancel(new Error('another tab sent more than was asked for'))
       else this.#chunks.push(reply.bytes)
       this.#wake()
@@ -200,7 +200,7 @@ class Call {
   #send (): void {
     const { id, tab, channel, body, request: { method, url, headers } } = this.#components
     const message = { kind: 'request', id, from: tab, to: this.#leader, method, url, headers, body } as const
-    // The leader would drop an invalid message and never respond.
+    // Validates the message before sending it, because the leader would drop an invalid message and never respond.
     if (decodeTabMessage(message) === undefined) {
       this.fail(new Error('this call is too long to be passed on to another tab'))
     } else channel.send(message)

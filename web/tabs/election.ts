@@ -1,10 +1,10 @@
 /**
- * Elects the leader tab, which runs the peer, by means of a Web Lock. When the leader goes away for any reason, the
- * browser grants the lock to another tab. An unresponsive leader can have its lock stolen, because phones freeze hidden
- * pages.
+ * Uses a Web Lock to elect the leader tab, which runs the peer. When the leader goes away for any reason, the browser
+ * grants the lock to another tab. Another tab may also steal the lock from an unresponsive leader, because phones
+ * freeze hidden pages.
  *
- * Version 0.1.0 pages use a single legacy lock and write without checking that they are still the leader. The leader
- * therefore also holds the legacy lock in shared mode, which admits newer tabs but excludes 0.1.0 pages.
+ * Pages that run pinswarm 0.1.0 use a single legacy lock and write without checking that they are still the leader. The
+ * leader therefore also holds the legacy lock in shared mode, which blocks 0.1.0 pages but not newer tabs.
  */
 import { TurnLostError } from '../store/database.ts'
 import type { HeldLock, Locks } from './locks.ts'
@@ -22,7 +22,7 @@ export interface ElectionLocks {
 export interface Turn extends HeldLock {
   /** True if the previous leader may not yet know that it has lost the lock. */
   readonly isContested: boolean
-  /** Throws if leadership was lost before this call, even if the tab was frozen at the time. */
+  /** Throws if this tab has lost leadership, even if the loss happened while the tab was frozen. */
   readonly confirm: () => Promise<void>
 }
 
@@ -49,7 +49,7 @@ export class Election {
     return turn
   }
 
-  /** Steals the leader lock for the pending `next` call, and resolves once this tab is the leader. */
+  /** Steals the leader lock, which resolves the pending `next` call. Resolves once this tab is the leader. */
   async takeOver (): Promise<void> {
     this.#queue.abort(new Error('the tab that runs the peer sleeps'))
     await this.#pending
@@ -95,7 +95,8 @@ export class Election {
       await turn.release()
       return undefined
     }
-    // The previous leader keeps its share of the legacy lock until its peer has stopped.
+    // Checks whether the previous leader's peer is still running. That tab holds the legacy lock in shared mode until
+    // its peer has stopped.
     const { held = [] } = await this.#locks.query()
     let isLost = false
     void turn.lost.then(() => {
@@ -105,7 +106,8 @@ export class Election {
       isContested: held.filter(({ name }) => name === this.#names.older).length > 1,
       lost: turn.lost,
       confirm: async () => {
-        // The lock manager responds in order, so any earlier loss of the lock is known once this query resolves.
+        // Waits for a query to the lock manager. The manager responds in order, so `isLost` is up to date once the
+        // query resolves.
         await this.#locks.query()
         if (isLost) throw new TurnLostError()
       },

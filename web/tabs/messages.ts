@@ -4,7 +4,9 @@
  */
 import type { HeaderList } from '../../src/api/http/response.ts'
 
-/** Maximum bytes per chunk, and maximum number of unacknowledged chunks in flight. */
+/**
+ * `maxChunk` is the maximum size of a response chunk in bytes. `window` is the maximum number of unacknowledged chunks.
+ */
 export const maxChunk = 256 * 1024
 export const window = 32
 
@@ -12,14 +14,19 @@ export type TabMessage =
   /** The leader announces itself and its cluster when it starts, and in response to `who`. */
   | { readonly kind: 'leader', readonly leader: string, readonly cluster: string }
   | { readonly kind: 'who' }
-  /** The sender's peer is starting or stopping, so a leader will respond soon. */
+  /**
+   * Answers a `who` message while the sender's peer is starting or stopping. It means that a leader will respond soon.
+   */
   | { readonly kind: 'soon', readonly cluster: string }
   /**
-   * This browser is leaving the cluster, and all of its tabs in that cluster stop their peer. Version 0.1.0 sends no
-   * `cluster` and leaves all clusters.
+   * Announces that this browser is leaving `cluster`, so every tab in that cluster stops its peer. Version 0.1.0 omits
+   * `cluster`, which means leaving all clusters.
    */
   | { readonly kind: 'left', readonly cluster?: string | undefined }
-  /** `from` is the requesting tab (see `presence.ts`). `to` is the leader, and is omitted by version 0.1.0. */
+  /**
+   * An API request. `from` is the ID of the requesting tab (see `presence.ts`). `to` is the ID of the leader; version
+   * 0.1.0 omits it.
+   */
   | {
     readonly kind: 'request',
     readonly id: string,
@@ -30,9 +37,9 @@ export type TabMessage =
     readonly headers: Readonly<Record<string, string>>,
     readonly body?: string | Blob | undefined
   }
-  /** The client has gone away or stopped reading. */
+  /** Cancels a request because the client has gone away or stopped reading. */
   | { readonly kind: 'abort', readonly id: string }
-  /** Acknowledges that this many chunks of the response were read. */
+  /** Acknowledges that the client has read `chunks` more chunks of the response. */
   | { readonly kind: 'read', readonly id: string, readonly chunks: number }
   | {
     readonly kind: 'head',

@@ -1,6 +1,6 @@
 /**
- * Each tab that sends requests holds its own lock for its lifetime, so the leader can detect when the tab goes away for
- * any reason.
+ * Lets the leader detect when another tab goes away for any reason. Each tab that sends requests holds its own Web Lock
+ * for as long as it exists.
  */
 import { hold } from './locks.ts'
 

@@ -14,16 +14,20 @@ interface Resumer {
   readonly take: (chunk: Uint8Array) => Uint8Array | undefined
   /** Returns the buffered remainder at the end of the stream. */
   readonly end?: () => Uint8Array | undefined
-  /** Returns the request for the rest of the response. If omitted, the original request is repeated. */
+  /**
+   * Returns the request that fetches the remainder of the response. This method is optional: by default, the original
+   * request is repeated.
+   */
   readonly ask?: (request: ClientRequest) => ClientRequest
-  /** Called when a resumed response starts. Returns bytes to emit before it. */
+  /** Called when a resumed response starts. Returns any bytes to emit before the body of that response. */
   readonly begin: (response: ClientResponse) => Uint8Array | undefined
   /** True if the stream ends only when the peer stops. */
   readonly isEndless?: boolean
 }
 
 /**
- * Resumes a download. Content is immutable, so it requests the remaining range, or skips the bytes already received.
+ * Returns a Resumer for downloads. Because content is immutable, it can request the remaining byte range, or skip the
+ * bytes already received if the server ignores the range.
  */
 function content (): Resumer {
   let read = 0
@@ -50,7 +54,7 @@ function content (): Resumer {
 
 const encoder = new TextEncoder()
 
-/** Forwards only complete records, each terminated by `mark`. */
+/** Returns a Resumer that forwards only complete records, each terminated by `mark`. */
 function records (
   mark: string,
   begin: () => Uint8Array | undefined,
@@ -79,11 +83,16 @@ function records (
   }
 }
 
-/** Resumes an event stream with `events:dropped`, because events may have been missed during the handover. */
+/**
+ * Returns a Resumer for event streams. It emits `events:dropped` first, because events may have been missed while the
+ * leader changed.
+ */
 const events = (): Resumer =>
   records('\n\n', () => encodeSentEvent({ type: 'events:dropped', data: '0' }), () => true, true)
 
-/** Resumes an upload by adding the same files again and omitting the result lines that were already reported. */
+/**
+ * Returns a Resumer for uploads. It adds the same files again and omits the result lines that were already reported.
+ */
 function added (): Resumer {
   const reported = new Set<string>()
   let before: ReadonlySet<string> = new Set()
@@ -105,7 +114,10 @@ function resumerFor ({ method, url }: ClientRequest): Resumer | undefined {
 
 export interface ResumableOptions {
   readonly send: Transport
-  /** Returns true if this tab runs the peer. Streamed request bodies are then not buffered and cannot be resent. */
+  /**
+   * Returns true if this tab runs the peer. In that case, streamed request bodies are not buffered and cannot be
+   * resent.
+   */
   readonly isHere: () => boolean
   /** Returns true if the session has ended, so no new leader will follow. */
   readonly isOver: () => boolean

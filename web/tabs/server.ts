@@ -19,7 +19,7 @@ export interface Leadership {
   readonly leader: string
   readonly cluster: string
   /**
-   * Rejects if another tab took over while this one was frozen. Returns undefined if no check is needed.
+   * Rejects if another tab became the leader while this tab was frozen. Returns undefined if no check is needed.
    * @default leadership is never checked
    */
   readonly confirm?: (() => Promise<void> | undefined) | undefined
@@ -27,21 +27,23 @@ export interface Leadership {
   readonly locks?: Pick<LockManager, 'request'> | undefined
 }
 
-/** Announces this tab as the leader and serves the others until the returned function is called. */
+/** Announces this tab as the leader and serves requests from the other tabs until the returned function is called. */
 export function serveTabs (channel: TabChannel, api: Api, { leader, cluster, confirm, locks }: Leadership): () => void {
   const running = new Map<string, Responder>()
-  /** The tabs that are being watched for closing. */
+  /** IDs of the client tabs that are being watched, so that their requests can be aborted when they close. */
   const watched = new Set<string>()
   const stop = new AbortController()
   const watch = async (tab: string): Promise<void> => {
     if (watched.has(tab)) return
     watched.add(tab)
-    // Rejects only when this tab stops serving.
+    // Ignores the rejection, which happens only when this tab stops serving.
     await untilGone(tab, stop.signal, locks).catch(() => {})
     watched.delete(tab)
     for (const responder of running.values()) if (responder.tab === tab) responder.abort()
   }
-  /** True if another tab leads a different cluster. Requests that name no leader are then ignored. */
+  /**
+   * True if another tab is the leader of a different cluster. In that case, requests without a `to` field are ignored.
+   */
   let hasOtherLeader = false
   const take = (request: TabRequest): void => {
     if (running.has(request.id) || (request.to === undefined ? hasOtherLeader : request.to !== leader)) return
@@ -68,8 +70,8 @@ export function serveTabs (channel: TabChannel, api: Api, { leader, cluster, con
   }
   let confirming: Promise<void> | undefined
   const stopListening = channel.listen((message) => {
-    // Confirms leadership first, because a tab that took over also received the messages sent while this tab was
-    // frozen.
+    // Confirms that this tab is still the leader before handling the message. If another tab took over while this tab
+    // was frozen, the new leader has already received the same messages.
     confirming ??= confirm?.()?.finally(() => {
       confirming = undefined
     })
@@ -136,7 +138,7 @@ class Responder {
         for (let from = 0; from < bytes.length; from += maxChunk) {
           await this.#takeCredit()
           signal.throwIfAborted()
-          // Copies the bytes, because cloning a view would copy its whole buffer.
+          // Copies the bytes with `slice`, because posting a view would clone its whole underlying buffer.
           this.#channel.send({ kind: 'data', id, bytes: bytes.slice(from, from + maxChunk) })
         }
       }

@@ -44,11 +44,14 @@ export interface SessionComponents<R extends Running> {
   readonly onFailed: (error: unknown) => void
 }
 
-/** Time in ms for the leader to answer a probe. It is probed twice, and once more right before a takeover. */
+/**
+ * Timeout in ms for the leader tab to answer a liveness probe. A tab takes over only after two unanswered probes and
+ * one final probe.
+ */
 const probeTimeout = 750
 /** Interval in ms between leader probes while requests are pending. */
 const probeInterval = 5_000
-/** No other tab can take over within this many ms, so a confirmation of leadership stays valid for that long. */
+/** How long a confirmation of leadership stays valid, in ms. No other tab can take over within this time. */
 const confirmTtl = 500
 
 /** The state of this tab while it is the leader. */
@@ -120,7 +123,7 @@ export class TabSession<R extends Running> {
     if (this.running !== undefined) await this.#confirm()?.catch(() => {})
     const { running } = this
     if (running !== undefined) {
-      // Requests that fail because another tab took over reject with LeaderGoneError.
+      // Converts errors to LeaderGoneError if the request failed because another tab took over.
       const mapError = (cause: unknown): unknown =>
         this.running === running || this.signal.aborted ? cause : new LeaderGoneError()
       const response = await localTransport(running.api)(request).catch((error: unknown) => {
@@ -152,7 +155,7 @@ export class TabSession<R extends Running> {
     }
   }
 
-  /** Uses the peer of the leader tab until this tab is elected. */
+  /** Makes this tab a follower: it forwards requests to the leader tab until it is elected itself. */
   #follow (): void {
     this.#client = tabClient(this.#components.channel, this.#components)
     this.#components.onRole('follower')
@@ -189,7 +192,7 @@ export class TabSession<R extends Running> {
         cluster: this.#components.cluster,
         confirm: () => this.#confirm()
       })
-      // This tab now serves new requests and those that the previous leader did not answer.
+      // This tab now serves all new requests, and also the pending requests that the previous leader did not answer.
       this.#client?.close(localTransport(running.api))
       this.#client = undefined
       this.#components.onRole('leader')
@@ -220,14 +223,14 @@ export class TabSession<R extends Running> {
     try {
       await lead.running?.stop()
     } finally {
-      // Releases the lock last, because the next leader opens the databases as soon as it has it.
+      // Releases the leader lock last, because the next leader opens the databases as soon as it acquires the lock.
       await lead.turn.release()
     }
   }
 
   /**
-   * Rejects if another tab has become the leader. Returns undefined if no check is needed, such as right after the
-   * previous one.
+   * Rejects if another tab has become the leader. Returns undefined if no check is needed, for example because
+   * leadership was confirmed less than `confirmTtl` ms ago.
    */
   #confirm (): Promise<void> | undefined {
     const lead = this.#lead
@@ -262,8 +265,8 @@ export class TabSession<R extends Running> {
   }
 
   /**
-   * Probes the leader up to `times` times. If this page was frozen itself, the first timeout may fire before the
-   * response is delivered.
+   * Probes the leader up to `times` times and returns true if it responds. More than one probe is needed because, if
+   * this page was frozen, the first timeout may fire before the response is delivered.
    */
   async #probe (times: number): Promise<boolean> {
     for (let left = times; left > 0; left--) {
@@ -283,7 +286,7 @@ export class TabSession<R extends Running> {
     const { election, takeOverLock, log } = this.#components
     const alone = await hold(takeOverLock, { signal: this.signal })
     try {
-      // Another tab may have taken over while this one waited for the lock.
+      // Checks again, because another tab may have taken over while this tab waited for the lock.
       if (this.#client !== client || await this.#probe(1)) return
       if (await election.isOlderPageThere()) {
         this.#ready.resolve()

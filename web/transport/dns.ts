@@ -1,7 +1,7 @@
 /**
- * Resolves `/dnsaddr/<name>` multiaddrs only through a resolver that the app configures. Pages cannot query DNS
- * directly, and libp2p would default to Cloudflare and Google, which must not learn about private clusters. Join links
- * need no resolver, because they contain resolved addresses.
+ * Resolves `/dnsaddr/<name>` multiaddrs, but only if the app configures a resolver. Pages cannot query DNS directly,
+ * and libp2p's default resolvers (Cloudflare and Google) must not learn about private clusters. Join links need no
+ * resolver, because they contain resolved addresses.
  */
 import type { DNS } from '@multiformats/dns'
 import { dns } from '@multiformats/dns'

@@ -6,10 +6,13 @@ import type { Libp2pComponents } from '../../src/transport/libp2p/libp2p.ts'
 import type { WebRtcOptions } from '../../src/transport/webrtc/webrtc.ts'
 import { webRtcTransports } from '../../src/transport/webrtc/webrtc.ts'
 
-/** Workers lack WebRTC. Enabling it there would announce addresses that cannot be dialed. */
+/** False in workers, which lack WebRTC. Enabling the transport there would announce addresses that cannot be dialed. */
 const hasWebRtc = typeof RTCPeerConnection !== 'undefined'
 
-/** A tab listens through any relay peer, and on direct WebRTC connections set up through the relay. */
+/**
+ * The listen addresses of a tab. It accepts connections through any relay peer, and direct WebRTC connections that are
+ * set up through the relay.
+ */
 export const webListen: readonly Multiaddr[] = ['/p2p-circuit', ...hasWebRtc ? ['/webrtc'] : []].map((text) =>
   multiaddr(text)
 )

@@ -65,7 +65,7 @@ const lab = {
     await created.start()
     return created.peerId.toString()
   },
-  /** Adds the bytes as one file and returns its CID. */
+  /** Adds the bytes to the cluster as one file and returns the file's CID. */
   addBytes: async (name: string, bytes: Uint8Array<ArrayBuffer>): Promise<string> => {
     let root = ''
     for await (const { cid } of lab.peer.add([{ kind: 'file', path: name, content: new Blob([bytes]) }])) {

@@ -27,7 +27,7 @@ export interface Cluster {
   readonly secret: string
   /** Starts a peer process, with the embedded store by default. The peer is removed after the test. */
   readonly peer: (name: string, settings?: Partial<PeerSettings>, args?: readonly string[]) => Promise<PeerProcess>
-  /** Returns a link with which a tab joins the cluster through these peers. */
+  /** Returns a join link that connects a tab to the cluster through `members`. */
   readonly link: (members: readonly PeerProcess[], options?: LinkOptions) => Promise<string>
 }
 

@@ -22,8 +22,8 @@ describe.runIf(has('go'))(
         CLUSTER_CRDT_BATCHING_MAXBATCHSIZE: String(size),
         CLUSTER_CRDT_BATCHING_MAXBATCHAGE: '1h'
       })
-      // The batching Go peer starts last. A joining pinswarm peer makes Go peers write a delta (see heads-requester.ts),
-      // which would count toward the batch.
+      // Starts the batching Go peer last. When a pinswarm peer joins, it makes the running Go peers write a CRDT delta
+      // (see heads-requester.ts), and that write would count toward the batch size.
       cluster = await startMixed([
         { name: 'go', side: 'go', ipfs: 'stand-in' },
         { name: 'ours', side: 'ours', ipfs: 'stand-in' },

@@ -65,8 +65,8 @@ describe.runIf(present).each(
       }, wait)
     }
     /**
-     * Reads the content offline from the peer's kubo, or returns undefined if it is incomplete. A peer on Helia may
-     * fetch it from other peers.
+     * Reads the content from the peer's kubo in offline mode, and returns undefined if blocks are missing. If the peer
+     * uses Helia, reads through its gateway, which may fetch the content from other peers.
      */
     const held = async (member: Member, cid: string): Promise<Uint8Array | undefined> => {
       if (member.kubo !== undefined) return await member.kubo.cat(cid)
@@ -171,7 +171,7 @@ describe.runIf(present).each(
       }
     })
 
-    test('the closest peer unpins an expired pin, regardless of which peer created it', async () => {
+    test('the peer closest to the CID unpins an expired pin, regardless of which peer created the pin', async () => {
       const cids: string[] = []
       for (const name of [...writers, ...writers]) {
         cids.push(await add(cluster.member(name), randomBytes(100), '--expire-in', '4s'))
@@ -185,7 +185,7 @@ describe.runIf(present).each(
       }
     })
 
-    test('every peer allocates two replicas to the peer with the most free space in each group, and only those store the content', async () => {
+    test('allocates one replica per group, to the peer with the most free space, and only the allocated peers store the content', async () => {
       const ids = ['our a', 'go b'].map((name) => cluster.member(name).id).toSorted()
       for (const name of writers) {
         const bytes = randomBytes(300_000)

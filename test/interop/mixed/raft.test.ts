@@ -16,8 +16,8 @@ async function grow (
 ): Promise<readonly [RaftProcess, RaftProcess, RaftProcess]> {
   for (const side of sides) {
     const through = cluster.members.at(-1)
-    // A Go leader looks up a joining peer in the DHT, which has no loopback addresses. A pinswarm peer dials all
-    // members itself.
+    // Gives a joining Go peer the addresses of all members. A Go leader would look the new peer up in the DHT, which
+    // has no loopback addresses. A joining pinswarm peer does not need this, because it dials all members itself.
     const known = side === 'go' ? { CLUSTER_PEERADDRESSES: cluster.members.map(({ address }) => address).join() } : {}
     await startReady(await cluster.create(side, known), through && ['--bootstrap', through.address])
   }
@@ -71,7 +71,7 @@ describe.runIf(has('go'))(`Raft with Go peers${needs('go')}`, {
   })
 
   it.each([['go', 'ours'], ['ours', 'go']] as const)(
-    'a "%s" leader lets a "%s" peer join from its snapshot and removes it again',
+    'a "%s" leader sends its snapshot to a joining "%s" peer and later removes that peer',
     async (leading, joining) => {
       const cluster = openProcesses({ ...shortLog, IPFS_CLUSTER_LOG_LEVEL: 'info,raftlib:info' })
       const [leader] = await grow(cluster, leading)

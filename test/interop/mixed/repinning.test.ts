@@ -40,10 +40,10 @@ describe.runIf(has('go', 'kubo'))(
       (JSON.parse(await from.get(`/allocations/${cid}`)) as { allocations: string[] }).allocations
     const nameOf = (id: string): string => cluster.members.find((member) => member.id === id)?.name ?? id
 
-    /** Allocates pins to `victim` and to each other peer in turn, then kills and restarts `victim`. */
+    /** Creates pins that are each allocated to `victim` and one other peer, then kills and restarts `victim`. */
     const loses = async (victim: Member): Promise<void> => {
       const others = cluster.members.filter((member) => member !== victim)
-      // Waits for all metrics, because a peer that lacks one gets no allocations.
+      // Waits until every peer has all metrics, because a peer with a missing metric gets no allocations.
       await vi.waitFor(async () => {
         for (const member of cluster.members) {
           for (const name of ['freespace', 'tag:group']) {

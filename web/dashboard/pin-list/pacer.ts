@@ -24,7 +24,10 @@ const nextFrame = async (): Promise<void> => {
   await nextTask()
 }
 
-/** Reports when the current time slice is used up, and pauses until the next frame. */
+/**
+ * Tracks a time slice. `isDue` returns true when the slice is used up, and `pause` waits for the next frame and starts
+ * a new slice.
+ */
 export class Pacer {
   #since = performance.now()
 

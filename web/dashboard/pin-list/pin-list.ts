@@ -45,7 +45,10 @@ export class PinList {
   #retryTimer: ReturnType<typeof setTimeout> | undefined
   /** Number of consecutive load failures. */
   #failures = 0
-  /** Pins added (or removed, if undefined) during a load. They override the listing, which may be older. */
+  /**
+   * Changes that arrived during a load, by CID: the added pin, or undefined for a removal. They override the loaded
+   * listing, which may be older.
+   */
   #changesDuringLoad: Map<string, PinRow | undefined> | undefined
   #ordering = new AbortController()
   #isAnnounced = false
@@ -98,7 +101,8 @@ export class PinList {
     this.criteria = criteria
     this.announce()
     this.#reorder(0)
-    // Status changes on other peers emit no local events, so they must be fetched.
+    // Fetches the failed and in-progress pins when the status filter changes, because status changes on other peers
+    // emit no local events.
     if (isNew && criteria.status !== 'any') this.#listUnsettled()
   }
 
@@ -115,7 +119,7 @@ export class PinList {
     this.#loading = new AbortController()
     const { signal } = this.#loading
     this.#changesDuringLoad = new Map()
-    // A partially loaded listing does not count as a known pinset.
+    // True only if an earlier load completed. A partial listing does not count.
     const isKnown = this.load.kind === 'loaded'
     if (!isKnown) this.load = { kind: 'loading' }
     this.announce()
@@ -128,7 +132,7 @@ export class PinList {
       (error: unknown) => {
         if (signal.aborted) return
         this.#loaded(isKnown ? { kind: 'loaded' } : { kind: 'failed', error })
-        // Retries automatically, because the rows shown may be stale without any visible error.
+        // Retries a failed reload automatically, because the old rows stay on screen and the user sees no error.
         if (isKnown) {
           this.#retryTimer = setTimeout(this.reload, backoffTime(++this.#failures, firstRetry, longestRetry))
         }
@@ -189,7 +193,8 @@ export class PinList {
       table.expire(now)
     }
     this.table = table
-    // Remaps the rows until the next sort, because a briefly empty list would lose its scroll position.
+    // Maps the displayed rows to the new table, for use until the next sort. Clearing them instead would reset the
+    // scroll position.
     this.rows = Uint32Array.from([...this.rows].flatMap((row) => table.row(old.cids[row] ?? '') ?? []))
   }
 
@@ -252,7 +257,8 @@ export class PinList {
   #reorder (wait: number): void {
     if (this.#orderTimer !== undefined && wait > 0) return
     clearTimeout(this.#orderTimer)
-    // While thousands of pins arrive, sorting uses at most a third of the time.
+    // Waits at least twice as long as the previous sort took, so that sorting uses at most a third of the time while
+    // thousands of pins arrive.
     this.#orderTimer = setTimeout(() => {
       this.#orderTimer = undefined
       this.#ordering.abort()
@@ -266,7 +272,8 @@ export class PinList {
         this.rows = rows
         this.announce()
       }, () => {
-        // The sort was aborted by a newer one, which may take just as long, so the delay is increased.
+        // A newer sort aborted this sort. Records the time spent so far to increase the delay, because the newer sort
+        // may take just as long.
         this.#orderTook = Math.max(this.#orderTook, performance.now() - begin)
       })
     }, wait === 0 ? 0 : Math.max(wait, 2 * this.#orderTook))

@@ -17,8 +17,10 @@ export interface PinRow {
 }
 
 /**
- * How much of a pin's tally is known. `listed`: only the busy and failed counts. `asked`: the full tally. `stale`: a
- * full but outdated tally.
+ * Describes how much is known about a pin's status counts (its `Tally`).
+ * - `listed`: only the busy and failed counts are known.
+ * - `asked`: all counts are known.
+ * - `stale`: all counts are known but outdated.
  */
 export type Knowledge = 'none' | 'listed' | 'stale' | 'asked'
 const knowledges: readonly Knowledge[] = ['none', 'listed', 'stale', 'asked']
@@ -66,7 +68,7 @@ export class PinTable {
   #selected = 0
   #size = 0
 
-  /** Number of rows, including removed ones. */
+  /** Number of rows, including the rows of removed pins. */
   get length (): number {
     return this.cids.length
   }
@@ -82,7 +84,7 @@ export class PinTable {
     return this.#rows.get(cid)
   }
 
-  /** Adds a pin or updates the one with the same CID, and returns its row. */
+  /** Adds a pin, or updates the existing pin with the same CID. Returns the row number. */
   put (pin: PinRow): number {
     const known = this.#rows.get(pin.cid)
     const row = known ?? this.cids.length
@@ -137,7 +139,7 @@ export class PinTable {
     return knowledges[this.#known[row] ?? 0] ?? 'none'
   }
 
-  /** Marks a row's tally as stale. The old tally is shown until it is refetched. */
+  /** Marks a row's status counts as stale. The old counts are shown until they are refetched. */
   expire (row: number): void {
     if (this.knowledge(row) === 'asked') this.#known[row] = knowledges.indexOf('stale')
   }

@@ -1,4 +1,7 @@
-/** Keeps pin statuses up to date by listing busy and failed pins, querying the visible ones and following events. */
+/**
+ * Keeps pin statuses up to date. It lists all in-progress and failed pins, queries the status of the visible pins, and
+ * follows events.
+ */
 import type { PinInfoShort } from '../../../src/pin/pin-info.ts'
 import { parseStatusFilter } from '../../../src/pin/status.ts'
 import type { PinProgress } from '../../../src/tracker/tracker.ts'
@@ -10,8 +13,8 @@ import type { PinTable } from './pin-table.ts'
 const unsettled = parseStatusFilter('error,queued,pinning,unpinning,unexpectedly_unpinned')
 const cidsPerQuery = 60
 /**
- * Backoff delays in ms for polling visible, unsettled pins. Polling is needed because work on other peers emits no
- * local events.
+ * Backoff delays in ms for polling the visible pins that are still being pinned. Polling is needed because work on
+ * other peers emits no local events.
  */
 const pollDelays: readonly number[] = [1_000, 2_000, 4_000, 8_000]
 const slowPoll = 15_000
@@ -49,7 +52,10 @@ export class StatusFeed {
     this.#calls = new AbortController()
   }
 
-  /** Marks exactly those pins that are in progress or failed on some peer. */
+  /**
+   * Fetches the pins that are in progress or failed on some peer and updates their counts. Resets the busy and failed
+   * counts of all other pins.
+   */
   async listUnsettled (): Promise<void> {
     const { signal } = this.#calls
     const listing = ++this.#listings
@@ -58,7 +64,7 @@ export class StatusFeed {
       before.delete(cid.toString())
       this.#mark(cid.toString(), peerMap)
     }
-    // A newer listing supersedes this one.
+    // Discards this result if a newer listing has started.
     if (listing !== this.#listings) return
     for (const cid of before) this.#mark(cid, new Map())
   }
@@ -79,7 +85,7 @@ export class StatusFeed {
     this.#count(row, peerMap, 'listed')
     const now = table.tally(row)
     if (now.busy === busy && now.failed === failed) return
-    // The pin's replica count has changed too.
+    // Invalidates the pin's status, because its replica count has changed too.
     this.invalidate(cid)
     this.#changed()
   }
@@ -103,7 +109,9 @@ export class StatusFeed {
     }
   }
 
-  /** Invalidates all tallies, because a change in the peerset affects which copies count. */
+  /**
+   * Invalidates the status counts of all pins. Called when peers join or leave, which changes which copies are counted.
+   */
   recount (): void {
     const table = this.#table()
     for (let row = 0; row < table.length; row++) table.expire(row)
@@ -155,7 +163,7 @@ export class StatusFeed {
   }
 
   async #query (cids: readonly string[]): Promise<void> {
-    // The tally depends on which peers are tabs, so the peer list must be loaded first.
+    // Loads the peer list first, because the status counts depend on which peers are tabs.
     await this.#members.known()
     for await (const { cid, peerMap } of this.#session.client.statusAll({ cids, signal: this.#calls.signal })) {
       const row = this.#table().row(cid.toString())

@@ -11,8 +11,8 @@ export interface LiveSource {
   /** Resolves if the peer responds. */
   readonly probe: (options: AbortOptions) => Promise<unknown>
   /**
-   * Time in ms that `probe` may wait for a connected cluster peer before the page counts as offline. If set, `probe` is
-   * called again whenever a peer disconnects.
+   * Time in ms that `probe` may wait for a connection to a cluster peer before the page is shown as offline. If set,
+   * `probe` is also called whenever a peer disconnects.
    * @default disconnects trigger no probe
    */
   readonly recheckAfter?: number | undefined
@@ -105,12 +105,13 @@ export class LiveStream implements Live {
     }
   }
 
-  /** Runs one stream until it breaks. */
+  /** Opens the event stream and reads it until it breaks. */
   async #once (): Promise<void> {
     const broken = new AbortController()
     const signal = AbortSignal.any([this.#abort.signal, this.#wake.signal, broken.signal])
     const reading = this.#read(signal)
-    // An in-tab peer may wait indefinitely for a cluster peer, whereas an unresponsive remote peer is retried.
+    // Handles a slow probe. For a remote peer, aborts the attempt so that it is retried. For a peer in this browser,
+    // shows the offline state but keeps waiting for a cluster peer.
     const { recheckAfter } = this.#source
     const alone = setTimeout(() => {
       if (recheckAfter === undefined) return broken.abort(new Error(noAnswer))
@@ -118,7 +119,8 @@ export class LiveStream implements Live {
       this.#set('offline')
     }, recheckAfter ?? maxDelay)
     try {
-      // The stream is silent until an event occurs, so a successful probe is taken to mean that it is open.
+      // Treats a successful probe as a sign that the stream is open, because the stream sends nothing until an event
+      // occurs.
       await Promise.race([
         this.#source.probe({ signal }),
         reading.then(() => {
@@ -139,8 +141,9 @@ export class LiveStream implements Live {
   }
 
   /**
-   * Rejects once the peer stops responding. Needed because a network failure does not end the stream, and a
-   * disconnecting peer may have been the last one.
+   * Rejects once a probe fails. Probes again when the network state or page visibility changes, because a network
+   * failure does not end the stream. For a peer in this browser, also probes after each disconnect, which may have
+   * closed the last connection.
    */
   async #lost (signal: AbortSignal): Promise<never> {
     const { recheckAfter, probe } = this.#source

@@ -1,6 +1,6 @@
 /**
- * Tracks the known cluster peers: which are reachable, which are silent and which are tabs. The list is loaded once for
- * all views.
+ * Tracks the known cluster peers: which are reachable, which have stopped sending pings (`silent`), and which are tabs.
+ * The list is loaded once and shared by all views.
  */
 import type { Member as ClusterMember } from '../../../src/cluster/types.ts'
 import { httpStatus } from '../problem.ts'
@@ -10,7 +10,7 @@ export interface Member {
   readonly id: string
   readonly name: string
   readonly isTab: boolean
-  /** `awaited` means that the connected peer has just started and has not received a ping from this peer yet. */
+  /** `awaited` means that the dashboard's peer has just started and has not received a ping from this member yet. */
   readonly state: 'present' | 'awaited' | 'silent'
   /** Unix time in ms, or undefined if the peer has never been seen. */
   readonly lastSeen?: number | undefined
@@ -32,7 +32,10 @@ export class Members {
   #fetching: Promise<void> | undefined
   #isStale = false
   #calls = new AbortController()
-  /** True for a Go peer or an older pinswarm peer, which can only list the peers that respond. */
+  /**
+   * True if the dashboard is connected to a Go peer or an older pinswarm peer. These can list only the peers that
+   * respond.
+   */
   #isOld = false
 
   constructor (session: Session) {
@@ -43,12 +46,12 @@ export class Members {
     session.live.subscribe(['peer:connected', 'peer:disconnected', 'alert:raised'], () => {
       if (this.#isOld) this.refresh()
     })
-    // Peers that joined before the stream opened produced no event.
+    // Refreshes the list when the event stream opens, because peers that joined earlier produced no event.
     session.live.onState(() => {
       if (session.live.state === 'live' && (this.#byId.size > 0 || this.#fetching !== undefined)) this.refresh()
     })
     session.live.subscribe(['events:dropped'], () => {
-      // Requests made before an interruption may never be answered.
+      // Aborts pending requests, because a request made before an interruption may never be answered.
       this.#calls.abort()
       this.#calls = new AbortController()
       this.refresh()
@@ -111,13 +114,13 @@ export class Members {
   }
 
   #changed (member: ClusterMember): void {
-    // A single update is not enough if the full list has not been loaded.
+    // Fetches the full list instead of applying the update if the list has not been loaded yet.
     if (this.#byId.size === 0) return this.refresh()
     const members = new Map(this.#byId)
     if (member.state === 'gone') members.delete(member.id.toString())
     else members.set(member.id.toString(), memberOf(member, member.state))
     this.#byId = members
-    // A response that is in flight may be older than this event.
+    // Fetches the list again afterwards, because the response in flight may be older than this event.
     if (this.#fetching !== undefined) this.#isStale = true
     this.#notify()
   }
@@ -145,7 +148,7 @@ export class Members {
     }
     const found: Member[] = []
     for await (const { id, peerName, light, error } of client.peers({ signal })) {
-      // An unreachable peer reports no details, so its previous ones are kept.
+      // Keeps the previous name and kind of an unreachable peer, because it reports no details.
       const before = this.#byId.get(id.toString())
       const isSilent = error !== ''
       found.push({

@@ -2,7 +2,7 @@
 import type { Session } from './session.ts'
 
 /**
- * Returns false for readers, which cannot change the pinset. A remote peer does not report whether it is in follower
- * mode.
+ * Returns false if this browser joined as a reader, which cannot change the pinset. Always returns true for a remote
+ * peer, because a remote peer does not report whether it is in follower mode.
  */
 export const mayChange = ({ peer }: Session): boolean => peer?.joined.role !== 'reader'

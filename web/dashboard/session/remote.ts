@@ -17,7 +17,7 @@ export interface RemoteOptions {
   readonly login?: Login | undefined
 }
 
-// `omit` suppresses the browser's own login prompt on a 401, so that the page can handle the error.
+// `credentials: 'omit'` suppresses the browser's own login prompt on a 401, so that the page can handle the error.
 const fetchWithoutPrompt: typeof fetch = async (input, init) => await fetch(input, { ...init, credentials: 'omit' })
 
 /** Creates a client for a remote API. */

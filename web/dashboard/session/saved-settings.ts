@@ -1,6 +1,6 @@
 /**
- * Settings saved on this device: the last peer shown, this browser's own peer, credentials if the user opted in, and
- * the token from the URL that opened the page. The cluster secret is never saved here.
+ * Saves dashboard settings on this device: the last peer shown, the peer that runs in this browser, the API credentials
+ * (if the user opted in), and the invite token from the page URL. The cluster secret is never saved here.
  */
 
 export interface Login {
@@ -12,7 +12,10 @@ export type Place =
   | { readonly mode: 'tab', readonly name: string, readonly keepSecret: boolean }
   | { readonly mode: 'remote', readonly url: string }
 
-/** This browser's own peer, which stays in its cluster regardless of which peer is shown. */
+/**
+ * The saved settings of the peer that runs in this browser. That peer remains a cluster member even while the dashboard
+ * shows another peer.
+ */
 export type TabPlace = Extract<Place, { readonly mode: 'tab' }>
 
 const placeKey = 'pinswarm:place'
@@ -59,7 +62,7 @@ export function rememberedPlace (): Place | undefined {
 
 /** Returns this browser's own peer, even while another peer is shown. */
 export const rememberedTab = (): TabPlace | undefined =>
-  // Older dashboard versions stored only `placeKey`.
+  // Falls back to `placeKey`, the only key that older dashboard versions stored.
   tabPlaceIn(read(device, tabKey)) ?? tabPlaceIn(read(device, placeKey))
 
 export const rememberPlace = (place: Place): void => {
@@ -76,7 +79,7 @@ export const forgetTab = (): void => {
   forgetPlace()
 }
 
-/** Returns the credentials saved until the browser tab closes. */
+/** Returns the saved credentials for the API at `url`. They are kept until the browser tab closes. */
 export function rememberedLogin (url: string): Login | undefined {
   const value = read(visit, loginKey(url))
   return typeof value?.['user'] === 'string' && typeof value['password'] === 'string'
@@ -88,7 +91,10 @@ export const rememberLogin = (url: string, login: Login): void => {
   write(visit, loginKey(url), login)
 }
 
-/** Returns the token that lets this API include the secret in join links. It is saved until the browser tab closes. */
+/**
+ * Returns the saved invite token for the API at `url`. With this token, the API includes the cluster secret in join
+ * links. The token is kept until the browser tab closes.
+ */
 export function rememberedToken (url: string): string | undefined {
   const value = read(visit, tokenKey(url))
   return typeof value?.['token'] === 'string' ? value['token'] : undefined

@@ -5,8 +5,8 @@ import type { ApiEvent } from '../../../src/api/events.ts'
 import type { WebPeer } from '../../web-peer.ts'
 
 /**
- * `connecting`: the first attempt is in progress. `offline`: the stream broke or never opened, and is retried
- * automatically.
+ * The state of the event stream. `connecting`: the first attempt is in progress. `offline`: the stream broke or never
+ * opened, and is retried automatically.
  */
 export type LiveState = 'connecting' | 'live' | 'offline'
 export type EventType = ApiEvent['type']
@@ -30,8 +30,8 @@ export interface Session {
   readonly mode: 'remote' | 'tab'
   readonly client: ClusterClient
   /**
-   * Returns the client for creating join links, as including the secret may require a separate token.
-   * @default client
+   * Returns the client for creating join links. A separate client is needed when including the cluster secret requires
+   * a token. This method is optional: by default, `client` is used.
    */
   readonly inviter?: (() => ClusterClient) | undefined
   readonly live: Live
@@ -39,9 +39,12 @@ export interface Session {
   readonly peer?: WebPeer | undefined
   /** Name of the cluster or host, for headings. */
   readonly title: string
-  /** Adds files and reports the bytes sent, using a method that works in every browser. */
+  /** Adds files and reports the number of bytes sent. Works in every browser. */
   readonly add: (entries: readonly UploadEntry[], options: AddCallOptions) => AsyncIterable<Added>
-  /** Returns a URL from which the browser can load content directly. Undefined if only the client can read content. */
+  /**
+   * Returns a URL from which the browser can load content directly. This method is optional: without it, content can be
+   * read only through `client`.
+   */
   readonly contentUrl?: ((path: string) => string) | undefined
   /** Closes the session but keeps its saved state, so that it can be reopened. */
   readonly close: () => Promise<void>

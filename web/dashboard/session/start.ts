@@ -33,7 +33,7 @@ export interface TakenLink {
 
 /**
  * Returns the URL fragment if it has the form `#name=…`, and immediately removes it from the address bar and history.
- * Mail and chat programs may have percent-encoded the `=`.
+ * Also accepts `%3D` for `=`, because mail and chat programs may percent-encode it.
  */
 function takeFragment (name: string): string | undefined {
   const { hash } = location
@@ -43,7 +43,7 @@ function takeFragment (name: string): string | undefined {
   return hash
 }
 
-/** Saves the token from the dashboard URL that a peer prints. */
+/** Removes the invite token from the URL and saves it. A peer prints a dashboard URL that contains this token. */
 export function takeToken (): void {
   const token = takeFragment('token')?.replace(/^#token(=|%3D)/i, '')
   if (token !== undefined) rememberToken(servedBy(location), token)
@@ -75,7 +75,10 @@ export async function probeApi (
   }
 }
 
-/** Probe timeout in ms. A machine that is off may never respond, and the page shows nothing while it waits. */
+/**
+ * Timeout in ms for checking that an API responds. A machine that is off may never respond, and the page shows no
+ * content while it waits.
+ */
 const probeTimeout = 10_000
 
 async function remoteStart (url: string, outer: AbortSignal): Promise<Start | undefined> {
@@ -98,7 +101,8 @@ export async function decideStart ({ link, problem }: TakenLink, signal: AbortSi
   const place: Place | undefined = rememberedPlace()
   if (place?.mode === 'tab') return { kind: 'resume', name: place.name, keepSecret: place.keepSecret }
   const own = servedBy(location)
-  // If a manually chosen peer does not respond, reports that instead of falling back to the API that served the page.
+  // If the user chose a peer manually and it does not respond, shows an error instead of falling back to the API that
+  // served the page.
   if (place?.mode === 'remote' && place.url !== own) {
     return await remoteStart(place.url, signal) ?? { kind: 'connect', problem: `${place.url} does not answer` }
   }

@@ -1,6 +1,6 @@
 /**
- * A session with this browser's own peer. It uses the same API as a remote session, served in this tab or by the leader
- * tab.
+ * A dashboard session with the peer that runs in this browser, in this tab or in another tab. It uses the same API as a
+ * session with a remote peer.
  */
 import { errorText } from '../../../src/component.ts'
 import type { WebPeer, WebPeerOptions } from '../../web-peer.ts'
@@ -32,8 +32,8 @@ export async function startTabPeer (options: WebPeerOptions): Promise<WebPeer> {
   peer.addEventListener('peer:failed', ({ detail }) => {
     reject(detail)
   })
-  // `start` still resolves if the peer fails while waiting for the leader tab, so the failure event is raced against
-  // it.
+  // Races `start` against the `peer:failed` event, because `start` resolves even if the peer fails while it waits for
+  // the leader tab.
   await Promise.race([peer.start(), failed])
   return peer
 }

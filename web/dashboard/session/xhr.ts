@@ -4,8 +4,8 @@ import { webTransport } from '../../../src/api/client.ts'
 import { onAbort } from '../../../src/async/signals.ts'
 
 /**
- * Returns a transport that sends Blob bodies with XMLHttpRequest, streaming the response, and everything else with
- * fetch.
+ * Returns a transport that sends requests with a Blob body through XMLHttpRequest and all other requests through fetch.
+ * Responses are streamed in both cases.
  */
 export function uploadTransport (onUpload: ((bytes: number) => void) | undefined): Transport {
   const plain = webTransport()

@@ -17,7 +17,8 @@ export function Dialog ({ title, children, onClose, actions, wide = false }: Dia
   const ref = useRef<HTMLDialogElement>(null)
   const heading = useId()
   /**
-   * The target of the last pointerdown. Dragging a text selection out of the dialog also fires a click on the backdrop.
+   * The target of the last pointerdown event. It is used to ignore the backdrop click that fires when the user drags a
+   * text selection out of the dialog.
    */
   const began = useRef<EventTarget>(null)
   useEffect(() => {
@@ -72,7 +73,7 @@ export const confirm = async (question: Question): Promise<boolean> =>
     else show(question, resolve)
   })
 
-/** Renders the dialogs opened by `confirm`. The shell contains one instance. */
+/** Renders the dialogs opened by `confirm`. The `Shell` component renders this once. */
 export function ConfirmHost (): JSX.Element | null {
   const [asked, setAsked] = useState<{ readonly question: Question, readonly answer: (yes: boolean) => void }>()
   useEffect(() => {

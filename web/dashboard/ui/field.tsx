@@ -35,8 +35,8 @@ export function Field (
 ): JSX.Element {
   const id = useId()
   const note = error ?? hint
-  // Input props are a union keyed by `type`, which a variable type cannot satisfy. All types used here take the same
-  // attributes.
+  // Casts `type`, because the props of <input> are a union keyed by a literal `type`. The cast is safe because all
+  // types used here take the same attributes.
   const kind = { type } as { readonly type: 'text' }
   return (
     <div class={error === undefined ? 'field' : 'field invalid'}>

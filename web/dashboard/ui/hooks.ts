@@ -35,9 +35,9 @@ export type Loaded<T> =
   | { readonly kind: 'loaded', readonly value: T }
 
 /**
- * Loads the result of `call`, identified by `key`. Reloads after a stream interruption, on the events in `reloadOn`,
- * and when the returned function is called. The old value is kept until the new one arrives. An event during a call
- * does not abort it but queues one more call.
+ * Loads the result of `call`, which is identified by `key`, and returns it with a reload function. Also reloads after
+ * the event stream is interrupted and on the events in `reloadOn`. The previous value is kept while reloading. If such
+ * an event arrives during a call, the call finishes and is then repeated once.
  */
 export function useLoaded<T> (
   session: Session,

@@ -78,7 +78,7 @@ export function Notice (
 export function Failure ({ what, error }: { readonly what: string, readonly error: unknown }): JSX.Element {
   const candidates = candidatesIn(error)
   const end = useRef<HTMLSpanElement>(null)
-  // The notice is at the end of a form, which may be scrolled out of view.
+  // Scrolls the notice into view, because it appears at the end of a form and may be off screen.
   useEffect(() => {
     end.current?.scrollIntoView({ block: 'center' })
   }, [error])

@@ -44,7 +44,7 @@ export const toastError = (what: string, error: unknown): void => {
   toast({ text: `${what}: ${problemText(error)}`, tone: 'error' })
 }
 
-/** Renders the active toasts. The shell contains one instance. */
+/** Renders the active toasts. The `Shell` component renders this once. */
 export function Toasts (): JSX.Element {
   const [toasts, setToasts] = useState(shown)
   useEffect(() => {

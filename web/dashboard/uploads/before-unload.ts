@@ -1,4 +1,4 @@
-/** Asks for confirmation before the page closes while work that would be lost is in progress. */
+/** Asks for confirmation before the page closes, if closing would lose work in progress. */
 
 const confirmClose = (event: Event): void => {
   event.preventDefault()

@@ -1,4 +1,4 @@
-/** Detects different files with the same name in one folder, one of which would be lost. */
+/** Detects different files that have the same name in one folder. Adding that folder would lose one of the files. */
 import type { UploadEntry } from '../../../src/api/client.ts'
 import { formatBytes, formatTime } from '../format.ts'
 

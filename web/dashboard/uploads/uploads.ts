@@ -7,7 +7,9 @@ import { isUnreachable, problemText } from '../problem.ts'
 import type { Session } from '../session/session.ts'
 import { holdPage } from './before-unload.ts'
 
-/** `held` means that the upload was interrupted and is resent once the peer responds. */
+/**
+ * The state of an upload. `held` means that the upload was interrupted and will be resent once the peer responds again.
+ */
 export type UploadState =
   | { readonly kind: 'waiting' | 'sending' | 'held' | 'cancelled' }
   | { readonly kind: 'done', readonly cid: string }
@@ -37,19 +39,22 @@ export interface UploadItem {
 export const isUnderWay = ({ state: { kind } }: Upload): boolean =>
   kind === 'waiting' || kind === 'sending' || kind === 'held'
 
-/** An upload fails after a responsive peer has dropped its connection this many times in a row. */
+/** Maximum number of consecutive attempts for an upload whose connection drops even though the peer is responsive. */
 const maxTries = 4
-/** Interval in ms between checks whether the peer is back. */
+/** Interval in ms for checking whether an unreachable peer responds again. */
 const pollInterval = 1_000
 const probeTimeout = 5_000
 
-/** Returns true if the item can be sent again, which is not the case for streamed content. */
+/** Returns true if the item can be sent again. Streamed content cannot be resent. */
 const isReplayable = ({ entries }: UploadItem): boolean =>
   entries.every((entry) =>
     entry.kind !== 'file' || entry.content instanceof Blob || entry.content instanceof Uint8Array
   )
 
-/** Returns the path of an unreadable file, if there is one. Browsers report such files as connection errors. */
+/**
+ * Returns the path of the first file that cannot be read, if any. This check is needed because browsers report an
+ * unreadable file as a connection error.
+ */
 async function unreadableIn ({ entries }: UploadItem): Promise<string | undefined> {
   for (const entry of entries) {
     if (entry.kind !== 'file' || !(entry.content instanceof Blob)) continue
@@ -196,7 +201,7 @@ export class Uploads {
     return false
   }
 
-  /** Returns the CID of the root. */
+  /** Sends the upload and returns its root CID. */
   async #upload ({ id, item, request, abort }: Task): Promise<string> {
     let cid = ''
     let addedEntries = 0

@@ -142,7 +142,10 @@ function AlertsPanel ({ session }: { readonly session: Session }): JSX.Element {
   const [loaded, reload] = useLoaded(session, 'alerts', async (signal) => await session.client.alerts({ signal }), [
     'alert:raised'
   ])
-  /** Alerts up to this timestamp, by the peer's clock, have been marked as seen. */
+  /**
+   * The timestamp, by the peer's clock, of the newest alert that the user has marked as seen. Alerts up to this time
+   * are hidden.
+   */
   const [seen, setSeen] = useState(0)
   if (loaded.kind === 'loading') {
     return (

@@ -8,7 +8,7 @@ import { membersOf } from '../session/members.ts'
 import type { Session } from '../session/session.ts'
 import { Icon, LinkButton, useLoaded } from '../ui/index.ts'
 
-/** Polling interval in ms. Free space is a metric and emits no events. */
+/** Polling interval in ms. Polling is needed because changes in free space emit no events. */
 const pollInterval = 30_000
 /** Delay in ms before refreshing after a pin change, because changes tend to come in bursts. */
 const refreshDelay = 3_000
@@ -18,7 +18,7 @@ async function get (session: Session, signal: AbortSignal): Promise<readonly Ful
   await Promise.all([members.known(), members.selfKnown()])
   const [metrics, storage] = await Promise.all([
     session.client.metrics('freespace', { signal }),
-    // Go peers have no storage endpoint.
+    // Ignores errors, because Go peers have no storage endpoint.
     session.mode === 'tab' ? undefined : session.client.storage({ signal }).catch(() => undefined)
   ])
   return fullDisks(metrics, members.all, storage === undefined ? undefined : { id: members.self, storage })

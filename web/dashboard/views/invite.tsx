@@ -52,7 +52,10 @@ async function offer (session: Session, role: JoinRole, secret: boolean, signal:
   return of(fragment, hasSecret, addresses)
 }
 
-/** Returns the QR code matrix, or undefined if the text is too long, as a link with many trusted peers can be. */
+/**
+ * Returns the QR code matrix, or undefined if the text is too long. A link with many trusted peers can exceed the
+ * limit.
+ */
 function rowsOf (text: string): boolean[][] | undefined {
   try {
     return encodeQR(text, 'raw', { ecc: 'low', border: 4 })
@@ -127,7 +130,8 @@ export function InviteDialog (
   const [secret, setSecret] = useState(true)
   const isTab = session.mode === 'tab'
   /**
-   * True if the peer withheld the secret. It shares the secret only with clients that have credentials or its token.
+   * True if the peer withheld the cluster secret. The peer shares the secret only with clients that have credentials or
+   * the invite token.
    */
   const [isRefused, setRefused] = useState(false)
   const [loaded, reload] = useLoaded(session, `invite ${role} ${String(secret)}`, async (signal) => {

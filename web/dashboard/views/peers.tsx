@@ -43,7 +43,10 @@ const metricsInterval = 15_000
 
 const nameOf = ({ id, name }: PeerRow): string => name === '' ? shorten(id, 0, 8) : name
 
-/** Shows a peer's state. A silent server is known from missing pings before a request to it fails. */
+/**
+ * Shows a peer's state. A server that has stopped sending pings is shown as silent without waiting for a request to it
+ * to fail.
+ */
 function State ({ state, seen, error, version, ipfs }: PeerRow): JSX.Element {
   if (state === 'awaited') {
     return <Badge tone="idle" title="The peer that is asked has just started">not heard yet</Badge>

@@ -37,7 +37,7 @@ type Expired = Pick<Alert, 'name' | 'value'>
 export const alertText = ({ name, value }: Expired, peer: string): string =>
   troubles.has(name) ? `${peer}: ${value}` : `${peer} ${sentences[name] ?? `no longer tells its ${name}`}`
 
-/** Extracts the peer's name and kind from an expired ping metric. */
+/** Reads the peer's name, and whether the peer is a tab, from an expired ping metric. */
 function pingOf ({ name, value }: Expired): { readonly name: string, readonly isTab: boolean } {
   try {
     const ping = JSON.parse(name === 'ping' ? value : '{}') as {
@@ -51,8 +51,8 @@ function pingOf ({ name, value }: Expired): { readonly name: string, readonly is
 }
 
 /**
- * Returns the relevant alerts, newest first. Omits alerts about tabs, and the other expired metrics of a peer whose
- * ping has expired.
+ * Returns the alerts to display, newest first. Omits alerts about tabs. If a peer's ping has expired, also omits the
+ * alerts about its other expired metrics.
  */
 export function shownAlerts (
   alerts: readonly Alert[],
@@ -124,8 +124,8 @@ export function lineOf (event: ApiEvent, nameOf: (peer: string) => string): Line
 }
 
 /**
- * A bounded event log. Appending is cheap because a sync emits thousands of events; the display list is built only on
- * demand.
+ * A bounded event log. Appending must be cheap, because a sync emits thousands of events, so the display list is built
+ * only on demand.
  */
 export class EventLog {
   #kept: LogLine[] = []

@@ -72,7 +72,9 @@ class Recorder {
 
 const recorders = new WeakMap<Session, Recorder>()
 
-/** Returns the session's recorder. Recording starts with the first call, which the shell makes. */
+/**
+ * Returns the session's event recorder, and starts recording on the first call. The `Shell` component makes that call.
+ */
 export function recorderOf (session: Session): Recorder {
   const recorder = recorders.get(session) ?? new Recorder(session)
   recorders.set(session, recorder)

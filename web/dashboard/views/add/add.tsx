@@ -107,7 +107,8 @@ function FilesForm ({ session }: { readonly session: Session }): JSX.Element {
   const [error, setError] = useState<OptionsError>()
   const [clash, setClash] = useState<string>()
   const isFolder = items.length > 1 && grouping === 'together'
-  // A name applies only to a single pin, because several pins with one name would be indistinguishable.
+  // Offers the name field only if the upload creates a single pin, because several pins with one name would be
+  // indistinguishable.
   const hasName = items.length === 1 || isFolder
   const add = async (event: Event): Promise<void> => {
     event.preventDefault()

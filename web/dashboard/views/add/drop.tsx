@@ -1,4 +1,6 @@
-/** Handles files and folders dropped on any view, and stages them in the Add view. */
+/**
+ * Handles files and folders dropped on any view, and stages them (lists them as waiting to be added) in the Add view.
+ */
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { navigate } from '../../route.ts'
@@ -10,7 +12,7 @@ import { itemsOfDrop } from './items.ts'
 let staged: readonly UploadItem[] = []
 const listeners = new Set<() => void>()
 
-/** Returns the staged items and their setter. */
+/** Returns the items that are waiting to be added, and a function that replaces them. */
 export function useStaged (): readonly [readonly UploadItem[], (items: readonly UploadItem[]) => void] {
   const [items, setItems] = useState(staged)
   useEffect(() => {

@@ -8,7 +8,9 @@ const bytesOf = (entries: readonly UploadEntry[]): number =>
     0
   )
 
-/** Sorts siblings by name and folders before their contents, so that the order does not depend on the file system. */
+/**
+ * Sorts entries by name, with each folder before its contents, so that the order does not depend on the file system.
+ */
 const inOrder = (entries: readonly UploadEntry[]): readonly UploadEntry[] =>
   entries.map((entry) => ({ entry, names: entry.path.split('/') })).sort(({ names: x }, { names: y }) => {
     for (let at = 0; at < Math.min(x.length, y.length); at++) {
@@ -50,7 +52,7 @@ async function childrenOf (folder: FileSystemDirectoryEntry): Promise<readonly F
   const reader = folder.createReader()
   const all: FileSystemEntry[] = []
   for (;;) {
-    // Browsers return at most 100 entries per call, and an empty list at the end.
+    // Reads in a loop, because browsers return at most 100 entries per call. An empty list marks the end.
     const some = await new Promise<FileSystemEntry[]>((resolve, reject) => {
       reader.readEntries(resolve, reject)
     })

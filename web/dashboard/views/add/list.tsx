@@ -10,18 +10,18 @@ import { Button, Checkbox, formatCount, Notice, plural, Progress, shorten } from
 export interface NamedList {
   readonly title: string
   readonly list: PinList
-  /** The fields with CIDs that the user can choose from. */
+  /** The fields of the list that contain CIDs. The user can choose which fields to pin. */
   readonly choices: readonly string[]
-  /** Parses the list again using these fields. */
+  /** Parses the list again, taking the CIDs from `fields`. */
   readonly choose: (fields: readonly string[]) => NamedList
 }
 
-/** Maximum number of problem rows to show. */
+/** Maximum number of rejected or failed lines to show. */
 const maxRows = 50
 const sampleRows = 3
 const maxChoices = 8
 
-/** Maximum list size in bytes. Parsing blocks the page, for a few seconds at this size. */
+/** Maximum list size in bytes. Parsing a list of this size blocks the page for a few seconds. */
 const maxListBytes = 8 * 2 ** 20
 
 /** Parses a list of CIDs. The parser is loaded lazily on first use. */

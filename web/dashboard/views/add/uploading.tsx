@@ -17,7 +17,7 @@ export function useUploads (session: Session): Uploads {
   return uploads
 }
 
-/** Returns the overall upload progress in percent, capped at 99 until the last upload is added. */
+/** Returns the overall upload progress in percent, capped at 99. */
 export function percentOf (latest: readonly Upload[]): number {
   // An empty file counts as one byte, so that it still advances the progress.
   const [total, sent] = latest.reduce(([all, gone], { totalBytes, sentBytes, state }) => {
@@ -45,7 +45,10 @@ export function endText (
   return { text: latest.length === 1 ? `Added ${only.title}` : `Added ${plural(latest.length, 'pin')}`, tone: 'note' }
 }
 
-/** A progress badge on the Add link. `isShown` is true if the upload list itself is visible. */
+/**
+ * Shows the upload progress as a badge on the Add link. `isShown` is true if the upload list in the Add view is
+ * visible.
+ */
 export function Uploading (
   { session, isShown }: { readonly session: Session, readonly isShown: boolean }
 ): JSX.Element | null {

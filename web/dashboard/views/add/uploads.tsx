@@ -55,7 +55,9 @@ function Outcome ({ upload, uploads }: { readonly upload: Upload, readonly uploa
 /** Maximum rows in a file list. Thousands of rows would slow down the page and its uploads. */
 export const maxRows = 100
 
-/** Returns the uploads to show, newest first. If there are too many, active and failed ones take priority. */
+/**
+ * Returns the uploads to show, newest first. If there are more than `maxRows`, active and failed uploads come first.
+ */
 function listed (all: readonly Upload[]): readonly Upload[] {
   const newest = all.toReversed()
   if (all.length <= maxRows) return newest

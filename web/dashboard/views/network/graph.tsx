@@ -37,7 +37,8 @@ export function NetworkGraph (
   }
 ): JSX.Element {
   const network = useMemo(() => networkOf(graph), [graph])
-  // Keyed by content, because the graph is polled every few seconds and rarely changes.
+  // Recomputes the layout only when the graph's content changes. The graph is polled every few seconds but rarely
+  // changes.
   const placed = useMemo(() => place(network, frame), [JSON.stringify(network)])
   const byId: Rows = new Map(rows.map((row) => [row.id, row]))
   const at = new Map(placed.map((node) => [node.id, node]))

@@ -42,7 +42,7 @@ function numberOf (metrics: readonly Metric[]): ReadonlyMap<string, number> {
 export interface RowsComponents {
   readonly self: string
   readonly members: readonly Member[]
-  /** The peers that have responded or failed so far. */
+  /** The results received so far, one for each peer that has responded or failed. */
   readonly infos: readonly PeerInfo[]
   readonly metrics: PeerMetrics
   readonly graph: Pick<ConnectGraph, 'clusterLinks'>
@@ -52,7 +52,8 @@ export interface RowsComponents {
 export function rowsOf ({ self, members, infos, metrics, graph }: RowsComponents): readonly PeerRow[] {
   const infoById = new Map(infos.map((info) => [info.id.toString(), info]))
   const [free, queue] = [numberOf(metrics.freespace), numberOf(metrics.pinqueue)]
-  // An isolated peer also lists the peers that reject its connections.
+  // Adds rows for peers that returned an error and are not known members. An isolated peer also lists the peers that
+  // reject its connections.
   const refused = infos.filter(({ id, error }) =>
     error !== '' && !members.some((member) => member.id === id.toString())
   ).map(({ id }): Member => ({ id: id.toString(), name: '', isTab: false, state: 'silent' }))

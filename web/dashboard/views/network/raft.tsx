@@ -7,7 +7,7 @@ import type { Session } from '../../session/session.ts'
 import type { Column } from '../../ui/index.ts'
 import { Badge, formatCount, Notice, Panel, shorten, Table, useLiveState, useLoaded } from '../../ui/index.ts'
 
-/** Polling interval in ms. Log positions emit no events. */
+/** Polling interval in ms. Polling is needed because changes of log position emit no events. */
 const interval = 2000
 
 /** Returns the Raft status, or undefined while it is unknown or if the cluster uses CRDT consensus. */

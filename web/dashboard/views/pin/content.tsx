@@ -113,7 +113,7 @@ function Crumbs (
   )
 }
 
-/** Time in ms without content after which an explanation is shown. */
+/** Time in ms to wait for the content before showing an explanation of the delay. */
 const hintDelay = 5_000
 
 /** Explains why the content is not arriving and what the user can do. */

@@ -28,7 +28,7 @@ async function readBlob (
   let bytes = 0
   for await (const chunk of session.client.cat(target, { signal, timeout: 0 })) {
     parts.push(chunk.slice())
-    // Chunks occupy the page's memory until they are moved into a Blob.
+    // Merges the buffered chunks into a Blob, because they occupy the page's memory until then.
     if (parts.length >= partsInMemory) parts = [new Blob(parts)]
     bytes += chunk.length
     onBytes(bytes)
@@ -148,7 +148,7 @@ function Download ({ session, target, title, size, head }: FileProps): JSX.Eleme
   const [bytes, setBytes] = useState<number>()
   const abort = useRef<AbortController>(undefined)
   const fileName = fileNameOf(title, head)
-  // Text files keep their name, because their extension varies or is absent, as in "Makefile".
+  // Does not append an extension to text files, whose extensions vary and may be absent, as in "Makefile".
   const savedName = mediaOf(head)?.kind === 'text' ? title : fileName
   const download = async (): Promise<void> => {
     const controller = new AbortController()

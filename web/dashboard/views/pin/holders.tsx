@@ -1,4 +1,4 @@
-/** Shows which peers hold a pin and the status of the others. */
+/** Shows the status of a pin on each peer. */
 import type { JSX } from 'preact'
 import type { PinInfoShort } from '../../../../src/pin/pin-info.ts'
 import type { Pin } from '../../../../src/pin/pin.ts'
@@ -29,7 +29,7 @@ import {
 } from '../../ui/index.ts'
 import type { Statuses } from './life.ts'
 
-/** One peer's row. `info` is undefined for a silent server, which was not queried. */
+/** One peer's row. `info` is undefined for a server that was not queried because it has stopped sending pings. */
 interface Row {
   readonly peer: string
   readonly name: string
@@ -93,8 +93,8 @@ function placeOf ({ info, isTab, isAway }: Row): number {
 }
 
 /**
- * Returns rows for all queried peers and for silent servers that the pin is allocated to. Tabs that have left are
- * omitted.
+ * Returns a row for each queried peer, and for each server that the pin is allocated to but that has stopped sending
+ * pings. Tabs that have left are omitted.
  */
 function rowsOf (pin: Pin, statuses: Statuses, members: Members): readonly Row[] {
   const rowOf = (peer: string, info: PinInfoShort | undefined): Row => {

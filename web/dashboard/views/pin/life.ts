@@ -22,8 +22,8 @@ export interface PinLife {
 }
 
 /**
- * Backoff delays in ms for polling an unsettled status. Polling is needed because work on other peers emits no local
- * events.
+ * Backoff delays in ms for polling the status while any peer is still working on the pin. Polling is needed because
+ * work on other peers emits no local events.
  */
 const pollDelays = [700, 1_500, 3_000, 6_000, 12_000] as const
 
@@ -42,7 +42,8 @@ export function usePinLife (session: Session, cid: string): PinLife {
       setIsGone(false)
       return found
     } catch (error) {
-      // The CID may have been unpinned while the event stream was down.
+      // A 404 means that the CID is no longer pinned. The event for that may have been missed while the event stream
+      // was down.
       if (httpStatus(error) === 404) setIsGone(true)
       throw error
     }
@@ -79,7 +80,7 @@ export function usePinLife (session: Session, cid: string): PinLife {
       }
     }
   }), [session, cid])
-  // Reloads the statuses when the peerset changes, because it determines which peers are queried.
+  // Reloads the statuses when peers join or leave, because the peerset determines which peers are queried.
   useEffect(() => membersOf(session).onChange(reloadStatuses), [session, reloadStatuses])
   useEffect(() => {
     setChanged(new Map())

@@ -102,7 +102,7 @@ class Keys {
   readonly onClick = (event: MouseEvent): void => {
     const target = event.target as HTMLElement
     const row = target.closest<HTMLElement>('.pin-rows .pin-row')
-    // Rows that were just recycled still carry their old index.
+    // Updates the rows' indexes first, because a row element that was just reused still has its old index.
     this.#pool.settle()
     if (row === null || event.ctrlKey || event.metaKey) return
     const index = Number(row.dataset['index'])

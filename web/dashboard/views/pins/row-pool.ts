@@ -7,7 +7,7 @@ import { RowSlot } from './row-slot.ts'
 import { rowText } from './row-text.ts'
 
 const overscan = 2
-/** Browsers clip elements taller than about 33 million pixels. */
+/** Maximum height of the list in pixels. Browsers clip elements taller than about 33 million pixels. */
 const maxHeight = 30_000_000
 /** Scrolling counts as finished after this many ms without movement. */
 const stillAfter = 100
@@ -99,8 +99,8 @@ export class RowPool {
   }
 
   /**
-   * Toggles fast-scroll mode. Above a third of a screen per frame, rows show only their name, since no more is
-   * readable.
+   * Toggles fast-scroll mode, which applies when the list moves by more than a third of the viewport per frame. Rows
+   * then show only their name, because nothing else is readable at that speed.
    */
   #setFast (isFast: boolean): void {
     if (this.#isFast !== isFast) this.#options.body.classList.toggle('flying', this.#isFast = isFast)
@@ -148,8 +148,8 @@ export class RowPool {
   }
 
   /**
-   * Finishes the visible rows after scrolling: updates their links and indexes, and reports their CIDs for a status
-   * query.
+   * Runs after scrolling stops. Updates the links and indexes of the visible rows, and reports their CIDs so that their
+   * status can be queried.
    */
   readonly settle = (): void => {
     if (this.#isFast) this.paint()

@@ -13,7 +13,7 @@ const cell = (row: HTMLElement, name: string): HTMLElement => {
 }
 const text = (parent: HTMLElement): Text => parent.appendChild(document.createTextNode(''))
 
-/** Number of columns filled during fast scrolling. The others are blank. */
+/** Number of columns that are filled during fast scrolling. The remaining columns stay blank. */
 const quickColumns = 1
 const columns = ['name', 'shortCid', 'status', 'copies', 'tabs', 'size', 'age'] as const
 

@@ -1,4 +1,7 @@
-/** Lists all epochs and peer owners. The payer admits new owners here. */
+/**
+ * Lists all reward epochs and the owners of storage peers. On the peer that pays the rewards, it also lets the user
+ * admit new owners.
+ */
 import type { JSX } from 'preact'
 import { rewardsCalls } from '../../../../src/api/client/rewards-calls.ts'
 import { money, type OverviewJson, type OwnerJson } from '../../../../src/rewards/views.ts'

@@ -1,4 +1,7 @@
-/** Shows one closed epoch, whose report the tab can recompute from the signed records. */
+/**
+ * Shows the report of one finished reward epoch, and lets the user recompute the report in the tab from the signed
+ * records.
+ */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { rewardsCalls } from '../../../../src/api/client/rewards-calls.ts'

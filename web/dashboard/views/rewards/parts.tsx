@@ -13,7 +13,7 @@ export interface RewardsProps {
   readonly reload: () => void
 }
 
-/** Polling interval in ms. The ledger emits no events. */
+/** Polling interval in ms. Polling is needed because the rewards ledger emits no events. */
 const interval = 10_000
 const epochsInChart = 30
 
