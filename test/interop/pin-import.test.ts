@@ -1,4 +1,4 @@
-/** `pin import` from the Pinning Service of the Go implementation, which does not sort its results. */
+/** Tests `pin import` against the Pinning Service API of the Go implementation, which does not sort its results. */
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
@@ -23,7 +23,7 @@ test.runIf(has('go', 'kubo'))(`lists all 2,500 pins of a Go peer${needs('go', 'k
       await program.remove()
     }
   })
-  // 1,200 pins share one second, and the others have one each.
+  // The first 1,200 pins have the same timestamp. The remaining pins are one second apart.
   const pins = Array.from({ length: 2500 }, (_, number) => ({
     ...pinWith(testCid(number), { replicationFactorMin: -1, replicationFactorMax: -1 }),
     timestamp: Date.parse('2026-01-01T00:00:00Z') + Math.max(0, number - 1199) * 1000

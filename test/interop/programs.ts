@@ -22,7 +22,7 @@ const pause = async (): Promise<void> => {
 export interface Counterpart {
   readonly stop: (signal?: NodeJS.Signals) => Promise<void>
   readonly start: (args?: readonly string[]) => Promise<void>
-  /** Returns the PID of the running process, or else of the most recent one. */
+  /** Returns the PID of the running process, or of the most recent process if none is running. */
   readonly pid: () => number
   readonly remove: () => Promise<void>
   readonly log: () => string
@@ -79,7 +79,7 @@ export interface Kubo extends Counterpart {
   readonly apiPort: number
   /** Sends POST /api/v0/<call> and returns the response body. Throws unless the status is 200. */
   readonly call: (call: string) => Promise<string>
-  /** Reads a file offline. Returns undefined unless this kubo has all of it. */
+  /** Reads a file without fetching from the network. Returns undefined if this kubo lacks any of its blocks. */
   readonly cat: (cid: string) => Promise<Uint8Array | undefined>
 }
 
@@ -97,7 +97,7 @@ export async function createKubo (options: KuboSettings = {}): Promise<Kubo> {
   await initKubo(folder, [
     ['Addresses.API', `/ip4/127.0.0.1/tcp/${apiPort}`],
     ['Addresses.Swarm', [`/ip4/127.0.0.1/tcp/${swarm}`]],
-    // Cluster pings include DNS addresses but never loopback addresses.
+    // Announces a DNS address, because cluster peers leave loopback addresses out of their pings.
     ['Addresses.AppendAnnounce', [`/dns4/localhost/tcp/${swarm}`]],
     ['Datastore.StorageMax', options.storageMax ?? '10GB'],
     ...options.config ?? []
@@ -231,7 +231,8 @@ export async function createGoPeer (
     start: async (args) => {
       const from = peer.log().length
       await peer.start(args).catch(async (error: unknown) => {
-        // The Go API listens briefly before it is ready, and a request in that window crashes the process.
+        // Starts the peer again if it crashed during startup. The Go API listens briefly before it is ready, and a
+        // request in that window crashes the process.
         if (!peer.log().includes('(*Client).makeCall(0x0', from)) throw error
         await peer.start(args)
       })

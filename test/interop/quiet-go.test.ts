@@ -17,7 +17,10 @@ vi.setConfig({ testTimeout: 240_000, hookTimeout: 240_000 })
 
 /** An unreachable address to announce, so that the peers can connect only through the test link. */
 const nowhere = '/ip4/127.0.0.1/tcp/1'
-/** An idle Go peer first rebroadcasts after 42 s by default, and after 7 min in this test. */
+/**
+ * Polling options with a timeout that ends before the first rebroadcast. An idle Go peer first rebroadcasts after 42 s
+ * by default, and after 7 min in this test.
+ */
 const soon = { timeout: 35_000, interval: 100 }
 
 const pinsAt = async ({ base }: { readonly base: string }): Promise<string[]> =>

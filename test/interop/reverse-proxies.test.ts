@@ -17,7 +17,7 @@ import { createPeerProcess, end, freePort, run } from '../processes.ts'
 const [hasNginx, hasCaddy] = [has('nginx'), has('caddy')]
 const login = 'ana:a long password'
 
-/** The upload size. Even a quarter of it exceeds every buffer along the path. */
+/** The upload size in bytes. A quarter of this size already exceeds every buffer between the client and the peer. */
 const size = 50_000_000
 
 let peer: PeerProcess
@@ -48,7 +48,10 @@ afterAll(async () => {
   await rm(home, { recursive: true, force: true })
 })
 
-/** Returns the documentation's code block in this language, with this test's peer address and files substituted. */
+/**
+ * Returns the code block for `language` from docs/reverse-proxy.md, with this test's peer address and file paths
+ * substituted.
+ */
 async function documented (
   language: string,
   changes: ReadonlyArray<readonly [from: string | RegExp, to: string]>

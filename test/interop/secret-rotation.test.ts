@@ -1,6 +1,6 @@
 /**
- * During a secret rotation, a pinswarm peer with both secrets bridges a Go peer with the old secret and a Go peer with
- * the new one.
+ * During a secret rotation, a pinswarm peer that has both secrets relays pins between a Go peer with the old secret and
+ * a Go peer with the new secret.
  */
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { freshCid } from '../bench/load.ts'
@@ -36,7 +36,8 @@ describe.runIf(has('go'))(
         ipfs: one.port,
         env: { CLUSTER_PREVIOUSSECRETS: old }
       })
-      // A Go peer re-announces pins made before it joined the pubsub mesh only on every second rebroadcast.
+      // Shortens the rebroadcast interval. If a Go peer pins before it has joined the pubsub mesh, it announces that
+      // pin only on every second rebroadcast.
       const env = { CLUSTER_CRDT_REBROADCASTINTERVAL: '5s' }
       const before = await createGoPeer({ name: 'before', secret: old, kuboApiPort: other.port, env })
       const after = await createGoPeer({ name: 'after', secret: next, kuboApiPort: third.port, env })

@@ -36,7 +36,7 @@ test('accepts either outcome for a request that got no response', () => {
   }
 })
 
-test('tolerates the loss of writes acknowledged just before a kill for Go peers only', () => {
+test('lets a Go peer, but not a pinswarm peer, lose writes that it acknowledged just before being killed', () => {
   const write = (ledger: SoakLedger): void => {
     for (const writer of [go, ours]) {
       ledger.pinned(`early ${writer.name}`, writer, 1000)

@@ -1,10 +1,11 @@
 /**
  * Usage: npm run test:soak -- [--minutes 30] [--rate 80] [--go-datastore pebble] [--json FILE]
  *
- * Runs two Go and two pinswarm peers under load, killing and restarting one of each every minute. Exits with 0 if all
- * four pinsets end up equal and contain every acknowledged write. Writes that a Go peer acknowledged just before a kill
- * -9 and then lost are counted separately. A Go peer that does not catch up on its own is repaired, and the repair is
- * reported. Prints one line of metrics per minute; `--json` also saves them as JSON lines.
+ * Runs two Go and two pinswarm peers under load. Every minute, it kills and restarts one peer of each implementation.
+ * Exits with 0 if all four pinsets end up equal and contain every acknowledged write. If a Go peer loses writes that it
+ * acknowledged just before a SIGKILL, those writes are counted separately. If a Go peer does not catch up on its own,
+ * the test repairs it and reports the repair. Prints one line of metrics per minute; `--json` also saves them as JSON
+ * lines.
  */
 import { createHash } from 'node:crypto'
 import { appendFile, mkdir, readFile, writeFile } from 'node:fs/promises'
@@ -26,9 +27,9 @@ const { values } = parseArgs({
     json: { type: 'string' }
   }
 })
-/** Time in ms without any change after which unequal pinsets count as diverged. */
+/** Unequal pinsets count as diverged once they have not changed for this many ms. */
 const settleTimeout = 150_000
-/** Set on interruption, after which no peer is restarted. */
+/** True once the run has been interrupted. No peer is restarted after that. */
 let ending = false
 
 const out = (text: string): void => {
@@ -114,16 +115,16 @@ const differences = (one: ReadonlySet<string>, other: ReadonlySet<string>): numb
   [...one].filter((cid) => !other.has(cid)).length + [...other].filter((cid) => !one.has(cid)).length
 
 /**
- * Repairs Go peers that diverged after a kill. A Go peer killed during a DAG walk never visits the children of the
- * nodes that it already merged: go-ds-crdt marks a node before queuing its children, and makes the root a head only at
- * the end. Once marked dirty, the peer walks again from its heads, and a new pinswarm pin gives it a head that leads to
- * all nodes.
+ * Repairs Go peers that diverged after a kill. If a Go peer is killed during a DAG walk, it never visits the children
+ * of the nodes that it already merged. The cause is that go-ds-crdt marks a node as processed before queuing its
+ * children, and makes the root a head only at the end. The repair marks the peer's state dirty, so that the peer walks
+ * again from its heads. It also adds a pin on a pinswarm peer, which gives the Go peer a head that leads to all nodes.
  *
- * On Pebble, the Go default, `state crdt mark-dirty` in 1.1.6 reports success but leaves no mark (the write is not
- * synced and the store is never closed), so the state has to be deleted instead.
+ * On Pebble, the default datastore of Go, `state crdt mark-dirty` in 1.1.6 reports success but has no effect, because
+ * the write is not synced and the store is never closed. In that case the state is deleted instead.
  *
- * A pin that the peer had merged, but not linked from a head, announced or acknowledged before the kill, exists only on
- * that peer and is unpinned there.
+ * A killed Go peer may also have merged a pin without linking it from a head, announcing it or acknowledging it. Such a
+ * pin exists only on that peer, and the repair unpins it there.
  */
 async function repairGo (members: readonly Member[], { pinsets }: Settled, ledger: SoakLedger): Promise<void> {
   const writer = members.find(({ side }) => side === 'ours')
@@ -282,6 +283,6 @@ async function main (): Promise<number> {
   }
 }
 
-// Exits explicitly, because an interrupted run leaves writers and timers behind. All of its processes have stopped by
+// Exits explicitly, because an interrupted run leaves writers and timers running. All child processes have stopped by
 // now.
 process.exit(await main())

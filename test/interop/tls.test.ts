@@ -1,5 +1,5 @@
 /**
- * Tests the REST API over TLS across implementations: each ctl against each daemon, with `--https` and
+ * Tests the REST API over TLS with every combination of the Go and pinswarm ctl and daemon, using `--https` and
  * `--no-check-certificate`.
  */
 import type { ChildProcess } from 'node:child_process'
@@ -59,7 +59,7 @@ describe('TLS', () => {
         CLUSTER_RESTAPI_SSLCERTFILE: join(folder, 'cert.pem'),
         CLUSTER_RESTAPI_SSLKEYFILE: join(folder, 'key.pem'),
         CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'ana:secret',
-        // Overrides the Go default, which would point at the developer's own kubo.
+        // Overrides the default kubo address of Go, which would point at the developer's own kubo.
         CLUSTER_IPFSHTTP_NODEMULTIADDRESS: `/ip4/127.0.0.1/tcp/${await freePort()}`,
         CLUSTER_IPFSPROXY_LISTENMULTIADDRESS: '/ip4/127.0.0.1/tcp/0',
         CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS: '/ip4/127.0.0.1/tcp/0'

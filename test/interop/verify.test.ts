@@ -1,6 +1,6 @@
 /**
- * Verifies a real kubo that has lost pins, whole DAGs and single blocks of pinned DAGs, while a second kubo still has
- * some of the content.
+ * Tests `ipfs verify` on a real kubo that has lost pins, whole DAGs, and single blocks of pinned DAGs. A second kubo
+ * still has some of the content.
  */
 import { multiaddr } from '@multiformats/multiaddr'
 import { CID } from 'multiformats/cid'
@@ -121,7 +121,7 @@ describe.runIf(usable)(`ipfs verify${needs('kubo')}`, () => {
         name === 'lost' ? undefined : new TextEncoder().encode(`${name} `.repeat(3000))
       )
     }
-    // A recreated pin would have lost the name that its owner gave it.
+    // Checks that the repair did not remove and recreate these pins, which would have erased their names in kubo.
     const held = JSON.parse(await ours.call('pin/ls?type=recursive&names=true')) as {
       readonly Keys: Readonly<Record<string, { readonly Name?: string }>>
     }

@@ -145,7 +145,7 @@ const granting = (room: Partial<QuotaEstimate>): () => Promise<QuotaEstimate> =>
 
 it('defaults to half of the browser quota, capped by the remaining free space', async () => {
   expect((await open(newName(), { room: granting({}) })).storageMax).toBe(500n)
-  expect((await open(newName(), { room: granting({ usage: 600 }) })).storageMax).toBe(300n) // a tenth stays free
+  expect((await open(newName(), { room: granting({ usage: 600 }) })).storageMax).toBe(300n) // A tenth of the quota is left free.
   expect((await open(newName(), { room: granting({ usage: 2000 }) })).storageMax).toBe(0n)
   expect((await open(newName(), { room: granting({}), storageMax: 700n })).storageMax).toBe(700n)
   expect((await open(newName(), { room: granting({ usage: 600 }), storageMax: 700n })).storageMax).toBe(300n)
@@ -299,7 +299,7 @@ it('writes a space reserve along with content and frees it on request', async ()
   expect([await reserve(), await storage.size()]).toEqual([4 * 1024 * 1024, 200n])
 })
 
-it('lets other writers retry briefly after a rejected content write, which the browser still counts', async () => {
+it('lets other writers retry for a short time after the browser rejects a content write', async () => {
   const storage = await openIdbBlocks(newName())
   onTestFinished(() => storage.close())
   const now = vi.spyOn(Date, 'now').mockReturnValue(1_000_000)

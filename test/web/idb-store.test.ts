@@ -114,7 +114,7 @@ it('rejects all operations and calls onClosed once when its database is deleted'
   expect(await (await open(name)).has('/a')).toBe(false)
 })
 
-it('refuses to open a foreign database or one from a newer version', async () => {
+it('refuses to open a database of another program or of a newer version', async () => {
   const [other, newer] = [newName(), newName()]
   ;(await openDB(other, 1, {
     upgrade: (database) => {
@@ -143,7 +143,7 @@ it('rejects writes after another tab has taken over', async () => {
   })
   expect(onClosed.mock.calls).toEqual([[expect.objectContaining({ reason: 'locked' })]])
   expect(await next.getMany(['/a', '/b', '/c'])).toEqual([new Uint8Array([1]), new Uint8Array([1]), undefined])
-  // Opening without `takeOver` does not fence off the current writer.
+  // Opening the store without `takeOver` does not block writes by the current writer.
   const third = await open(name)
   await third.batch([put('/c')])
   await next.batch([put('/d')])

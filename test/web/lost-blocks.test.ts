@@ -1,4 +1,4 @@
-/** Tests the status and recovery of a tab whose blocks were evicted while its pins were kept. */
+/** Tests pin status and recovery in a tab that still has its pins but whose blocks the browser has evicted. */
 import { openDB } from 'idb'
 import type { CID } from 'multiformats/cid'
 import { expect, it, onTestFinished, vi } from 'vitest'

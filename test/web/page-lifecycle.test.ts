@@ -7,7 +7,7 @@ function setHidden (isHidden: boolean): void {
   document.dispatchEvent(new Event('visibilitychange'))
 }
 
-it('calls woken when the page becomes visible, resumes, is shown or goes online, but not when hidden', async () => {
+it('calls woken on the visibilitychange, resume, pageshow and online events, but not when the page is hidden', async () => {
   const woken = vi.fn<() => void>()
   const hidden = vi.fn<(isHidden: boolean) => void>()
   const life = watchLifecycle({ woken, hidden })

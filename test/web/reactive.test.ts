@@ -1,4 +1,4 @@
-/** An app may store its peer in Vue's `ref` or `reactive`. */
+/** Tests that an app can store its peer in Vue's `ref` or `reactive`. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect, it } from 'vitest'
 import { createWebPeer } from '../../web/index.ts'
@@ -7,7 +7,7 @@ import { createWebPeer } from '../../web/index.ts'
 const isWrapped = (value: unknown): boolean =>
   ['Object', 'Array', 'Map', 'Set', 'WeakMap', 'WeakSet'].includes(Object.prototype.toString.call(value).slice(8, -1))
 
-it('is not wrapped in a Vue proxy, which would break its private fields', async () => {
+it('Vue does not wrap the peer in a proxy, which would break its private fields', async () => {
   const peer = await createWebPeer({
     store: `test-reactive-${crypto.randomUUID()}`,
     join: {

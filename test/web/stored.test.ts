@@ -1,4 +1,7 @@
-/** Tests that browser data survives upgrades, using the stores of released versions and a test-only next version. */
+/**
+ * Tests that browser data survives upgrades. Uses database dumps from released versions, and a test-only migration that
+ * stands for a future version.
+ */
 import { openDB } from 'idb'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import type { Store } from '../../src/store/store.ts'
@@ -68,7 +71,7 @@ it.each(released)('a peer starts with the data stored by version %s', async (_, 
   expect(parts.join('')).toBe(stored.text)
 })
 
-it.each(released)('migrates the data of version %s piece by piece', async (_, databases) => {
+it.each(released)('migrates the data of version %s in batches', async (_, databases) => {
   const pieces = vi.fn(async () => {})
   const name = await copyOf(databases)
   const store = await open(name, { steps: [nextVersion(pieces)] })
@@ -119,7 +122,7 @@ it('waits for an older page to close the database and migrates its pending write
   await expect(older.get('/a')).rejects.toThrow('another tab deletes or upgrades it')
 })
 
-it('fails as locked and changes nothing if another page keeps the database open', async () => {
+it('fails with reason "locked" and changes nothing if another page keeps the database open', async () => {
   const name = await copyOf(latest)
   const holding = await openDB(name)
   await expect(openIdbStore(name, { steps: [nextVersion()], openTimeout: 50 })).rejects.toMatchObject({

@@ -67,7 +67,8 @@ describe.runIf(has('go'))(
     test('pagination and filters on a pinswarm peer agree with the full listing', async () => {
       const { get } = cluster.member('ours')
       const whole = linesOf(await get('/pins'))
-      // A page of 2 queries each pin individually, while a larger page uses a listing.
+      // Uses two page sizes to cover both code paths: for a page of 2 the peer queries each pin individually, and for a
+      // larger page it requests a full listing.
       for (const limit of [2, 50]) {
         const pages: string[] = []
         for (

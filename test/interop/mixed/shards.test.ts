@@ -67,7 +67,7 @@ describe.runIf(present)(
     }, 60_000)
 
     test(
-      'every peer produces the same shards, which are stored on the allocated peers and removed by an unpin',
+      'every peer produces the same shards, the allocated peers store them, and an unpin removes them',
       async () => {
         let first: unknown
         for (const [adder, remover] of [['go', 'ours'], ['ours', 'go'], ['helia', 'go']] as const) {
@@ -96,7 +96,8 @@ describe.runIf(present)(
               type: 'meta-pin',
               reference: added.find(({ name }) => name === 'sh-clusterDAG')?.cid
             })
-            // A Go peer queries only the peers that a pin is allocated to, and a meta pin has no allocations.
+            // A Go peer reports `remote`, because it queries only the peers that a pin is allocated to, and a meta pin
+            // has no allocations.
             const status = member.side === 'go' ? 'remote' : 'sharded'
             await vi.waitFor(async () => {
               expect(await statusOf(member, cid)).toEqual({ go: status, ours: status, helia: status })
@@ -108,8 +109,8 @@ describe.runIf(present)(
             expect(await member.get(`/pins/${cid}?local=true`)).toContain('"status":"sharded"')
           }
           const names = new Map(cluster.members.map(({ id, name }) => [id, name]))
-          // The last shard is skipped: kubo has no depth limit, so it pins that shard with everything under the root,
-          // from any peer.
+          // Skips the last shard. kubo cannot limit the depth of a pin, so pinning that shard fetches everything under
+          // the root, from any peer.
           for (const { cid: shard, allocations = [] } of shards.slice(0, -1)) {
             const expected = Object.fromEntries(
               cluster.members.map(({ id, name }) => [name, allocations.includes(id) ? 'pinned' : 'remote'])

@@ -69,7 +69,8 @@ describe.runIf(has('go'))(
       expect(exported.trim().split('\n')).toHaveLength(pins.length - 1)
       for (const member of cluster.members) expect(await exportOf(member), member.name).toBe(exported)
 
-      // Each implementation imports the other's export and continues with it in the same cluster.
+      // A peer of each implementation imports the export of the other implementation, and then rejoins the cluster with
+      // that state.
       const file = join(tmpdir(), `pinswarm-import-${cluster.member('go a').id}`)
       for (const [from, to] of [['go a', 'our a'], ['our a', 'go a']] as const) {
         await cluster.member(from).service('state', 'export', '-f', file)

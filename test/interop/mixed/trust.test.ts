@@ -1,6 +1,6 @@
 /**
- * Tests trust in clusters of two Go and two pinswarm peers: followers of the other implementation, and writers that
- * only some peers trust.
+ * Tests trust in clusters of two Go and two pinswarm peers. Covers peers in follower mode, which replicate pins from
+ * both implementations, and writing peers that only some of the other peers trust.
  */
 import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { call, freshCid } from '../../bench/load.ts'
@@ -32,7 +32,7 @@ describe.runIf(has('go'))(`Go and pinswarm followers${needed}`, () => {
     }
   })
 
-  test('replicate pins from either implementation and report their status to trusted peers', async () => {
+  test('followers replicate pins from either implementation and report their status to trusted peers', async () => {
     const pinned = { go: 'pinned', ours: 'pinned', 'go follower': 'pinned', 'our follower': 'pinned' }
     for (const writer of ['go', 'ours']) {
       const cid = freshCid()
@@ -52,7 +52,7 @@ describe.runIf(has('go'))(`Go and pinswarm followers${needed}`, () => {
     }
   })
 
-  test('reject writes with the same error message', async () => {
+  test('followers of both implementations reject writes with the same error message', async () => {
     const cid = freshCid()
     const responses: string[] = []
     for (const name of ['go follower', 'our follower']) {
@@ -89,7 +89,7 @@ describe.runIf(has('go'))(`partially trusted writers${needed}`, () => {
     }
   })
 
-  test('are ignored by exactly the peers that do not trust them', async () => {
+  test('each peer applies only the writes of the peers that it trusts', async () => {
     const byWriter = new Map<string, string>()
     for (const round of [1, 2]) {
       for (const { name, base } of cluster.members) {
@@ -107,7 +107,8 @@ describe.runIf(has('go'))(`partially trusted writers${needed}`, () => {
     await vi.waitFor(async () => {
       for (const member of cluster.members) expect(await pinnedAt(member), member.name).toEqual(expected(member.name))
     }, wait)
-    // Only peers that trust the writer apply its unpin. A later pin shows that the other peers received the unpin too.
+    // Only the peers that trust the writer apply its unpin. The test then waits for a later pin, to be sure that the
+    // unpin has reached all peers.
     const [kept, later] = [byWriter.get('go 1') ?? '', freshCid()]
     await cluster.member('go alone').ctl('pin', 'rm', '--no-status', kept)
     await vi.waitFor(async () => {
@@ -140,7 +141,7 @@ describe.runIf(has('go'))(`partially trusted writers${needed}`, () => {
 })
 
 test.runIf(has('go'))(
-  `receives a Go peer's earlier pins as soon as it is trusted, without waiting for its rebroadcast${needed}`,
+  `a pinswarm peer receives a Go peer's earlier pins as soon as it trusts that peer, without waiting for a rebroadcast${needed}`,
   async () => {
     const { port, stop } = await startStandIn()
     const secret = newSecret()

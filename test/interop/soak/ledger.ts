@@ -20,7 +20,7 @@ interface Entry {
 }
 
 export interface Verdict {
-  /** Missing writes that were acknowledged by a pinswarm peer, or by a Go peer well before any kill. */
+  /** Acknowledged writes that are missing from the pinset, except for the writes counted in `lostByGo`. */
   readonly lost: readonly string[]
   /** Number of missing writes that a Go peer acknowledged just before it was killed. */
   readonly lostByGo: number
@@ -33,7 +33,7 @@ const goWindow = 10_000
 
 export class SoakLedger {
   readonly #entries = new Map<string, Entry>()
-  /** Pins whose request got no response, and which may or may not be present. */
+  /** CIDs whose pin request got no response. They may or may not be in the pinset. */
   readonly #doubtful = new Set<string>()
   readonly #kills = new Map<string, number[]>()
 

@@ -3,9 +3,12 @@ import { call, freshCid, quantile } from '../../bench/load.ts'
 import type { Member } from '../members.ts'
 import type { SoakLedger } from './ledger.ts'
 
-/** One operation in this many is an unpin. */
+/** Every nth operation is an unpin. */
 const unpinEvery = 5
-/** Maximum number of pins queued for unpinning by any writer. Other pins are never unpinned. */
+/**
+ * Maximum number of pinned CIDs that wait to be unpinned. A CID that is pinned while this queue is full is never
+ * unpinned.
+ */
 const maxCandidates = 2000
 /** Maximum concurrent requests to one peer. */
 const maxPending = 32

@@ -1,4 +1,4 @@
-/** Tests a pin's summary status when its holders are servers or tabs, reachable or not. */
+/** Tests the summary status of a pin for different combinations of tabs, reachable servers and unreachable servers. */
 import { expect, it } from 'vitest'
 import type { TrackerStatus } from '../../../src/pin/status.ts'
 import { conditionOf, tallyOf } from '../../../web/dashboard/copies.ts'
@@ -30,11 +30,11 @@ it('the status of a tab never changes the color of a pin', () => {
   )
 })
 
-it('counts copies on silent servers as unreachable, whether or not they were queried', () => {
+it('counts copies on servers that stopped sending pings as unreachable, whether or not they were queried', () => {
   expect(seen('ABC', '', { A: 'pinned', B: 'pinned', C: 'cluster_error' })).toBe('busy 1 not reachable 2/3')
   expect(seen('ABC', 'C', { A: 'pinned', B: 'pinned', C: 'cluster_error' })).toBe('busy 1 not reachable 2/3')
   expect(seen('ABC', 'C', { A: 'pinned', B: 'pinned' })).toBe('busy 1 not reachable 2/3')
-  // The pin is allocated to A and the silent C, but not to B.
+  // The pin is allocated to A and C, but not to B. C has stopped sending pings.
   expect(seen('ABC', 'C', { A: 'pinned', B: 'remote' }, 2)).toBe('busy 1 not reachable 1/2')
   expect(seen('ABC', 'C', { A: 'pinned', B: 'remote' }, 1)).toBe('good pinned 1/1')
   expect(seen('ABC', 'C', { A: 'remote', B: 'remote', C: 'cluster_error' }, 1)).toBe('bad not reachable 0/1')

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { fileNameOf } from '../../../web/dashboard/views/pin/media.ts'
 
-it('appends an extension if the name has none that browsers know', () => {
+it('appends an extension if the name has no known extension', () => {
   const bytes = (text: string): Uint8Array => Uint8Array.from(text, (sign) => sign.charCodeAt(0))
   const [jpeg, pdf] = [bytes('\xff\xd8\xff\xe0'), bytes('%PDF-1.7\n%\xe2\xe3')]
   expect([

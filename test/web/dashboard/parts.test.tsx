@@ -105,7 +105,7 @@ it('accepts an API address without a scheme', () => {
   expect(input.checkValidity()).toBe(true)
 })
 
-it('offers to resume the peer of this browser after connecting to a remote peer', () => {
+it('offers to return to the in-browser peer after the user has connected to a remote peer', () => {
   onTestFinished(forgetTab)
   rememberPlace({ mode: 'tab', name: 'zoo', keepSecret: true })
   rememberPlace({ mode: 'remote', url: 'http://peer.invalid' })
@@ -127,7 +127,7 @@ it('hides the drop overlay even if a form handles the drop', async () => {
   const drag = (type: string): void => {
     find(root, 'form').dispatchEvent(new DragEvent(type, { dataTransfer, bubbles: true, cancelable: true }))
   }
-  // The listeners are attached only after the first frame.
+  // Repeats the event until it has an effect, because the listeners are attached only after the first frame.
   await expect.poll(() => {
     drag('dragover')
     return root.querySelector('.drop-veil')

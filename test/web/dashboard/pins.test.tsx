@@ -148,7 +148,7 @@ it('treats a truncated listing as a failed load', async () => {
 it('keeps keyboard navigation after a header click, and selects the visible row after scrolling', async () => {
   const { session } = await sessionWith(200)
   const list = await loaded(session)
-  // The rows are sorted shortly after the load completes.
+  // Waits for the rows, because they are sorted shortly after the load completes.
   await expect.poll(() => list.rows.length).toBe(200)
   const root = draw(<PinsView session={session} />)
   await expect.poll(() => root.querySelectorAll('.pin-rows .pin-row').length).toBeGreaterThan(5)

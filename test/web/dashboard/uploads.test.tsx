@@ -69,7 +69,7 @@ it('limits the rows for thousands of files and still shows failed uploads', asyn
   expect(root.textContent).toContain('And 1,900 more')
 })
 
-it('resends an interrupted upload, and fails it if a responsive peer keeps dropping it', async () => {
+it('resends an interrupted upload, and gives up if a responsive peer keeps dropping the connection', async () => {
   const session = new BreakingSession()
   const uploads = uploadsOf(session)
   session.breaks = 1

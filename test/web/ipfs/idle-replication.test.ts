@@ -34,7 +34,7 @@ it('waits while the app is making requests, but only for a limited time', async 
   expect(asked).toBeGreaterThan(5)
 })
 
-it('rejects when its signal aborts without blocking the next caller', async () => {
+it('rejects when its signal aborts, and does not block the next caller', async () => {
   const copying = new IdleReplication(async () => 0n)
   const reason = new Error('enough')
   await expect(copying.pace({ signal: AbortSignal.abort(reason) })).rejects.toBe(reason)

@@ -8,7 +8,7 @@ import { alpha, beta, MemoryCluster } from '../../api/memory-cluster.ts'
 
 const entries = [{ kind: 'file', path: 'note.txt', content: new Blob(['mine']) }] as const
 
-/** Alpha is this tab, beta the server. */
+/** Creates a cluster in which alpha is this tab and beta is another peer, by default a server. */
 function setup ({ asks = true, kind = 'server' }: { readonly asks?: boolean, readonly kind?: Member['kind'] } = {}) {
   const cluster = new MemoryCluster()
   const member = (id: typeof alpha, kind: Member['kind']): Member => ({
@@ -65,7 +65,7 @@ it('waits for a durable copy on request, and does not count a copy in another ta
   await expect(all(tabs.unshared.add(entries, { durable: true, signal: AbortSignal.timeout(700) }))).rejects.toThrow()
 })
 
-it('yields the entry and then throws if too few peers stored it, and still prompts on close', async () => {
+it('yields the entry, throws, and still prompts on close if too few peers stored the content', async () => {
   const { cluster, unshared } = setup()
   const add = cluster.add.bind(cluster)
   cluster.add = async function* (...args) {

@@ -1,6 +1,6 @@
 /**
- * Tests profile selection for pages that specify no store. Apps on one origin are kept separate, and version 0.1.0 data
- * stays intact.
+ * Tests profile selection for pages that do not set the `store` option. Two apps on one origin get separate profiles,
+ * and data from version 0.1.0 stays intact.
  */
 import { multiaddr } from '@multiformats/multiaddr'
 import { beforeEach, expect, it, onTestFinished } from 'vitest'
@@ -94,7 +94,7 @@ it('two apps on one origin get separate peers, and each rejoins its own cluster'
   expect(await databases()).toEqual([])
 })
 
-it('clusters joined by version 0.1.0 keep their identity and pins, run concurrently and can be left separately', async () => {
+it('clusters joined with version 0.1.0 keep their identity and pins, run concurrently, and support leaving one at a time', async () => {
   // Version 0.1.0 used only this store, and ran one cluster at a time.
   const [one, two] = [
     await started({ store: 'pinswarm', join: link('a') }),

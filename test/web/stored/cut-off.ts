@@ -2,7 +2,7 @@
 import { openIdbStore } from '../../../web/store/idb-store.ts'
 import { holdOpen, nextVersion } from './next.ts'
 
-/** `at` is the point at which to hang: the version change, or the index of a piece. */
+/** `at` is the point at which the migration hangs: the version change, or the index of a batch of entries. */
 export interface CutOff {
   readonly name: string
   readonly at: 'change' | number

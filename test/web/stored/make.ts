@@ -26,7 +26,8 @@ export const stored = {
 const removed = 'QmPZ9gcCEpqKTo6aq61g2nXGUhM4iCL3ewB6LDXZCtioEB'
 
 export async function makeStored (store: string): Promise<readonly StoredDatabase[]> {
-  // A fraction of the quota is reserved with random bytes. This small quota limits the reserve to 2 kB.
+  // The block storage reserves a fraction of the quota by writing random bytes. Reporting a small quota limits that
+  // filler to 2 kB.
   navigator.storage.estimate = async () => ({ usage: 0, quota: 40_000 })
   const peer = await createWebPeer({ store, join, name: 'red' })
   await peer.start()

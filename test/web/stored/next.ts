@@ -3,7 +3,7 @@ import type { Migration } from '../../../web/store/database.ts'
 import { results } from '../../../web/store/transaction.ts'
 
 const objectStore = 'entries'
-/** Entries per piece, kept low so that even a small store needs many pieces. */
+/** Number of entries per migration batch. It is low so that even a small store needs many batches. */
 const size = 3
 
 export const inFront = 2
@@ -11,8 +11,8 @@ export const inFront = 2
 export const formatKey = 'format'
 
 /**
- * Returns the migration. `onPiece` receives the number of pieces already started in this run and may block the current
- * one.
+ * Returns the migration. `onPiece` is called for each batch with the number of earlier batches in this run. It can
+ * delay the current batch.
  */
 export const nextVersion = (
   onPiece: (before: number, store: IDBObjectStore) => Promise<void> = async () => {}

@@ -154,7 +154,7 @@ it('aborts a request when the caller aborts, stops reading or its tab goes away'
   for await (const _ of read.body) break
   await expect.poll(() => ended.mock.calls.flat()).toContain('http://tab.invalid/unread')
 
-  // Simulates a tab that crashes without a message, which only its released lock reveals.
+  // Simulates a tab that crashes without sending a message. The leader notices only because the tab's lock is released.
   const frame = document.createElement('iframe')
   document.body.append(frame)
   const locks = frame.contentWindow?.navigator.locks
@@ -184,7 +184,7 @@ it('propagates errors from the handler and from the response stream', async () =
   await expect(textOf(body)).rejects.toThrow('half way')
 })
 
-it('waits for a leader, resends unanswered GETs to the next leader and fails other requests', async () => {
+it('waits for a leader; when the leader changes, resends unanswered GETs and fails all other requests', async () => {
   const name = newName()
   const { transport } = client(name)
   const early = transport(call())

@@ -95,7 +95,7 @@ describe('LiveStream', () => {
     expect(received.map(({ data }) => data)).toEqual(['bafyone', 'last'])
   })
 
-  it('goes offline with the reason when it breaks, reconnects and emits events:dropped', async () => {
+  it('reports the reason when the stream breaks, then reconnects and emits events:dropped', async () => {
     const { live, feed, until } = start()
     await until('live')
     const dropped = new Promise<void>((resolve) => {
@@ -165,7 +165,7 @@ describe('LiveStream', () => {
     expect(live.failure).toBeUndefined()
   })
 
-  it('probes again when a peer disconnects, and goes offline if it was the last one', async () => {
+  it('probes again when a peer disconnects, and goes offline if no peer remains connected', async () => {
     let members = 1
     const probe = async ({ signal }: AbortOptions): Promise<void> => {
       if (members > 0) return

@@ -11,7 +11,7 @@ afterEach(() => {
   history.replaceState(null, '', href)
 })
 
-test('removes the join link from the URL, even if its = is percent-encoded', () => {
+test('removes the join link from the URL, even if the equals sign is percent-encoded', () => {
   const fragment = encodeJoinFragment({
     clusterName: 'zoo',
     secret: 'ab'.repeat(32),
@@ -28,7 +28,7 @@ test('removes the join link from the URL, even if its = is percent-encoded', () 
   expect(takeJoinLink()).toEqual({})
 })
 
-test('shows the connect screen if the last peer shown never responds', async () => {
+test('shows the connect screen if the previously used peer never responds', async () => {
   vi.useFakeTimers()
   vi.stubGlobal('fetch', async (_: unknown, { signal }: RequestInit) =>
     await new Promise((_resolve, reject) => {
