@@ -142,19 +142,22 @@ describe('the concurrent scenario', () => {
     expect([replica.state(), replica.headCids()]).toEqual([final, finalHeads])
   })
 
-  it.each(['parents first', 'top down'] as const)('gives the same state in all 120 delivery orders when merging %s', (order) => {
-    let orders = 0
-    for (const heads of permutations(blocks)) {
-      const replica = new Model()
-      for (const { cid } of heads) replica.receive(cid, all, order)
-      expect([replica.state(), replica.headCids()], heads.map(({ cid }) => cid.toString()).join(' ')).toEqual([
-        final,
-        finalHeads
-      ])
-      orders++
+  it.each(['parents first', 'top down'] as const)(
+    'gives the same state in all 120 delivery orders when merging %s',
+    (order) => {
+      let orders = 0
+      for (const heads of permutations(blocks)) {
+        const replica = new Model()
+        for (const { cid } of heads) replica.receive(cid, all, order)
+        expect([replica.state(), replica.headCids()], heads.map(({ cid }) => cid.toString()).join(' ')).toEqual([
+          final,
+          finalHeads
+        ])
+        orders++
+      }
+      expect(orders).toBe(120)
     }
-    expect(orders).toBe(120)
-  })
+  )
 
   it('gives the same state when single blocks are merged in any order', () => {
     for (const order of permutations(blocks)) {

@@ -100,38 +100,41 @@ const parts = fc.array(
   { minLength: 1, maxLength: 4 }
 )
 
-it.each([24, 25, 26, 27])('accepts or reports every listed CID, and never accepts a decoy CID, in random mixes of formats (seed %d)', (seed) => {
-  fc.assert(
-    fc.property(parts, fc.constantFrom('add' as const, 'remove' as const), (drawn, purpose) => {
-      const wanted: string[] = []
-      let [text, next] = ['', 0]
-      for (const { shape, names: drawnNames, lineEnd, prefix, isV0, cut } of drawn) {
-        const fresh = (): string =>
-          (isV0 ? CID.parse(recode(testCid(next++).toString(), 0x70)).toV0() : testCid(next++)).toString()
-        const rows = drawnNames.map((name) => ({ name, cid: fresh(), second: fresh(), decoy: fresh() }))
-        const { write, hasSecond } = shapes[shape] as Shape
-        const whole = write(rows)
-        const part = cut === 0 ? whole : `${whole.slice(0, -cut)}\n`
-        const isJson = /^[[{]/.test(whole) && !whole.endsWith('\n')
-        text += (text === '' || text.endsWith('\n') || text.endsWith('\r') || isJson ? '' : '\n') + prefix
-        text += part.replaceAll('\n', lineEnd)
-        wanted.push(
-          ...rows.flatMap(({ cid, second }) => hasSecond === true ? [cid, second] : [cid]).filter((cid) =>
-            part.includes(cid)
+it.each([24, 25, 26, 27])(
+  'accepts or reports every listed CID, and never accepts a decoy CID, in random mixes of formats (seed %d)',
+  (seed) => {
+    fc.assert(
+      fc.property(parts, fc.constantFrom('add' as const, 'remove' as const), (drawn, purpose) => {
+        const wanted: string[] = []
+        let [text, next] = ['', 0]
+        for (const { shape, names: drawnNames, lineEnd, prefix, isV0, cut } of drawn) {
+          const fresh = (): string =>
+            (isV0 ? CID.parse(recode(testCid(next++).toString(), 0x70)).toV0() : testCid(next++)).toString()
+          const rows = drawnNames.map((name) => ({ name, cid: fresh(), second: fresh(), decoy: fresh() }))
+          const { write, hasSecond } = shapes[shape] as Shape
+          const whole = write(rows)
+          const part = cut === 0 ? whole : `${whole.slice(0, -cut)}\n`
+          const isJson = /^[[{]/.test(whole) && !whole.endsWith('\n')
+          text += (text === '' || text.endsWith('\n') || text.endsWith('\r') || isJson ? '' : '\n') + prefix
+          text += part.replaceAll('\n', lineEnd)
+          wanted.push(
+            ...rows.flatMap(({ cid, second }) => hasSecond === true ? [cid, second] : [cid]).filter((cid) =>
+              part.includes(cid)
+            )
           )
-        )
-      }
-      const { pins, unexplained, refused } = readPinList(text, { purpose })
-      const taken = pins.map(({ cid }) => cid)
-      const reported = [...unexplained, ...refused].map((row) => row.text).join(' ')
-      expect(wanted.filter((cid) => !taken.includes(cid) && !reported.includes(cid)), text).toEqual([])
-      // Check for decoy CIDs only in complete lists, because truncation can remove the word that marks a CID as not to
-      // be pinned.
-      if (drawn.every(({ cut }) => cut === 0)) expect(taken.filter((cid) => !wanted.includes(cid)), text).toEqual([])
-    }),
-    { seed, numRuns: 500 }
-  )
-})
+        }
+        const { pins, unexplained, refused } = readPinList(text, { purpose })
+        const taken = pins.map(({ cid }) => cid)
+        const reported = [...unexplained, ...refused].map((row) => row.text).join(' ')
+        expect(wanted.filter((cid) => !taken.includes(cid) && !reported.includes(cid)), text).toEqual([])
+        // Check for decoy CIDs only in complete lists, because truncation can remove the word that marks a CID as not to
+        // be pinned.
+        if (drawn.every(({ cut }) => cut === 0)) expect(taken.filter((cid) => !wanted.includes(cid)), text).toEqual([])
+      }),
+      { seed, numRuns: 500 }
+    )
+  }
+)
 
 it.each(Object.entries(shapes).filter(([, { hasSecond }]) => hasSecond !== true))(
   'accepts every CID in the format %s',

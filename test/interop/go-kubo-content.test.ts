@@ -63,20 +63,24 @@ describe.runIf(has('go', 'kubo'))(
       expect((JSON.parse(await kubo.call('swarm/peers')) as { Peers: unknown[] }).Peers).toHaveLength(1)
     }, 2 * wait.timeout)
 
-    test('recovers a pin that arrived while kubo was down, even if kubo announces only loopback addresses', async () => {
-      await kubo.call('config?arg=Addresses.AppendAnnounce&arg=[]&json=true')
-      await kubo.stop()
-      const [cid = ''] = await addHere(1, 300_000)
-      await pin(cid)
-      await vi.waitFor(async () => {
-        expect(await statusOf(ours, cid)).toEqual({ ours: 'pinned', go: 'pin_error' })
-      }, wait)
-      await kubo.start()
-      await vi.waitFor(async () => {
-        expect((JSON.parse(await kubo.call('swarm/peers')) as { Peers: unknown[] | null }).Peers).toHaveLength(1)
-      }, wait)
-      await ours.ctl('recover', cid)
-      await isPinned([cid])
-    }, 2 * wait.timeout)
+    test(
+      'recovers a pin that arrived while kubo was down, even if kubo announces only loopback addresses',
+      async () => {
+        await kubo.call('config?arg=Addresses.AppendAnnounce&arg=[]&json=true')
+        await kubo.stop()
+        const [cid = ''] = await addHere(1, 300_000)
+        await pin(cid)
+        await vi.waitFor(async () => {
+          expect(await statusOf(ours, cid)).toEqual({ ours: 'pinned', go: 'pin_error' })
+        }, wait)
+        await kubo.start()
+        await vi.waitFor(async () => {
+          expect((JSON.parse(await kubo.call('swarm/peers')) as { Peers: unknown[] | null }).Peers).toHaveLength(1)
+        }, wait)
+        await ours.ctl('recover', cid)
+        await isPinned([cid])
+      },
+      2 * wait.timeout
+    )
   }
 )

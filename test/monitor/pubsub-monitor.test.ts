@@ -77,16 +77,19 @@ async function pinging () {
   }
 }
 
-it.each([25, 600])('after a suspension or clock jump of %i s, raises an alert only for the peer that stopped pinging', async (seconds) => {
-  const { monitor, dead, present, setAhead, pass } = await pinging()
-  await pass(15)
-  setAhead(seconds * 1000)
-  expect(present()).toBe(2)
-  await pass(15)
-  expect(monitor.alerts()).toEqual([])
-  await pass(45)
-  expect([monitor.alerts().map(({ peer }) => peer.toString()), present()]).toEqual([[dead], 1])
-})
+it.each([25, 600])(
+  'after a suspension or clock jump of %i s, raises an alert only for the peer that stopped pinging',
+  async (seconds) => {
+    const { monitor, dead, present, setAhead, pass } = await pinging()
+    await pass(15)
+    setAhead(seconds * 1000)
+    expect(present()).toBe(2)
+    await pass(15)
+    expect(monitor.alerts()).toEqual([])
+    await pass(45)
+    expect([monitor.alerts().map(({ peer }) => peer.toString()), present()]).toEqual([[dead], 1])
+  }
+)
 
 it('raises no false alert after the clock is set back, and still detects a lost peer', async () => {
   const { monitor, dead, present, setAhead, pass } = await pinging()

@@ -212,23 +212,26 @@ describe('without a leader', () => {
       .toMatchObject({ last: { term: 3, index: 6 }, pinCount: 3 })
   })
 
-  it.each([false, true])('a peer reports that the missing leader, not IPFS, is why it cannot pin (restarted: %s)', async (isRestarted) => {
-    const cluster = new MemoryCluster({}, { replicationFactorMin: 2, replicationFactorMax: 2 })
-    const [alone, ...lost] = await cluster.found(3)
-    await put(alone, 1)
-    for (const member of lost) await member.stop()
-    if (isRestarted) {
-      await alone.stop()
-      await alone.start()
+  it.each([false, true])(
+    'a peer reports that the missing leader, not IPFS, is why it cannot pin (restarted: %s)',
+    async (isRestarted) => {
+      const cluster = new MemoryCluster({}, { replicationFactorMin: 2, replicationFactorMax: 2 })
+      const [alone, ...lost] = await cluster.found(3)
+      await put(alone, 1)
+      for (const member of lost) await member.stop()
+      if (isRestarted) {
+        await alone.stop()
+        await alone.start()
+      }
+      await cluster.until(() => /there is no leader\. .*Recover from a lost majority.* 1 pin\b/.test(logOf(alone)))
+      await cluster.clock.sleep(60_000)
+      expect(alone.peer.lacking()).toEqual(['consensus', 'sync'])
+      const file = async function* () {
+        yield { kind: 'file', path: 'a', content: pieces(Uint8Array.of(1)) } as const
+      }
+      const cause = /^timed out waiting for leader.*Recover from a lost majority/
+      await expect(collect(alone.peer.add(file(), { pin: defaultPinOptions }))).rejects.toThrow(cause)
+      await expect(alone.peer.pin(testCid(2))).rejects.toThrow(cause)
     }
-    await cluster.until(() => /there is no leader\. .*Recover from a lost majority.* 1 pin\b/.test(logOf(alone)))
-    await cluster.clock.sleep(60_000)
-    expect(alone.peer.lacking()).toEqual(['consensus', 'sync'])
-    const file = async function* () {
-      yield { kind: 'file', path: 'a', content: pieces(Uint8Array.of(1)) } as const
-    }
-    const cause = /^timed out waiting for leader.*Recover from a lost majority/
-    await expect(collect(alone.peer.add(file(), { pin: defaultPinOptions }))).rejects.toThrow(cause)
-    await expect(alone.peer.pin(testCid(2))).rejects.toThrow(cause)
-  })
+  )
 })

@@ -623,92 +623,96 @@ describe('RetryLater', () => {
   })
 })
 
-it('a light peer converges after random events, and never reports an error for content that is pinned everywhere', async () => {
-  const step = fc.record({
-    kind: fc.constantFrom(
-      'everywhere',
-      'allocated',
-      'elsewhere',
-      'unpin',
-      'lose',
-      'break',
-      'mend',
-      'full',
-      'recover',
-      'wait'
-    ),
-    number: fc.integer({ min: 1, max: 4 })
-  })
-  await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 30 }), async (steps) => {
-      const [pinset, connector, clock] = [new TestPinset(), new MemoryConnector(), new ManualClock()]
-      const tracker = statelessTracker(
-        { peerId: self, pinset, connector, clock, identity: () => ({ peerName: '', ipfsAddresses: [] }) },
-        { concurrentPins: 2, light: { keepEverywhere: true } }
-      )
-      const wanted = new Set<string>()
-      const track = (pin: Pin): void => {
-        pinset.put(pin)
-        tracker.track(pin)
-        if (pin.allocations[0]?.equals(testPeer(2)) === true) wanted.delete(pin.cid.toString())
-        else wanted.add(pin.cid.toString())
-      }
-      await tracker.start()
-      for (const { kind, number } of steps) {
-        const cid = testCid(number)
-        switch (kind) {
-          case 'everywhere':
-            track(everywhere(number))
-            break
-          case 'allocated':
-            track(allocated(number))
-            break
-          case 'elsewhere':
-            track(allocated(number, testPeer(2)))
-            break
-          case 'unpin':
-            wanted.delete(cid.toString())
-            pinset.delete(cid)
-            tracker.untrack(cid)
-            break
-          case 'lose':
-            connector.losePin(cid)
-            break
-          case 'break':
-            connector.fail('pin', new Error('broken'))
-            break
-          case 'full':
-            connector.fail('pin', full)
-            break
-          case 'mend':
-            connector.fail('pin')
-            break
-          case 'recover':
-            await tracker.recover(cid)
-            break
-          default:
-            await settle(2)
+it(
+  'a light peer converges after random events, and never reports an error for content that is pinned everywhere',
+  async () => {
+    const step = fc.record({
+      kind: fc.constantFrom(
+        'everywhere',
+        'allocated',
+        'elsewhere',
+        'unpin',
+        'lose',
+        'break',
+        'mend',
+        'full',
+        'recover',
+        'wait'
+      ),
+      number: fc.integer({ min: 1, max: 4 })
+    })
+    await fc.assert(
+      fc.asyncProperty(fc.array(step, { maxLength: 30 }), async (steps) => {
+        const [pinset, connector, clock] = [new TestPinset(), new MemoryConnector(), new ManualClock()]
+        const tracker = statelessTracker(
+          { peerId: self, pinset, connector, clock, identity: () => ({ peerName: '', ipfsAddresses: [] }) },
+          { concurrentPins: 2, light: { keepEverywhere: true } }
+        )
+        const wanted = new Set<string>()
+        const track = (pin: Pin): void => {
+          pinset.put(pin)
+          tracker.track(pin)
+          if (pin.allocations[0]?.equals(testPeer(2)) === true) wanted.delete(pin.cid.toString())
+          else wanted.add(pin.cid.toString())
         }
-        for (const info of await collect(tracker.statusAll(0))) {
-          const pin = await pinset.get(info.cid)
-          if (pin?.replicationFactorMin === -1) {
-            expect(['pinned', 'remote', 'unpinning', 'unpin_queued']).toContain(info.status)
+        await tracker.start()
+        for (const { kind, number } of steps) {
+          const cid = testCid(number)
+          switch (kind) {
+            case 'everywhere':
+              track(everywhere(number))
+              break
+            case 'allocated':
+              track(allocated(number))
+              break
+            case 'elsewhere':
+              track(allocated(number, testPeer(2)))
+              break
+            case 'unpin':
+              wanted.delete(cid.toString())
+              pinset.delete(cid)
+              tracker.untrack(cid)
+              break
+            case 'lose':
+              connector.losePin(cid)
+              break
+            case 'break':
+              connector.fail('pin', new Error('broken'))
+              break
+            case 'full':
+              connector.fail('pin', full)
+              break
+            case 'mend':
+              connector.fail('pin')
+              break
+            case 'recover':
+              await tracker.recover(cid)
+              break
+            default:
+              await settle(2)
+          }
+          for (const info of await collect(tracker.statusAll(0))) {
+            const pin = await pinset.get(info.cid)
+            if (pin?.replicationFactorMin === -1) {
+              expect(['pinned', 'remote', 'unpinning', 'unpin_queued']).toContain(info.status)
+            }
           }
         }
-      }
-      connector.fail('pin')
-      await vi.waitFor(async () => {
-        await collect(tracker.recoverAll())
-        for (const key of wanted) {
-          for (const { cid, status } of await collect(tracker.statusAll(parseStatusFilter('remote')))) {
-            if (cid.toString() === key && status === 'remote') await tracker.recover(cid)
+        connector.fail('pin')
+        await vi.waitFor(async () => {
+          await collect(tracker.recoverAll())
+          for (const key of wanted) {
+            for (const { cid, status } of await collect(tracker.statusAll(parseStatusFilter('remote')))) {
+              if (cid.toString() === key && status === 'remote') await tracker.recover(cid)
+            }
           }
-        }
-        await clock.advance(600_000)
-        expect((await collect(connector.pins())).map(({ cid }) => cid.toString()).sort()).toEqual([...wanted].sort())
-      }, { interval: 1 })
-      await tracker.stop()
-    }),
-    { numRuns: 100 }
-  )
-}, 30_000)
+          await clock.advance(600_000)
+          expect((await collect(connector.pins())).map(({ cid }) => cid.toString()).sort()).toEqual([...wanted].sort())
+        }, { interval: 1 })
+        await tracker.stop()
+      }),
+      { numRuns: 100 }
+    )
+  },
+  30_000
+)

@@ -117,60 +117,66 @@ test('pinswarm and ipfs-cluster-service warn at their default log level about an
   }
 })
 
-test('commands connect to a local peer that uses TLS, credentials and a random port, and join reports the connection', async () => {
-  const launch = (args: readonly string[], env: Variables) => {
-    const child = spawn(process.execPath, [programPath('pinswarm'), ...args], { env: { HOME: home, ...quiet, ...env } })
-    onTestFinished(async () => await end(child, 'SIGKILL'))
-    let log = ''
-    for (const stream of [child.stdout, child.stderr]) stream.on('data', (data: Buffer) => log += data.toString())
-    const shows = async (text: string): Promise<string> => {
-      await vi.waitFor(() => expect(log).toContain(text), { timeout: 60_000, interval: 100 })
-      return log
+test(
+  'commands connect to a local peer that uses TLS, credentials and a random port, and join reports the connection',
+  async () => {
+    const launch = (args: readonly string[], env: Variables) => {
+      const child = spawn(process.execPath, [programPath('pinswarm'), ...args], {
+        env: { HOME: home, ...quiet, ...env }
+      })
+      onTestFinished(async () => await end(child, 'SIGKILL'))
+      let log = ''
+      for (const stream of [child.stdout, child.stderr]) stream.on('data', (data: Buffer) => log += data.toString())
+      const shows = async (text: string): Promise<string> => {
+        await vi.waitFor(() => expect(log).toContain(text), { timeout: 60_000, interval: 100 })
+        return log
+      }
+      return { child, shows }
     }
-    return { child, shows }
-  }
-  const { cert, key } = certificate('pins.example')
-  await writeFile(join(home, 'cert.pem'), cert)
-  await writeFile(join(home, 'key.pem'), key)
-  const first = launch(['-c', folder], {
-    CLUSTER_LISTENMULTIADDRESS: `/ip4/127.0.0.1/tcp/${await freePort()},${anyPort}/ws`,
-    CLUSTER_RESTAPI_SSLCERTFILE: join(home, 'cert.pem'),
-    CLUSTER_RESTAPI_SSLKEYFILE: join(home, 'key.pem'),
-    CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'ana:password'
-  })
-  // Run the printed command in a shell without the peer's environment variables.
-  const printed = /Add a file .*?( -c .*) FILE/.exec(await first.shows('A second peer'))?.[1]
-  const added = spawnSync(`"${process.execPath}" "${programPath('pinswarm')}"${printed} -Q cert.pem`, {
-    shell: true,
-    cwd: home,
-    env: { HOME: home },
-    encoding: 'utf8'
-  })
-  expect([added.status, added.stderr]).toEqual([0, ''])
-  const cid = added.stdout.trim()
-  expect((await pinswarm(['cat', cid])).stdout).toBe(cert)
-  expect((await pinswarm(['pin', 'ls'])).stdout).toContain(cid)
-  expect((await pinswarm(['--enc', 'json', 'status'])).stdout).toContain('"status": "pinned"')
+    const { cert, key } = certificate('pins.example')
+    await writeFile(join(home, 'cert.pem'), cert)
+    await writeFile(join(home, 'key.pem'), key)
+    const first = launch(['-c', folder], {
+      CLUSTER_LISTENMULTIADDRESS: `/ip4/127.0.0.1/tcp/${await freePort()},${anyPort}/ws`,
+      CLUSTER_RESTAPI_SSLCERTFILE: join(home, 'cert.pem'),
+      CLUSTER_RESTAPI_SSLKEYFILE: join(home, 'key.pem'),
+      CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'ana:password'
+    })
+    // Run the printed command in a shell without the peer's environment variables.
+    const printed = /Add a file .*?( -c .*) FILE/.exec(await first.shows('A second peer'))?.[1]
+    const added = spawnSync(`"${process.execPath}" "${programPath('pinswarm')}"${printed} -Q cert.pem`, {
+      shell: true,
+      cwd: home,
+      env: { HOME: home },
+      encoding: 'utf8'
+    })
+    expect([added.status, added.stderr]).toEqual([0, ''])
+    const cid = added.stdout.trim()
+    expect((await pinswarm(['cat', cid])).stdout).toBe(cert)
+    expect((await pinswarm(['pin', 'ls'])).stdout).toContain(cid)
+    expect((await pinswarm(['--enc', 'json', 'status'])).stdout).toContain('"status": "pinned"')
 
-  // With --host, the certificate is verified, and the folder's credentials are not sent.
-  const host = ['--host', /^\/.+/m.exec(await readFile(join(folder, 'api'), 'utf8'))?.[0] ?? '', '--https']
-  expect((await pinswarm([...host, 'id'])).stdout).toContain('self-signed certificate')
-  expect((await pinswarm([...host, '--no-check-certificate', 'id'])).stdout).toContain('Code: 401')
+    // With --host, the certificate is verified, and the folder's credentials are not sent.
+    const host = ['--host', /^\/.+/m.exec(await readFile(join(folder, 'api'), 'utf8'))?.[0] ?? '', '--https']
+    expect((await pinswarm([...host, 'id'])).stdout).toContain('self-signed certificate')
+    expect((await pinswarm([...host, '--no-check-certificate', 'id'])).stdout).toContain('Code: 401')
 
-  const { stdout } = await pinswarm(['invite'], true)
-  // The output has a join link only if `invite` queried the running peer, because the WebSocket port is chosen at
-  // startup.
-  expect(stdout).toContain('#join=')
-  const second = launch(['-c', join(home, 'second'), 'join', /pinswarm join (\S+)/.exec(stdout)?.[1] ?? ''], {})
-  await second.shows('Connected to 1 peer.\n')
-  expect((await pinswarm(['-c', join(home, 'second'), 'peers', 'ls'])).stdout.match(/^12D3/gm)).toHaveLength(2)
+    const { stdout } = await pinswarm(['invite'], true)
+    // The output has a join link only if `invite` queried the running peer, because the WebSocket port is chosen at
+    // startup.
+    expect(stdout).toContain('#join=')
+    const second = launch(['-c', join(home, 'second'), 'join', /pinswarm join (\S+)/.exec(stdout)?.[1] ?? ''], {})
+    await second.shows('Connected to 1 peer.\n')
+    expect((await pinswarm(['-c', join(home, 'second'), 'peers', 'ls'])).stdout.match(/^12D3/gm)).toHaveLength(2)
 
-  await Promise.all([end(first.child), end(second.child)])
-  expect(await pinswarm(['status'])).toMatchObject({
-    code: 1,
-    stderr: expect.stringContaining(`no peer with a REST API is running in ${folder}`) as string
-  })
-}, 120_000)
+    await Promise.all([end(first.child), end(second.child)])
+    expect(await pinswarm(['status'])).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining(`no peer with a REST API is running in ${folder}`) as string
+    })
+  },
+  120_000
+)
 
 describe('invite', () => {
   const listen = (ip: string): Variables => ({

@@ -138,19 +138,22 @@ describe('a client that sends nothing or sends slowly', () => {
     expect([cluster.pinset.size, cluster.contents.size]).toEqual([0, 0])
   })
 
-  test.runIf(process.platform === 'linux')('is monitored with TCP keep-alive, so that the server detects if it vanishes', async () => {
-    const { open, port } = await serve({ readHeaderTimeout: 0 })
-    const socket = open('POST /add HTTP/1.1\r\n')
-    await once(socket, 'ready')
-    const hex = (value: number): string => `0100007F:${value.toString(16).toUpperCase().padStart(4, '0')}`
-    // In the timer column of /proc/net/tcp, 02 means that the keep-alive timer is running.
-    await vi.waitFor(async () => {
-      const row = (await readFile('/proc/net/tcp', 'utf8')).split('\n').map((line) => line.trim().split(/\s+/)).find((
-        [, local, remote]
-      ) => local === hex(port) && remote === hex(socket.localPort ?? 0))
-      expect(row?.[5]).toMatch(/^02:/)
-    }, waitOptions)
-  })
+  test.runIf(process.platform === 'linux')(
+    'is monitored with TCP keep-alive, so that the server detects if it vanishes',
+    async () => {
+      const { open, port } = await serve({ readHeaderTimeout: 0 })
+      const socket = open('POST /add HTTP/1.1\r\n')
+      await once(socket, 'ready')
+      const hex = (value: number): string => `0100007F:${value.toString(16).toUpperCase().padStart(4, '0')}`
+      // In the timer column of /proc/net/tcp, 02 means that the keep-alive timer is running.
+      await vi.waitFor(async () => {
+        const row = (await readFile('/proc/net/tcp', 'utf8')).split('\n').map((line) => line.trim().split(/\s+/)).find((
+          [, local, remote]
+        ) => local === hex(port) && remote === hex(socket.localPort ?? 0))
+        expect(row?.[5]).toMatch(/^02:/)
+      }, waitOptions)
+    }
+  )
 })
 
 describe('a client that disconnects during an upload', () => {

@@ -38,7 +38,9 @@ it('an embedded store reports the free disk space, and an invalid metric when th
 })
 
 it.runIf(has('kubo'))(
-  `kubo reports the free space of the disk that holds its blocks, even if the repository is on another disk${needs('kubo')}`,
+  `kubo reports the free space of the disk that holds its blocks, even if the repository is on another disk${
+    needs('kubo')
+  }`,
   async (context) => {
     const [small, large] = [await smallDisk(context, 64), await smallDisk(context, 256)]
     const first = await startKubo()
@@ -66,21 +68,24 @@ it.runIf(has('kubo'))(
   }
 )
 
-it.runIf(has('kubo'))(`kubo started with --repo-dir reports the free space of the disk that holds that folder${needs('kubo')}`, async (context) => {
-  const [home, disk] = [await smallDisk(context, 16), await smallDisk(context, 256)]
-  const first = await startKubo()
-  await first.stop({ keep: true })
-  const folder = join(disk, 'repository')
-  spawnSync('cp', ['-r', first.folder, folder])
-  await rm(first.folder, { recursive: true })
-  const kubo = await startKubo({ ...first, folder }, home)
-  onTestFinished(() => kubo.stop())
-  const free = async (freeAt = diskFree): Promise<number> =>
-    Number((await new KuboConnector(kubo.api, { logger: silentLogger }, { freeAt }).repoStat()).storageMax) / 2 ** 20
-  // Test both cases: `diag/sys` fails if ~/.ipfs is missing, and reports the wrong disk if it exists.
-  expect(await free()).toBeCloseTo(256, -2)
-  await mkdir(join(home, '.ipfs'))
-  expect(await free()).toBeCloseTo(256, -2)
-  // Simulate kubo on another machine. Its disk cannot be measured, so only StorageMax applies.
-  expect(await free(async () => undefined)).toBe(10e9 / 2 ** 20)
-})
+it.runIf(has('kubo'))(
+  `kubo started with --repo-dir reports the free space of the disk that holds that folder${needs('kubo')}`,
+  async (context) => {
+    const [home, disk] = [await smallDisk(context, 16), await smallDisk(context, 256)]
+    const first = await startKubo()
+    await first.stop({ keep: true })
+    const folder = join(disk, 'repository')
+    spawnSync('cp', ['-r', first.folder, folder])
+    await rm(first.folder, { recursive: true })
+    const kubo = await startKubo({ ...first, folder }, home)
+    onTestFinished(() => kubo.stop())
+    const free = async (freeAt = diskFree): Promise<number> =>
+      Number((await new KuboConnector(kubo.api, { logger: silentLogger }, { freeAt }).repoStat()).storageMax) / 2 ** 20
+    // Test both cases: `diag/sys` fails if ~/.ipfs is missing, and reports the wrong disk if it exists.
+    expect(await free()).toBeCloseTo(256, -2)
+    await mkdir(join(home, '.ipfs'))
+    expect(await free()).toBeCloseTo(256, -2)
+    // Simulate kubo on another machine. Its disk cannot be measured, so only StorageMax applies.
+    expect(await free(async () => undefined)).toBe(10e9 / 2 ** 20)
+  }
+)

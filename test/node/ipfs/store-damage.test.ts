@@ -138,16 +138,19 @@ describe('a corrupt block', () => {
     expect(await peer.lacking([shared])).toEqual([])
   })
 
-  it.each(['flipped bit', 'I/O error'] as const)('causes a pin_error event and is refetched automatically: %s', async (kind) => {
-    const { peer, shared } = await sharing()
-    peer.othersHave([shared])
-    await peer.damage(shared, kind)
-    expect(await peer.connector.blockGetLocal(shared.cid)).toBeUndefined()
-    await vi.waitFor(async () => {
-      expect(await peer.lacking([shared])).toEqual([])
-    })
-    expect(peer.events).toContainEqual(expect.stringContaining(`pin_error block ${shared.cid} was not found`))
-  })
+  it.each(['flipped bit', 'I/O error'] as const)(
+    'causes a pin_error event and is refetched automatically: %s',
+    async (kind) => {
+      const { peer, shared } = await sharing()
+      peer.othersHave([shared])
+      await peer.damage(shared, kind)
+      expect(await peer.connector.blockGetLocal(shared.cid)).toBeUndefined()
+      await vi.waitFor(async () => {
+        expect(await peer.lacking([shared])).toEqual([])
+      })
+      expect(peer.events).toContainEqual(expect.stringContaining(`pin_error block ${shared.cid} was not found`))
+    }
+  )
 
   it('sets pin_error on the affected pins even if a restart interrupted the integrity check', async () => {
     const { peer, shared, dags } = await sharing()

@@ -173,17 +173,23 @@ for (
     ['never answers', 0]
   ] as const
 ) {
-  test(`if the collector ${what}, tracing neither blocks the peer nor fills memory, and the problem is logged once`, async () => {
-    const endpoint = status === undefined ? `http://127.0.0.1:${await freePort()}` : (await collector(status)).endpoint
-    const { tracer, stop, lines } = setup(endpoint)
-    for (let number = 0; number < 20_000; number++) tracer.start('span').end()
-    await stop()
-    expect(lines.filter((line) => line.includes('does not take traces'))).toHaveLength(1)
-    expect(lines).toHaveLength(2)
-    // Nothing is sent after the stop.
-    tracer.start('late').end()
-    await stop()
-  }, 30_000)
+  test(
+    `if the collector ${what}, tracing neither blocks the peer nor fills memory, and the problem is logged once`,
+    async () => {
+      const endpoint = status === undefined
+        ? `http://127.0.0.1:${await freePort()}`
+        : (await collector(status)).endpoint
+      const { tracer, stop, lines } = setup(endpoint)
+      for (let number = 0; number < 20_000; number++) tracer.start('span').end()
+      await stop()
+      expect(lines.filter((line) => line.includes('does not take traces'))).toHaveLength(1)
+      expect(lines).toHaveLength(2)
+      // Nothing is sent after the stop.
+      tracer.start('late').end()
+      await stop()
+    },
+    30_000
+  )
 }
 
 test('a daemon traces the requests of each API down to IPFS, and flushes its spans on shutdown', async () => {

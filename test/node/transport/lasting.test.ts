@@ -117,18 +117,23 @@ it('keeps the addresses of a connected peer regardless of their age', async () =
   expect((await one.addressesOf([other.peerId])).map(String)).toContain(address(other).toString())
 })
 
-it.each(['/dns4/localhost/tcp/1', '/dnsaddr/peer.invalid'])('keeps the address %s after identify replaces the stored addresses', async (name) => {
-  const [one, other] = [await newMember(), await newMember()]
-  await start(one, other)
-  const named = multiaddr(`${name}/p2p/${other.peerId.toString()}`)
-  await one.remember([named])
-  const identified = once(one.node as unknown as EventTarget, 'peer:identify')
-  await other.connect(address(one))
-  await identified
-  await vi.waitFor(async () => {
-    expect((await one.addressesOf([other.peerId])).map(String).toSorted()).toEqual([named, address(other)].map(String))
-  })
-})
+it.each(['/dns4/localhost/tcp/1', '/dnsaddr/peer.invalid'])(
+  'keeps the address %s after identify replaces the stored addresses',
+  async (name) => {
+    const [one, other] = [await newMember(), await newMember()]
+    await start(one, other)
+    const named = multiaddr(`${name}/p2p/${other.peerId.toString()}`)
+    await one.remember([named])
+    const identified = once(one.node as unknown as EventTarget, 'peer:identify')
+    await other.connect(address(one))
+    await identified
+    await vi.waitFor(async () => {
+      expect((await one.addressesOf([other.peerId])).map(String).toSorted()).toEqual(
+        [named, address(other)].map(String)
+      )
+    })
+  }
+)
 
 it('forgets a removed peer until it connects again', async () => {
   const [one, other] = [await newMember(), await newMember()]

@@ -184,22 +184,25 @@ describe('a pin list given with --from', () => {
     ])
   })
 
-  it.skipIf(spawnSync('script', ['--version']).status !== 0)('is not unpinned if the user presses Ctrl-C at the confirmation prompt', async () => {
-    const file = await list('old.txt', one)
-    await ctl('pin', 'add', one)
-    const child = spawn('script', [
-      '-qec',
-      // Use `exec` to replace the shell. Without it, dash would be killed by the signal, and its exit status would be
-      // reported instead of the program's.
-      `exec '${process.execPath}' '${programPath('ipfs-cluster-ctl')}' --host ${host} pin rm --from '${file}'`,
-      '/dev/null'
-    ], { stdio: ['pipe', 'pipe', 'inherit'] })
-    let shown = ''
-    child.stdout.on('data', (data: Buffer) => {
-      if (!shown.includes('[y/N]') && (shown += data.toString()).includes('[y/N]')) child.stdin.write('\u0003')
-    })
-    expect([await once(child, 'exit'), cluster.pinset.size]).toEqual([[125, null], 1])
-  })
+  it.skipIf(spawnSync('script', ['--version']).status !== 0)(
+    'is not unpinned if the user presses Ctrl-C at the confirmation prompt',
+    async () => {
+      const file = await list('old.txt', one)
+      await ctl('pin', 'add', one)
+      const child = spawn('script', [
+        '-qec',
+        // Use `exec` to replace the shell. Without it, dash would be killed by the signal, and its exit status would be
+        // reported instead of the program's.
+        `exec '${process.execPath}' '${programPath('ipfs-cluster-ctl')}' --host ${host} pin rm --from '${file}'`,
+        '/dev/null'
+      ], { stdio: ['pipe', 'pipe', 'inherit'] })
+      let shown = ''
+      child.stdout.on('data', (data: Buffer) => {
+        if (!shown.includes('[y/N]') && (shown += data.toString()).includes('[y/N]')) child.stdin.write('\u0003')
+      })
+      expect([await once(child, 'exit'), cluster.pinset.size]).toEqual([[125, null], 1])
+    }
+  )
 
   it('can be read from stdin, with the results printed as JSON', async () => {
     const { code, stdout, stderr } = await run('ipfs-cluster-ctl', [

@@ -80,21 +80,24 @@ describe.runIf(has('kubo'))(`garbage collection with kubo${needs('kubo')}`, () =
   const remoteGc = async ({ other, peer }: KuboPeers): Promise<string | undefined> =>
     (await other.repoGc()).get(peer.peerId.toString())?.error
 
-  it.each(['peer', 'other'] as const)('waits until an upload has finished and is pinned (uploaded through: %s)', async (name) => {
-    const peers = await kuboPeers(kubo)
-    const garbage = await rawBlock(`garbage ${name}`)
-    await putAll(peers.connector, [garbage])
-    const { added, resume } = await pausedAdd(peers[name])
-    const collecting = peers.ctl('ipfs', 'gc', '--local')
-    await isWaiting(peers)
-    resume()
-    await peers.hasStatus(await added, 'pinned')
-    expect(await after(peers, 2000, collecting)).toMatchObject({
-      code: 0,
-      stdout: expect.stringContaining(garbage.cid.toString()) as string
-    })
-    expect(await isWhole(await added)).toBe(true)
-  })
+  it.each(['peer', 'other'] as const)(
+    'waits until an upload has finished and is pinned (uploaded through: %s)',
+    async (name) => {
+      const peers = await kuboPeers(kubo)
+      const garbage = await rawBlock(`garbage ${name}`)
+      await putAll(peers.connector, [garbage])
+      const { added, resume } = await pausedAdd(peers[name])
+      const collecting = peers.ctl('ipfs', 'gc', '--local')
+      await isWaiting(peers)
+      resume()
+      await peers.hasStatus(await added, 'pinned')
+      expect(await after(peers, 2000, collecting)).toMatchObject({
+        code: 0,
+        stdout: expect.stringContaining(garbage.cid.toString()) as string
+      })
+      expect(await isWhole(await added)).toBe(true)
+    }
+  )
 
   it('refuses to run after waiting 60 s and names the blocking upload, whether ctl, another peer or the proxy requested it', async () => {
     const peers = await kuboPeers(kubo)
@@ -123,22 +126,25 @@ describe.runIf(has('kubo'))(`garbage collection with kubo${needs('kubo')}`, () =
       return (await other.pin(root.cid)).cid
     }
   }
-  it.each(Object.entries(queuedAdds))('refuses to run while the pin of %s is queued, and names that pin', async (_, add) => {
-    const queue = gate()
-    const peers = await kuboPeers(kubo, { beforePin: () => queue.promise })
-    await add(peers)
-    const pins = (await collect(peers.other.pins())).filter(({ type }) => type !== 'meta-pin')
-    // Exclude the cluster DAG, which is stored only on the peer that added the content.
-    const stored = pins.filter(({ type }) => type !== 'clusterdag-pin')
-    for (const { cid } of pins) await peers.hasStatus(cid, 'pinning')
-    const before = await blockCount()
-    const refused = await after(peers, 60_000, remoteGc(peers))
-    for (const { cid } of stored) expect(refused).toContain(`pin ${cid.toString()}`)
-    expect(await blockCount()).toBe(before)
-    queue.resolve()
-    for (const { cid } of pins) await peers.hasStatus(cid, 'pinned')
-    expect(await remoteGc(peers)).toBe('')
-  })
+  it.each(Object.entries(queuedAdds))(
+    'refuses to run while the pin of %s is queued, and names that pin',
+    async (_, add) => {
+      const queue = gate()
+      const peers = await kuboPeers(kubo, { beforePin: () => queue.promise })
+      await add(peers)
+      const pins = (await collect(peers.other.pins())).filter(({ type }) => type !== 'meta-pin')
+      // Exclude the cluster DAG, which is stored only on the peer that added the content.
+      const stored = pins.filter(({ type }) => type !== 'clusterdag-pin')
+      for (const { cid } of pins) await peers.hasStatus(cid, 'pinning')
+      const before = await blockCount()
+      const refused = await after(peers, 60_000, remoteGc(peers))
+      for (const { cid } of stored) expect(refused).toContain(`pin ${cid.toString()}`)
+      expect(await blockCount()).toBe(before)
+      queue.resolve()
+      for (const { cid } of pins) await peers.hasStatus(cid, 'pinned')
+      expect(await remoteGc(peers)).toBe('')
+    }
+  )
 
   it('does not wait for pins whose content is absent or partial', async () => {
     const queue = gate()
