@@ -120,7 +120,8 @@ export function blockStorageContract (name: string, create: (storageMax?: bigint
       }
       expect(gone.sort()).toEqual(blocks.map(({ cid }) => cid.toString()).sort())
       expect([await storage.size(), await names(storage)]).toEqual([0n, []])
-    })
+      // With IndexedDB, each of the 2,300 deletions is a transaction of its own.
+    }, 120_000)
 
     it('behaves like a Map under random operations', async () => {
       const storage = await open(2000n)

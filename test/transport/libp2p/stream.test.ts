@@ -48,8 +48,11 @@ it('applies backpressure to a fast sender for the whole length of a stream', asy
   const stream = await incoming
   let [received, held] = [0, 0]
   for await (const bytes of new Libp2pByteStream(stream, peer, counter).source) {
+    const before = received
     received += bytes.length
     held = Math.max(held, stream.readBufferLength)
+    // Pause once per 64 KiB. Chunks get smaller on a busy machine, and a browser timer takes at least 4 ms.
+    if (received >> 16 === before >> 16) continue
     await new Promise((resolve) => {
       setTimeout(resolve, 0)
     })

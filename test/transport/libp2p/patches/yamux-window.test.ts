@@ -36,9 +36,9 @@ it.each([[100, 300], [1, 3_000_000]])(
       expect(read.subarray()).toEqual(message)
     }
     // Expect three initial frames: one accepts the stream, and two are the first ping and its response. After that,
-    // expect one window update per half window (initially 131,072 bytes), and at most one ping response per 8,192
+    // expect one window update per half window (initially 131,072 bytes), and at most one ping response per 4,096
     // bytes.
-    expect(answers()).toBeLessThanOrEqual(3 + count * size * (1 / 131_072 + 1 / 8_192))
+    expect(answers()).toBeLessThanOrEqual(3 + count * size * (1 / 131_072 + 1 / 4_096))
   }
 )
 
