@@ -2,6 +2,7 @@
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions, Clock, ComponentLogger } from '../component.ts'
+import type { IpfsConnector } from '../ipfs/ipfs.ts'
 import type { Pin, PinOptions } from '../pin/pin.ts'
 import type { RpcClient } from '../rpc/rpc.ts'
 import type { AddedPinOptions } from './adder.ts'
@@ -22,6 +23,7 @@ export interface AdderComponents {
    * `Pin` and a `CID`, so an implementation can declare either type.
    */
   readonly unpinPart: (part: CID & Pin) => Promise<void>
+  readonly connector?: Pick<IpfsConnector, 'expectNoPin'> | undefined
   readonly logger: ComponentLogger
   readonly clock?: Clock | undefined
 }

@@ -110,6 +110,11 @@ export interface IpfsConnector extends Startable {
    * protect content.
    */
   awaits?: ((roots: () => Iterable<CID>) => void) | undefined
+  /**
+   * Reports that an add of this root ended without a pin, so that `repoGc` does not wait for one. This method is
+   * optional.
+   */
+  expectNoPin?: ((root: CID) => void) | undefined
   swarmConnect: (addresses: readonly Multiaddr[], options?: AbortOptions) => Promise<void>
   swarmPeers: (options?: AbortOptions) => Promise<readonly PeerId[]>
   /**

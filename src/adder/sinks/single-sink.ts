@@ -51,7 +51,10 @@ export class SingleSink implements BlockSink {
     const streamer = (await this.#opening)?.streamer
     await streamer?.finish()
     this.#signal.throwIfAborted()
-    if (this.#options.noPin === true) return
+    if (this.#options.noPin === true) {
+      for (const root of roots) this.#components.connector?.expectNoPin?.(root)
+      return
+    }
     this.#options.beforePins?.(roots)
     const options = {
       ...this.#options.pin,

@@ -78,6 +78,12 @@ export class KuboGcGuard {
     this.#roots.delete(key)
   }
 
+  /** Stops waiting for the pin of one upload of this root. Other uploads of the same content stay protected. */
+  expectNoPin (root: CID): void {
+    const upload = this.#roots.get(root.toString())?.findLast((each) => this.#unpinned.has(each))
+    if (upload !== undefined) this.#unpinned.delete(upload)
+  }
+
   /**
    * Waits until no garbage collection is running, then stores each batch of an add operation with `put`. Rejects if
    * stored blocks disappear.

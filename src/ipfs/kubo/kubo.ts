@@ -202,6 +202,10 @@ export class KuboConnector implements IpfsConnector {
     this.#guard.awaits(roots)
   }
 
+  expectNoPin (root: CID): void {
+    this.#guard.expectNoPin(root)
+  }
+
   markDamaged (root: CID, block: CID | undefined): void {
     this.#damaged.mark(root, block)
   }
