@@ -60,6 +60,9 @@ const portable = process.env['ALL_IN_CHROMIUM'] === '1' ? [] : [
   'transport/{memory,stream-scheduler}.test.ts'
 ].map((files) => `test/${files}`)
 
+/** Tests that use `vi.mock`. They need isolation, because a module that another test file has loaded is not mocked. */
+const withModuleMocks = ['test/node/commands/ctl/get.test.ts']
+
 export default defineConfig({
   test: {
     // Tests mostly wait for peers. On two cores, the default would run only one file at a time.
@@ -80,6 +83,7 @@ export default defineConfig({
           name: 'node',
           isolate: false,
           include: ['test/node/**/*.test.ts', 'test/interop/**/*.test.ts'],
+          exclude: withModuleMocks,
           testTimeout: 60_000,
           hookTimeout: 60_000
         }
@@ -87,7 +91,7 @@ export default defineConfig({
       {
         test: {
           name: 'e2e',
-          include: ['test/e2e/**/*.test.ts', 'test/chaos/processes/**/*.test.ts'],
+          include: ['test/e2e/**/*.test.ts', 'test/chaos/processes/**/*.test.ts', ...withModuleMocks],
           testTimeout: 300_000,
           hookTimeout: 120_000
         }
