@@ -20,7 +20,7 @@ test('formats lines like go-log', () => {
   )
   expect(lines).toEqual([
     expect.stringMatching(
-      /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z\tINFO\tcluster\tnode\/logger\.test\.ts:\d+\tpinned QmX on 3 peers, 100% \{"peers":"2"\} outer: inner\n$/
+      /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z\tINFO\tcluster\tobservations\/logger\.test\.ts:\d+\tpinned QmX on 3 peers, 100% \{"peers":"2"\} outer: inner\n$/
     )
   ])
 })
