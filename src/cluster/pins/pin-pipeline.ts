@@ -172,11 +172,13 @@ export class PinPipeline {
     if (!isEverywhere(pin)) return this.#place(pin, existing)
     // Do not send the blocks to other browser tabs, which fetch content themselves. A tab that adds content does store
     // the blocks itself.
-    const { monitor, self } = this.#components
+    const { monitor, options, self } = this.#components
     const alive = monitor.latestValid('ping').map(({ peer }) => peer).filter((peer) =>
       peer.equals(self) || !this.#isLight(peer)
     )
     if (alive.length === 0) {
+      // A tab that has just become the leader has not published a ping yet, but its store is already open.
+      if (options.lightPeer !== undefined) return [self]
       throw new NoDestinationsError(`${this.#nameOf(self)}: it is not ready, since its IPFS has not answered`)
     }
     return alive

@@ -19,6 +19,15 @@ async function* files (...names: readonly string[]): AsyncGenerator<AddEntry> {
   }
 }
 
+it('a light peer accepts an add before it has published its first ping', async () => {
+  const { peer, connector } = new TestCluster().create({ lightPeer: { keepEverywhere: true } })
+  connector.fail('id', new Error('not ready yet'))
+  await peer.start()
+  expect(peer.metrics('ping')).toEqual([])
+  await collect(peer.add(files('a'), { pin: defaultPinOptions }))
+  expect(peer.pinCount()).toBe(1)
+})
+
 describe('adding content to a cluster', () => {
   it('sends blocks only to the allocated peers', async () => {
     const cluster = await runningCluster(3, { replicationFactorMin: 2, replicationFactorMax: 2 })
