@@ -129,7 +129,7 @@ try {
     ...['pinswarm', ...programs].map((name) => `dist/bin/${name}.js`)
   ]) if (!files.includes(wanted)) throw new Error(`${wanted} is not in the package`)
   const strays = files.filter((path) =>
-    !/^(?:dist\/|docs\/[^/]+\.md$|[^/]+$)/.test(path) || /\.test\.|\.env|\.log$/.test(path)
+    !/^(?:dist\/|docs\/.+\.md$|[^/]+$)/.test(path) || /\.test\.|\.env|\.log$/.test(path)
   )
   if (strays.length > 0) throw new Error(`these do not belong into the package: ${strays.join(', ')}`)
 

@@ -1,6 +1,6 @@
 /**
  * Implements `npm run build`. Compiles the programs and entry points to JavaScript and type declarations in dist/.
- * Dependencies are bundled at the tested versions (docs/design.md). With `--if-changed`, builds only if the output is
+ * Dependencies are bundled at the tested versions (docs/contributors/design.md). With `--if-changed`, builds only if the output is
  * out of date.
  */
 import type { BuildOptions, Plugin } from 'esbuild'

@@ -1,5 +1,5 @@
 /**
- * A second libp2p node, outside the private network, that carries only content (docs/design.md). In `private` mode it
+ * A second libp2p node, outside the private network, that carries only content (docs/contributors/design.md). In `private` mode it
  * does not listen, dials the kubo nodes of cluster peers, and serves only nodes allocated to a pin. In `public` mode it
  * is a regular Helia node on the public IPFS network and serves any peer.
  */

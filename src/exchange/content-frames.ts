@@ -1,4 +1,4 @@
-/** Frames of `/pinswarm/content/1.0.0`, the content exchange between pinswarm peers. See docs/protocol.md. */
+/** Frames of `/pinswarm/content/1.0.0`, the content exchange between pinswarm peers. See docs/contributors/protocol.md. */
 import type { CID } from 'multiformats/cid'
 import { cidOfBytes } from '../encoding/cid-bytes.ts'
 import { frame } from '../encoding/frames.ts'

@@ -1,6 +1,6 @@
 /**
  * Lets the kubo nodes of Go peers fetch content from this peer's embedded store, which kubo cannot discover by itself
- * (docs/design.md). Once a pin is allocated to a Go peer, the feeder connects to that peer's kubo, stays connected and
+ * (docs/contributors/design.md). Once a pin is allocated to a Go peer, the feeder connects to that peer's kubo, stays connected and
  * serves blocks. pinswarm peers do not need this, because they request content themselves.
  */
 import type { PeerId } from '@libp2p/interface'

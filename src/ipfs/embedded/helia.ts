@@ -1,6 +1,6 @@
 /**
  * The embedded IPFS node, with its own blocks and pins. It fetches content from cluster peers and, if allowed, from the
- * IPFS network (docs/design.md).
+ * IPFS network (docs/contributors/design.md).
  */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'

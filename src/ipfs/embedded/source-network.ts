@@ -1,5 +1,5 @@
 /**
- * A second libp2p node, outside the private network, that carries only content (docs/design.md). It starts on first use
+ * A second libp2p node, outside the private network, that carries only content (docs/contributors/design.md). It starts on first use
  * and queries nodes with known addresses, such as the IPFS nodes of cluster peers and the origins of pins. It serves
  * only the nodes passed to `feed`.
  */

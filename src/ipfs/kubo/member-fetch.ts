@@ -1,6 +1,6 @@
 /**
  * Lets a peer that uses kubo also fetch blocks from other cluster peers. kubo cannot find content in an embedded store
- * on its own (docs/design.md).
+ * on its own (docs/contributors/design.md).
  */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'

@@ -1,4 +1,4 @@
-/** The signed records of the ledger (docs/protocol.md). A record's validity depends only on its own bytes. */
+/** The signed records of the ledger (docs/contributors/protocol.md). A record's validity depends only on its own bytes. */
 import * as dagCbor from '@ipld/dag-cbor'
 import type { PrivateKey } from '@libp2p/interface'
 import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id'

@@ -1,7 +1,7 @@
 /**
  * The libp2p services that a Node peer runs and a browser peer does not: the DHTs, the relay server and NAT traversal.
  *
- * AutoNAT is left out on purpose (docs/design.md).
+ * AutoNAT is left out on purpose (docs/contributors/design.md).
  */
 import { circuitRelayServer } from '@libp2p/circuit-relay-v2'
 import { dcutr } from '@libp2p/dcutr'

@@ -1,7 +1,7 @@
 /**
  * Lets two peers prove to each other that they have the cluster secret, on connections that bypass the connection
  * protector (WebRTC). The exchange completes before libp2p gets the connection. Each proof is bound to fresh nonces,
- * both peer IDs and both ends of the encrypted channel. See docs/protocol.md for the frames and docs/threat-model.md
+ * both peer IDs and both ends of the encrypted channel. See docs/contributors/protocol.md for the frames and docs/threat-model.md
  * for the threats.
  *
  * The dialer repeats its nonce until it gets a response. It sends its proof first, so that an outsider cannot obtain a

@@ -1,4 +1,4 @@
-/** Checks that exceeding a limit from docs/limits.md produces an error that states the limit. */
+/** Checks that exceeding a limit from docs/reference/limits.md produces an error that states the limit. */
 import * as dagCbor from '@ipld/dag-cbor'
 import { CID } from 'multiformats/cid'
 import { mkdtemp, rm } from 'node:fs/promises'

@@ -94,7 +94,9 @@ const blocksOf = (name: string, page: string): readonly Block[] =>
 
 const names = [
   'README.md',
-  ...(await readdir(join(root, 'docs'))).filter((name) => name.endsWith('.md')).map((name) => `docs/${name}`).sort()
+  ...(await readdir(join(root, 'docs'), { recursive: true })).filter((name) => name.endsWith('.md')).map((name) =>
+    `docs/${name}`
+  ).sort()
 ]
 const blocks = (await Promise.all(names.map(async (name) => blocksOf(name, await readFile(join(root, name), 'utf8')))))
   .flat()

@@ -15,7 +15,9 @@ import { run } from '../../processes.ts'
 const root = join(import.meta.dirname, '../../..')
 const names = [
   'README.md',
-  ...(await readdir(join(root, 'docs'))).filter((name) => name.endsWith('.md')).map((name) => `docs/${name}`)
+  ...(await readdir(join(root, 'docs'), { recursive: true })).filter((name) => name.endsWith('.md')).map((name) =>
+    `docs/${name}`
+  )
 ]
 const pages = new Map(
   await Promise.all(names.map(async (name) => [name, await readFile(join(root, name), 'utf8')] as const))

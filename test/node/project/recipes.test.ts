@@ -11,7 +11,9 @@ const read = async (path: string): Promise<string> => await readFile(join(root, 
 const compose = await read('docker/compose.yaml')
 
 test('every recipe that opens an API to the network sets credentials', async () => {
-  const docs = (await readdir(join(root, 'docs'))).filter((name) => name.endsWith('.md')).map((name) => `docs/${name}`)
+  const docs = (await readdir(join(root, 'docs'), { recursive: true })).filter((name) => name.endsWith('.md')).map((
+    name
+  ) => `docs/${name}`)
   const blocks = (await Promise.all(['README.md', ...docs].map(read))).flatMap((page) =>
     page.match(/```[^]*?```/g) ?? []
   )

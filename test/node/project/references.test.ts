@@ -49,8 +49,8 @@ test('every source file that the docs cite exists', () => {
   expect(missing).toEqual([])
 })
 
-test('docs/protocol.md lists every protocol, status and RPC method with its access rule', () => {
-  const page = pages.get('docs/protocol.md') ?? ''
+test('docs/contributors/protocol.md lists every protocol, status and RPC method with its access rule', () => {
+  const page = pages.get('docs/contributors/protocol.md') ?? ''
   for (const protocol of [contentProtocol, bitswapProtocols[0]]) expect(page).toContain(`\`${protocol}\``)
   for (const [name, bit] of Object.entries(trackerStatusBits)) {
     if (bit !== 0) expect(page).toContain(`${bit} \`${name}\``)

@@ -1,5 +1,5 @@
 /**
- * Encodes requests and responses in the hashicorp/raft wire format (docs/protocol.md). Keys are sorted and never
+ * Encodes requests and responses in the hashicorp/raft wire format (docs/contributors/protocol.md). Keys are sorted and never
  * omitted.
  */
 import { nilList } from '../../../encoding/go/nil.ts'
