@@ -1,4 +1,7 @@
-/** Decompresses Snappy, which LevelDB uses for its blocks. */
+/**
+ * Decompresses Snappy, which LevelDB uses for its blocks. The JavaScript libraries (snappyjs 0.7, and its copy in
+ * hyparquet 1.35) are not used, because they loop forever on corrupt input such as `01 fc fa ff ff ff`.
+ */
 import { varint } from 'multiformats'
 import { DecodeError } from '../../src/errors.ts'
 

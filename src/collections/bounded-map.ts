@@ -1,20 +1,16 @@
+/** An LRU cache: tiny-lru, with stricter types. */
+import { LRU } from 'tiny-lru'
+
 /**
- * A Map of limited size. When it is full, a new entry evicts the least recently set entry. `get` does not affect the
- * eviction order.
+ * A map of limited size. When it is full, a new entry evicts the least recently used entry. `get` and `set` count as a
+ * use, but `has` does not. `keys` and `values` return copies, with the least recently used entry first.
  */
-export class LruMap<K, V> extends Map<K, V> {
-  readonly #capacity: number
-
-  constructor (capacity: number) {
-    super()
-    this.#capacity = capacity
-  }
-
-  override set (key: K, value: V): this {
-    this.delete(key)
-    super.set(key, value)
-    const [oldest] = this.keys()
-    if (this.size > this.#capacity && oldest !== undefined) this.delete(oldest)
-    return this
-  }
+export interface LruMap<K extends string, V> extends Pick<Map<K, V>, 'size' | 'get' | 'has' | 'clear'> {
+  set: (key: K, value: V) => void
+  delete: (key: K) => void
+  keys: () => K[]
+  values: () => V[]
 }
+
+/** `capacity` must be a positive integer. */
+export const LruMap = LRU as new <K extends string, V>(capacity: number) => LruMap<K, V>

@@ -38,8 +38,8 @@ export class Instances {
 
   /** Returns the peers whose identity is used by two processes. */
   doubled (now: number): readonly PeerId[] {
-    return [...this.#heard.values()].filter(({ spans }) => {
-      const running = [...spans.values()].filter(({ last }) => now - last < silence)
+    return this.#heard.values().filter(({ spans }) => {
+      const running = spans.values().filter(({ last }) => now - last < silence)
       return running.some((one, index) =>
         running.slice(index + 1).some((other) =>
           Math.min(one.last, other.last) - Math.max(one.first, other.first) >= overlap

@@ -58,9 +58,8 @@ export class PeerClocks {
 
   /** Returns the offsets of recently seen peers, or undefined if it is too early to know. */
   all (now: number): readonly PeerClock[] | undefined {
-    const clocks = [...this.#heard.values()].filter(({ samples }) =>
-      now - (samples.at(-1)?.heard ?? 0) < longestSilence
-    ).map(({ peer, samples }) => ({ peer, ahead: aheadBy(samples) }))
+    const clocks = this.#heard.values().filter(({ samples }) => now - (samples.at(-1)?.heard ?? 0) < longestSilence)
+      .map(({ peer, samples }) => ({ peer, ahead: aheadBy(samples) }))
     return clocks.length === 0 && now - this.#since < settling ? undefined : clocks
   }
 }

@@ -38,7 +38,7 @@ export class FreshPins {
 
   /** Removes and returns the newest CID. */
   pop (): CID | undefined {
-    const key = [...this.#cids.keys()].at(-1)
+    const key = this.#cids.keys().at(-1)
     const cid = key === undefined ? undefined : this.#cids.get(key)
     if (key !== undefined) this.#cids.delete(key)
     return cid
@@ -46,7 +46,7 @@ export class FreshPins {
 
   /** Removes and returns all CIDs, newest first. */
   take (): readonly CID[] {
-    const taken = [...this.#cids.values()].toReversed()
+    const taken = this.#cids.values().toReversed()
     this.#cids.clear()
     return taken
   }

@@ -2,15 +2,16 @@ import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { LruMap } from '../../src/collections/bounded-map.ts'
 
-it('keeps the most recently set entries, in the order they were set', () => {
-  fc.assert(fc.property(fc.array(fc.nat(20)), fc.integer({ min: 1, max: 10 }), (keys, room) => {
-    const map = new LruMap<number, string>(room)
+it('keeps the most recently used entries, in the order they were used', () => {
+  const key = fc.oneof(fc.nat(20).map(String), fc.constant('__proto__'))
+  fc.assert(fc.property(fc.array(key), fc.integer({ min: 1, max: 10 }), (keys, capacity) => {
+    const map = new LruMap<string, string>(capacity)
     for (const key of keys) {
-      map.set(key, `value ${key}`)
-      // Reads must not affect eviction.
-      map.get(keys[0] ?? 0)
+      if (map.get(key) === undefined) map.set(key, `value ${key}`)
+      // `has` must not affect eviction.
+      map.has(keys[0] ?? '')
     }
-    const latest = [...new Set(keys.toReversed())].slice(0, room).toReversed()
-    expect([...map]).toEqual(latest.map((key) => [key, `value ${key}`]))
+    const latest = [...new Set(keys.toReversed())].slice(0, capacity).toReversed()
+    expect([map.keys(), map.values()]).toEqual([latest, latest.map((key) => `value ${key}`)])
   }))
 })

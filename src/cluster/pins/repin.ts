@@ -126,7 +126,7 @@ export class Repinner {
 
   #stillGone (): readonly PeerId[] {
     for (const { peer } of this.#components.monitor.latestValid('ping')) this.#gone.delete(peer.toString())
-    return [...this.#gone.values()]
+    return this.#gone.values()
   }
 
   #holds (peer: string): void {

@@ -4,6 +4,7 @@
  */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
+import { LruMap } from '../../collections/bounded-map.ts'
 import { decodeBroadcast } from '../../crdt/broadcast.ts'
 
 /** Maximum number of peers remembered. The peer with the oldest announcement is evicted first. */
@@ -19,7 +20,7 @@ interface Announced {
 }
 
 export class IgnoredHeads {
-  readonly #byPeer = new Map<string, Announced>()
+  readonly #byPeer = new LruMap<string, Announced>(maxPeers)
 
   note (from: PeerId, data: Uint8Array): void {
     if (data.length > maxLength) return
@@ -31,18 +32,15 @@ export class IgnoredHeads {
     }
     const key = from.toString()
     const before = this.#byPeer.get(key)?.heads ?? []
-    this.#byPeer.delete(key)
     this.#byPeer.set(key, {
       from,
       heads: [...heads, ...before.filter((old) => !heads.some((head) => head.equals(old)))].slice(0, maxHeads)
     })
-    const [oldest] = this.#byPeer.keys()
-    if (this.#byPeer.size > maxPeers && oldest !== undefined) this.#byPeer.delete(oldest)
   }
 
   /** Removes and returns the announcements of peers that are trusted now. */
   take (isTrusted: (peer: PeerId) => boolean): readonly Announced[] {
-    const taken = [...this.#byPeer.values()].filter(({ from }) => isTrusted(from))
+    const taken = this.#byPeer.values().filter(({ from }) => isTrusted(from))
     for (const { from } of taken) this.#byPeer.delete(from.toString())
     return taken
   }

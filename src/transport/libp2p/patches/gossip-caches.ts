@@ -52,10 +52,17 @@ export function boundMessageCache (cache: MessageCache): void {
 
 export function boundSeenCache (cache: SeenCache, max = maxSeen): void {
   const put = cache.put.bind(cache)
+  // One iterator serves all evictions, because a new one would have to skip every deleted slot of the Map. It is
+  // dropped while the cache has room, because an idle iterator keeps the Map's old hash tables in memory.
+  let keys: MapIterator<string | number> | undefined
   cache.put = (key, value) => {
     const known = put(key, value)
-    const [oldest] = cache.entries.keys()
-    if (cache.entries.size > max && oldest !== undefined) cache.entries.delete(oldest)
+    if (cache.entries.size < max) keys = undefined
+    else if (cache.entries.size > max) {
+      keys ??= cache.entries.keys()
+      const oldest = keys.next().value
+      if (oldest !== undefined) cache.entries.delete(oldest)
+    }
     return known
   }
 }
