@@ -6,7 +6,6 @@ import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
 import { batches } from '../../async/batches.ts'
-import { abortWith, TimeoutError, withTimeout } from '../../async/signals.ts'
 import type { AbortOptions, Clock, ComponentLogger, Logger } from '../../component.ts'
 import { systemClock } from '../../component.ts'
 import type { Measures } from '../../observations/measures.ts'
@@ -19,7 +18,6 @@ import { resolvePath } from '../dag/resolve.ts'
 import { withinDisk } from '../disk-space.ts'
 import {
   BlockMismatchError,
-  BlockNotFoundError,
   PinTimeoutError,
   StorageFullError,
   UnpinDisabledError,
@@ -28,6 +26,7 @@ import {
 import type { IpfsId, RepoGcKey, RepoStat } from '../ipfs.ts'
 import type { Block, GcOptions, IpfsConnector, IpfsPinStatus, PinProgressOptions } from '../ipfs.ts'
 import { ProgressWatch } from '../progress-watch.ts'
+import { BlockFetcher } from './block-fetcher.ts'
 import type { BlockStorage } from './block-storage.ts'
 import { localBlock } from './block-storage.ts'
 import { evictUnpinned } from './evict.ts'
@@ -35,7 +34,7 @@ import { GcGuard } from './gc-guard.ts'
 import { collectGarbage } from './gc.ts'
 import { type IncompletePinListener, type IncompletePinSource, PinCheck } from './pin-check.ts'
 import { PinRecords } from './pin-records.ts'
-import { type ContentNetwork, fetchRemote, type MemberBlocks, type RemoteFetchOptions } from './remote-blocks.ts'
+import { type ContentNetwork, fetchRemote, type MemberBlocks } from './remote-blocks.ts'
 
 export interface HeliaComponents {
   readonly storage: BlockStorage
@@ -84,6 +83,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
   readonly #store: Store
   readonly #pins: PinRecords
   readonly #check: PinCheck
+  readonly #fetcher: BlockFetcher
   readonly #network: ContentNetwork
   readonly #clock: Clock
   readonly #log: Logger
@@ -94,11 +94,6 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
   readonly #uploading = new Set<ReadonlySet<string>>()
   /** Block keys of recently finished uploads, whose pins may still be pending. */
   readonly #recent = new Set<ReadonlySet<string>>()
-  /**
-   * Maps the abort controller of each running fetch to its block key, so that an upload of the same block can abort the
-   * fetch.
-   */
-  readonly #fetching = new Map<AbortController, string>()
   readonly #stopped = new AbortController()
   #members: MemberBlocks | undefined
   #awaited: () => Iterable<CID> = () => []
@@ -119,6 +114,13 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     this.#clock = clock
     this.#log = logger.forComponent('helia')
     this.#options = options
+    this.#fetcher = new BlockFetcher({
+      storage,
+      guard: this.#guard,
+      clock,
+      fetch: (cid, wanted) => fetchRemote(this.#members, network, cid, wanted),
+      put: (block) => this.#put(block)
+    })
     this.#check = new PinCheck({
       storage,
       store,
@@ -188,7 +190,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
       }
       await walkDag(pin.cid, (cid, { signal }, followsLinks) => {
         if (followsLinks && !isSupportedCodec(cid)) unsupported ??= new UnsupportedCodecError(cid)
-        return this.#blockFor(pin, cid, { signal, onBytes, pace })
+        return this.#fetcher.forPin(pin, cid, { signal, onBytes, pace })
       }, {
         maxDepth,
         concurrency: pace === undefined ? this.#options.concurrency : 1,
@@ -220,34 +222,6 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
       progress.clear()
       release.done()
     }
-  }
-
-  /** Returns a block of a pin, fetching and storing it if necessary. */
-  async #blockFor (pin: Pin, cid: CID, wanted: RemoteFetchOptions): Promise<Uint8Array> {
-    await this.#guard.deleted(blockKey(cid))
-    const local = await localBlock(this.#storage, cid)
-    if (local !== undefined) return local
-    await wanted.pace?.({ signal: wanted.signal })
-    const { allocations: from, origins } = pin
-    const abort = new AbortController()
-    const unlink = abortWith(abort, wanted.signal)
-    this.#fetching.set(abort, blockKey(cid))
-    try {
-      const bytes = await fetchRemote(this.#members, this.#network, cid, {
-        ...wanted,
-        signal: abort.signal,
-        from,
-        origins
-      })
-      await this.#put({ cid, bytes })
-      return bytes
-    } catch (error) {
-      if (!abort.signal.aborted || wanted.signal?.aborted === true) throw error
-    } finally {
-      this.#fetching.delete(abort)
-      unlink()
-    }
-    return await this.#blockFor(pin, cid, wanted)
   }
 
   async #put (block: Block): Promise<void> {
@@ -311,7 +285,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
       guard: this.#guard,
       uploads: () => [...this.#uploading, ...keepRecent ? this.#recent : []],
       awaited: this.#awaited,
-      fetch: (cid, { signal }) => this.#fetchWithin(timeout, cid, signal),
+      fetch: (cid, { signal }) => this.#fetcher.fetchWithin(timeout, cid, signal),
       markIncomplete: (cid, reason) => this.#markIncomplete(cid, reason)
     }, options)
   }
@@ -345,7 +319,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
           await this.#put({ cid, bytes })
         }))
         await this.#storage.sync?.()
-        for (const [fetch, key] of this.#fetching) if (keys.has(key)) fetch.abort(new Error('the block was uploaded'))
+        this.#fetcher.uploaded(keys)
         for (const { cid, bytes } of batch) {
           this.#measures.blocksAdded++
           this.#measures.bytesAdded += bytes.length
@@ -389,32 +363,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
 
   async blockGet (cid: CID, { signal }: AbortOptions = {}): Promise<Uint8Array> {
     signal?.throwIfAborted()
-    return await localBlock(this.#storage, cid) ?? await this.#read(cid, signal)
-  }
-
-  /**
-   * Fetches a block and caches it until the next garbage collection. If the store is full, returns the block without
-   * caching it.
-   */
-  async #read (cid: CID, signal?: AbortSignal): Promise<Uint8Array> {
-    const bytes = await this.#fetchWithin(this.#options.requestTimeout ?? 300_000, cid, signal)
-    await this.#put({ cid, bytes }).catch((error: unknown) => {
-      if (!(error instanceof StorageFullError)) throw error
-    })
-    return bytes
-  }
-
-  async #fetchWithin (timeout: number, cid: CID, outer?: AbortSignal): Promise<Uint8Array> {
-    try {
-      return await withTimeout(
-        this.#clock,
-        timeout,
-        { signal: outer },
-        async (options) => await fetchRemote(this.#members, this.#network, cid, options)
-      )
-    } catch (error) {
-      if (error instanceof TimeoutError && outer?.aborted !== true) throw new BlockNotFoundError(cid, { cause: error })
-      throw error
-    }
+    return await localBlock(this.#storage, cid)
+      ?? await this.#fetcher.read(this.#options.requestTimeout ?? 300_000, cid, signal)
   }
 }

@@ -3,7 +3,6 @@
  */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
-import { equals } from 'multiformats/bytes'
 import type { CID } from 'multiformats/cid'
 import { batches } from '../../async/batches.ts'
 import type { AbortOptions, Clock, ComponentLogger, Logger } from '../../component.ts'
@@ -13,24 +12,22 @@ import type { Measures } from '../../observations/measures.ts'
 import { newMeasures } from '../../observations/measures.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { pinWith } from '../../pin/pin.ts'
-import { inlineBlock } from '../block.ts'
 import { withinDisk } from '../disk-space.ts'
-import { BlockMismatchError, BlockNotFoundError, UnpinDisabledError } from '../errors.ts'
+import { BlockNotFoundError, UnpinDisabledError } from '../errors.ts'
 import type { IpfsId, RepoGcKey, RepoStat } from '../ipfs.ts'
 import type { Block, BlockPutOptions, GcOptions, IpfsConnector, IpfsPinStatus, PinProgressOptions } from '../ipfs.ts'
 import { authSecretError, kuboAuthHeader } from './auth.ts'
-import { blockPutPath, carOf, importPath, isSmallLeaf, multipartOf } from './blocks.ts'
+import { KuboBlockWriter } from './block-writer.ts'
 import { hasWholeDag } from './dag-check.ts'
 import { DamagedPins, deleteCorruptBlocks } from './damage.ts'
 import type { FreeAt } from './disk.ts'
 import { kuboDiskFree } from './disk.ts'
 import { GcRefusedError, KuboGcGuard } from './gc-guard.ts'
 import type { KuboCall, KuboPost, KuboPostAll } from './http.ts'
-import { IpfsError, IpfsUnreachableError, KuboHttp, unixProtocol } from './http.ts'
+import { IpfsError, KuboHttp, unixProtocol } from './http.ts'
 import { KuboPins } from './pins.ts'
 import { readBlock, storedBlocks } from './read.ts'
 import {
-  decodeBlockPut,
   decodeGcLine,
   decodeId,
   decodePinKey,
@@ -76,9 +73,6 @@ const minute = 60_000
 const maxOrigins = 10
 /** Maximum bytes of blocks per `block/put` request. */
 const putBatch = 4 * 1024 * 1024
-/** Minimum number of blocks for a CAR import. With fewer, `block/put` is just as fast. */
-const minImportBlocks = 16
-const maxImportResponse = 65_536
 const unknownFreeSpace: FreeAt = async () => undefined
 
 const addressKey = 'ipfs_connector.ipfshttp.node_multiaddress'
@@ -111,18 +105,14 @@ export class KuboConnector implements IpfsConnector {
   readonly #log: Logger
   readonly #measures: Measures
   readonly #pins: KuboPins
+  readonly #writer: KuboBlockWriter
   readonly #guard: KuboGcGuard
   readonly #damaged = new DamagedPins(async (cid, options) => await this.blockGetLocal(cid, options))
   readonly #isLoopback: boolean
   readonly #requestTimeout: number
   readonly #background = new Set<Promise<void>>()
   readonly #stopped = new AbortController()
-  /** Whether kubo accepts CAR imports. */
-  #canImport = true
-  /**
-   * Number of pins in progress. CAR imports are avoided while any pin is running, because kubo notifies a pin that is
-   * waiting for a block only on `block/put`.
-   */
+  /** Number of pins in progress. */
   #pinning = 0
 
   constructor (node: Multiaddr, components: KuboComponents, options: KuboOptions = {}) {
@@ -157,6 +147,13 @@ export class KuboConnector implements IpfsConnector {
         requestTimeout: this.#requestTimeout
       }
     )
+    this.#writer = new KuboBlockWriter({
+      http: this.#http,
+      log: this.#log,
+      measures: this.#measures,
+      call: (abort) => this.#call(abort),
+      isPinning: () => this.#pinning > 0
+    })
     this.#isLoopback = /^http\+unix:|\/\/(127\.[\d.]+|\[::1\]|localhost):/.test(origin)
     this.#guard = new KuboGcGuard({
       clock,
@@ -323,19 +320,8 @@ export class KuboConnector implements IpfsConnector {
     const source = batches(blocks, ({ bytes }) => bytes.length, putBatch)
     // Bypass the garbage collection guard for blocks that are fetched for a pin. kubo makes garbage collection wait for
     // that pin, so waiting here would deadlock.
-    if (options.caller === undefined) { for await (const batch of source) yield* this.#putBatch(batch, options) }
-    else yield* this.#guard.upload(source, (batch) => this.#putBatch(batch, options), options)
-  }
-
-  async *#putBatch (batch: readonly Block[], options: AbortOptions): AsyncGenerator<CID> {
-    const small = this.#canImport && this.#pinning === 0 ? batch.filter(isSmallLeaf) : []
-    const isImported = small.length >= minImportBlocks && await this.#import(small, options)
-    if (isImported) { for (const { cid } of small) yield cid }
-    const left = isImported ? batch.filter((block) => !isSmallLeaf(block)) : batch
-    for (const [path, group] of Map.groupBy(left.filter(({ cid }) => inlineBlock(cid) === undefined), blockPutPath)) {
-      yield* this.#put(path, group, options)
-    }
-    for (const { cid } of left) if (inlineBlock(cid) !== undefined) yield cid
+    if (options.caller === undefined) { for await (const batch of source) yield* this.#writer.write(batch, options) }
+    else yield* this.#guard.upload(source, (batch) => this.#writer.write(batch, options), options)
   }
 
   async replaceBlocks (blocks: readonly Block[], options: AbortOptions = {}): Promise<void> {
@@ -344,52 +330,8 @@ export class KuboConnector implements IpfsConnector {
       // Read the block first to refresh kubo's cache. The cache lists a deleted block until a read fails, and kubo
       // ignores a put of a listed block.
       if (await this.blockGetLocal(block.cid, options) !== undefined) continue
-      for await (const _ of this.#putBatch([block], options));
+      for await (const _ of this.#writer.write([block], options));
       if (await this.blockGetLocal(block.cid, options) === undefined) throw new BlockNotFoundError(block.cid)
-    }
-  }
-
-  /** Uploads blocks as a CAR. Returns false if kubo rejects it; the caller then falls back to `block/put`. */
-  async #import (blocks: readonly Block[], options?: AbortOptions): Promise<boolean> {
-    try {
-      await this.#http.all(
-        importPath,
-        { ...this.#call(options), ...multipartOf([{ bytes: carOf(blocks) }]) },
-        maxImportResponse
-      )
-    } catch (error) {
-      if (!(error instanceof IpfsError)) throw error
-      // Stop using CAR imports if the failure would repeat: the credentials may not allow the call, a proxy may not
-      // know it, or a kubo from 2022 may require roots.
-      this.#canImport = error.code === 500 && !error.reason.includes('root')
-      this.#log.debug('kubo does not import blocks: %s', error.reason)
-      return false
-    }
-    this.#measures.blockPuts++
-    this.#measures.blocksAdded += blocks.length
-    this.#measures.bytesAdded += blocks.reduce((sum, { bytes }) => sum + bytes.length, 0)
-    return true
-  }
-
-  /** Stores the blocks in one `block/put` request. */
-  async *#put (path: string, blocks: readonly Block[], options?: AbortOptions): AsyncGenerator<CID> {
-    let stored = 0
-    this.#measures.blockPuts++
-    try {
-      for await (const line of this.#http.values(path, { ...this.#call(options), ...multipartOf(blocks) })) {
-        const sent = blocks[stored++]
-        const cid = decodeBlockPut(line)
-        if (sent === undefined || !equals(sent.cid.multihash.bytes, cid.multihash.bytes)) {
-          throw new BlockMismatchError(sent?.cid ?? cid)
-        }
-        this.#measures.blocksAdded++
-        this.#measures.bytesAdded += sent.bytes.length
-        yield sent.cid
-      }
-      if (stored < blocks.length) throw new IpfsUnreachableError(`IPFS stored ${stored} of ${blocks.length} blocks`)
-    } catch (error) {
-      this.#measures.blockPutErrors++
-      throw error
     }
   }
 

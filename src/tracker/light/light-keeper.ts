@@ -1,9 +1,6 @@
 /**
  * The keeper of a light peer. It stores as much of the content that is pinned everywhere as fits, a few pins at a time.
  * The cluster does not rely on light peers, so failing to store a pin is not an error.
- *
- * The keeper has no list of all missing pins. It finds them by comparing the pinset with the IPFS pins, and remembers
- * only recent pins and recent failures.
  */
 import { CID } from 'multiformats/cid'
 import { abortWith, pauseFor } from '../../async/signals.ts'
@@ -13,15 +10,12 @@ import { errorText, timeSince } from '../../component.ts'
 import { isStorageFull } from '../../ipfs/errors.ts'
 import type { PinProgressOptions } from '../../ipfs/ipfs.ts'
 import { ProgressWatch } from '../../ipfs/progress-watch.ts'
-import { cidKey } from '../../pin/keys.ts'
 import type { Pin } from '../../pin/pin.ts'
-import { isEverywhere, pinWith } from '../../pin/pin.ts'
 import { FreshPins } from '../fresh-pins.ts'
-import { IpfsPins } from '../ipfs-pins.ts'
 import type { Keeper, KeeperComponents, Task } from '../keeper.ts'
 import { taskOf } from '../keeper.ts'
-import { RetryLater } from '../retry-later.ts'
 import type { SpaceReclaimer } from '../space-reclaimer.ts'
+import { type Candidate, isVoluntary, MissingPins } from './missing-pins.ts'
 import { Reservations, TooLargeError } from './reservations.ts'
 
 /** Options of a light peer, which other peers do not rely on. Times are in ms. */
@@ -49,21 +43,12 @@ export interface LightOptions {
   readonly fullPause?: number | undefined
 }
 
-/** Returns true for a pin that a light peer may choose not to store. */
-const isVoluntary = (pin: Pin): boolean => isEverywhere(pin) && pin.type !== 'meta-pin'
-
 /**
  * Up to `maxQuickChecks` new pins at a time are tried immediately, in case their content is already local. If such an
  * attempt gets no block for `quickTimeout` ms, the pin joins the normal queue.
  */
 const maxQuickChecks = 16
 const quickTimeout = 1000
-/**
- * Delay in ms before the next full pinset scan: `rescanInterval` after the retry list overflowed, and `failedInterval`
- * after a failed scan.
- */
-const rescanInterval = 3_600_000
-const failedInterval = 60_000
 /**
  * Maximum delay in ms between checks for local content. The delay grows with the duration of the last check, which can
  * be very long if the machine slept during it.
@@ -74,11 +59,6 @@ const maxMisfits = 16
 /** Minimum time in ms between two progress events for one pin. */
 const progressInterval = 250
 
-/** A pin to fetch. `found` is true if it comes from a pinset scan, and may therefore be outdated. */
-interface Candidate {
-  readonly pin: Pin
-  readonly found: boolean
-}
 interface Attempt {
   readonly maxDepth: number
   readonly abort: AbortController
@@ -96,18 +76,10 @@ export class LightKeeper implements Keeper {
       >
     }
     & Pick<LightOptions, 'pace'>
-  /**
-   * `#fresh` holds new pins that have not been checked for local content. `#recent` holds checked pins that must be
-   * fetched.
-   */
+  /** New pins that have not been checked for local content. */
   readonly #fresh = new FreshPins()
-  readonly #recent = new FreshPins()
-  readonly #later: RetryLater
+  readonly #missing: MissingPins
   readonly #running = new Map<string, Attempt>()
-  #rescan = true
-  /** The IPFS pins at the start of the current pinset scan, plus those pinned since. */
-  #held: IpfsPins | undefined
-  readonly #waiting: Wakeable
   readonly #waitingForFresh: Wakeable
   readonly #reclaimer: SpaceReclaimer
   readonly #reservations: Reservations
@@ -121,15 +93,14 @@ export class LightKeeper implements Keeper {
     this.#components = components
     this.#options = { keepEverywhere, concurrency, patience, pace }
     this.#reservations = new Reservations(room)
-    this.#later = new RetryLater(components.clock)
-    this.#waiting = new Wakeable(components.clock)
+    this.#missing = new MissingPins(components)
     this.#waitingForFresh = new Wakeable(components.clock)
     this.#reclaimer = components.roomMaker
   }
 
   /** Runs until the signal aborts. Never rejects. */
   async run (signal: AbortSignal): Promise<void> {
-    const source = this.#candidates(signal)
+    const source = this.#missing.candidates(signal)
     const { keepEverywhere, concurrency } = this.#options
     await Promise.all(
       keepEverywhere
@@ -166,11 +137,8 @@ export class LightKeeper implements Keeper {
       })
       return
     }
-    this.#later.delete(pin.cid.toString())
-    if (!this.#fresh.add(pin.cid)) {
-      this.#rescan = true
-      this.#waiting.wake()
-    }
+    this.#missing.cancelRetry(pin.cid)
+    if (!this.#fresh.add(pin.cid)) this.#missing.rescan()
     this.#waitingForFresh.wake()
   }
 
@@ -182,8 +150,7 @@ export class LightKeeper implements Keeper {
   makeWay (cid: CID): Promise<void> | undefined {
     const key = cid.toString()
     this.#fresh.delete(key)
-    this.#recent.delete(key)
-    this.#later.delete(key)
+    this.#missing.delete(cid)
     const attempt = this.#running.get(key)
     attempt?.abort.abort(new Error('context canceled'))
     return attempt?.done
@@ -191,8 +158,7 @@ export class LightKeeper implements Keeper {
 
   *awaited (): Generator<CID> {
     yield* this.#fresh.cids()
-    yield* this.#recent.cids()
-    yield* this.#later.cids()
+    yield* this.#missing.cids()
     for (const key of this.#running.keys()) yield CID.parse(key)
   }
 
@@ -200,14 +166,11 @@ export class LightKeeper implements Keeper {
    * Handles a completed pin or unpin. An unpin may have freed space, so pins that failed for lack of space are retried.
    */
   ended (_cid: CID, result: 'pinned' | 'unpinned'): void {
-    if (result === 'pinned') return
-    this.#later.spaceFreed()
-    this.#waiting.wake()
+    if (result === 'unpinned') this.#missing.spaceFreed()
   }
 
   reconnected (): void {
-    this.#later.resetBackoff()
-    this.#waiting.wake()
+    this.#missing.resetBackoff()
   }
 
   async #work (source: AsyncGenerator<Candidate, void>, signal: AbortSignal): Promise<void> {
@@ -215,9 +178,11 @@ export class LightKeeper implements Keeper {
       const next = await source.next()
       if (next.done === true || signal.aborted) return
       const { pin: candidate, found } = next.value
-      const pin = found ? await this.#current(candidate.cid) : candidate
+      const pin = found ? await this.#missing.current(candidate.cid) : candidate
       // Another worker may have tried the pin since the scan found it.
-      if (pin !== undefined && (!found || this.#isMissing(pin))) await this.#try(pin, this.#options.patience, signal)
+      if (pin !== undefined && (!found || this.#missing.isMissing(pin))) {
+        await this.#try(pin, this.#options.patience, signal)
+      }
       await this.#reclaimer.ready()
     }
   }
@@ -235,18 +200,13 @@ export class LightKeeper implements Keeper {
         const begun = clock.now()
         const isHere = looks < maxQuickChecks
           && await connector.blockGetLocal(cid, { signal }).catch(() => undefined) !== undefined
-        const pin = isHere ? await this.#current(cid) : undefined
+        const pin = isHere ? await this.#missing.current(cid) : undefined
         looking += clock.now() - begun
-        if (pin === undefined || !await this.#try(pin, quickTimeout, signal)) this.#remember(cid)
+        if (pin === undefined || !await this.#try(pin, quickTimeout, signal)) this.#missing.add(cid)
       }
       // Back off while many pins arrive, as in a pinset sync, because other work needs the store more.
       if (looking > 0) await pauseFor(clock, Math.min(4 * looking, maxDelay), signal)
     }
-  }
-
-  #remember (cid: CID): void {
-    if (!this.#recent.add(cid)) this.#rescan = true
-    this.#waiting.wake()
   }
 
   /** Tries to pin a CID, unless an attempt is already running. Returns true if this call pinned it. */
@@ -289,10 +249,9 @@ export class LightKeeper implements Keeper {
           this.#components.announce(pin, 'remote', { cid: pin.cid, blocks, bytes })
         }
       })
-      this.#later.delete(key)
+      this.#missing.pinned(pin)
       this.#misfits = 0
       this.#reclaimer.fitted()
-      this.#held?.add(cidKey(pin.cid), pin.maxDepth === 0 ? 'direct' : 'recursive')
       if (!abort.signal.aborted) this.#components.onKept(pin)
       return true
     } catch (error) {
@@ -300,11 +259,7 @@ export class LightKeeper implements Keeper {
       this.#components.log.debug('%s is not kept here: %s', pin.cid, errorText(error))
       const isTooLarge = error instanceof TooLargeError
       const lacksSpace = isTooLarge || isStorageFull(error)
-      if (patience !== quickTimeout) {
-        this.#later.add(pin, lacksSpace)
-        // Wake the candidate loop, which may be sleeping past the new retry time.
-        this.#waiting.wake()
-      }
+      if (patience !== quickTimeout) this.#missing.failed(pin, lacksSpace)
       // One oversized pin does not mean that storage is full, because a smaller one may fit.
       if (lacksSpace && !(isTooLarge && ++this.#misfits < maxMisfits)) this.#reclaimer.full(signal)
       return false
@@ -320,83 +275,6 @@ export class LightKeeper implements Keeper {
     if (this.#reservations.has(cid.toString())) return
     const root = await this.#components.connector.blockGetLocal(cid, { signal })
     if (root !== undefined) await this.#reservations.begin(cid, root)
-  }
-
-  async *#candidates (signal: AbortSignal): AsyncGenerator<Candidate, void> {
-    const { clock, log } = this.#components
-    let scannedAt = 0
-    let failed = false
-    while (!signal.aborted) {
-      yield* this.#known()
-      const rescanIn = (failed ? failedInterval : this.#later.overflowed ? rescanInterval : Infinity)
-        - timeSince(clock, scannedAt)
-      if (this.#rescan || rescanIn <= 0) {
-        this.#rescan = failed = false
-        this.#later.forgetOverflow()
-        scannedAt = clock.now()
-        try {
-          yield* this.#scan(signal)
-        } catch (error) {
-          failed = true
-          if (!signal.aborted) log.warn('what is missing here could not be found out: %s', errorText(error))
-        }
-      } else if (this.#recent.size === 0 && this.#later.wait() !== 0) {
-        await this.#waiting.sleep(Math.min(this.#later.wait() ?? Infinity, rescanIn), signal)
-      }
-    }
-  }
-
-  /**
-   * Yields the current version of each pin that is due for a retry. Newly added pins are yielded ahead of the retries.
-   */
-  async *#known (): AsyncGenerator<Candidate, void> {
-    yield* this.#newest()
-    for (const { cid } of this.#later.due()) {
-      const pin = await this.#current(cid)
-      if (pin !== undefined) yield { pin, found: false }
-      yield* this.#newest()
-    }
-  }
-
-  /** Yields newly added pins, except pins that have already failed and are waiting for a retry. */
-  async *#newest (): AsyncGenerator<Candidate, void> {
-    for (let cid = this.#recent.pop(); cid !== undefined; cid = this.#recent.pop()) {
-      const pin = await this.#current(cid)
-      if (pin !== undefined && !this.#later.has(cid.toString())) yield { pin, found: false }
-    }
-  }
-
-  /** Reads the pin from the pinset. Returns undefined unless it is optional for this peer (see `isVoluntary`). */
-  async #current (cid: CID): Promise<Pin | undefined> {
-    try {
-      const pin = await this.#components.pinset.get(cid)
-      if (pin !== undefined && isVoluntary(pin)) return pin
-      this.#later.delete(cid.toString())
-    } catch (error) {
-      this.#components.log.debug('%s is not looked at: %s', cid, errorText(error))
-      this.#later.add(pinWith(cid))
-      this.#waiting.wake()
-    }
-    return undefined
-  }
-
-  async *#scan (signal: AbortSignal): AsyncGenerator<Candidate, void> {
-    const held = new IpfsPins()
-    try {
-      this.#held = held
-      for await (const { cid, status } of this.#components.connector.pins({ signal })) held.add(cidKey(cid), status)
-      for await (const pin of this.#components.pinset.pins({ signal })) {
-        if (this.#recent.size > 0) yield* this.#known()
-        if (isVoluntary(pin) && this.#isMissing(pin)) yield { pin, found: true }
-      }
-    } finally {
-      this.#held = undefined
-    }
-  }
-
-  /** Returns true if the pin is neither stored in IPFS nor waiting for a retry. */
-  #isMissing ({ cid, maxDepth }: Pin): boolean {
-    return this.#held?.has(cidKey(cid), maxDepth) !== true && !this.#later.has(cid.toString())
   }
 
   /** Unpins all content that this peer stored only because it is pinned everywhere. Never rejects. */

@@ -1,0 +1,94 @@
+/** Fetches the blocks that the embedded IPFS node lacks, for pins and for reads. */
+import type { CID } from 'multiformats/cid'
+import { abortWith, TimeoutError, withTimeout } from '../../async/signals.ts'
+import type { Clock } from '../../component.ts'
+import type { Pin } from '../../pin/pin.ts'
+import { blockKey } from '../block.ts'
+import { BlockNotFoundError, StorageFullError } from '../errors.ts'
+import type { Block } from '../ipfs.ts'
+import type { BlockStorage } from './block-storage.ts'
+import { localBlock } from './block-storage.ts'
+import type { GcGuard } from './gc-guard.ts'
+import type { RemoteFetchOptions } from './remote-blocks.ts'
+
+interface Components {
+  readonly storage: BlockStorage
+  readonly guard: GcGuard
+  readonly clock: Clock
+  /** Fetches a block from cluster peers or from the IPFS network. */
+  readonly fetch: (cid: CID, options: RemoteFetchOptions) => Promise<Uint8Array>
+  readonly put: (block: Block) => Promise<void>
+}
+
+export class BlockFetcher {
+  readonly #components: Components
+  /**
+   * Maps the abort controller of each running fetch to its block key, so that an upload of the same block can abort the
+   * fetch.
+   */
+  readonly #fetching = new Map<AbortController, string>()
+
+  constructor (components: Components) {
+    this.#components = components
+  }
+
+  /** Returns a block of a pin, fetching and storing it if necessary. */
+  async forPin (pin: Pin, cid: CID, wanted: RemoteFetchOptions): Promise<Uint8Array> {
+    await this.#components.guard.deleted(blockKey(cid))
+    const local = await localBlock(this.#components.storage, cid)
+    if (local !== undefined) return local
+    await wanted.pace?.({ signal: wanted.signal })
+    const { allocations: from, origins } = pin
+    const abort = new AbortController()
+    const unlink = abortWith(abort, wanted.signal)
+    this.#fetching.set(abort, blockKey(cid))
+    try {
+      const bytes = await this.#components.fetch(cid, {
+        ...wanted,
+        signal: abort.signal,
+        from,
+        origins
+      })
+      await this.#components.put({ cid, bytes })
+      return bytes
+    } catch (error) {
+      if (!abort.signal.aborted || wanted.signal?.aborted === true) throw error
+    } finally {
+      this.#fetching.delete(abort)
+      unlink()
+    }
+    return await this.forPin(pin, cid, wanted)
+  }
+
+  /** Aborts the fetches of these block keys after an upload. The waiting pins then read the blocks from the store. */
+  uploaded (keys: ReadonlySet<string>): void {
+    for (const [fetch, key] of this.#fetching) if (keys.has(key)) fetch.abort(new Error('the block was uploaded'))
+  }
+
+  /**
+   * Fetches a block and caches it until the next garbage collection. If the store is full, returns the block without
+   * caching it.
+   */
+  async read (timeout: number, cid: CID, signal?: AbortSignal): Promise<Uint8Array> {
+    const bytes = await this.fetchWithin(timeout, cid, signal)
+    await this.#components.put({ cid, bytes }).catch((error: unknown) => {
+      if (!(error instanceof StorageFullError)) throw error
+    })
+    return bytes
+  }
+
+  /** Fetches a block without storing it. Throws BlockNotFoundError after `timeout` ms. */
+  async fetchWithin (timeout: number, cid: CID, outer?: AbortSignal): Promise<Uint8Array> {
+    try {
+      return await withTimeout(
+        this.#components.clock,
+        timeout,
+        { signal: outer },
+        async (options) => await this.#components.fetch(cid, options)
+      )
+    } catch (error) {
+      if (error instanceof TimeoutError && outer?.aborted !== true) throw new BlockNotFoundError(cid, { cause: error })
+      throw error
+    }
+  }
+}
