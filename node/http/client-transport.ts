@@ -8,7 +8,7 @@ import type { Duplex } from 'node:stream'
 import type { ConnectionOptions } from 'node:tls'
 import type { ClientRequest, ClientResponse, Transport } from '../../src/api/client/transport.ts'
 import { failingAs } from '../../src/api/client/transport.ts'
-import { anySignal } from '../../src/async/signals.ts'
+import { anySignal, TimeoutError } from '../../src/async/signals.ts'
 import { asError, errorText, longestTimer } from '../../src/component.ts'
 import type { ProxiedEndpoint } from './proxied-exchange.ts'
 import { drained, pairsOf } from './request.ts'
@@ -32,10 +32,6 @@ export interface NodeTransportOptions {
   readonly timeout?: number | undefined
   /** @default true */
   readonly checkCertificate?: boolean | undefined
-}
-
-class TimeoutError extends Error {
-  override name = 'TimeoutError'
 }
 
 /** Connecting failed, so no part of the request was sent. */

@@ -17,14 +17,14 @@ export type Outcome<I, O> = { readonly item: I, readonly value: O } | { readonly
 
 /** Yields the outcome of each item, in input order or in completion order. */
 export async function* mapConcurrently<I, O> (
-  items: Iterable<I>,
+  items: Iterable<I> | AsyncIterable<I>,
   limit: number,
   work: (item: I) => Promise<O>,
   order: 'of items' | 'as they come' = 'of items'
 ): AsyncGenerator<Outcome<I, O>, void> {
   const running: Array<PromiseWithResolvers<Outcome<I, O>>> = []
   const open: typeof running = []
-  for (const item of items) {
+  for await (const item of items) {
     const own = Promise.withResolvers<Outcome<I, O>>()
     running.push(own)
     open.push(own)
@@ -42,4 +42,18 @@ export async function* mapConcurrently<I, O> (
     if (next !== undefined) yield await next.promise
   }
   for (const { promise } of running) yield await promise
+}
+
+/** Maximum number of concurrent requests from one caller, or to one peer. */
+const maxRequests = 16
+
+/** Like `mapConcurrently`, but yields plain results in input order, and throws when it reaches a failed item. */
+export async function* mapInOrder<I, O> (
+  items: Iterable<I> | AsyncIterable<I>,
+  work: (item: I) => Promise<O>
+): AsyncGenerator<O> {
+  for await (const outcome of mapConcurrently(items, maxRequests, work)) {
+    if ('error' in outcome) throw outcome.error
+    yield outcome.value
+  }
 }

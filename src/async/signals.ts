@@ -14,11 +14,11 @@ import type { AbortOptions, Clock } from '../component.ts'
  */
 export { anySignal, raceSignal }
 
-/** An operation timed out. The message matches the Go implementation. */
+/** An operation timed out. The default message matches the Go implementation. */
 export class TimeoutError extends Error {
   override name = 'TimeoutError'
-  constructor () {
-    super('context deadline exceeded')
+  constructor (message = 'context deadline exceeded', options?: ErrorOptions) {
+    super(message, options)
   }
 }
 

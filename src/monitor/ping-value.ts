@@ -1,7 +1,7 @@
 /** Encodes and decodes the JSON value of a `ping` metric. Absent fields are unknown. */
 import type { PeerId } from '@libp2p/interface'
+import { stringifyGo } from '../encoding/go/json.ts'
 import { nilList } from '../encoding/go/nil.ts'
-import { stringifyGo } from '../encoding/go/stringify.ts'
 import { isAmount, isObject } from '../encoding/object-fields.ts'
 import { addressesAmong, peerIdOfText } from '../encoding/parse-address.ts'
 import { DecodeError } from '../errors.ts'

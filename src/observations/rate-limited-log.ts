@@ -1,36 +1,47 @@
 /**
- * A rate-limited log, for events that remote parties can trigger at will. It writes the first lines of a burst and
- * drops the excess. The next line that it writes reports how many lines were dropped.
+ * A rate-limited log, for events that repeat quickly or that remote parties can trigger at will. It writes the first
+ * lines of a burst and drops the excess. The next line that it writes reports how many lines were dropped.
  */
-import { TokenBucket } from '../async/token-bucket.ts'
+import { TokenBucket, type TokenBucketOptions } from '../async/token-bucket.ts'
+import { LruMap } from '../collections/bounded-map.ts'
 import type { Logger } from '../component.ts'
 
-const lines = { perSecond: 1 / 5, atOnce: 20 }
+export interface LogLimit extends TokenBucketOptions {
+  /** Limits each distinct message separately, instead of all messages together. @default false */
+  readonly perMessage?: boolean | undefined
+}
+
+/** Maximum number of distinct messages to track. */
+const maxMessages = 1000
 
 /** Wraps a logger with a rate limit. Debug lines are not limited. `now` returns a time in ms. */
-export function limitedLog (log: Logger, now: () => number = () => performance.now()): Logger {
-  const bucket = new TokenBucket(lines, now)
-  let dropped = 0
-  const limited = (write: Logger['info']): Logger['info'] => (message, ...values) => {
-    if (!bucket.take(1)) {
-      dropped++
+export function limitedLog (
+  log: Logger,
+  now: () => number = () => performance.now(),
+  limit: LogLimit = { perSecond: 1 / 5, atOnce: 20 }
+): Logger {
+  const quotas = new LruMap<string, { readonly bucket: TokenBucket, dropped: number }>(maxMessages)
+  const limited = (level: keyof Logger): Logger['info'] => (message, ...values) => {
+    const key = limit.perMessage === true ? message : ''
+    const quota = quotas.get(key) ?? { bucket: new TokenBucket(limit, now), dropped: 0 }
+    quotas.set(key, quota)
+    if (!quota.bucket.take(1)) {
+      quota.dropped++
       return
     }
-    write(message, ...values, ...dropped === 0 ? [] : [`(${dropped} lines of this kind were left out)`])
-    dropped = 0
+    log[level](
+      message,
+      ...values,
+      ...quota.dropped === 0 ? [] : [`(${quota.dropped} lines of this kind were left out)`]
+    )
+    quota.dropped = 0
   }
   return {
     debug: (message, ...values) => {
       log.debug(message, ...values)
     },
-    info: limited((message, ...values) => {
-      log.info(message, ...values)
-    }),
-    warn: limited((message, ...values) => {
-      log.warn(message, ...values)
-    }),
-    error: limited((message, ...values) => {
-      log.error(message, ...values)
-    })
+    info: limited('info'),
+    warn: limited('warn'),
+    error: limited('error')
   }
 }

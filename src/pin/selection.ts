@@ -1,6 +1,6 @@
 /** Filters and paging for pin lists: by name and metadata, and by position in key order. */
 import type { CID } from 'multiformats/cid'
-import { stringifyGo } from '../encoding/go/stringify.ts'
+import { stringifyGo } from '../encoding/go/json.ts'
 import { spellings } from './names.ts'
 
 /** Filters on a pin's name and metadata. An omitted filter matches every pin. */

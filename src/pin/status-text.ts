@@ -2,7 +2,7 @@
  * Builds pin status JSON directly as strings, which is fast enough for lists of millions of pins. The pin's fields come
  * from its stored JSON line, and each peer's status is appended without creating intermediate objects.
  */
-import { stringifyGo } from '../encoding/go/stringify.ts'
+import { stringifyGo } from '../encoding/go/json.ts'
 import { formatGoTime } from '../encoding/go/time.ts'
 import type { PinInfoShort, PinSummary } from './pin-info.ts'
 import { metadataToJson, type PinJson } from './pin-json.ts'

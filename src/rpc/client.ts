@@ -8,7 +8,7 @@ import { DecodeError, RpcError } from '../errors.ts'
 import type { ByteStream, Transport } from '../transport/transport.ts'
 import { type Arguments, ArgumentSender, readWithTimeout } from './argument-sender.ts'
 import { finish } from './finish.ts'
-import { joinReport } from './gc-report.ts'
+import { wholeReports } from './gc-report.ts'
 import { callHeader, type InParts, type MethodSchema, methodSchemas } from './method-schemas.ts'
 import type { RpcCallName, RpcMethodName, RpcMethods, RpcStreamName, RpcUnaryName } from './methods.ts'
 import type { RpcClient, RpcHandlers, StreamHandler, UnaryHandler } from './rpc.ts'
@@ -49,9 +49,13 @@ class Client implements RpcClient {
     options: AbortOptions = {}
   ): Promise<RpcMethods[M]['reply']> {
     const name: RpcCallName = method
-    return name === 'Cluster.RepoGCLocal'
-      ? await joinReport(this.stream(peer, name, [argument as RpcMethods[typeof name]['argument']], options))
-      : await this.#unary(peer, name, argument as RpcMethods[typeof name]['argument'], options)
+    if (name !== 'Cluster.RepoGCLocal') {
+      return await this.#unary(peer, name, argument as RpcMethods[typeof name]['argument'], options)
+    }
+    const parts = this.stream(peer, name, [argument as RpcMethods[typeof name]['argument']], options)
+    const [report] = (await wholeReports(parts, peer)).values()
+    if (report === undefined) throw new Error('a report without parts')
+    return report
   }
 
   async #unary<M extends RpcUnaryName> (

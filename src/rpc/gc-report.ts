@@ -3,6 +3,7 @@
  * There may be millions of keys, so a report is processed in parts. Each part is itself a report with some of the keys,
  * and the last part carries the error, if any.
  */
+import type { PeerId } from '@libp2p/interface'
 import { concat } from '../encoding/bytes.ts'
 import {
   cid,
@@ -17,7 +18,7 @@ import {
   struct
 } from '../encoding/msgpack/msgpack.ts'
 import type { ValueReader } from '../encoding/msgpack/value-reader.ts'
-import { DecodeError } from '../errors.ts'
+import { DecodeError, InvalidValueError } from '../errors.ts'
 import type { RepoGcKey } from '../ipfs/ipfs.ts'
 import type { RepoGc } from './methods.ts'
 
@@ -82,13 +83,22 @@ export async function encodeReport (parts: AsyncIterable<RepoGc>): Promise<reado
   return encodeParts(packedReport, { ...last, keys: { count, bytes } })
 }
 
-/** Joins the parts of one peer's report. */
-export async function joinReport (parts: AsyncIterable<RepoGc>): Promise<RepoGc> {
-  const keys: RepoGcKey[] = []
-  let last: RepoGc | undefined
-  for await (last of parts) for (const key of last.keys) keys.push(key)
-  if (last === undefined) throw new Error('a report without parts')
-  return { ...last, keys }
+/** Maximum number of keys per peer in a non-streamed report. This many keys use about 8 GB of memory. */
+const maxWholeKeys = 1 << 24
+
+/** Merges report parts into one report per peer ID string. If `from` is given, all parts count as its report. */
+export async function wholeReports (parts: AsyncIterable<RepoGc>, from?: PeerId): Promise<ReadonlyMap<string, RepoGc>> {
+  const whole = new Map<string, RepoGc & { readonly keys: RepoGcKey[] }>()
+  for await (const part of parts) {
+    const id = (from ?? part.peer).toString()
+    const keys = whole.get(id)?.keys ?? []
+    if (keys.length + part.keys.length > maxWholeKeys) {
+      throw new InvalidValueError('keys', `${id} freed more than ${maxWholeKeys}: the report can only be read in parts`)
+    }
+    for (const key of part.keys) keys.push(key)
+    whole.set(id, { ...part, keys })
+  }
+  return whole
 }
 
 /** Maximum size of a key with its error, or of any other field, in bytes. */

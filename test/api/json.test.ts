@@ -14,8 +14,7 @@ import { alertFromJson, alertToJson, metricFromJson, metricToJson } from '../../
 import { peerInfoFromJson, peerInfoToJson } from '../../src/api/json/peer.ts'
 import { globalPinInfoFromJson, globalPinInfoToJson } from '../../src/api/json/status.ts'
 import type { Json } from '../../src/encoding/go/json.ts'
-import { encodeJson, parseJson } from '../../src/encoding/go/json.ts'
-import { stringifyGo } from '../../src/encoding/go/stringify.ts'
+import { encodeJson, parseJson, stringifyGo } from '../../src/encoding/go/json.ts'
 import recorded from '../vectors/rest/rest-api.json' with { type: 'json' }
 import { MemoryCluster } from './memory-cluster.ts'
 

@@ -1,10 +1,9 @@
 import { fromHex, toHex } from 'multiformats/bytes'
 import { expect, it, vi } from 'vitest'
-import { wholeReports } from '../../src/cluster/ipfs/repo-gc.ts'
 import { concat } from '../../src/encoding/bytes.ts'
 import { decode } from '../../src/encoding/msgpack/msgpack.ts'
 import { ValueReader } from '../../src/encoding/msgpack/value-reader.ts'
-import { encodeReport, readReport, repoGc } from '../../src/rpc/gc-report.ts'
+import { encodeReport, readReport, repoGc, wholeReports } from '../../src/rpc/gc-report.ts'
 import type { RepoGc } from '../../src/rpc/methods.ts'
 import { collect, testCid, testPeer } from '../contract/values.ts'
 import vectors from '../vectors/wire/msgpack.json' with { type: 'json' }

@@ -2,7 +2,7 @@
 import type { CID } from 'multiformats/cid'
 import { errorText } from '../../component.ts'
 import { decodeCid } from '../../encoding/content-name.ts'
-import { stringifyGo } from '../../encoding/go/stringify.ts'
+import { stringifyGo } from '../../encoding/go/json.ts'
 import type { GlobalPinInfo } from '../../pin/pin-info.ts'
 import { pinToJson } from '../../pin/pin-json.ts'
 import type { Pin } from '../../pin/pin.ts'

@@ -5,9 +5,8 @@
 import { Channel } from '../../async/bounded-queue.ts'
 import { anySignal } from '../../async/signals.ts'
 import { errorText } from '../../component.ts'
-import { InvalidValueError } from '../../errors.ts'
 import type { RepoGcKey } from '../../ipfs/ipfs.ts'
-import { packKeys, unpackKeys } from '../../rpc/gc-report.ts'
+import { packKeys, unpackKeys, wholeReports } from '../../rpc/gc-report.ts'
 import type { RepoGc } from '../../rpc/methods.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
@@ -17,8 +16,6 @@ type Components = Pick<PeerContext, 'self' | 'options' | 'connector' | 'consensu
 
 /** Number of keys per report part. */
 const partKeys = 1000
-/** Maximum number of keys per peer in a non-streamed report. This many keys use about 8 GB of memory. */
-const maxWholeKeys = 1 << 24
 
 type Waiting = Channel<readonly RepoGcKey[] | Uint8Array>
 
@@ -96,21 +93,6 @@ export async function* repoGcParts (
       yield { peer, peerName: monitor.latestPing(peer)?.peerName ?? '', keys: [], error: errorText(error) }
     }
   }
-}
-
-/** Merges report parts into one report per peer ID string. */
-export async function wholeReports (parts: AsyncIterable<RepoGc>): Promise<ReadonlyMap<string, RepoGc>> {
-  const whole = new Map<string, RepoGc & { readonly keys: RepoGcKey[] }>()
-  for await (const part of parts) {
-    const id = part.peer.toString()
-    const keys = whole.get(id)?.keys ?? []
-    if (keys.length + part.keys.length > maxWholeKeys) {
-      throw new InvalidValueError('keys', `${id} freed more than ${maxWholeKeys}: the report can only be read in parts`)
-    }
-    for (const key of part.keys) keys.push(key)
-    whole.set(id, { ...part, keys })
-  }
-  return whole
 }
 
 /** Like `repoGcParts`, but returns the complete reports at the end. */

@@ -1,7 +1,7 @@
 /** Queries peers for the status of individual pins. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
-import { mapInBatches } from '../../async/map-in-batches.ts'
+import { mapInOrder } from '../../async/concurrently.ts'
 import { within } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
@@ -168,7 +168,7 @@ export class StatusQueries {
     for await (
       const info of isOneCall
         ? rpc.stream(peer, 'PinTracker.StatusMany', cids, options)
-        : mapInBatches(cids, one)
+        : mapInOrder(cids, one)
     ) {
       const cid = cids[infos.size]
       if (cid === undefined) break

@@ -3,6 +3,7 @@ import { raceSignal, within } from '../../async/signals.ts'
 import type { AbortOptions, Clock, ComponentLogger, Startable } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import { peerIdOfText } from '../../encoding/parse-address.ts'
+import { limitedLog } from '../../observations/rate-limited-log.ts'
 import { traced, type Tracer } from '../../observations/tracer.ts'
 import { encodePin } from '../../pin/pin-proto.ts'
 import { type Pin, pinWith } from '../../pin/pin.ts'
@@ -22,7 +23,6 @@ import { raftLayout } from './state-machine.ts'
 import { progressOf, requireMajorityWithout, statusOf } from './status.ts'
 import type { RaftStorage } from './storage.ts'
 import { checkNewcomer } from './survey.ts'
-import { withoutRepeats } from './unrepeated-log.ts'
 import { Voter } from './voter.ts'
 import { RaftClient } from './wire/client.ts'
 import { makeCommand } from './wire/commands.ts'
@@ -76,7 +76,8 @@ export class RaftConsensus implements Consensus {
       options,
       random,
       log,
-      limitedLog: withoutRepeats(log, clock),
+      // Raft can hit the same error ten times a second.
+      limitedLog: limitedLog(log, clock.now, { perSecond: 1 / 60, atOnce: 1, perMessage: true }),
       snapshots: storage.snapshots,
       conditions: new Conditions(),
       client: new RaftClient(transport, clock, options.networkTimeout),

@@ -10,14 +10,16 @@ export interface JsonObject {
 const escapes = /[<>&\u2028\u2029]/
 const everyEscape = new RegExp(escapes, 'g')
 const escapeOne = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
-const quote = (text: string): string => {
-  const quoted = JSON.stringify(text)
-  return escapes.test(quoted) ? quoted.replaceAll(everyEscape, escapeOne) : quoted
+
+/** Like `JSON.stringify`, but escapes `<`, `>`, `&`, U+2028 and U+2029, as Go does. Does not accept bigints. */
+export function stringifyGo (value: unknown): string {
+  const text = JSON.stringify(value)
+  return escapes.test(text) ? text.replaceAll(everyEscape, escapeOne) : text
 }
 
-/** Encodes compact JSON, omitting undefined fields. With `indent`, formats like Go's MarshalIndent. */
+/** Like `stringifyGo`, but slower, and accepts bigints. With `indent`, formats like Go's MarshalIndent. */
 export function encodeJson (value: Json, indent = '', margin = '\n'): string {
-  if (typeof value === 'string') return quote(value)
+  if (typeof value === 'string') return stringifyGo(value)
   if (value === null || typeof value !== 'object') return String(value)
   const inner = margin + indent
   const [open, close, parts] = Array.isArray(value)
@@ -26,7 +28,7 @@ export function encodeJson (value: Json, indent = '', margin = '\n'): string {
       '{',
       '}',
       Object.entries(value as JsonObject).flatMap(([key, item]) =>
-        item === undefined ? [] : [`${quote(key)}:${indent === '' ? '' : ' '}${encodeJson(item, indent, inner)}`]
+        item === undefined ? [] : [`${stringifyGo(key)}:${indent === '' ? '' : ' '}${encodeJson(item, indent, inner)}`]
       )
     ]
   if (parts.length === 0) return open + close

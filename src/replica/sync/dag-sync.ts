@@ -15,6 +15,7 @@ import { decodeBlock } from '../../crdt/block.ts'
 import { nextPriority } from '../../crdt/heads.ts'
 import { multihashKey } from '../../crdt/names.ts'
 import type { BlockExchange } from '../../ipfs/block-exchange.ts'
+import { limitedLog } from '../../observations/rate-limited-log.ts'
 import type { BulkSync } from '../bulk/bulk-sync.ts'
 import { BulkSyncScheduler } from '../bulk/scheduler.ts'
 import type { BlockMerger } from '../store/stored-replica.ts'
@@ -48,8 +49,8 @@ export interface DagSyncOptions {
 
 /** Initial backoff in ms before a head that no peer has is requested again. Doubles with each attempt. */
 const headBackoff = 1_000
-/** Minimum interval in ms between warnings about blocks that cannot be fetched. */
-const warnInterval = 10_000
+/** Limits the warnings about blocks that cannot be fetched, so that other peers cannot flood the log. */
+const warningLimit = { perSecond: 1 / 10, atOnce: 1 }
 /** Interval in ms at which deadlines are checked. */
 const tick = 500
 /** Milliseconds after which waiting blocks are merged without their ancestors. A crash loses unmerged blocks. */
@@ -73,6 +74,7 @@ export class DagSync {
   readonly #scheduler: BulkSyncScheduler | undefined
   readonly #clock: Clock
   readonly #logger: Logger
+  readonly #limitedLog: Logger
   readonly #options: Required<{ [K in keyof DagSyncOptions]: number }>
   readonly #jobs: SyncJobs
   readonly #waiting: WaitingBlocks
@@ -84,8 +86,6 @@ export class DagSync {
   #merging = false
   #watching = false
   #expectsMany = false
-  #warnedAt = -Infinity
-  #unlogged = 0
   #abort = new AbortController()
 
   constructor (
@@ -103,6 +103,7 @@ export class DagSync {
     this.#bulk = components.bulk
     this.#clock = components.clock
     this.#logger = components.logger
+    this.#limitedLog = limitedLog(components.logger, components.clock.now, warningLimit)
     this.#options = {
       parallelFetches: options.parallelFetches ?? 50,
       fetchTimeout: options.fetchTimeout ?? 5_000,
@@ -168,7 +169,7 @@ export class DagSync {
         continue
       }
       if (!this.#jobs.makeRoom(owner, (other) => this.#waiting.isNeeded(other))) {
-        this.#warn('too many heads under way, ignored one', cid, from.toString())
+        this.#limitedLog.warn('too many heads under way, ignored one', cid, from.toString())
         break
       }
       this.#jobs.add({ cid, from: [from], owner, isHead: !this.#replica.wanted.has(id), foundIn: this.#bulkRuns() })
@@ -395,25 +396,16 @@ export class DagSync {
     }
     this.#jobs.drop(job)
     this.#waiting.forget(job.id)
-    this.#warn(
+    this.#limitedLog.warn(
       isHead
         ? 'a head cannot be fetched, waiting until it is announced again'
         : 'a block cannot be fetched, trying again later',
       job.cid,
-      error
+      errorText(error)
     )
     if (isHead) return
     this.#givenUp.add(job.id)
     this.#planRetry()
-  }
-
-  /** Logs at most one warning per `warnInterval`, so that other peers cannot flood the log. */
-  #warn (message: string, cid: CID, error: unknown): void {
-    this.#unlogged++
-    if (timeSince(this.#clock, this.#warnedAt) < warnInterval) return
-    this.#logger.warn(message, cid, errorText(error), 'failures since the last such line:', this.#unlogged)
-    this.#warnedAt = this.#clock.now()
-    this.#unlogged = 0
   }
 
   async #retryLater (job: Job): Promise<void> {

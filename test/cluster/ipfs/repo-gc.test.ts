@@ -1,6 +1,7 @@
 import { expect, it, vi } from 'vitest'
-import { repoGcHere, wholeReports } from '../../../src/cluster/ipfs/repo-gc.ts'
+import { repoGcHere } from '../../../src/cluster/ipfs/repo-gc.ts'
 import type { RepoGcKey } from '../../../src/ipfs/ipfs.ts'
+import { wholeReports } from '../../../src/rpc/gc-report.ts'
 import { collect, testCid, testPeer } from '../../contract/values.ts'
 
 const count = 5500
