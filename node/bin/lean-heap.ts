@@ -6,7 +6,7 @@
  * gives each thread its own heap (an arena). LevelDB's buffers are allocated on one thread and freed on another, which
  * fragments the arenas.
  */
-import { noBackgroundCode } from './node-version.ts'
+import { startupFlags } from './exit-deadlock.ts'
 
 /** Flag for the size of the young generation, in MiB. Can only be set at process start. */
 const youngLimit = '--max-semi-space-size'
@@ -33,7 +33,8 @@ export function leanHeap (percent = 100): void {
   const flags = [
     `${youngLimit}=16`,
     `--heap-growing-percent=${percent}`,
-    ...process.versions.node.startsWith('24.') ? [noBackgroundCode, countBuffers] : []
+    ...startupFlags,
+    ...process.versions.node.startsWith('24.') ? [countBuffers] : []
   ]
   try {
     process.execve?.(process.execPath, [process.execPath, ...flags, ...process.execArgv, ...process.argv.slice(1)], {

@@ -1,0 +1,22 @@
+/**
+ * Works around a deadlock in Node.js 24 to 26 (https://github.com/nodejs/node/issues/54918). `process.exit` waits for
+ * V8's worker threads, while a worker that allocates compiled code waits for a garbage collection on the main thread.
+ * Two compilers allocate code on worker threads: Sparkplug and Maglev.
+ */
+import { setFlagsFromString } from 'node:v8'
+
+const isAffected = /^2[456]\./.test(process.versions.node)
+const maglevOnMainThread = '--no-maglev-build-code-on-background'
+
+/**
+ * Flags for a program that re-executes itself. They cannot be set at run time, because the workers read them and V8
+ * would crash.
+ */
+export const startupFlags: readonly string[] = isAffected ? [maglevOnMainThread] : []
+
+/** Moves Sparkplug to the main thread. Disables Maglev, unless the process was started with `startupFlags`. */
+export function preventExitDeadlock (): void {
+  if (!isAffected) return
+  setFlagsFromString('--no-concurrent-sparkplug')
+  if (!process.execArgv.includes(maglevOnMainThread)) setFlagsFromString('--no-maglev')
+}
