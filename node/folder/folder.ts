@@ -113,14 +113,14 @@ export async function inspectFolder (
  * switch back to the configured secret.
  */
 function inspectSecret (document: JsonObject, { cluster }: Config, environment: Environment, findings: Findings): void {
-  const own = secretOf(document)
+  const configured = secretOf(document)
   if (
-    (environment['CLUSTER_SECRET'] ?? '') === '' || cluster.secret === '' || own === ''
-    || own.toLowerCase() === cluster.secret.toLowerCase()
+    (environment['CLUSTER_SECRET'] ?? '') === '' || cluster.secret === '' || configured === ''
+    || configured.toLowerCase() === cluster.secret.toLowerCase()
   ) return
   findings.warn(
     'CLUSTER_SECRET',
-    ' is another secret than cluster.secret of the configuration. It counts while it is set: a start without it is back in the other cluster. To stay in this one, stop the peer and run `ipfs-cluster-service join`'
+    ' differs from cluster.secret in the configuration, and overrides it. If the peer starts without this variable, it returns to the cluster in the configuration. To stay in the current cluster, stop the peer and run `ipfs-cluster-service join`'
   )
 }
 
@@ -157,7 +157,7 @@ export async function loadFolder (
   findings.settle((message) => {
     log.warn(message)
   })
-  if (identity === undefined) throw new Error('there is no identity')
+  if (identity === undefined) throw new Error(`no peer identity was found in ${folder.identity}`)
   if (isLegacy) {
     await saveIdentity(folder.identity, identity)
     log.warn(`NOTICE: identity information extracted from service.json and saved as ${folder.identity}`)

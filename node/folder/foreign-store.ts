@@ -18,13 +18,13 @@ export class ForeignStoreError extends Error {
   override name = 'ForeignStoreError'
   /** Path of the Go peer's state. */
   readonly path: string
-  constructor (engine: string, path: string, ours: string) {
+  constructor (engine: string, path: string, storePath: string) {
     super(
-      `${path} holds the state of a Go peer (${engine}), which this program cannot read, and ${ours} holds none of this one yet. Take the pinset over: `
-        + '`ipfs-cluster-service state export -f pins.json` with the Go program, then `ipfs-cluster-service state import pins.json` with this one. '
-        + `Or start empty and get it from the other members: \`ipfs-cluster-service daemon --resync\`. ${
+      `${path} holds the state of a Go peer (${engine}), which pinswarm cannot read, and ${storePath} has no pinswarm state yet. To migrate the pinset, run `
+        + '`ipfs-cluster-service state export -f pins.json` with the Go program, then `ipfs-cluster-service state import pins.json` with pinswarm. '
+        + `To start with an empty pinset and sync it from the other peers, run \`ipfs-cluster-service daemon --resync\`. ${
           basename(path)
-        }/ stays as it is`
+        }/ is not modified`
     )
     this.path = path
   }
@@ -38,15 +38,15 @@ export async function refuseForeign (
   folder: Folder,
   { datastore: { leveldb, replaced } }: Pick<Config, 'datastore'>
 ): Promise<void> {
-  const ours = folder.at(leveldb.folder)
-  if (await hasStore(ours)) return
-  const places = [...foreignEngines, 'raft'].map((engine) => ({ engine, path: folder.at(engine) }))
+  const storePath = folder.at(leveldb.folder)
+  if (await hasStore(storePath)) return
+  const candidates = [...foreignEngines, 'raft'].map((engine) => ({ engine, path: folder.at(engine) }))
   for (
     const { engine, path } of replaced === undefined
-      ? places
-      : [{ engine: replaced.engine, path: folder.at(replaced.folder) }, ...places]
+      ? candidates
+      : [{ engine: replaced.engine, path: folder.at(replaced.folder) }, ...candidates]
   ) {
-    if ((await namesIn(path)).some((name) => dataFile.test(name))) throw new ForeignStoreError(engine, path, ours)
+    if ((await namesIn(path)).some((name) => dataFile.test(name))) throw new ForeignStoreError(engine, path, storePath)
   }
 }
 
@@ -63,10 +63,10 @@ export async function isGoLevel (path: string, namespace: string): Promise<boole
 
 /** Renames a Go peer's LevelDB so that pinswarm can use its path. Returns the new path. */
 export async function setGoLevelAside (path: string): Promise<string> {
-  const taken = new Set(await namesIn(join(path, '..')))
+  const existing = new Set(await namesIn(join(path, '..')))
   let number = 0
-  while (taken.has(`${basename(path)}.go.${number}`)) number++
-  const aside = `${path}.go.${number}`
-  await rename(path, aside)
-  return aside
+  while (existing.has(`${basename(path)}.go.${number}`)) number++
+  const backupPath = `${path}.go.${number}`
+  await rename(path, backupPath)
+  return backupPath
 }

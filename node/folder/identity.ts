@@ -33,12 +33,13 @@ export function decodeIdentity (
   try {
     identity = identityOf(privateKeyFromProtobuf(base64pad.baseDecode(key)))
   } catch {
+    // Omit the cause, because its message may quote the key.
     throw new InvalidConfigError(names.key, 'not a base64 libp2p private key (Ed25519, RSA, secp256k1 or ECDSA)')
   }
   if (identity.peerId.toString() !== id) {
     throw new InvalidConfigError(
       names.id,
-      `${id} is not the ID of the private key beside it, which is ${identity.peerId.toString()}`
+      `${id} does not match the private key, whose peer ID is ${identity.peerId.toString()}`
     )
   }
   return identity
@@ -53,7 +54,7 @@ export async function loadIdentity (path: string, environment: Environment): Pro
   const stored = bytes === undefined ? {} : lowerFields(parseDocument(bytes, 'identity.json'))
   const value = (key: 'id' | 'private_key', variable: string): string | undefined => {
     const given = environment[variable]
-    if (given === '') throw new InvalidConfigError(variable, 'is set, but empty: give it a value, or do not set it')
+    if (given === '') throw new InvalidConfigError(variable, 'is set, but empty: set a value or unset it')
     if (given !== undefined) return given
     const found = stored[key]
     if (found !== undefined && typeof found !== 'string') {

@@ -76,6 +76,7 @@ function ownerOf (text: string): Owner | undefined {
       ? { pid, started }
       : undefined
   } catch {
+    // The file is empty (a Go peer's lock) or only partly written.
     return undefined
   }
 }
@@ -85,8 +86,9 @@ function ownerOf (text: string): Owner | undefined {
  * owner's ID. Comparing start times would not always reveal this, because a sandbox such as systemd's `ProtectProc`
  * hides them.
  */
-async function isOfEarlierBoot ({ started }: Owner): Promise<boolean> {
+async function isFromEarlierBoot ({ started }: Owner): Promise<boolean> {
   const [, boot] = started.split('@')
+  // If the boot ID is unavailable, assume that there was no reboot.
   return boot !== undefined && boot !== await bootId().catch(() => boot)
 }
 
@@ -96,6 +98,7 @@ async function isLockedBySystem (path: string): Promise<boolean> {
     const [{ ino }, locks] = await Promise.all([stat(path), readFile('/proc/locks', 'utf8')])
     return new RegExp(`:${ino} `).test(locks)
   } catch {
+    // There is no /proc/locks on this system, or the file was removed in the meantime.
     return false
   }
 }
@@ -104,17 +107,17 @@ async function isHeld (path: string, text: string): Promise<boolean> {
   const owner = ownerOf(text)
   if (owner === undefined) return await isLockedBySystem(path)
   if (owner.pid === process.pid && held.has(path)) return true
-  if (!isRunning(owner.pid) || await isOfEarlierBoot(owner)) return false
+  if (!isRunning(owner.pid) || await isFromEarlierBoot(owner)) return false
   const started = await startOf(owner.pid)
   if (started !== '' && owner.started !== '') return started === owner.started
-  return owner.pid !== process.pid && !await beganAfter(owner.pid, path)
+  return owner.pid !== process.pid && !await startedAfter(owner.pid, path)
 }
 
 /**
  * Returns true if the process started after the file was written, and so cannot own it. Allows for file systems with
  * two-second timestamp resolution.
  */
-async function beganAfter (pid: number, path: string): Promise<boolean> {
+async function startedAfter (pid: number, path: string): Promise<boolean> {
   const [start, written] = await Promise.all([
     processStart(pid),
     stat(path).then(({ mtimeMs }) => mtimeMs, () => undefined)
@@ -123,7 +126,7 @@ async function beganAfter (pid: number, path: string): Promise<boolean> {
 }
 
 /** Time allowed for the creator of a lock file to write its content, in ms. */
-const writingTime = 50
+const writeGracePeriod = 50
 
 /** Paths of the locks that this process holds. */
 const held = new Set<string>()
@@ -136,15 +139,15 @@ export const lockFolder = async (folder: string): Promise<FolderLock> => await l
 
 /** Like `lockFolder`, but with an explicit lock file path. */
 export async function lockFile (path: string): Promise<FolderLock> {
-  const mine = `${path}.${process.pid}.${randomBytes(4).toString('hex')}`
+  const temporary = `${path}.${process.pid}.${randomBytes(4).toString('hex')}`
   const content = JSON.stringify({ pid: process.pid, started: await startOf(process.pid) })
   if (held.has(path)) throw new FolderLockedError(path, 'someone else has the lock')
   try {
-    await writeFile(mine, content, { flag: 'wx', mode: 0o600 })
-    await chownToFolder(dirname(mine), [basename(mine)])
+    await writeFile(temporary, content, { flag: 'wx', mode: 0o600 })
+    await chownToFolder(dirname(temporary), [basename(temporary)])
     for (let attempt = 0;; attempt++) {
       try {
-        await linkOrWrite(mine, path, content)
+        await linkOrWrite(temporary, path, content)
         break
       } catch (error) {
         if (codeOf(error) !== 'EEXIST' || attempt === 10) throw error
@@ -152,18 +155,18 @@ export async function lockFile (path: string): Promise<FolderLock> {
       const text = await readIfExists(path)
       if (text === undefined) continue
       if (attempt === 0 && ownerOf(text) === undefined) {
-        await sleep(writingTime)
+        await sleep(writeGracePeriod)
         continue
       }
       if (await isHeld(path, text)) throw new FolderLockedError(path, 'someone else has the lock')
-      await removeStale(path, text, `${mine}.stale`)
+      await removeStale(path, text, `${temporary}.stale`)
     }
   } catch (error) {
     throw error instanceof FolderLockedError
       ? error
       : new FolderLockedError(path, codeOf(error) ?? 'failed', { cause: error })
   } finally {
-    await rm(mine, { force: true })
+    await rm(temporary, { force: true })
   }
   held.add(path)
   let released = false
@@ -178,9 +181,9 @@ export async function lockFile (path: string): Promise<FolderLock> {
 }
 
 /** Atomically creates `path` as a link to a complete file. Rejects with EEXIST if it exists. */
-async function linkOrWrite (finished: string, path: string, content: string): Promise<void> {
+async function linkOrWrite (source: string, path: string, content: string): Promise<void> {
   try {
-    await link(finished, path)
+    await link(source, path)
   } catch (error) {
     if (codeOf(error) === 'EEXIST') throw error
     // The error code for missing hard link support varies, so fall back to a plain write after any error. If the error
@@ -193,14 +196,15 @@ async function linkOrWrite (finished: string, path: string, content: string): Pr
  * Removes a stale lock file whose content is `text`. If another process has taken the lock in the meantime, puts that
  * process's lock file back.
  */
-async function removeStale (path: string, text: string, aside: string): Promise<void> {
+async function removeStale (path: string, text: string, backupPath: string): Promise<void> {
   try {
-    await rename(path, aside)
+    await rename(path, backupPath)
   } catch (error) {
     if (codeOf(error) === 'ENOENT') return
     throw error
   }
-  const found = await readIfExists(aside)
-  if (found !== undefined && found !== text) await linkOrWrite(aside, path, found).catch(() => {})
-  await rm(aside, { force: true })
+  const found = await readIfExists(backupPath)
+  // Restoring fails if a third process has taken the lock. Ignore that, because LevelDB's lock protects the data.
+  if (found !== undefined && found !== text) await linkOrWrite(backupPath, path, found).catch(() => {})
+  await rm(backupPath, { force: true })
 }

@@ -13,13 +13,13 @@ interface Binding {
   readonly port: number
   readonly isUdp: boolean
 }
-interface Held {
+interface BoundPort {
   readonly port: number
   readonly release: () => Promise<void>
 }
 
 /** Binds a port as a peer would; port 0 selects a free one. Rejects if binding fails. */
-async function hold ({ host, port, isUdp }: Binding): Promise<Held> {
+async function bindPort ({ host, port, isUdp }: Binding): Promise<BoundPort> {
   if (isUdp) {
     const socket = createSocket(host?.includes(':') === true ? 'udp6' : 'udp4').bind({
       port,
@@ -53,8 +53,8 @@ async function hold ({ host, port, isUdp }: Binding): Promise<Held> {
   }
 }
 
-const releaseAll = async (held: readonly Held[]): Promise<void> => {
-  await Promise.all(held.map(async (each) => {
+const releaseAll = async (bound: readonly BoundPort[]): Promise<void> => {
+  await Promise.all(bound.map(async (each) => {
     await each.release()
   }))
 }
@@ -71,11 +71,11 @@ function bindingOf (address: Multiaddr): Binding | undefined {
     : { host, port: Number(port), isUdp: transport === 'udp' }
 }
 
-async function isTaken (address: Multiaddr): Promise<boolean> {
-  const place = bindingOf(address)
-  if (place === undefined || place.port === 0) return false
+async function isInUse (address: Multiaddr): Promise<boolean> {
+  const binding = bindingOf(address)
+  if (binding === undefined || binding.port === 0) return false
   try {
-    await (await hold(place)).release()
+    await (await bindPort(binding)).release()
     return false
   } catch (error) {
     return codeOf(error) === 'EADDRINUSE'
@@ -124,7 +124,7 @@ async function withListeners (
 export async function takenAddresses (config: Config): Promise<ReadonlyArray<readonly [key: string, address: string]>> {
   const found: Array<readonly [string, string]> = []
   await withListeners(config, async (addresses, key) => {
-    for (const address of addresses) if (await isTaken(address)) found.push([key, address.toString()])
+    for (const address of addresses) if (await isInUse(address)) found.push([key, address.toString()])
     return addresses
   })
   return found
@@ -136,7 +136,7 @@ export async function takenAddresses (config: Config): Promise<ReadonlyArray<rea
  */
 async function withFreePorts (config: Config, replace: (address: Multiaddr) => Promise<boolean>): Promise<Config> {
   // Keep all ports bound until the end, so that they are distinct.
-  const held: Held[] = []
+  const bound: BoundPort[] = []
   try {
     const changed = await withListeners(config, async (addresses) => {
       const result: Multiaddr[] = []
@@ -145,18 +145,18 @@ async function withFreePorts (config: Config, replace: (address: Multiaddr) => P
           result.push(address)
           continue
         }
-        const free = await hold({ host: undefined, port: 0, isUdp: address.toString().includes('/udp/') })
-        held.push(free)
+        const free = await bindPort({ host: undefined, port: 0, isUdp: address.toString().includes('/udp/') })
+        bound.push(free)
         result.push(withPort(address, free.port))
       }
       return result
     })
-    const [first] = held
+    const [first] = bound
     return first === undefined || config.cluster.peername !== defaultPeerName()
       ? changed
       : { ...changed, cluster: { ...changed.cluster, peername: `${defaultPeerName()}-${first.port}` } }
   } finally {
-    await releaseAll(held)
+    await releaseAll(bound)
   }
 }
 
@@ -165,4 +165,4 @@ export const withRandomPorts = async (config: Config): Promise<Config> =>
   await withFreePorts(config, async (address) => await Promise.resolve(/\/(?:tcp|udp)\//.test(address.toString())))
 
 /** Replaces the listen ports that are in use with free ones. */
-export const withoutTakenPorts = async (config: Config): Promise<Config> => await withFreePorts(config, isTaken)
+export const withoutTakenPorts = async (config: Config): Promise<Config> => await withFreePorts(config, isInUse)

@@ -24,6 +24,7 @@ export interface RepairStateOptions extends RepairStoreOptions {
 
 /** Repairs the files of a store if they are unreadable. Does nothing if there is no store. */
 export async function repairStore (path: string, options: RepairStoreOptions): Promise<void> {
+  // A missing or unlistable folder has no files that could be repaired.
   if ((await readdir(path).catch(() => [])).length === 0) return
   await withRepair(path, options, async () => {
     await (await openLevelStore(path)).close()
@@ -32,7 +33,7 @@ export async function repairStore (path: string, options: RepairStoreOptions): P
 
 /** Repairs the LevelDB at `path` and rebuilds its CRDT state. Returns a summary of the result. */
 export async function repairState (path: string, options: RepairStateOptions): Promise<CrdtInfo> {
-  return await withRepair(path, options, async () => await rebuilt(path, options))
+  return await withRepair(path, options, async () => await rebuildState(path, options))
 }
 
 /** Runs `use`. If the store is damaged, repairs its files and then retries. */
@@ -50,7 +51,7 @@ async function withRepair<T> (path: string, { onDamage }: RepairStoreOptions, us
   }
 }
 
-async function rebuilt (path: string, { namespace, logger }: RepairStateOptions): Promise<CrdtInfo> {
+async function rebuildState (path: string, { namespace, logger }: RepairStateOptions): Promise<CrdtInfo> {
   const store = await openLevelStore(path)
   try {
     return (await openOfflineCrdtState({ store, logger }, { namespace, rebuild: true })).info()

@@ -63,7 +63,7 @@ export function parsePeers (text: string, what: string): readonly Multiaddr[] {
     try {
       id = peerIdOf(address)
     } catch (cause) {
-      throw new InvalidConfigError(what, `${part} does not end in a whole peer ID`, { cause })
+      throw new InvalidConfigError(what, `${part} does not end in a valid peer ID`, { cause })
     }
     if (id === undefined) throw new InvalidConfigError(what, `${part} does not end in /p2p/<peer ID>`)
     return address
@@ -74,40 +74,40 @@ export function parsePeers (text: string, what: string): readonly Multiaddr[] {
  * Builds and validates the document that `init` writes. Flags override environment variables, which override defaults.
  */
 async function newDocument (options: SetupOptions): Promise<JsonObject> {
-  const usual = defaultConfig({
+  const defaults = defaultConfig({
     peername: defaultPeerName(),
     secret: randomBytes(32).toString('hex'),
     ipfs: options.ipfs
   })
   const base = options.consensus === 'raft'
-    ? { ...usual, consensus: { ...usual.consensus, raft: defaultsOf(raftSchema) } }
-    : usual
-  const ported = options.randomPorts === true ? await withRandomPorts(base) : base
+    ? { ...defaults, consensus: { ...defaults.consensus, raft: defaultsOf(raftSchema) } }
+    : defaults
+  const withPorts = options.randomPorts === true ? await withRandomPorts(base) : base
   const environment = options.environment ?? {}
   // Reject an empty CLUSTER_SECRET. In the Go implementation it means an unprotected network, but here each peer would
   // generate its own secret, and the peers could never connect.
   if (environment['CLUSTER_SECRET'] === '' && options.secret === undefined) {
     throw new InvalidConfigError(
       'CLUSTER_SECRET',
-      'is set, but empty: give it the secret of the cluster, or do not set it, and a new one is made'
+      'is set, but empty: set it to the cluster secret, or unset it to generate a new secret'
     )
   }
   const { config, document, findings } = readConfig(
-    encodeConfig(ported, options.datastore === undefined ? {} : { datastore: { [options.datastore]: {} } }),
+    encodeConfig(withPorts, options.datastore === undefined ? {} : { datastore: { [options.datastore]: {} } }),
     environment,
     { peername: defaultPeerName() }
   )
   findings.settle(options.warn ?? ((): void => {}))
   const ids = (options.peers ?? []).flatMap((peer) => peerIdOf(peer) ?? [])
   const { crdt, raft } = config.consensus
-  const flagged: Config = {
+  const withFlags: Config = {
     ...config,
     cluster: { ...config.cluster, secret: options.secret ?? config.cluster.secret },
     consensus: ids.length === 0
       ? config.consensus
       : { crdt: { ...crdt, trustedPeers: ids }, raft: raft && { ...raft, initPeerset: ids } }
   }
-  const encoded = encodeConfig(options.freePorts === true ? await withoutTakenPorts(flagged) : flagged, document)
+  const encoded = encodeConfig(options.freePorts === true ? await withoutTakenPorts(withFlags) : withFlags, document)
   decodeConfig(encoded, { peername: defaultPeerName(), warn: () => {} })
   return encoded
 }

@@ -27,16 +27,16 @@ export async function readTokens (folder: Folder): Promise<readonly TokenRecord[
 }
 
 /** Number of attempts to take the lock, and the delay between them in ms. An update takes only a few ms. */
-const attempts = 200
-const pause = 50
+const maxAttempts = 200
+const retryDelay = 50
 
 async function waitForLock (path: string): Promise<FolderLock> {
   for (let attempt = 1;; attempt++) {
     try {
       return await lockFile(path)
     } catch (error) {
-      if (attempt === attempts || !(error instanceof FolderLockedError) || error.cause !== undefined) throw error
-      await sleep(pause)
+      if (attempt === maxAttempts || !(error instanceof FolderLockedError) || error.cause !== undefined) throw error
+      await sleep(retryDelay)
     }
   }
 }
@@ -71,7 +71,7 @@ export function tokensOf (folder: Folder, log: Logger): TokenSource {
       // After a system error, read the file again on the next lookup, because the error may go away without the file
       // changing.
       if (codeOf(error) !== undefined) version = undefined
-      log.error('tokens.json cannot be read, no scoped token is let in:', error)
+      log.error('cannot read tokens.json, so all scoped tokens are rejected:', error)
       return new Map()
     }
   }

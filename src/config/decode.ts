@@ -6,7 +6,7 @@ import { defaultConfig } from './config.ts'
 import { componentsIn, lookUp } from './document.ts'
 import { withVariables } from './environment.ts'
 import type { Json, JsonObject } from './json.ts'
-import { warnOfOpenApis } from './open-apis.ts'
+import { warnAboutOpenApis } from './open-apis.ts'
 import { Findings } from './schema/diagnostics.ts'
 import { readSection } from './schema/read-section.ts'
 import type { Fields, Values } from './schema/schema.ts'
@@ -19,7 +19,7 @@ import { foreignEngines, leveldbSchema, replacedEngine } from './sections/datast
 import { heliaSchema } from './sections/helia.ts'
 import { ipfsHttpSchema } from './sections/ipfs-http.ts'
 import { noRaftFollowers } from './sections/raft.ts'
-import { everybodyPins, noRewardsInRaft, rewardsSchema } from './sections/rewards.ts'
+import { noRewardsInRaft, noRewardsWithTrustAll, rewardsSchema } from './sections/rewards.ts'
 
 export interface DecodeOptions {
   /** Fallback for an empty `cluster.peername`. */
@@ -59,7 +59,7 @@ type Components = ReadonlyMap<string, Json>
 
 function read (document: Json, peername: string, findings: Findings): Config {
   if (!isObject(document)) {
-    findings.refuse('service.json', `expected an object, found ${typeName(document)}`)
+    findings.error('service.json', `expected an object, found ${typeName(document)}`)
     return defaultConfig({ peername, secret: '', ipfs: 'ipfshttp' })
   }
   const found = new Map(allGroups.map(({ name, key }) => [name, componentsIn(document, key, findings)]))
@@ -80,30 +80,30 @@ function read (document: Json, peername: string, findings: Findings): Config {
   }
   checkConsensus(of('consensus'), config.cluster, findings)
   if (Object.values(config.informer).every((informer) => informer === undefined)) {
-    findings.refuse('informer', 'no informers are passed')
+    findings.error('informer', 'no informers are passed')
   }
-  warnOfOpenApis(config.api, findings)
-  warnOfUnknown(document, findings)
+  warnAboutOpenApis(config.api, findings)
+  warnAboutUnknownSections(document, findings)
   return withRewards(config, lookUp(document, 'rewards'), findings)
 }
 
 function withRewards (config: Config, section: Json | undefined, findings: Findings): Config {
   if (section === undefined) return config
   const { crdt, raft } = config.consensus
-  if (raft !== undefined) findings.refuse('rewards', noRewardsInRaft)
-  else if (crdt.trustedPeers === '*') findings.refuse('rewards', everybodyPins)
+  if (raft !== undefined) findings.error('rewards', noRewardsInRaft)
+  else if (crdt.trustedPeers === '*') findings.error('rewards', noRewardsWithTrustAll)
   return { ...config, rewards: readSection(rewardsSchema, section, 'rewards', findings) }
 }
 
 function readCluster (section: Json | undefined, peername: string, findings: Findings): ClusterConfig {
   if (section === undefined) {
-    findings.refuse('cluster', 'the section is missing')
+    findings.error('cluster', 'the section is missing')
     return defaultsOf(clusterSchema)
   }
   const before = findings.errors.length
   const cluster = readSection(clusterSchema, section, 'cluster', findings)
   if (cluster.secret === '' && findings.errors.length === before) {
-    findings.warn('cluster.secret', ' is empty: this peer accepts connections from anybody')
+    findings.warn('cluster.secret', ' is empty: this peer accepts connections from any peer')
   }
   return cluster.peername === '' ? { ...cluster, peername } : cluster
 }
@@ -132,7 +132,7 @@ function readComponent (
 function checkConsensus (consensus: Components, cluster: ClusterConfig, findings: Findings): void {
   const crdt = consensus.has('crdt')
   const raft = consensus.has('raft')
-  if (raft && cluster.followerMode) findings.refuse('cluster.follower_mode', noRaftFollowers, true)
+  if (raft && cluster.followerMode) findings.error('cluster.follower_mode', noRaftFollowers, true)
   if (!raft && cluster.leaveOnShutdown) {
     findings.warn(
       'cluster.leave_on_shutdown',
@@ -145,9 +145,9 @@ function checkConsensus (consensus: Components, cluster: ClusterConfig, findings
     findings.warn('cluster.peer_watch_interval', reason, formatDuration(cluster.peerWatchInterval))
   }
   if (crdt === raft) {
-    findings.refuse(
+    findings.error(
       'consensus',
-      'could not determine the consensus component: exactly one of crdt and raft must be there'
+      'could not determine the consensus component: exactly one of crdt and raft must be configured'
     )
   }
 }
@@ -155,7 +155,7 @@ function checkConsensus (consensus: Components, cluster: ClusterConfig, findings
 function readConnector (connectors: Components, findings: Findings): IpfsConnectorConfig {
   const [helia, ipfshttp] = [connectors.get('helia'), connectors.get('ipfshttp')]
   if (helia !== undefined && ipfshttp !== undefined) {
-    findings.refuse('ipfs_connector', 'exactly one of ipfshttp and helia must be there: remove the other section')
+    findings.error('ipfs_connector', 'exactly one of ipfshttp and helia must be configured: remove the other section')
   }
   if (helia !== undefined) {
     return { kind: 'helia', helia: readSection(heliaSchema, helia, 'ipfs_connector.helia', findings) }
@@ -174,9 +174,9 @@ function readDatastore (engines: Components, consensus: Components, findings: Fi
   if (name === undefined || names.length > 1) {
     // A Raft configuration needs no datastore section.
     if (name !== undefined || !consensus.has('raft')) {
-      findings.refuse(
+      findings.error(
         'datastore',
-        'unknown datastore: exactly one of leveldb, pebble, badger3 and badger must be there'
+        'unknown datastore: exactly one of leveldb, pebble, badger3 and badger must be configured'
       )
     }
     return { leveldb: defaultsOf(leveldbSchema) }
@@ -185,11 +185,14 @@ function readDatastore (engines: Components, consensus: Components, findings: Fi
   if (name === 'leveldb' && section !== undefined) {
     return { leveldb: readSection(leveldbSchema, section, 'datastore.leveldb', findings) }
   }
-  findings.warn(`datastore.${name}`, ' is kept, but this peer stores its state in LevelDB, in the folder "leveldb"')
+  findings.warn(
+    `datastore.${name}`,
+    ' is not used: this peer stores its state in LevelDB, in the folder "leveldb". The section is kept in the file'
+  )
   return { leveldb: defaultsOf(leveldbSchema), replaced: replacedEngine(name, section ?? {}) }
 }
 
-function warnOfUnknown (document: JsonObject, findings: Findings): void {
+function warnAboutUnknownSections (document: JsonObject, findings: Findings): void {
   for (const name of Object.keys(document)) {
     const key = name.toLowerCase()
     if (['cluster', 'rewards', 'source', 'state'].includes(key)) continue
@@ -204,7 +207,7 @@ function warnOfUnknown (document: JsonObject, findings: Findings): void {
       findings.warn(
         `${key}.${component}`,
         unsupported[key]?.includes(component) === true
-          ? ' does not run here yet: the section is kept'
+          ? ' is not supported: ignored, and kept in the file'
           : ' is not a known component: ignored, and kept in the file'
       )
     }

@@ -14,7 +14,7 @@ export function componentsIn (document: JsonObject, key: string, findings?: Find
   const value = lookUp(document, key)
   if (value === undefined) return new Map()
   if (!isObject(value)) {
-    findings?.refuse(key, `expected an object, found ${typeName(value)}`)
+    findings?.error(key, `expected an object, found ${typeName(value)}`)
     return new Map()
   }
   return new Map(Object.entries(value).filter(([, component]) => component !== null))

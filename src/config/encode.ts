@@ -11,7 +11,7 @@ import { foreignEngines } from './sections/datastore.ts'
 import { rewardsSchema } from './sections/rewards.ts'
 
 /** Returns the values of a group's enabled components, by name. */
-function runningIn (config: Config, name: GroupName): ReadonlyMap<string, Values<Fields>> {
+function enabledComponents (config: Config, name: GroupName): ReadonlyMap<string, Values<Fields>> {
   const { [name]: group, consensus: { raft } } = config
   if (name === 'consensus' && raft !== undefined) return new Map([['raft', raft]])
   return new Map(
@@ -29,18 +29,18 @@ export function encodeConfig (config: Config, original: JsonObject = {}): JsonOb
     encodeSection(clusterSchema, config.cluster, lookUp(original, 'cluster'))
   ]]
   for (const { name, key, sections } of allGroups) {
-    const kept = componentsIn(original, key)
+    const originals = componentsIn(original, key)
     // The Go implementation writes no datastore section for Raft.
-    if (key === 'datastore' && config.consensus.raft !== undefined && kept.size === 0) continue
-    const running = runningIn(config, name)
+    if (key === 'datastore' && config.consensus.raft !== undefined && originals.size === 0) continue
+    const enabled = enabledComponents(config, name)
     // If the original file has a section for a Go storage engine, keep that section and write no `leveldb` section.
-    const hasGoEngine = key === 'datastore' && foreignEngines.some((engine) => kept.has(engine))
-    const components = [...new Set([...sections.keys(), ...kept.keys()])].toSorted().flatMap((component) => {
+    const hasGoEngine = key === 'datastore' && foreignEngines.some((engine) => originals.has(engine))
+    const components = [...new Set([...sections.keys(), ...originals.keys()])].toSorted().flatMap((component) => {
       const schema = sections.get(component)?.schema
-      const values = hasGoEngine ? undefined : running.get(component)
+      const values = hasGoEngine ? undefined : enabled.get(component)
       const section = schema === undefined
-        ? kept.get(component)
-        : values && encodeSection(schema, values, kept.get(component))
+        ? originals.get(component)
+        : values && encodeSection(schema, values, originals.get(component))
       return section === undefined ? [] : [[component, section] as const]
     })
     if (components.length > 0) written.push([key, Object.fromEntries(components)])

@@ -24,10 +24,10 @@ function withImplied (document: JsonObject, environment: Environment): JsonObjec
       if (absent !== 'defaults') continue
       const prefix = `${prefixOf(component)}_`
       if (!Object.entries(environment).some(([name, text]) => name.startsWith(prefix) && text !== undefined)) continue
-      const kept = componentsIn(complete, key)
+      const existing = componentsIn(complete, key)
       // Do not add a section if `helia` is configured, because only one IPFS connector is allowed.
-      if (kept.has(component) || kept.has('helia')) continue
-      const group = { ...Object.fromEntries(kept), [component]: encodeSection(schema, defaultsOf(schema)) }
+      if (existing.has(component) || existing.has('helia')) continue
+      const group = { ...Object.fromEntries(existing), [component]: encodeSection(schema, defaultsOf(schema)) }
       complete = { ...complete, [spellingOf(complete, key) ?? key]: group }
     }
   }
@@ -48,7 +48,7 @@ export function applyEnvironment (document: JsonObject, environment: Environment
 export function withVariables (document: JsonObject, environment: Environment, findings: Findings): JsonObject {
   // Warn that an empty secret is ignored, because in the Go implementation it means an open network.
   if (environment['CLUSTER_SECRET'] === '') {
-    findings.warn('CLUSTER_SECRET', ' is set, but empty: cluster.secret of the configuration counts')
+    findings.warn('CLUSTER_SECRET', ' is set, but empty: using cluster.secret from the configuration')
   }
   const inGroup = (group: Group, value: JsonObject): JsonObject =>
     Object.fromEntries(

@@ -80,7 +80,7 @@ export function configForGo (document: JsonObject): JsonObject {
   if (isObject(connectors) && (connectors['helia'] ?? null) !== null) {
     throw new InvalidConfigError(
       'ipfs_connector.helia',
-      'a Go peer has no embedded IPFS; it would ignore the section and drive the one at /ip4/127.0.0.1/tcp/5001. Put an ipfshttp section with the address of a kubo in its place first'
+      'a Go peer has no embedded IPFS store, so it would ignore this section and use the IPFS node at /ip4/127.0.0.1/tcp/5001. First replace the section with an ipfshttp section that has the address of a kubo node'
     )
   }
   if (
@@ -89,7 +89,7 @@ export function configForGo (document: JsonObject): JsonObject {
   ) {
     throw new InvalidConfigError(
       'ipfs_connector.ipfshttp.node_authorization',
-      'a Go peer cannot log in to a kubo. Let it reach a kubo without API.Authorizations, and remove this key first'
+      'a Go peer cannot authenticate to kubo. Use a kubo node without API.Authorizations, and remove this key first'
     )
   }
   const cluster = replaced(sectionsForGo(document), 'cluster', (own) => {

@@ -7,7 +7,7 @@ import type { Findings } from './schema/diagnostics.ts'
 const isExposed = (address: Multiaddr): boolean => address.getComponents()[0]?.name !== 'unix' && !isLoopback(address)
 
 /** Adds a warning for each API that listens on a non-loopback address without requiring credentials. */
-export function warnOfOpenApis (api: Config['api'], findings: Findings): void {
+export function warnAboutOpenApis (api: Config['api'], findings: Findings): void {
   const check = (key: string, addresses: readonly Multiaddr[], remedy: string): void => {
     const exposed = addresses.filter(isExposed)
     if (exposed.length === 0) return

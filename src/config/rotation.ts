@@ -45,17 +45,19 @@ export function isRotating (document: JsonObject): boolean {
  * a secret.
  */
 export const withNewSecret = (document: JsonObject, next: string): JsonObject => {
-  if (secretOf(document) === '') throw new InvalidConfigError('cluster.secret', 'there is none to change: it is empty')
+  if (secretOf(document) === '') {
+    throw new InvalidConfigError('cluster.secret', 'is empty, so there is no secret to rotate')
+  }
   return replaced(document, 'cluster', (section) => {
-    const former = textOf(section, 'secret')
-    if (former.toLowerCase() === next.toLowerCase()) return section
-    const previous = [former, ...listOf(section, 'previous_secrets')].filter((secret) =>
+    const current = textOf(section, 'secret')
+    if (current.toLowerCase() === next.toLowerCase()) return section
+    const previous = [current, ...listOf(section, 'previous_secrets')].filter((secret) =>
       secret.toLowerCase() !== next.toLowerCase()
     )
     if (previous.length > maxPreviousSecrets) {
       throw new InvalidConfigError(
         'cluster.previous_secrets',
-        `holds ${previous.length - 1} already: finish the last change first`
+        `already contains ${previous.length - 1} secrets: finish the previous rotation first`
       )
     }
     const rest = without(section, 'previous_secrets')

@@ -16,10 +16,10 @@ const maxBytes = 4 * 2 ** 20
  * Parses a file as a JSON object. Throws InvalidConfigError with the position of a syntax error. The error never quotes
  * the file, which may contain a secret.
  */
-export function parseDocument (given: Uint8Array | string, name: string): JsonObject {
+export function parseDocument (content: Uint8Array | string, name: string): JsonObject {
   let document: Json
   try {
-    document = parseJsonText(typeof given === 'string' ? given : decodeText(given, name), name) as Json
+    document = parseJsonText(typeof content === 'string' ? content : decodeText(content, name), name) as Json
   } catch (cause) {
     throw new InvalidConfigError(name, errorText(cause).slice(name.length + 2), { cause })
   }
@@ -65,8 +65,8 @@ export async function fetchSource (
   let response: Response, bytes: Uint8Array
   try {
     ;[response, bytes] = await withTimeout(systemClock, 60_000, { signal }, async (options) => {
-      const answer = await get(address, { headers, ...options })
-      return [answer, await readBounded(answer, address)]
+      const fetched = await get(address, { headers, ...options })
+      return [fetched, await readBounded(fetched, address)]
     })
   } catch (error) {
     if (error instanceof InvalidConfigError) throw error

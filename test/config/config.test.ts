@@ -42,7 +42,7 @@ describe('service.json', () => {
     const { config, warnings } = read(go)
     expect(configText(encodeConfig(config, go))).toBe(JSON.stringify(goCrdt, null, 2))
     expect(warnings).toEqual([
-      'datastore.pebble is kept, but this peer stores its state in LevelDB, in the folder "leveldb"'
+      'datastore.pebble is not used: this peer stores its state in LevelDB, in the folder "leveldb". The section is kept in the file'
     ])
   })
 
@@ -93,7 +93,7 @@ describe('service.json', () => {
     ]).toEqual([false, false, false])
     expect(read(set('datastore.leveldb', { leveldb_options: { no_sync: true } })).warnings).toEqual([])
     expect(read(set('datastore.leveldb', { leveldb_options: { no_sync: true, write_buffer: 1 } })).warnings).toEqual([
-      expect.stringContaining('only no_sync')
+      expect.stringContaining('except no_sync')
     ])
     expect(refused('datastore.leveldb.leveldb_options', { no_sync: 'yes' })).toBe(
       'datastore.leveldb.leveldb_options: no_sync: expected true or false'
@@ -112,7 +112,7 @@ describe('service.json', () => {
     expect(warnings).toEqual([])
     expect(config.ipfsConnector).toMatchObject({ kind: 'helia', helia: { network: 'private', storageMax: 10e9 } })
     expect(refused('ipfs_connector.helia', {})).toBe(
-      'ipfs_connector: exactly one of ipfshttp and helia must be there: remove the other section'
+      'ipfs_connector: exactly one of ipfshttp and helia must be configured: remove the other section'
     )
     expect(refused('ipfs_connector', { helia: { network: 'secret' } })).toBe(
       'ipfs_connector.helia.network: must be "private" or "public"'
@@ -137,7 +137,7 @@ describe('service.json', () => {
       'cluster.dial_peer_timeout: expected a duration such as "1m30s", found a number'
     )
     expect(refused('cluster.listen_multiaddress', [])).toBe(
-      'cluster.listen_multiaddress: must name at least one address'
+      'cluster.listen_multiaddress: must contain at least one address'
     )
     expect(refused('cluster.listen_multiaddress', 'localhost:9096')).toMatch(
       /^cluster\.listen_multiaddress: "localhost:9096" is not a multiaddress/
@@ -145,7 +145,9 @@ describe('service.json', () => {
     expect(refused('cluster.peer_addresses', ['here'])).toMatch(
       /^cluster\.peer_addresses: "here" is not a multiaddress/
     )
-    expect(refused('cluster.replication_factor_min', 2)).toMatch(/^cluster\.replication_factor_min: must be -1 exactly/)
+    expect(refused('cluster.replication_factor_min', 2)).toMatch(
+      /^cluster\.replication_factor_min: must be -1 if and only if/
+    )
     expect(refused('cluster.replication_factor_max', -2)).toMatch(
       /^cluster\.replication_factor_max: must be -1 \(everywhere\)/
     )
@@ -156,7 +158,7 @@ describe('service.json', () => {
     expect(refused('api.restapi.max_header_bytes', 100)).toBe('api.restapi.max_header_bytes: must be at least 4096')
     expect(refused('api.restapi.basic_auth_credentials', {})).toMatch(/^api\.restapi\.basic_auth_credentials: /)
     expect(refused('api.restapi.headers', { 'X-Good': ['a'], 'X Bad': ['b'] })).toBe(
-      'api.restapi.headers: "X Bad" cannot be the name of a header'
+      'api.restapi.headers: "X Bad" is not a valid header name'
     )
     expect(refused('api.restapi.ssl_cert_file', 'cert.pem')).toMatch(/^api\.restapi\.ssl_key_file: /)
     expect(refused('ipfs_connector.ipfshttp.node_multiaddress', undefined)).toBe(
@@ -219,7 +221,7 @@ describe('service.json', () => {
     const document = set('cluster.peer_addresses', [known, unknown])
     const { config, warnings } = read(document)
     expect(warnings).toEqual([
-      `cluster.peer_addresses: passed over, since it does not end in /p2p/<peer ID>: ${unknown}`
+      `cluster.peer_addresses: skipping addresses that do not end in /p2p/<peer ID>: ${unknown}`
     ])
     expect(encodeConfig(config, document)).toEqual(document)
   })
@@ -257,7 +259,7 @@ describe('service.json', () => {
     )
     const { config, warnings } = read(document)
     expect(warnings).toEqual([
-      'observations.metrics.reporting_interval has no effect: figures are read at the moment they are asked for'
+      'observations.metrics.reporting_interval has no effect: metrics are collected at scrape time'
     ])
     expect(encodeConfig(config, document)).toEqual(document)
     expect(config.observations.tracing).toMatchObject({
@@ -266,7 +268,7 @@ describe('service.json', () => {
       otlpEndpoint: 'http://127.0.0.1:4318'
     })
     expect(read(set('observations.tracing.jaeger_agent_endpoint', '/ip4/127.0.0.1/udp/1')).warnings).toEqual([
-      'observations.tracing.jaeger_agent_endpoint has no effect: traces go to otlp_endpoint, which Jaeger takes as well'
+      'observations.tracing.jaeger_agent_endpoint has no effect: traces go to otlp_endpoint, and Jaeger also accepts OTLP'
     ])
     const elsewhere = set('observations.tracing.otlp_endpoint', 'https://collector.example:4318/v1/traces')
     expect(encodeConfig(read(elsewhere).config, elsewhere)).toEqual(elsewhere)
@@ -279,7 +281,7 @@ describe('service.json', () => {
       )
     }
     expect(refused('observations.tracing.otlp_endpoint', 'http://ana:hunter2@127.0.0.1:4318')).toMatch(
-      /^observations\.tracing\.otlp_endpoint: must hold no user or password(?!.*hunter2)/
+      /^observations\.tracing\.otlp_endpoint: must not contain a user name or password(?!.*hunter2)/
     )
     expect(read(set('observations', undefined)).config.observations).toEqual(read(fresh()).config.observations)
   })
@@ -337,9 +339,9 @@ describe('service.json', () => {
     expect(warnings.toSorted()).toEqual([
       'api.soap is not a known component: ignored, and kept in the file',
       'cluster.colour is not a known key: ignored, and kept in the file',
-      'cluster.resource_manager.memory_limit_bytes has no effect: js-libp2p limits itself',
+      'cluster.resource_manager.memory_limit_bytes has no effect: js-libp2p has its own resource limits',
       'extra is not a known section: ignored, and kept in the file',
-      'informer.numpin does not run here yet: the section is kept'
+      'informer.numpin is not supported: ignored, and kept in the file'
     ])
     const written = encodeConfig(config, document)
     expect(written).toEqual(document)
@@ -551,7 +553,7 @@ describe('environment variables', () => {
       readConfig(fresh(), environment, { peername: 'host' }).findings.errors.map(findingText)
     expect(errors({ CLUSTER_PUBSUB_DFACTOR: '0' })).toEqual(['CLUSTER_PUBSUB_DFACTOR: must be greater than zero'])
     expect(errors({ CLUSTER_REPLICATIONFACTORMIN: '2' })).toEqual([
-      'CLUSTER_REPLICATIONFACTORMIN: must be -1 exactly when replication_factor_max is'
+      'CLUSTER_REPLICATIONFACTORMIN: must be -1 if and only if replication_factor_max is -1'
     ])
     expect(errors({ CLUSTER_SECRET: 'short' })).toEqual([expect.stringMatching(/^CLUSTER_SECRET: must be exactly 64 /)])
     expect(errors({ CLUSTER_CRDT_TRUSTEDPEERS: 'Qm', CLUSTER_FOLLOWERMODE: 'maybe' })).toEqual([

@@ -73,7 +73,7 @@ test('empty list and map variables clear the value and warn that it differs from
     expect(written, variable).toEqual(withValue(before.written, key.split('.'), value))
     expect(warnings.filter((text) => !before.warnings.includes(text)), variable).toEqual([
       expect.stringMatching(
-        new RegExp(`^${key.replaceAll('.', '\\.')} is .*, since the variable is set, but empty.*\\(${variable}\\)$`)
+        new RegExp(`^${key.replaceAll('.', '\\.')} is .*, because the variable is set, but empty.*\\(${variable}\\)$`)
       )
     ])
   }
@@ -85,7 +85,7 @@ test('an empty variable causes no warning if the file has an equivalent value', 
     read(same, {}).warnings
   )
   expect(read(unusual, { CLUSTER_RESTAPI_CORSMAXAGE: '' }).warnings).toContain(
-    'api.restapi.cors_max_age is "0s", not "10m0s", since the variable is set, but empty (CLUSTER_RESTAPI_CORSMAXAGE)'
+    'api.restapi.cors_max_age is "0s", not "10m0s", because the variable is set, but empty (CLUSTER_RESTAPI_CORSMAXAGE)'
   )
 })
 
@@ -99,7 +99,7 @@ test('an empty number, boolean or required variable causes an error that names t
 
 test('an empty CLUSTER_CRDT_TRUSTEDPEERS warns that no other peer is trusted', () => {
   expect(read(unusual, { CLUSTER_CRDT_TRUSTEDPEERS: '' }).warnings).toContain(
-    'consensus.crdt.trusted_peers is [], not ["*"], since the variable is set, but empty: this peer trusts nobody but itself (CLUSTER_CRDT_TRUSTEDPEERS)'
+    'consensus.crdt.trusted_peers is [], not ["*"], because the variable is set, but empty: this peer trusts only itself (CLUSTER_CRDT_TRUSTEDPEERS)'
   )
 })
 
@@ -107,7 +107,7 @@ test('an empty CLUSTER_SECRET keeps the secret from the file and logs a warning'
   const { errors, warnings, written } = read(unusual, { CLUSTER_SECRET: '' })
   expect(errors).toEqual([])
   expect(written['cluster']).toMatchObject({ secret })
-  expect(warnings).toContain('CLUSTER_SECRET is set, but empty: cluster.secret of the configuration counts')
+  expect(warnings).toContain('CLUSTER_SECRET is set, but empty: using cluster.secret from the configuration')
 })
 
 test('errors and warnings never include a secret', () => {

@@ -57,13 +57,13 @@ const samples: Readonly<Record<string, fc.Arbitrary<Sample>>> = {
   ): Sample => [String(value), value]),
   'a duration such as "1m30s"': fc.nat().map((value): Sample => [formatDuration(value), formatDuration(value)]),
   'a multiaddress': address.map((text): Sample => [text, text]),
-  'a multiaddress or a list of them': list(address),
+  'a multiaddress or a list of multiaddresses': list(address),
   'a list of multiaddresses': list(address),
   'a list of strings': list(word),
   'a list of peer IDs, or ["*"]': fc.constantFrom<Sample[]>(['*', ['*']], [`${peer},${peer}`, [peer, peer]]),
   'a list of peer IDs': list(fc.constant(peer)),
   'an object of strings': map((text) => text),
-  'an object of user to password, or null': map((text) => text),
+  'an object of passwords by user name, or null': map((text) => text),
   'an object of lists of strings': map((text) => [text]),
   'a size such as "10GB"': fc.constantFrom<Sample[]>(['75GB', '75GB'], ['512MiB', '512MiB'], ['1000', '1000'])
 }
@@ -117,7 +117,7 @@ test('each environment variable sets its own key and no other', () => {
 
 test('an environment variable with an invalid value is named in the error', () => {
   for (const { variable, field } of keys) {
-    if (['a string', 'a list of strings', 'anything'].includes(field.kind.expected)) continue
+    if (['a string', 'a list of strings', 'any JSON value'].includes(field.kind.expected)) continue
     expect(() => applyEnvironment(full, { [variable]: 'no such value' }), variable).toThrow(
       new RegExp(`^${variable}: `)
     )

@@ -20,10 +20,10 @@ export interface Finding {
 }
 
 /** Maximum length of a displayed value, in characters. */
-const shownLength = 120
-const shown = (value: Json | undefined): string | undefined => {
+const maxDisplayLength = 120
+const displayValue = (value: Json | undefined): string | undefined => {
   const text = value === undefined ? undefined : JSON.stringify(value)
-  return text === undefined || text.length <= shownLength ? text : `${text.slice(0, shownLength)}…`
+  return text === undefined || text.length <= maxDisplayLength ? text : `${text.slice(0, maxDisplayLength)}…`
 }
 
 /** Formats a finding as a sentence. If the value came from an environment variable, the sentence names it. */
@@ -50,18 +50,24 @@ export class Findings {
    * Records an error. `value` is displayed, so it must not be secret. Pass `name` to attribute the error to an
    * environment variable whose own value is invalid.
    */
-  refuse (key: string, reason: string, value?: Json, name?: string): void {
+  error (key: string, reason: string, value?: Json, name?: string): void {
     const variable = name === undefined ? this.#variables.get(key) : { name, isEmpty: false }
     const remedy = variable?.isEmpty === true
-      ? '. The variable is set, but empty: give it a value, or do not set it'
+      ? '. The variable is set, but empty: set a value or unset it'
       : ''
-    this.all.push({ level: 'error', key, text: `: ${reason}${remedy}`, value: shown(value), variable: variable?.name })
+    this.all.push({
+      level: 'error',
+      key,
+      text: `: ${reason}${remedy}`,
+      value: displayValue(value),
+      variable: variable?.name
+    })
   }
 
   /** Records an error thrown by another startup step. `at` is used as the key if the error has none. */
   add (error: unknown, at: string): void {
-    if (error instanceof InvalidConfigError) this.refuse(error.key, error.message.slice(error.key.length + 2))
-    else this.refuse(at, errorText(error))
+    if (error instanceof InvalidConfigError) this.error(error.key, error.message.slice(error.key.length + 2))
+    else this.error(at, errorText(error))
   }
 
   /**
@@ -69,7 +75,7 @@ export class Findings {
    * effect: …`.
    */
   warn (key: string, text: string, value?: Json): void {
-    this.all.push({ level: 'warning', key, text, value: shown(value), variable: this.#variables.get(key)?.name })
+    this.all.push({ level: 'warning', key, text, value: displayValue(value), variable: this.#variables.get(key)?.name })
   }
 
   /** Reports the warnings, then throws one InvalidConfigError with all errors, if there are any. */

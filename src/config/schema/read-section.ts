@@ -7,33 +7,33 @@ import type { Field, Fields, Schema, Values } from './schema.ts'
 import { defaultsOf, isSchema, keyOf, match, typeName } from './schema.ts'
 
 /** Returns true if the value differs from the default. */
-const isSet = ({ kind, default: usual }: Field<unknown>, value: unknown): boolean =>
-  !(kind.isZero(value) && kind.isZero(usual))
-  && JSON.stringify(kind.encode(value)) !== JSON.stringify(kind.encode(usual))
+const isSet = ({ kind, default: defaultValue }: Field<unknown>, value: unknown): boolean =>
+  !(kind.isZero(value) && kind.isZero(defaultValue))
+  && JSON.stringify(kind.encode(value)) !== JSON.stringify(kind.encode(defaultValue))
 
 /** Decodes a field. If the value is invalid, records an error and returns the default, so that reading can continue. */
 function decodeField (field: Field<unknown>, value: Json | undefined, at: string, findings: Findings): unknown {
-  const given = field.secret === true ? undefined : value
-  const refuse = (reason: string): unknown => {
-    findings.refuse(at, reason, given)
+  const raw = field.secret === true ? undefined : value
+  const reject = (reason: string): unknown => {
+    findings.error(at, reason, raw)
     return field.default
   }
   if (value === undefined) {
-    if (field.required === true) return refuse('the key is missing')
+    if (field.required === true) return reject('the key is missing')
     return 'whenMissing' in field ? field.whenMissing : field.default
   }
   let decoded: unknown
   try {
     decoded = field.kind.decode(value)
   } catch (error) {
-    return refuse(errorText(error))
+    return reject(errorText(error))
   }
   if (field.zeroIsDefault === true && field.kind.isZero(decoded)) return field.default
-  const refused = field.check?.(decoded)
-  if (refused !== undefined) return refuse(refused)
-  const doubt = field.doubt?.(decoded)
-  if (doubt !== undefined) findings.warn(at, doubt, given)
-  if (field.unused !== undefined && isSet(field, decoded)) findings.warn(at, ` has no effect: ${field.unused}`, given)
+  const problem = field.check?.(decoded)
+  if (problem !== undefined) return reject(problem)
+  const warning = field.doubt?.(decoded)
+  if (warning !== undefined) findings.warn(at, warning, raw)
+  if (field.unused !== undefined && isSet(field, decoded)) findings.warn(at, ` has no effect: ${field.unused}`, raw)
   return decoded
 }
 
@@ -45,7 +45,7 @@ export function readSection<F extends Fields> (
   findings: Findings
 ): Values<F> {
   if (!isObject(value)) {
-    findings.refuse(at, `expected an object, found ${typeName(value)}`)
+    findings.error(at, `expected an object, found ${typeName(value)}`)
     return defaultsOf(section)
   }
   const { found, unknown } = match(section.fields, value)
@@ -55,24 +55,24 @@ export function readSection<F extends Fields> (
   const values = Object.fromEntries(
     Object.entries(section.fields).map(([property, field]) => {
       const key = `${at}.${keyOf(property)}`
-      const given = found.get(property)
+      const raw = found.get(property)
       return [
         property,
         isSchema(field)
-          ? given === undefined ? defaultsOf(field) : readSection(field, given, key, findings)
-          : decodeField(field, given, key, findings)
+          ? raw === undefined ? defaultsOf(field) : readSection(field, raw, key, findings)
+          : decodeField(field, raw, key, findings)
       ]
     })
   ) as Values<F>
   // Skip cross-field checks after an error, since they would see substituted defaults.
-  const refused = findings.errors.length > before ? undefined : section.check?.(values)
-  if (refused !== undefined) {
-    findings.refuse(`${at}.${refused.key}`, refused.reason, shownValue(section.fields, found, refused.key))
+  const problem = findings.errors.length > before ? undefined : section.check?.(values)
+  if (problem !== undefined) {
+    findings.error(`${at}.${problem.key}`, problem.reason, nonSecretValue(section.fields, found, problem.key))
   }
   return values
 }
 
-function shownValue (fields: Fields, found: ReadonlyMap<string, Json>, key: string): Json | undefined {
+function nonSecretValue (fields: Fields, found: ReadonlyMap<string, Json>, key: string): Json | undefined {
   const [property, field] = Object.entries(fields).find(([name]) => keyOf(name) === key) ?? []
   return property === undefined || field === undefined || isSchema(field) || field.secret === true
     ? undefined

@@ -68,7 +68,8 @@ export interface Field<T> extends FieldOptions<T> {
 
 /**
  * A section's fields, in the order in which they are written to the file. A nested object has a nested schema. Property
- * names are the file's keys in camelCase.
+ * names are the file's keys in camelCase. The doc comments of a schema and its fields are published in
+ * docs/reference/configuration.md, so their links are relative to that page.
  */
 export type Fields = { readonly [property: string]: Field<unknown> | Schema<Fields> }
 

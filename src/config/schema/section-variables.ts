@@ -46,11 +46,11 @@ function fromVariable (
 ): Json | undefined {
   const { kind } = field
   if (text === '') {
-    const usual = kind.emptyVariable ?? 'refused'
+    const byKind = kind.emptyVariable ?? 'refused'
     const effect = field.emptyVariable
-      ?? (field.required === true ? 'refused' : field.zeroIsDefault === true && usual === 'taken' ? 'kept' : usual)
+      ?? (field.required === true ? 'refused' : field.zeroIsDefault === true && byKind === 'taken' ? 'kept' : byKind)
     if (effect === 'refused') {
-      findings.refuse(key, `is set, but empty: give it a value (${kind.expected}), or do not set it`, undefined, name)
+      findings.error(key, `is set, but empty: set a value (${kind.expected}) or unset it`, undefined, name)
     }
     if (effect !== 'taken') return undefined
   }
@@ -59,19 +59,19 @@ function fromVariable (
     kind.decode(given)
     return given
   } catch (error) {
-    findings.refuse(key, errorText(error), field.secret === true ? undefined : text, name)
+    findings.error(key, errorText(error), field.secret === true ? undefined : text, name)
     return undefined
   }
 }
 
 /** Normalizes a value for comparison. For example, `""` and `"0s"` can be the same duration. */
-function writtenAs ({ kind }: Field<unknown>, value: Json): string {
-  let written = value
-  // Compare an invalid value from the file as it is. It causes no error, because the environment variable overrides it.
+function normalize ({ kind }: Field<unknown>, value: Json): string {
   try {
-    written = kind.encode(kind.decode(value))
-  } catch {}
-  return JSON.stringify(written)
+    return JSON.stringify(kind.encode(kind.decode(value)))
+  } catch {
+    // An invalid value in the file is not an error here, because the environment variable overrides it.
+    return JSON.stringify(value)
+  }
 }
 
 /** Warns if an empty environment variable changes a value, because pinswarm 0.1 and earlier ignored empty variables. */
@@ -84,13 +84,13 @@ function warnEmptied (
 ): void {
   // Do not warn if the empty value is invalid. It is reported as an error later, when the section is decoded.
   if (field.check?.(field.kind.decode(now)) !== undefined) return
-  const former = before ?? field.kind.encode('whenMissing' in field ? field.whenMissing : field.default)
-  const [formerText, text] = [writtenAs(field, former), writtenAs(field, now)]
-  if (formerText === text) return
-  const [was, is] = field.secret === true ? ['the one of the file', 'empty'] : [formerText, text]
+  const previous = before ?? field.kind.encode('whenMissing' in field ? field.whenMissing : field.default)
+  const [previousText, text] = [normalize(field, previous), normalize(field, now)]
+  if (previousText === text) return
+  const [was, is] = field.secret === true ? ['the value in the file', 'empty'] : [previousText, text]
   findings.warn(
     key,
-    ` is ${is}, not ${was}, since the variable is set, but empty${
+    ` is ${is}, not ${was}, because the variable is set, but empty${
       field.whenEmptied === undefined ? '' : `: ${field.whenEmptied}`
     }`
   )

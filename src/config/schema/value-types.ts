@@ -132,7 +132,7 @@ export const multiaddrKind: Kind<Multiaddr> = {
 
 /** A multiaddr or a list of multiaddrs. A single element is written as a plain string. */
 export const stringsOfMultiaddrs: Kind<readonly Multiaddr[]> = {
-  expected: 'a multiaddress or a list of them',
+  expected: 'a multiaddress or a list of multiaddresses',
   decode: (value) =>
     (typeof value === 'string' ? value === '' ? [] : [value] : asList(value)).map((item) => multiaddrOf(asText(item))),
   encode: (value) => value.length === 1 && value[0] !== undefined ? multiaddrText(value[0]) : value.map(multiaddrText),
@@ -216,7 +216,7 @@ export const headersMap: Kind<Readonly<Record<string, readonly string[]>>> = {
 
 /** Maps user names to passwords. null disables authentication. */
 export const credentialsKind: Kind<Readonly<Record<string, string>> | null> = {
-  expected: 'an object of user to password, or null',
+  expected: 'an object of passwords by user name, or null',
   decode: (value) => value === null ? null : textMap.decode(value),
   encode: (value) => value === null ? null : textMap.encode(value),
   fromEnvironment: (text) => textMap.fromEnvironment(text),
@@ -257,11 +257,11 @@ export const oneOf = <const T extends string>(...choices: readonly T[]): Kind<T>
 
 /** Any JSON value, preserved without being interpreted. */
 export const anyKind: Kind<Json> = {
-  expected: 'anything',
+  expected: 'any JSON value',
   decode: (value) => value,
   encode: (value) => value,
-  fromEnvironment: (text) => {
-    throw new Error(`${text.length > 0 ? 'this variable' : 'it'} cannot be set from the environment`)
+  fromEnvironment: () => {
+    throw new Error('this key cannot be set with an environment variable: set it in service.json')
   },
   isZero: (value) => value === null,
   emptyVariable: 'kept'

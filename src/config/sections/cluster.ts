@@ -27,7 +27,7 @@ const factor = {
   zeroIsDefault: true,
   check: (value: number): string | undefined => value >= -1 ? undefined : 'must be -1 (everywhere) or at least 1'
 } as const
-const goOnly = 'js-libp2p limits itself'
+const noResourceManager = 'js-libp2p has its own resource limits'
 
 /**
  * Default listen addresses for browsers: WebSocket for pages on localhost or behind TLS, and webrtc-direct for HTTPS
@@ -44,17 +44,22 @@ const isTls = (address: Multiaddr): boolean =>
  * Returns a warning for addresses without a peer ID. They cannot be dialed and are skipped, as in the Go
  * implementation.
  */
-function withoutPeer (addresses: readonly Multiaddr[]): string | undefined {
-  const passed = addresses.filter((address) => !address.getComponents().some((part) => part.name === 'p2p'))
-  return passed.length === 0
+function missingPeerIdWarning (addresses: readonly Multiaddr[]): string | undefined {
+  const skipped = addresses.filter((address) => !address.getComponents().some((part) => part.name === 'p2p'))
+  return skipped.length === 0
     ? undefined
-    : `: passed over, since ${passed.length === 1 ? 'it does' : 'they do'} not end in /p2p/<peer ID>: ${
-      passed.join(', ')
-    }`
+    : `: skipping addresses that do not end in /p2p/<peer ID>: ${skipped.join(', ')}`
 }
 
+/** General settings of the peer. This section is required. */
 export const clusterSchema = schema({
+  /** The name under which other peers and tools display this peer. @default the host name */
   peername: text('', { zeroIsDefault: true }),
+  /**
+   * The cluster secret, as 64 hexadecimal characters. Only peers with the same secret can connect. If it is empty, the
+   * network is open to anyone.
+   * @default a random secret; `""` if absent
+   */
   secret: text('', {
     zeroIsDefault: true,
     secret: true,
@@ -66,6 +71,10 @@ export const clusterSchema = schema({
           /^[0-9a-f]*$/i.test(value) ? '' : ', not all of them hexadecimal'
         }`
   }),
+  /**
+   * Up to four earlier secrets that the peer still accepts during a [secret
+   * rotation](../server.md#change-the-cluster-secret).
+   */
   previousSecrets: field(textList, [], {
     extension: true,
     // Ignore an empty environment variable, as for CLUSTER_SECRET. Clearing the list would disconnect peers that still
@@ -75,55 +84,125 @@ export const clusterSchema = schema({
     hide: 'when zero',
     check: (values) =>
       values.length > maxPreviousSecrets
-        ? `must be at most ${maxPreviousSecrets}`
-        : values.map(secretCheck).find((refused) => refused !== undefined)
+        ? `must be at most ${maxPreviousSecrets} secrets`
+        : values.map(secretCheck).find((reason) => reason !== undefined)
   }),
+  /** Whether a Raft peer removes itself from the peerset when it shuts down. No effect with CRDT consensus. */
   leaveOnShutdown: flag(false),
+  /**
+   * The addresses on which the peer accepts connections from other peers. QUIC addresses are skipped. With the embedded
+   * store, `init` adds WebSocket and WebRTC addresses on port 9098 for browsers.
+   */
   listenMultiaddress: field(
     stringsOfMultiaddrs,
     ['/ip4/0.0.0.0/tcp/9096', '/ip4/0.0.0.0/udp/9096/quic'].map((address) => multiaddr(address)),
-    { check: (value) => value.length > 0 ? undefined : 'must name at least one address' }
+    { check: (value) => value.length > 0 ? undefined : 'must contain at least one address' }
   ),
+  /**
+   * The addresses to [announce](../network.md#announced-addresses) to other peers. If the list is empty, the listen
+   * addresses are announced.
+   */
   announceMultiaddress: field(stringsOfMultiaddrs, []),
+  /** Addresses never to announce: exact addresses, or ranges such as `/ip4/10.0.0.0/ipcidr/8`. */
   noAnnounceMultiaddress: field(stringsOfMultiaddrs, []),
+  /** Whether the peer relays connections between peers that cannot reach each other directly. */
   enableRelayHop: flag(true, { whenMissing: false }),
+  /** The PEM certificate file for `/tls/ws` and `/wss` addresses in `listen_multiaddress`, which require it. */
   tlsCertFile: text('', { extension: true, hide: 'when zero', zeroIsDefault: true }),
+  /** The PEM private key file for `tls_cert_file`. Set both or neither. */
   tlsKeyFile: text('', { extension: true, hide: 'when zero', zeroIsDefault: true }),
   connectionManager: schema(
-    { highWater: count(400), lowWater: count(100), gracePeriod: duration(2 * minute, { emptyVariable: 'refused' }) },
+    {
+      /** The number of connections above which the peer starts to close connections. */
+      highWater: count(400),
+      /**
+       * The number of connections that remain after closing, at most `high_water`. Peer discovery also stops dialing at
+       * this number of connected peers.
+       */
+      lowWater: count(100),
+      /** How long a new connection is exempt from being closed because of `high_water`. */
+      gracePeriod: duration(2 * minute, { emptyVariable: 'refused' })
+    },
     (values) =>
       values.lowWater <= values.highWater
         ? undefined
         : { key: 'low_water', reason: 'must not be greater than high_water' }
   ),
   resourceManager: schema({
-    enabled: flag(true, { unused: goOnly }),
-    memoryLimitBytes: amount(0, { unused: goOnly }),
-    fileDescriptorsLimit: amount(0, { unused: goOnly })
+    /** In Go, enables the libp2p resource manager. */
+    enabled: flag(true, { unused: noResourceManager }),
+    /** In Go, the memory limit of libp2p in bytes. */
+    memoryLimitBytes: amount(0, { unused: noResourceManager }),
+    /** In Go, the maximum number of file descriptors that libp2p uses. */
+    fileDescriptorsLimit: amount(0, { unused: noResourceManager })
   }),
   pubsub: schema({
+    /** How long gossipsub remembers a message ID, in order to drop duplicates. */
     seenMessagesTtl: duration(30 * minute),
+    /** The interval between gossipsub heartbeats, which maintain the mesh and send gossip. */
     heartbeatInterval: duration(10 * second),
+    /** Scales the gossipsub mesh: each topic aims for 6 times this many mesh peers. */
     dFactor: count(4),
+    /** The number of recent heartbeats whose messages are advertised in gossip. */
     historyGossip: count(2),
+    /** The number of heartbeats for which gossipsub caches a message. */
     historyLength: count(6),
+    /** Whether the peer sends its own messages to all peers of a topic, instead of only to its mesh peers. */
     floodPublish: flag(false)
   }),
+  /** The timeout for connecting to another peer. Relayed addresses get at least 8 seconds. */
   dialPeerTimeout: duration(3 * second),
+  /** The interval at which the peer removes expired pins from the pinset. */
   stateSyncInterval: duration(5 * minute),
+  /**
+   * The interval at which the peer retries failed pins and unpins, and pins content that is missing from its IPFS node.
+   */
   pinRecoverInterval: duration(12 * minute),
+  /**
+   * The default minimum number of peers for a new pin, which is rejected if fewer are available. -1 means all peers.
+   * See [Replication](../replication.md).
+   */
   replicationFactorMin: integer(-1, factor),
+  /**
+   * The default number of peers to which a new pin is allocated, if they are available. -1 means all peers; either both
+   * factors are -1 or neither is.
+   */
   replicationFactorMax: integer(-1, factor),
+  /**
+   * The interval at which the peer publishes its `ping` metric. A ping expires after twice this time, and other peers
+   * then consider the peer offline.
+   */
   monitorPingInterval: duration(15 * second),
+  /**
+   * The interval at which a Raft peer checks whether it was removed from the peerset, and reconnects to other members.
+   * No effect with CRDT consensus.
+   */
   peerWatchInterval: duration(5 * second),
+  /**
+   * The interval between mDNS queries for peers on the local network. `0s` disables mDNS, as does listening only on
+   * loopback addresses.
+   */
   mdnsInterval: optionalDuration(10 * second),
+  /** Whether this peer allocates pins only to trusted peers. Does not affect pins with replication factor -1. */
   pinOnlyOnTrustedPeers: flag(false),
+  /** Whether this peer allocates pins only to untrusted peers. Cannot be combined with `pin_only_on_trusted_peers`. */
   pinOnlyOnUntrustedPeers: flag(false),
+  /**
+   * If false, the pins of a failed or removed peer are [allocated to other peers](../replication.md#repinning) when
+   * they fall below their minimum replication factor.
+   */
   disableRepinning: flag(true, { whenMissing: false }),
+  /** Whether pins can be allocated to light peers (browser tabs), whose copies then count as replicas. */
   allowLightPeers: flag(false, { extension: true, hide: 'when zero' }),
+  /**
+   * Makes the peer a follower: it stores content, rejects requests to change the pinset, and reports only its own pin
+   * status. Requires CRDT consensus.
+   */
   followerMode: flag(false, { hide: 'when zero' }),
+  /** The file in which the peer saves the addresses of known peers. If empty, the file is `peerstore`. */
   peerstoreFile: text('', { hide: 'when zero', zeroIsDefault: true }),
-  peerAddresses: field(multiaddrList, [], { doubt: withoutPeer })
+  /** Addresses of peers to connect to at every start. Addresses that do not end in `/p2p/PEER_ID` are skipped. */
+  peerAddresses: field(multiaddrList, [], { doubt: missingPeerIdWarning })
 }, (values) => {
   if (values.previousSecrets.length > 0 && values.secret === '') {
     return { key: 'previous_secrets', reason: 'cannot be set without secret' }
@@ -136,10 +215,10 @@ export const clusterSchema = schema({
     }
   }
   if (values.tlsCertFile === '' && values.listenMultiaddress.some(isTls)) {
-    return { key: 'tls_cert_file', reason: 'is needed for the /tls/ws address in listen_multiaddress' }
+    return { key: 'tls_cert_file', reason: 'is required for the /tls/ws address in listen_multiaddress' }
   }
   if ((min === -1) !== (max === -1)) {
-    return { key: 'replication_factor_min', reason: 'must be -1 exactly when replication_factor_max is' }
+    return { key: 'replication_factor_min', reason: 'must be -1 if and only if replication_factor_max is -1' }
   }
   if (min > max) return { key: 'replication_factor_min', reason: 'must not be greater than replication_factor_max' }
   if (values.pinOnlyOnTrustedPeers && values.pinOnlyOnUntrustedPeers) {

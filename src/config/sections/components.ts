@@ -4,14 +4,22 @@ import type { SchemaValues } from '../schema/schema.ts'
 import { schema } from '../schema/schema.ts'
 import { oneOf, sizeKind, textList, textMap } from '../schema/value-types.ts'
 
+/** The pin tracker, which pins and unpins content on the local IPFS node to match the pinset. */
 export const statelessSchema = schema({
+  /**
+   * The maximum number of operations in each of the tracker's queues. Further operations fail, and are retried at the
+   * next recovery.
+   */
   maxPinQueueSize: count(1_000_000, { hide: 'at default', zeroIsDefault: true }),
+  /** The number of workers that send pin requests to the IPFS node concurrently. */
   concurrentPins: count(10, { zeroIsDefault: true }),
+  /** How long after its submission a pin is queued ahead of older pins. */
   priorityPinMaxAge: duration(24 * hour),
+  /** The number of attempts after which a recent pin loses that priority. */
   priorityPinMaxRetries: count(5, { zeroIsDefault: true }),
   /**
-   * The storage budget for pinned content, in bytes; 0 means no limit. Pins that do not fit are left to other peers and
-   * get the status `remote`. A Go peer ignores this key.
+   * The [storage budget](../follow.md#the-storage-budget) for pinned content; 0 means no limit. A pin that does not fit
+   * has the status `remote`, or `pin_error` if it is allocated to this peer.
    */
   maxStorage: field(sizeKind, 0, {
     extension: true,
@@ -21,28 +29,55 @@ export const statelessSchema = schema({
 })
 export type StatelessConfig = SchemaValues<typeof statelessSchema>
 
-export const pubsubmonSchema = schema({ checkInterval: duration(15 * second, { required: true }) })
+/** The monitor, which exchanges metrics with other peers and raises an alert when one expires. */
+export const pubsubmonSchema = schema({
+  /** The interval between checks for expired metrics. */
+  checkInterval: duration(15 * second, { required: true })
+})
 export type PubsubmonConfig = SchemaValues<typeof pubsubmonSchema>
 
+/**
+ * The [allocator](../replication.md#allocation), which selects the peers that store a pin. Without this section, it
+ * allocates by `freespace` only.
+ */
 export const balancedSchema = schema({
+  /**
+   * The metrics by which peers are grouped and ranked, most significant first: `tag:NAME`, `freespace`, `reposize` or
+   * `pinqueue`. A peer that lacks one of them gets no allocations.
+   */
   allocateBy: field(textList, ['tag:group', 'freespace'], { zeroIsDefault: true })
 })
 export type BalancedConfig = SchemaValues<typeof balancedSchema>
 
+/** Publishes the free or used space of the IPFS node as a metric. At least one informer must be configured. */
 export const diskSchema = schema({
+  /** How long a published metric is valid. The peer publishes a new one after half this time. */
   metricTtl: duration(30 * second, { required: true }),
+  /**
+   * The metric to publish, in bytes. `freespace` favors the peers with the most free space, and `reposize` those with
+   * the smallest repository.
+   */
   metricType: field(oneOf('freespace', 'reposize'), 'freespace', { required: true })
 })
 export type DiskConfig = SchemaValues<typeof diskSchema>
 
+/** Publishes the number of queued pins as the metric `pinqueue`, which favors peers with short queues. */
 export const pinqueueSchema = schema({
+  /** How long a published metric is valid. The peer publishes a new one after half this time. */
   metricTtl: duration(30 * second, { required: true }),
+  /**
+   * The queue length is divided by this number and rounded down, so that peers with similar queues rank equally. 0
+   * disables the rounding.
+   */
   weightBucketSize: amount(100_000, { whenMissing: 0 })
 })
 export type PinqueueConfig = SchemaValues<typeof pinqueueSchema>
 
+/** Publishes tags by which the allocator groups peers, for example by site. */
 export const tagsSchema = schema({
+  /** How long a published metric is valid. The peer publishes a new one after half this time. */
   metricTtl: duration(30 * second, { zeroIsDefault: true }),
+  /** The peer's tags. Each is published as the metric `tag:NAME`. */
   tags: field<Readonly<Record<string, string>>>(textMap, { group: 'default' }, { whenMissing: {} })
 })
 export type TagsConfig = SchemaValues<typeof tagsSchema>

@@ -12,8 +12,18 @@ import { anyKind } from '../schema/value-types.ts'
 /** Storage engines of the Go implementation whose section may appear instead of `leveldb`. */
 export const foreignEngines: readonly string[] = ['pebble', 'badger3', 'badger']
 
-/** The keys that are read from a Go engine's section. Other keys are preserved. */
-export const foreignSchema = schema({ folder: text('', { zeroIsDefault: true }) })
+/**
+ * A storage engine of the Go implementation, accepted in place of `leveldb`. The same applies to `badger3` and
+ * `badger`. pinswarm still uses LevelDB, and ignores all keys except `folder`.
+ */
+export const foreignSchema = schema({
+  /**
+   * The Go peer's data folder. If it contains data and pinswarm has no state yet, the peer does not start until you
+   * [migrate the pinset](../from-go.md).
+   * @default the name of the engine
+   */
+  folder: text('', { zeroIsDefault: true })
+})
 
 /** A Go storage engine that is configured in the file. pinswarm uses LevelDB instead. */
 export interface ReplacedEngine {
@@ -38,30 +48,37 @@ const noSyncKey = 'no_sync'
 const noSyncIn = (options: Json): Json =>
   isObject(options) ? Object.entries(options).findLast(([key]) => key.toLowerCase() === noSyncKey)?.[1] ?? false : false
 
-const tuned = (value: Json): boolean =>
+const hasTuningOptions = (value: Json): boolean =>
   isObject(value)
   && Object.entries(value).some(([key, item]) =>
     key.toLowerCase() !== noSyncKey && item !== 0 && item !== false && item !== null
   )
 
+/**
+ * The LevelDB database that stores the peer's state. With CRDT consensus, exactly one `datastore` section must be
+ * present.
+ */
 export const leveldbSchema = schema({
-  /** Relative to the configuration folder. */
+  /** The database folder. It must not be named `pebble`, `badger`, `badger3` or `raft`. */
   folder: text('leveldb', {
     zeroIsDefault: true,
     hide: 'at default',
     check: (value) =>
-      isForeignFolder(value) ? 'is the name of another engine’s folder: LevelDB needs one of its own' : undefined
+      isForeignFolder(value)
+        ? 'is the name of another engine’s folder: choose a different folder for LevelDB'
+        : undefined
   }),
   /**
-   * Whether to call fsync for each group of changes, so that acknowledged changes survive a power loss. If false,
-   * changes survive a killed process but may be lost in a power loss.
+   * Whether to call fsync for each commit, so that acknowledged pinset changes survive a power loss. If false, they
+   * survive only a killed process.
    */
-  sync: flag(true, { hide: 'at default' }),
+  sync: flag(true, { extension: true, hide: 'at default' }),
+  /** Tuning options for Go's LevelDB. `"no_sync": true` is equivalent to `"sync": false`. */
   leveldbOptions: field<Json>(
-    { ...anyKind, isZero: (value) => !tuned(value) },
+    { ...anyKind, isZero: (value) => !hasTuningOptions(value) },
     {},
     {
-      unused: 'of the tuning of Go’s LevelDB only no_sync has a counterpart here',
+      unused: 'all options except no_sync are specific to the Go implementation',
       check: (value) => typeof noSyncIn(value) === 'boolean' ? undefined : `${noSyncKey}: expected true or false`
     }
   )

@@ -1,14 +1,11 @@
-/**
- * The `rewards` section: the payer (the peer that pays for storage, and whose ledger this peer follows) and the payout
- * address of this peer's owner. Rewards are disabled if the section is absent.
- */
+/** The `rewards` section. */
 import { readPeerId } from '../../input/peer-id.ts'
 import { readAddress } from '../../rewards/address.ts'
 import { field } from '../schema/fields.ts'
 import { type Kind, schema, type SchemaValues } from '../schema/schema.ts'
 import { textKind } from '../schema/value-types.ts'
 
-const readBy = (expected: string, read: (text: string) => string): Kind<string> => ({
+const parsedString = (expected: string, read: (text: string) => string): Kind<string> => ({
   ...textKind,
   expected,
   decode: (value) => read(textKind.decode(value))
@@ -20,15 +17,22 @@ function readPayer (text: string): string {
   return payer
 }
 
+/**
+ * [Storage rewards](../rewards.md), which are disabled without this section. They require CRDT consensus, and a
+ * `trusted_peers` list other than `["*"]`.
+ */
 export const rewardsSchema = schema({
-  payer: field(readBy('a peer ID', readPayer), '', { extension: true, required: true }),
-  payTo: field(readBy('a payout address', (text) => text === '' ? '' : readAddress(text)), '', {
+  /** The ID of the peer that pays for storage, and whose ledger this peer follows. It must have an Ed25519 key. */
+  payer: field(parsedString('a peer ID', readPayer), '', { extension: true, required: true }),
+  /** The address to which this peer's rewards are paid. If empty, the peer does not offer storage for rewards. */
+  payTo: field(parsedString('a payout address', (text) => text === '' ? '' : readAddress(text)), '', {
     extension: true,
     hide: 'when zero'
   })
 })
 export type RewardsConfig = SchemaValues<typeof rewardsSchema>
 
-export const everybodyPins =
-  'everybody could pin for himself and be paid for it. Name those who may pin in consensus.crdt.trusted_peers, in place of "*"'
-export const noRewardsInRaft = 'they need CRDT consensus. In a Raft cluster every member may pin for itself'
+export const noRewardsWithTrustAll =
+  'any peer could pin its own content and be paid for storing it. Replace "*" in consensus.crdt.trusted_peers with the IDs of the peers that may pin'
+export const noRewardsInRaft =
+  'CRDT consensus is required, because any Raft member could pin its own content and be paid for storing it'

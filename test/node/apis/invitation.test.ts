@@ -43,6 +43,6 @@ it('rejects an invitation address with a truncated peer ID, and quotes the addre
   const address = `/ip4/10.0.0.1/tcp/9096/p2p/${testPeer(1).toString()}`
   expect(readInvitation(address).addresses.map(String)).toEqual([address])
   expect(() => readInvitation(address.slice(0, -1))).toThrow(
-    `the invitation: ${address.slice(0, -1)} does not end in a whole peer ID`
+    `the invitation: ${address.slice(0, -1)} does not end in a valid peer ID`
   )
 })

@@ -60,7 +60,7 @@ test('setup rejects empty identity variables, and an empty CLUSTER_SECRET unless
     (await loadFolder(folder, { CLUSTER_SECRET: '' }, { ...log, warn: (message) => warnings.push(message) })).config
       .cluster.secret
   ).toBe('33'.repeat(32))
-  expect(warnings).toEqual(['CLUSTER_SECRET is set, but empty: cluster.secret of the configuration counts'])
+  expect(warnings).toEqual(['CLUSTER_SECRET is set, but empty: using cluster.secret from the configuration'])
 })
 
 test('an identity in a legacy configuration is moved to its own file', async () => {

@@ -59,7 +59,7 @@ test('environment variables override the identity file', async () => {
     known.id
   )
   await expect(loadIdentity(path, { CLUSTER_ID: known.id })).rejects.toThrow(
-    `CLUSTER_ID: ${known.id} is not the ID of the private key beside it`
+    `CLUSTER_ID: ${known.id} does not match the private key`
   )
   expect(
     (await loadIdentity(join(folder, 'none'), { CLUSTER_ID: known.id, CLUSTER_PRIVATEKEY: known.key }))?.peerId

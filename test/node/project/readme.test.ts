@@ -73,14 +73,14 @@ test('every ipfs-cluster-service command in the docs exists', async () => {
   }
 })
 
-test('docs/configuration.md lists every key that is accepted but has no effect', () => {
+test('the configuration reference marks every key that is accepted but has no effect', () => {
   const unused = (section: Schema<Fields>): readonly string[] =>
     Object.entries(section.fields).flatMap(([property, field]) =>
       'fields' in field ? unused(field) : field.unused === undefined ? [] : [keyOf(property)]
     )
   const keys = sections.flatMap(({ schema }) => unused(schema)).filter((key) => key !== 'enable_tracing')
   expect(keys.length).toBeGreaterThan(4)
-  for (const key of keys) expect(pages.get('docs/configuration.md')).toContain(key)
+  for (const key of keys) expect(pages.get('docs/reference/configuration.md')).toMatch(new RegExp(`${key}.*No effect`))
 })
 
 test('every link in the docs points to an existing file and heading', () => {
