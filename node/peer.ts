@@ -17,12 +17,12 @@ import type { GlobalPinInfo } from '../src/pin/pin-info.ts'
 import type { Pin, PinOptions } from '../src/pin/pin.ts'
 import { defaultPinOptions } from '../src/pin/pin.ts'
 import type { PinsFilter } from '../src/pinset/pinset.ts'
+import type { RunningPeer } from './compose.ts'
+import { runPeer } from './compose.ts'
 import type { Folder } from './folder/folder.ts'
 import { defaultFolder, folderAt, loadFolder } from './folder/folder.ts'
 import type { Identity } from './folder/identity.ts'
 import { exists, peerIdOf, setUpFolder } from './folder/setup.ts'
-import type { RunningPeer } from './running-peer.ts'
-import { runPeer } from './running-peer.ts'
 
 export interface NodePeerOptions {
   /** Folder for the configuration, identity and data. Defaults to `IPFS_CLUSTER_PATH`, or else `~/.ipfs-cluster`. */

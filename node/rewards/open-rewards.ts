@@ -2,20 +2,21 @@
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { tcp } from '@libp2p/tcp'
 import { webSockets } from '@libp2p/websockets'
+import type { ClusterPeer } from '../../src/cluster/peer.ts'
 import type { ComponentLogger } from '../../src/component.ts'
 import type { Config } from '../../src/config/config.ts'
 import type { RewardsConfig } from '../../src/config/sections/rewards.ts'
 import { openBitswapLink } from '../../src/exchange/bitswap-link.ts'
 import { ServedBlocks } from '../../src/exchange/served-blocks.ts'
 import { Rewards, type RewardsComponents } from '../../src/rewards/rewards.ts'
-import type { Assembled } from '../assemble.ts'
+import type { Libp2pTransport } from '../../src/transport/libp2p/libp2p.ts'
 import type { Folder } from '../folder/folder.ts'
 import type { Identity } from '../folder/identity.ts'
 import { payerFiles } from './payer-files.ts'
 
-export interface RewardsServiceComponents
-  extends Pick<RewardsComponents, 'store' | 'isReady'>, Pick<Assembled, 'network' | 'context'>
-{
+export interface RewardsServiceComponents extends Pick<RewardsComponents, 'store' | 'exchange' | 'served'> {
+  readonly peer: ClusterPeer
+  readonly transport: Libp2pTransport
   readonly folder: Folder
   readonly identity: Identity
   readonly logger: ComponentLogger
@@ -23,17 +24,17 @@ export interface RewardsServiceComponents
 }
 
 export function openRewards (
-  { network, context, store, isReady, folder, identity, logger, config }: RewardsServiceComponents,
+  { peer, transport, store, exchange, served, folder, identity, logger, config }: RewardsServiceComponents,
   section: RewardsConfig
 ): Rewards {
   return new Rewards({
     store,
-    isReady,
-    peer: context(),
+    exchange,
+    served,
+    peer: peer.context,
+    isReady: () => peer.isReady,
     key: identity.privateKey,
-    exchange: network.stateExchange,
-    served: network.stateBlocks,
-    onConnect: (listener, topic) => network.transport.onHearer(topic, listener),
+    onConnect: (listener, topic) => transport.onHearer(topic, listener),
     openLink: async () =>
       await openBitswapLink({
         key: await generateKeyPair('Ed25519'),

@@ -50,9 +50,9 @@ export interface Peer extends Cluster, Startable {
 export const createPeer = (components: PeerComponents, options: PeerOptions): Peer =>
   new ClusterPeer(components, options)
 
-class ClusterPeer implements Peer {
+/** The implementation of `Peer`. It is not part of the public API. */
+export class ClusterPeer implements Peer {
   readonly #parts: PeerServices
-  readonly #context: PeerContext
   readonly #components: Pick<PeerComponents, 'bootstrap' | 'contentStore' | 'tracing'>
   #state: 'new' | 'started' | 'stopped' = 'new'
   #starting: Promise<void> = Promise.resolve()
@@ -60,14 +60,17 @@ class ClusterPeer implements Peer {
   constructor (components: PeerComponents, options: PeerOptions) {
     this.#components = components
     this.#parts = assemblePeer(components, options)
-    this.#context = this.#parts.context
   }
 
+  /** The peer's components, for services that are built on top of the peer, such as rewards. */
+  get context (): PeerContext {
+    return this.#parts.context
+  }
   get peerId (): PeerId {
-    return this.#context.self
+    return this.context.self
   }
   get consensus (): Consensus {
-    return this.#context.consensus
+    return this.context.consensus
   }
   get isReady (): boolean {
     return this.#parts.background.isReady
@@ -123,7 +126,7 @@ class ClusterPeer implements Peer {
     await this.#components.bootstrap?.add([address], options)
     this.#parts.metrics.logFakePing(member)
     await this.#parts.background.joined(options)
-    this.#context.log.info('joined the cluster of', member.toString())
+    this.context.log.info('joined the cluster of', member.toString())
   }
 
   async pin (cid: CID, options?: Partial<PinOptions>, abort?: AbortOptions): Promise<Pin> {
@@ -154,7 +157,7 @@ class ClusterPeer implements Peer {
    * misleading error.
    */
   async #writable (options?: AbortOptions): Promise<void> {
-    await this.#context.consensus.log.writable?.(options)
+    await this.context.consensus.log.writable?.(options)
   }
 
   async #traced (name: string, what: CID | string, work: () => Promise<Pin>): Promise<Pin> {
@@ -167,28 +170,28 @@ class ClusterPeer implements Peer {
   }
 
   async pinGet (cid: CID, options?: AbortOptions): Promise<Pin> {
-    const pin = await this.#context.consensus.log.pinset.get(cid, options)
+    const pin = await this.context.consensus.log.pinset.get(cid, options)
     if (pin === undefined) throw new PinNotFoundError()
     return pin
   }
 
   async pinLine (cid: CID, options?: AbortOptions): Promise<Uint8Array> {
-    const line = await this.#context.consensus.log.pinset.line(cid, options)
+    const line = await this.context.consensus.log.pinset.line(cid, options)
     if (line === undefined) throw new PinNotFoundError()
     return line
   }
 
   pins (filter?: PinsFilter): AsyncIterable<Pin> {
-    return this.#context.consensus.log.pinset.pins(filter)
+    return this.context.consensus.log.pinset.pins(filter)
   }
   pinLines (filter?: PinsFilter): AsyncIterable<readonly Uint8Array[]> {
-    return this.#context.consensus.log.pinset.lines(filter)
+    return this.context.consensus.log.pinset.lines(filter)
   }
   pinCount (): number {
-    return this.#context.consensus.log.pinset.count()
+    return this.context.consensus.log.pinset.count()
   }
   async settled (): Promise<void> {
-    await this.#context.consensus.log.settled()
+    await this.context.consensus.log.settled()
   }
 
   async status (cid: CID, options?: LocalOptions): Promise<GlobalPinInfo> {
@@ -207,18 +210,18 @@ class ClusterPeer implements Peer {
     return this.#parts.status.recoverAll(options)
   }
   retained (): Iterable<RetainedCopy> {
-    return this.#context.tracker.retained()
+    return this.context.tracker.retained()
   }
   async release (cid: CID, options?: AbortOptions): Promise<boolean> {
-    return await this.#context.tracker.release(cid, options)
+    return await this.context.tracker.release(cid, options)
   }
 
   async *add (entries: AsyncIterable<AddEntry>, options: AddOptions): AsyncGenerator<Added> {
-    if (this.#context.options.followerMode) throw new FollowerModeError()
+    if (this.context.options.followerMode) throw new FollowerModeError()
     if (options.noPin !== true || !this.isReady) await this.#writable(options)
     yield* tracedEach(this.#components.tracing?.tracer, 'adder/Add', {}, () => this.#parts.adder.add(entries, options))
     // Free space has changed, so publish new metrics for the next allocation.
-    if (this.#context.options.informerTriggerInterval > 0) {
+    if (this.context.options.informerTriggerInterval > 0) {
       this.#parts.background.spawn('metrics', async (abort) => {
         await this.#parts.background.publishInformers(abort)
       })
@@ -230,22 +233,22 @@ class ClusterPeer implements Peer {
   }
 
   async block (cid: CID, options?: AbortOptions): Promise<Uint8Array> {
-    return await this.#context.connector.blockGet(cid, options)
+    return await this.context.connector.blockGet(cid, options)
   }
 
   async graph (options?: AbortOptions): Promise<ConnectGraph> {
-    return await connectGraph({ ...this.#context, peers: this.#parts.peers }, options)
+    return await connectGraph({ ...this.context, peers: this.#parts.peers }, options)
   }
   /** Returns recent alerts. In follower mode, the list is always empty. */
   alerts (): readonly Alert[] {
-    return this.#context.options.followerMode ? [] : this.#context.monitor.alerts()
+    return this.context.options.followerMode ? [] : this.context.monitor.alerts()
   }
   sync (): SyncState {
-    return syncState(this.#context)
+    return syncState(this.context)
   }
 
   lacking (): readonly Lacking[] {
-    const { consensus } = this.#context
+    const { consensus } = this.context
     const { background, metrics } = this.#parts
     const { dirty, synced, known } = consensus.progress()
     const lacks: Readonly<Record<Lacking, boolean>> = {
@@ -259,31 +262,31 @@ class ClusterPeer implements Peer {
 
   async storage (options?: AbortOptions): Promise<StorageState> {
     const { kind, persisted } = this.#components.contentStore ?? { kind: 'helia' as const, persisted: undefined }
-    const [stat, kept] = await Promise.all([this.#context.connector.repoStat(options), persisted?.()])
+    const [stat, kept] = await Promise.all([this.context.connector.repoStat(options), persisted?.()])
     return { ...stat, kind, persisted: kept }
   }
 
   async repoStat (options?: AbortOptions): Promise<RepoStat> {
-    return await repoStat(this.#context, options)
+    return await repoStat(this.context, options)
   }
 
   bandwidth (): ReadonlyMap<string, Bandwidth> {
-    return this.#context.transport.bandwidth()
+    return this.context.transport.bandwidth()
   }
   metricNames (): readonly string[] {
-    return this.#context.monitor.metricNames()
+    return this.context.monitor.metricNames()
   }
   metrics (name: string): readonly Metric[] {
-    return this.#context.monitor.latestValid(name)
+    return this.context.monitor.latestValid(name)
   }
   async repoGc (options?: RepoGcOptions): Promise<ReadonlyMap<string, RepoGc>> {
-    return await repoGc(this.#context, options)
+    return await repoGc(this.context, options)
   }
   verify (options?: VerifyOptions): AsyncIterable<VerifyStep> {
-    return verifyPins(this.#context, options)
+    return verifyPins(this.context, options)
   }
   repoGcParts (options?: RepoGcOptions): AsyncIterable<RepoGc> {
-    return repoGcParts(this.#context, options)
+    return repoGcParts(this.context, options)
   }
 
   addEventListener<K extends keyof ClusterEvents> (type: K, listener: (event: ClusterEvents[K]) => void): void {

@@ -3,8 +3,7 @@ import type { PrivateKey } from '@libp2p/interface'
 import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr } from '@multiformats/multiaddr'
 import { createAdder } from '../../src/adder/unixfs.ts'
-import type { PeerContext } from '../../src/cluster/components.ts'
-import { createPeer } from '../../src/cluster/peer.ts'
+import { ClusterPeer } from '../../src/cluster/peer.ts'
 import { type Startable, startAll, stopAll } from '../../src/component.ts'
 import { createCrdtConsensus } from '../../src/consensus/crdt/crdt-consensus.ts'
 import { ContentExchange } from '../../src/exchange/content.ts'
@@ -113,17 +112,13 @@ export class MemoryCommunity {
     const shared = { transport, store, clock, random: this.#random, logger: { forComponent: () => log } }
     const exchange = new ContentExchange({ ...shared, blocks: served })
     const { auditors } = this.terms
-    let context!: PeerContext
-    const peer = createPeer(
+    const peer = new ClusterPeer(
       {
         ...shared,
         connector,
         adder: createAdder,
         informers: [informers.tags({ metricTtl: rarely })],
-        services: [(parts) => {
-          context = parts
-          return exchange
-        }],
+        services: [exchange],
         consensus: ({ hooks, monitor }) => {
           const parts = {
             ...shared,
@@ -150,7 +145,7 @@ export class MemoryCommunity {
         served,
         files,
         log,
-        peer: context,
+        peer: peer.context,
         isReady: () => peer.isReady,
         openLink: this.#openLink
       },

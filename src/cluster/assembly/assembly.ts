@@ -1,7 +1,6 @@
 /**
- * Builds the components of a peer in dependency order. Two objects are created empty and filled in later in this file:
- * the pinset hooks passed to the consensus, and the handler table for RPC calls to the local peer. Neither is used
- * before the peer starts.
+ * Builds the services that every peer has (tracker, pin pipeline, RPC, background tasks) around the components that a
+ * platform chooses in `node/compose.ts` or `web/compose.ts`, and defines their start order.
  */
 import type { Adder } from '../../adder/adder.ts'
 import { balancedAllocator } from '../../allocator/balanced.ts'
@@ -36,9 +35,9 @@ import { Maintenance } from '../tasks/maintenance.ts'
 import { MetricsPublisher } from '../tasks/metrics-publisher.ts'
 import { peerEvents } from './peer-events.ts'
 import { peersetMonitor } from './peerset-monitor.ts'
-import { pinsetChanges } from './pinset-changes.ts'
 import { rpcHandlers } from './rpc-handlers.ts'
 import { rpcService } from './rpc-service.ts'
+import { onStop } from './stop-stack.ts'
 
 /** The services that implement the peer's API. */
 export interface PeerServices {
@@ -59,9 +58,24 @@ export interface PeerServices {
 export function assemblePeer (components: PeerComponents, chosen: PeerOptions): PeerServices {
   if (components.informers.length === 0) throw new InvalidConfigError('informer', 'no informers are passed')
   const { transport, bootstrap, addressBook, services = [], tracing, logger = silentLogger } = components
-  const changes = pinsetChanges()
+  // The hooks and the RPC handlers call services that are created below. Neither is used before the peer starts.
+  const hooks: PinsetHooks = {
+    pinned: (pin) => {
+      tracing?.changed(pin.cid)
+      events.emit('pin:added', pin)
+      tracker.track(pin)
+      kuboFeeder?.pinned(pin)
+      members.pinned(pin)
+      repinner.pinned(pin)
+    },
+    unpinned: (cid) => {
+      tracing?.changed(cid)
+      events.emit('pin:removed', cid)
+      tracker.untrack(cid)
+    }
+  }
   const handlers: RpcHandlers = {}
-  const { context, metrics, replicas } = foundation(components, resolveOptions(chosen), changes, handlers)
+  const { context, metrics, replicas } = createContext(components, resolveOptions(chosen), hooks, handlers)
   const { connector, consensus, monitor, options, tracker } = context
   if (!options.followerMode) consensus.attach?.(context)
 
@@ -78,21 +92,6 @@ export function assemblePeer (components: PeerComponents, chosen: PeerOptions): 
   })
   const pipeline = new PinPipeline(context)
   const repinner = new Repinner({ ...context, pipeline, replicas })
-  changes.follow({
-    pinned: (pin) => {
-      tracing?.changed(pin.cid)
-      events.emit('pin:added', pin)
-      tracker.track(pin)
-      kuboFeeder?.pinned(pin)
-      members.pinned(pin)
-      repinner.pinned(pin)
-    },
-    unpinned: (cid) => {
-      tracing?.changed(cid)
-      events.emit('pin:removed', cid)
-      tracker.untrack(cid)
-    }
-  })
 
   const status = new StatusService(context)
   const peers = new PeersService(context)
@@ -137,7 +136,7 @@ export function assemblePeer (components: PeerComponents, chosen: PeerOptions): 
       rpcService({ context, handlers, logger, tracer: tracing?.tracer }),
       connector,
       // The tracker starts later, once IPFS has responded. Pins tracked before then are queued.
-      { start: async () => {}, stop: async () => await tracker.stop() },
+      onStop(async () => await tracker.stop()),
       consensus,
       peerEvents({ context, background, events }),
       background
@@ -146,7 +145,7 @@ export function assemblePeer (components: PeerComponents, chosen: PeerOptions): 
 }
 
 /** Builds the metrics publisher, the replica check, and the context that all other components share. */
-function foundation (
+function createContext (
   components: PeerComponents,
   options: ResolvedPeerOptions,
   hooks: PinsetHooks,

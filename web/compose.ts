@@ -1,15 +1,18 @@
-/** Assembles the peer in the leader tab from the portable core and the browser's storage and transports. */
-import { peerIdFromPrivateKey } from '@libp2p/peer-id'
-import type { Api } from '../src/api/api.ts'
-import { createApi } from '../src/api/api.ts'
-import { memberComponents } from '../src/cluster/assembly/default-components.ts'
-import { memberNetwork } from '../src/cluster/assembly/network-components.ts'
-import type { Peer } from '../src/cluster/peer.ts'
-import { createPeer } from '../src/cluster/peer.ts'
-import type { AbortOptions, ComponentLogger, Startable } from '../src/component.ts'
-import { errorText, startAll, stopAll } from '../src/component.ts'
+/** The composition of the peer in the leader tab: which components it has, and the order in which they start. */
+import { createAdder } from '../src/adder/unixfs.ts'
+import { balancedAllocator } from '../src/allocator/balanced.ts'
+import { type Api, createApi } from '../src/api/api.ts'
+import { libp2pCrdt } from '../src/cluster/assembly/libp2p-crdt.ts'
+import { StopStack } from '../src/cluster/assembly/stop-stack.ts'
+import { ipfsSources } from '../src/cluster/ipfs/ipfs-sources.ts'
+import { createPeer, type Peer } from '../src/cluster/peer.ts'
+import { type AbortOptions, type ComponentLogger, errorText } from '../src/component.ts'
+import { bitswapExchange } from '../src/exchange/bitswap.ts'
+import { ContentExchange } from '../src/exchange/content.ts'
+import { ServedBlocks } from '../src/exchange/served-blocks.ts'
 import { informers } from '../src/informer/index.ts'
 import { lostPinSearch } from '../src/ipfs/embedded/lost-pins.ts'
+import { pubsubMonitor } from '../src/monitor/pubsub-monitor.ts'
 import { Bootstrap } from '../src/transport/dial/bootstrap.ts'
 import { resolverOf } from '../src/transport/dial/dns-addresses.ts'
 import type { Libp2pTransport } from '../src/transport/libp2p/libp2p.ts'
@@ -61,46 +64,17 @@ const hiddenTtl = 180_000
 /** Interval in ms at which a tab with too few connections looks for peers. */
 const lookInterval = 5_000
 
-/** Opens the databases and starts the peer. If a step fails, the earlier steps are undone. */
+/** Creates and starts all components. They stop in reverse order, also if a step fails. */
 export async function runPeer (options: RunOptions, abort?: AbortOptions): Promise<RunningPeer> {
-  const { profile: { privateKey, link, databases }, logger, storageMax, iceServers, dnsResolver, turn, onLost } =
-    options
-  const names = databaseNames(databases)
-  const lost = { onClosed: onLost, takeOver: turn.isContested }
-  const opened: Startable[] = []
-  const keep = <T>(part: T, close: (part: T) => Promise<void>): T => {
-    opened.push({
-      start: async () => {},
-      stop: async () => {
-        await close(part)
-      }
-    })
-    return part
-  }
-  const keepOpen = <T extends { close: () => Promise<void> }>(database: T): T =>
-    keep(database, async () => {
-      await database.close()
-    })
+  const { profile: { privateKey, link }, logger, iceServers, dnsResolver, turn } = options
+  const stack = new StopStack()
   try {
+    // 1. The databases. Another tab may have taken over while they were opened.
     const copies = new ReplicaEvictor()
-    const blocks = openIdbBlocks(names.blocks, {
-      ...lost,
-      storageMax,
-      logger,
-      makeRoom: async (isFirst) => await copies.evictForBlock(isFirst)
-    }).then(keepOpen)
-    const freeReserve = async (): Promise<boolean> => await (await blocks).freeReserve()
-    const [state, pins, storage] = await Promise.all([
-      // If the pinset runs out of space, frees the reserved space or evicts replicated content.
-      openIdbStore(names.state, {
-        ...lost,
-        makeRoom: async () => await freeReserve() || await copies.evict()
-      }).then(keepOpen),
-      openIdbStore(names.pins, { ...lost, makeRoom: freeReserve }).then(keepOpen),
-      blocks
-    ])
+    const [state, pins, storage] = await openDatabases(options, copies, stack)
     await turn.confirm()
-    const self = peerIdFromPrivateKey(privateKey)
+
+    // 2. The network. `members` transfers content, and `exchange` the blocks of the CRDT.
     const dns = browserDns(dnsResolver)
     const transport = await createLibp2pTransport(
       { privateKey, logger, dns, ...webTransports({ iceServers }) },
@@ -113,17 +87,12 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
         pubsub: { floodPublish: true }
       }
     )
-    const members = memberNetwork({ transport, logger })
-    const copying = new IdleReplication(async () => await storage.size(), options.copyMax)
-    /** True while the browser throttles this page's timers. */
-    let isThrottled = false
-    const connector = new TabConnector({
-      storage,
-      store: pins,
-      network: await kuboNetwork({ logger, blocks: storage, sources: members.ipfsAddresses }),
-      members: members.content,
-      logger
-    })
+    const self = transport.peerId
+    const monitor = pubsubMonitor({ transport, logger })
+    const contentBlocks = new ServedBlocks()
+    const members = new ContentExchange({ transport, logger, blocks: contentBlocks })
+    const stateBlocks = new ServedBlocks()
+    const exchange = bitswapExchange({ transport, logger, blocks: stateBlocks })
     const bootstrap = new Bootstrap(
       { transport, logger, resolve: resolverOf(dns) },
       {
@@ -135,34 +104,48 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
         priorityInterval: 60_000
       }
     )
-    const peer = createPeer(
-      memberComponents(
-        {
-          network: members,
-          store: state,
-          connector,
-          bootstrap,
-          logger,
-          contentStore: { kind: 'tab', persisted: async () => (await estimateQuota())?.persisted === true },
-          informers: [...link.allowLightPeers ? [informers.disk()] : [], informers.pinqueue()]
-        },
-        { crdt: { clusterName: link.clusterName, trustedPeers: link.trustedPeers } }
-      ),
-      {
-        peername: options.name ?? `tab-${self.toString().slice(-6)}`,
-        followerMode: link.role === 'reader',
-        lightPeer: {
-          keepEverywhere: options.keepEverywhere ?? true,
-          pace: async (given) => {
-            await copying.pace(given)
-          },
-          room: async () => await copying.room()
-        },
-        allowLightPeers: link.allowLightPeers,
-        connectSwarmsDelay: 0,
-        leastMetricTtl: () => isThrottled ? hiddenTtl : 0
-      }
-    )
+
+    // 3. IPFS.
+    const network = await kuboNetwork({ logger, blocks: storage, sources: () => ipfsSources(monitor, self) })
+    const connector = new TabConnector({ storage, store: pins, network, members, logger })
+    contentBlocks.add({ get: async (cid) => await connector.blockGetLocal(cid) })
+    const copying = new IdleReplication(async () => await storage.size(), options.copyMax)
+
+    // 4. The peer, always with CRDT. It starts and stops the network, the connector and the consensus.
+    /** True while the browser throttles this page's timers. */
+    let isThrottled = false
+    const peer = createPeer({
+      transport,
+      monitor,
+      store: state,
+      services: [exchange, members],
+      connector,
+      contentStore: { kind: 'tab', persisted: async () => (await estimateQuota())?.persisted === true },
+      consensus: ({ hooks }) =>
+        libp2pCrdt(
+          { transport, logger, hooks, monitor, store: state, exchange, stateBlocks },
+          { clusterName: link.clusterName, trustedPeers: link.trustedPeers }
+        ),
+      informers: [...link.allowLightPeers ? [informers.disk()] : [], informers.pinqueue()],
+      allocator: balancedAllocator(),
+      adder: createAdder,
+      bootstrap,
+      addressBook: transport,
+      logger
+    }, {
+      peername: options.name ?? `tab-${self.toString().slice(-6)}`,
+      followerMode: link.role === 'reader',
+      lightPeer: {
+        keepEverywhere: options.keepEverywhere ?? true,
+        pace: async (given) => await copying.pace(given),
+        room: async () => await copying.room()
+      },
+      allowLightPeers: link.allowLightPeers,
+      connectSwarmsDelay: 0,
+      leastMetricTtl: () => isThrottled ? hiddenTtl : 0
+    })
+
+    // 5. Services that use the peer.
     copies.begin({
       connector,
       isElsewhere: async (cid) =>
@@ -195,17 +178,11 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
         void announce({ isLeaving: true })
       }
     })
-    const parts = [peer, keepAddresses(state, transport), life, search]
-    await startAll(parts, abort)
-    for (const part of parts) {
-      keep(part, async () => {
-        await part.stop()
-      })
-    }
+    for (const part of [peer, keepAddresses(state, transport), life, search]) await stack.start(part, abort)
+
+    // 6. The REST API, which all tabs call. Background replication pauses while it is in use.
     const served = createApi(peer, { invitation: () => link })
-    keep(served, async () => {
-      served.close()
-    })
+    stack.defer(() => served.close())
     const api: Api = {
       ...served,
       fetch: async (request) => {
@@ -223,11 +200,39 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
         // Announces the departure only if this tab is still the leader. After a takeover, the same peer keeps running
         // in another tab.
         if (await turn.confirm().then(() => true, () => false)) await announce({ isLeaving: true })
-        await stopAll(opened)
+        await stack.stop()
       }
     }
   } catch (error) {
-    await stopAll(opened).catch(() => {})
+    await stack.stop().catch(() => {})
     throw error
   }
+}
+
+/** Opens the databases of the pinset, the local pins and the blocks. */
+async function openDatabases (
+  { profile, logger, storageMax, turn, onLost }: RunOptions,
+  copies: ReplicaEvictor,
+  stack: StopStack
+) {
+  const names = databaseNames(profile.databases)
+  const lost = { onClosed: onLost, takeOver: turn.isContested }
+  const closeAtStop = <T extends { close: () => Promise<void> }>(database: T): T => {
+    stack.defer(async () => await database.close())
+    return database
+  }
+  const blocks = openIdbBlocks(names.blocks, {
+    ...lost,
+    storageMax,
+    logger,
+    makeRoom: async (isFirst) => await copies.evictForBlock(isFirst)
+  }).then(closeAtStop)
+  const freeReserve = async (): Promise<boolean> => await (await blocks).freeReserve()
+  // If the pinset runs out of space, frees the reserved space or evicts replicated content.
+  const makeRoom = async (): Promise<boolean> => await freeReserve() || await copies.evict()
+  return await Promise.all([
+    openIdbStore(names.state, { ...lost, makeRoom }).then(closeAtStop),
+    openIdbStore(names.pins, { ...lost, makeRoom: freeReserve }).then(closeAtStop),
+    blocks
+  ])
 }

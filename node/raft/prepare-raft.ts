@@ -1,19 +1,15 @@
-/** Builds the components of a peer that uses Raft instead of the CRDT. */
 import type { Multiaddr } from '@multiformats/multiaddr'
-import type { PeerComponents } from '../../src/cluster/components.ts'
 import type { ComponentLogger } from '../../src/component.ts'
-import { systemClock } from '../../src/component.ts'
 import type { Config } from '../../src/config/config.ts'
 import { noRaftFollowers, type RaftConfig } from '../../src/config/sections/raft.ts'
-import { RaftConsensus } from '../../src/consensus/raft/raft-consensus.ts'
+import type { RaftOptions } from '../../src/consensus/raft/options.ts'
 import { InvalidConfigError } from '../../src/errors.ts'
 import { peerOf } from '../../src/transport/addresses.ts'
-import type { AddressBook } from '../../src/transport/transport.ts'
 import type { Folder } from '../folder/folder.ts'
 import type { Identity } from '../folder/identity.ts'
 import { RaftFolder } from './raft-folder.ts'
 
-export interface RaftMemberComponents {
+export interface PrepareRaftComponents {
   readonly config: Config
   readonly folder: Folder
   readonly identity: Identity
@@ -22,11 +18,11 @@ export interface RaftMemberComponents {
   readonly knownAddresses: readonly Multiaddr[]
 }
 
-/** Rejects configurations and data folders that Raft cannot run with, before anything else is opened. */
+/** Returns the storage and options of a Raft peer. Rejects configurations and data folders that Raft cannot use. */
 export async function prepareRaft (
-  { config: { cluster }, folder, identity, logger, joinThrough, knownAddresses }: RaftMemberComponents,
+  { config: { cluster }, folder, identity, logger, joinThrough, knownAddresses }: PrepareRaftComponents,
   raft: RaftConfig
-): Promise<(components: PeerComponents, addressBook: AddressBook) => PeerComponents> {
+): Promise<{ readonly storage: RaftFolder, readonly options: RaftOptions }> {
   if (cluster.followerMode) throw new InvalidConfigError('cluster.follower_mode', noRaftFollowers)
   // All peers often share one address list, so filter out this peer's own address.
   const isRemote = (address: Multiaddr): boolean => peerOf(address)?.equals(identity.peerId) !== true
@@ -43,9 +39,5 @@ export async function prepareRaft (
     await storage.backUp()
   }
   await storage.refuseGoData()
-  return (components, addressBook) => {
-    const { transport, tracing } = components
-    const parts = { transport, addressBook, storage, logger, clock: systemClock, tracer: tracing?.tracer }
-    return { ...components, consensus: ({ hooks }) => new RaftConsensus({ ...parts, hooks }, options) }
-  }
+  return { storage, options }
 }

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import type { Readings } from '../../../src/cluster/assembly/cluster-metrics.ts'
-import { clusterMetrics } from '../../../src/cluster/assembly/cluster-metrics.ts'
+import type { Readings } from '../../../src/cluster/status/cluster-metrics.ts'
+import { clusterMetrics } from '../../../src/cluster/status/cluster-metrics.ts'
 import { newMeasures } from '../../../src/observations/measures.ts'
 import goMetrics from '../../vectors/observations/go-metrics.json' with { type: 'json' }
 

@@ -1,0 +1,295 @@
+/** The composition of a Node.js peer: which components it has, and the order in which they start. */
+import type { Multiaddr } from '@multiformats/multiaddr'
+import { createAdder } from '../src/adder/unixfs.ts'
+import { balancedAllocator } from '../src/allocator/balanced.ts'
+import { raftRoutes } from '../src/api/routes/raft.ts'
+import { rewardsRoutes } from '../src/api/routes/rewards.ts'
+import { libp2pCrdt } from '../src/cluster/assembly/libp2p-crdt.ts'
+import { onStop, StopStack } from '../src/cluster/assembly/stop-stack.ts'
+import { openFormerPins } from '../src/cluster/former-pins.ts'
+import { ipfsSources } from '../src/cluster/ipfs/ipfs-sources.ts'
+import { ClusterPeer, type Peer } from '../src/cluster/peer.ts'
+import type { PeerTracing } from '../src/cluster/traced-components.ts'
+import { type AbortOptions, type ComponentLogger, type Startable, systemClock } from '../src/component.ts'
+import type { Config } from '../src/config/config.ts'
+import { RaftConsensus } from '../src/consensus/raft/raft-consensus.ts'
+import { bitswapExchange } from '../src/exchange/bitswap.ts'
+import { ContentExchange } from '../src/exchange/content.ts'
+import { ServedBlocks } from '../src/exchange/served-blocks.ts'
+import type { IpfsConnector } from '../src/ipfs/ipfs.ts'
+import { KuboConnector } from '../src/ipfs/kubo/kubo.ts'
+import { withMembers } from '../src/ipfs/kubo/member-fetch.ts'
+import { pubsubMonitor } from '../src/monitor/pubsub-monitor.ts'
+import { type Measures, newMeasures } from '../src/observations/measures.ts'
+import type { Rewards } from '../src/rewards/rewards.ts'
+import { isWebRtcDirect } from '../src/transport/addresses.ts'
+import { Bootstrap } from '../src/transport/dial/bootstrap.ts'
+import { createLibp2pTransport, type Libp2pTransport } from '../src/transport/libp2p/libp2p.ts'
+import { readCertificate } from './apis/certificate-files.ts'
+import type { ApiHost } from './apis/http-api.ts'
+import { resolvedInvitation } from './apis/invitation.ts'
+import { openIpfsProxy } from './apis/ipfs-proxy.ts'
+import { openPinsvcApi } from './apis/pinsvc-api.ts'
+import { openRestApi } from './apis/rest-api.ts'
+import {
+  bootstrapOptions,
+  configuredInformers,
+  crdtOptions,
+  peerOptions,
+  transportOptions
+} from './component-options.ts'
+import type { Folder } from './folder/folder.ts'
+import { isGoLevel, refuseForeign, setGoLevelAside } from './folder/foreign-store.ts'
+import type { Identity } from './folder/identity.ts'
+import { lockFolder } from './folder/lock.ts'
+import type { HttpServer } from './http/server.ts'
+import { openHelia } from './ipfs/helia-node.ts'
+import { nodeKuboPost } from './ipfs/kubo-post.ts'
+import { prepareRaft } from './raft/prepare-raft.ts'
+import { openLevelStore } from './store/level-store.ts'
+import { diskFree } from './system/disk-free.ts'
+import { directCertificate } from './transport/direct-certificate.ts'
+import { nodeTransports } from './transport/node-transports.ts'
+import { readPeerstore } from './transport/peerstore-file.ts'
+import { keepPeerstore } from './transport/peerstore-keeper.ts'
+
+export interface RunOptions {
+  readonly folder: Folder
+  readonly identity: Identity
+  readonly logger: ComponentLogger
+  /** Returns the current configuration, parts of which may be reloaded while the peer runs. */
+  readonly config: () => Config
+  readonly hasApis: boolean
+  /** The peer addresses given by `--bootstrap`. */
+  readonly joinThrough: readonly Multiaddr[]
+  /** Start with an empty pinset if the folder contains a Go peer's state. */
+  readonly resync: boolean
+}
+
+export interface RunningPeer {
+  readonly peer: Peer
+  readonly transport: Libp2pTransport
+  readonly rest?: HttpServer | undefined
+  readonly pinsvc?: HttpServer | undefined
+  readonly proxy?: HttpServer | undefined
+  readonly stop: () => Promise<void>
+}
+
+/** Creates and starts all components. They stop in reverse order, also if a step fails. */
+export async function runPeer (options: RunOptions, abort: AbortOptions = {}): Promise<RunningPeer> {
+  const { folder, identity, logger, joinThrough } = options
+  const config = options.config()
+  const log = logger.forComponent('service')
+  const stack = new StopStack()
+  try {
+    // 1. The folder. Data that the configured consensus cannot use is rejected before a store is opened.
+    stack.defer((await lockFolder(folder.path)).release)
+    const peerstore = {
+      path: folder.at(config.cluster.peerstoreFile || 'peerstore'),
+      log: logger.forComponent('pstoremgr')
+    }
+    const knownAddresses = [...joinThrough, ...await readPeerstore(peerstore.path, peerstore.log)]
+    const raft = config.consensus.raft
+      && await prepareRaft({ config, folder, identity, logger, joinThrough, knownAddresses }, config.consensus.raft)
+    if (raft === undefined) await checkForeign(options)
+    const store = await openLevelStore(folder.at(config.datastore.leveldb.folder))
+    stack.defer(async () => await store.close())
+
+    // 2. Metrics and tracing. Tracing stops after the components that it records.
+    const measures = newMeasures()
+    const tracing = await openPeerTracing(options, stack)
+    const tracer = tracing?.tracer
+
+    // 3. The network. `members` transfers content, and `exchange` the blocks of the CRDT and of the rewards ledger.
+    const transport = await openTransport(options, config)
+    const monitor = pubsubMonitor({ transport, logger }, { checkInterval: config.monitor.pubsubmon.checkInterval })
+    const contentBlocks = new ServedBlocks()
+    const members = new ContentExchange({ transport, logger, blocks: contentBlocks })
+    const stateBlocks = new ServedBlocks()
+    const exchange = bitswapExchange({ transport, logger, blocks: stateBlocks })
+
+    // 4. IPFS. Pins from a former cluster are protected until the user keeps or drops them.
+    const { connector, services } = await openConnector(
+      { folder, logger, measures, members, sources: () => ipfsSources(monitor, transport.peerId) },
+      config.ipfsConnector
+    )
+    contentBlocks.add({ get: async (cid, abort) => await connector.blockGetLocal(cid, abort) })
+    const former = await openFormerPins({ store, connector, clock: systemClock, log })
+
+    // 5. The peer, with CRDT or Raft. It starts and stops the network, the connector and the consensus.
+    const shared = { transport, logger, tracer }
+    const peer = new ClusterPeer({
+      transport,
+      monitor,
+      store,
+      services: [...services, exchange, members],
+      connector: former?.connector ?? connector,
+      contentStore: { kind: config.ipfsConnector.kind === 'helia' ? 'helia' : 'kubo' },
+      consensus: ({ hooks }) =>
+        raft === undefined
+          ? libp2pCrdt({ ...shared, hooks, monitor, store, exchange, stateBlocks, measures }, crdtOptions(config))
+          : new RaftConsensus(
+            { ...shared, hooks, storage: raft.storage, addressBook: transport, clock: systemClock },
+            raft.options
+          ),
+      informers: configuredInformers(config),
+      allocator: balancedAllocator({ allocateBy: config.allocator.balanced.allocateBy }),
+      adder: createAdder,
+      bootstrap: new Bootstrap({ transport, logger }, { ...bootstrapOptions(config), knownAddresses }),
+      addressBook: transport,
+      measures,
+      tracing,
+      logger
+    }, peerOptions(config))
+    await stack.start(peer, abort)
+
+    // 6. Services that use the running peer. Optional ones are imported only if they are enabled.
+    const peerstoreKeeper = keepPeerstore({
+      ...peerstore,
+      known: async () => (await transport.known()).filter(({ isStranger }) => isStranger !== true),
+      onChange: (listener) => transport.node.addEventListener('peer:update', listener),
+      isReady: () => peer.isReady
+    })
+    await stack.start(peerstoreKeeper, abort)
+    if (former !== undefined) await stack.start(former.settling(peer), abort)
+    let rewards: Rewards | undefined
+    if (config.rewards !== undefined) {
+      const { openRewards } = await import('./rewards/open-rewards.ts')
+      rewards = openRewards({ ...options, peer, transport, store, exchange, served: stateBlocks }, config.rewards)
+      await stack.start(rewards, abort)
+    }
+
+    // 7. The HTTP APIs. They stop concurrently: each gives running requests a grace period, and the sum of these could
+    // exceed the `docker stop` timeout.
+    const apis = options.hasApis ? await openApis({ peer, transport, connector, tracing, rewards }, options) : {}
+    stack.defer(async () => {
+      await Promise.all(Object.values(apis).map(async (api) => await api?.stop()))
+    })
+    for (const api of Object.values(apis)) await api?.start()
+    if (raft !== undefined && apis.rest !== undefined) {
+      const { serveToPeers } = await import('./http/libp2p-http.ts')
+      await stack.start(serveToPeers(transport, apis.rest.accept), abort)
+    }
+    if (config.observations.metrics.enableStats) {
+      const { openMetricsEndpoint } = await import('./observations/metrics-endpoint.ts')
+      await stack.start(openMetricsEndpoint({ cluster: peer, measures, logger }, config.observations.metrics), abort)
+    }
+
+    abort.signal?.throwIfAborted()
+    return { peer, transport, ...apis, stop: async () => await stack.stop() }
+  } catch (error) {
+    await stack.stop().catch((failure: unknown) => log.error('undoing a failed start', failure))
+    throw error
+  }
+}
+
+/**
+ * Checks the folder for a Go peer's state, which must be neither opened nor silently ignored. Throws if such state
+ * exists, unless `resync` is set. With `resync`, renames a Go peer's LevelDB.
+ */
+async function checkForeign ({ folder, config, resync, logger }: RunOptions): Promise<void> {
+  const { datastore, consensus: { crdt } } = config()
+  if (!resync) {
+    await refuseForeign(folder, { datastore })
+    return
+  }
+  const path = folder.at(datastore.leveldb.folder)
+  if (await isGoLevel(path, crdt.datastoreNamespace)) {
+    logger.forComponent('service').info(`the LevelDB of a Go peer is kept as ${await setGoLevelAside(path)}`)
+  }
+}
+
+/** Sets up tracing, or returns undefined if it is disabled. Its libraries are imported lazily. */
+async function openPeerTracing (
+  { config, identity, logger }: RunOptions,
+  stack: StopStack
+): Promise<PeerTracing | undefined> {
+  const { cluster: { peername }, observations: { tracing } } = config()
+  if (!tracing.enableTracing) return undefined
+  const [{ openTracing }, { peerTracing }] = await Promise.all([
+    import('./observations/tracing.ts'),
+    import('../src/cluster/traced-components.ts')
+  ])
+  const { tracer, stop } = openTracing(tracing, { peername, clusterId: identity.peerId.toString(), logger })
+  stack.defer(stop)
+  return peerTracing(tracer)
+}
+
+async function openTransport ({ identity, folder, logger }: RunOptions, config: Config): Promise<Libp2pTransport> {
+  const { listenMultiaddress: listen, secret, mdnsInterval, enableRelayHop, tlsCertFile, tlsKeyFile } = config.cluster
+  const tls = await readCertificate(folder, 'cluster.tls', tlsCertFile, tlsKeyFile)
+  const certificate = listen.some(isWebRtcDirect) ? await directCertificate(folder.at('webrtc-direct.pem')) : undefined
+  const network = nodeTransports({ logger, listen, tls, certificate, secret, mdnsInterval, relayHop: enableRelayHop })
+  return await createLibp2pTransport({ privateKey: identity.privateKey, logger, ...network }, transportOptions(config))
+}
+
+interface ConnectorComponents extends Pick<RunOptions, 'folder' | 'logger'> {
+  readonly measures: Measures
+  /** Fetches content from other cluster peers. */
+  readonly members: ContentExchange
+  /** Returns the IPFS addresses that other peers announce. */
+  readonly sources: () => readonly Multiaddr[]
+}
+
+/** Opens the embedded store or the connection to kubo. The peer must run the returned `services`. */
+async function openConnector (
+  { folder, logger, measures, members, sources }: ConnectorComponents,
+  ipfs: Config['ipfsConnector']
+): Promise<{ readonly connector: IpfsConnector, readonly services: readonly Startable[] }> {
+  if (ipfs.kind === 'helia') {
+    const { storageMax, network, pinTimeout, sync } = ipfs.helia
+    const options = { storageMax: BigInt(storageMax), network, pinTimeout, sync, sources }
+    const connector = await openHelia(folder.at(ipfs.helia.folder), { logger, measures, members }, options)
+    return { connector, services: [] }
+  }
+  const { ipfshttp } = ipfs
+  const poster = nodeKuboPost()
+  const connector = new KuboConnector(
+    ipfshttp.nodeMultiaddress,
+    { logger, measures },
+    {
+      requestTimeout: ipfshttp.ipfsRequestTimeout,
+      pinTimeout: ipfshttp.pinTimeout,
+      unpinTimeout: ipfshttp.unpinTimeout,
+      repoGcTimeout: ipfshttp.repogcTimeout,
+      unpinDisable: ipfshttp.unpinDisable,
+      authorization: ipfshttp.nodeAuthorization,
+      post: poster.post,
+      ask: poster.ask,
+      freeAt: diskFree
+    }
+  )
+  return { connector: withMembers({ connector, members, logger }), services: [onStop(() => poster.close())] }
+}
+
+interface ServedComponents extends Pick<RunningPeer, 'peer' | 'transport'> {
+  readonly connector: IpfsConnector
+  readonly rewards: Rewards | undefined
+  readonly tracing: PeerTracing | undefined
+}
+
+/** Creates the configured API servers without starting them. */
+async function openApis (
+  { peer, transport, connector, tracing, rewards }: ServedComponents,
+  { config, folder, logger }: RunOptions
+): Promise<Pick<RunningPeer, 'rest' | 'pinsvc' | 'proxy'>> {
+  const { api: { restapi, pinsvcapi, ipfsproxy }, ipfsConnector } = config()
+  const host: ApiHost = {
+    folder,
+    logger,
+    tracer: tracing?.tracer,
+    credentials: (section) => config().api[section]?.basicAuthCredentials ?? {}
+  }
+  return {
+    rest: restapi && await openRestApi(
+      peer,
+      restapi,
+      host,
+      async () => await resolvedInvitation(config(), peer.peerId, transport.addresses()),
+      [...raftRoutes(peer.consensus), ...rewardsRoutes(rewards)]
+    ),
+    pinsvc: pinsvcapi && await openPinsvcApi(peer, pinsvcapi, host),
+    proxy: ipfsproxy
+      && openIpfsProxy({ cluster: peer, connector, isKubo: ipfsConnector.kind === 'ipfshttp' }, ipfsproxy, host)
+  }
+}

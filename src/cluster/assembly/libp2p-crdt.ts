@@ -1,0 +1,32 @@
+import { systemClock } from '../../component.ts'
+import type { Consensus } from '../../consensus/consensus.ts'
+import type { CrdtConsensusComponents, CrdtConsensusOptions } from '../../consensus/crdt/crdt-consensus.ts'
+import { createCrdtConsensus } from '../../consensus/crdt/crdt-consensus.ts'
+import type { ServedBlocks } from '../../exchange/served-blocks.ts'
+import type { Libp2pTransport } from '../../transport/libp2p/libp2p.ts'
+
+export interface Libp2pCrdtComponents
+  extends Pick<CrdtConsensusComponents, 'store' | 'exchange' | 'monitor' | 'hooks' | 'logger' | 'measures' | 'tracer'>
+{
+  readonly transport: Libp2pTransport
+  /** The blocks that `exchange` serves. The blocks of the CRDT are added to them. */
+  readonly stateBlocks: ServedBlocks
+}
+
+/** Creates a CRDT consensus that replicates over a libp2p transport. */
+export function libp2pCrdt (
+  { transport, stateBlocks, ...components }: Libp2pCrdtComponents,
+  options: CrdtConsensusOptions
+): Consensus {
+  const consensus = createCrdtConsensus({
+    ...components,
+    peerId: transport.peerId,
+    pubsub: transport.pubsub,
+    streams: transport,
+    clock: systemClock,
+    onTrusted: (peer) => transport.protect(peer),
+    onConnect: (listener, topic) => transport.onHearer(topic, listener)
+  }, options)
+  stateBlocks.add(consensus.blocks)
+  return consensus
+}
