@@ -154,9 +154,7 @@ export async function loadFolder (
   options: LoadOptions = {}
 ): Promise<Loaded> {
   const { config, identity, isLegacy, document, findings } = await inspectFolder(folder, environment, options)
-  findings.settle((message) => {
-    log.warn(message)
-  })
+  findings.settle((message) => log.warn(message))
   if (identity === undefined) throw new Error(`no peer identity was found in ${folder.identity}`)
   if (isLegacy) {
     await saveIdentity(folder.identity, identity)

@@ -41,11 +41,8 @@ export async function refuseForeign (
   const storePath = folder.at(leveldb.folder)
   if (await hasStore(storePath)) return
   const candidates = [...foreignEngines, 'raft'].map((engine) => ({ engine, path: folder.at(engine) }))
-  for (
-    const { engine, path } of replaced === undefined
-      ? candidates
-      : [{ engine: replaced.engine, path: folder.at(replaced.folder) }, ...candidates]
-  ) {
+  if (replaced !== undefined) candidates.unshift({ engine: replaced.engine, path: folder.at(replaced.folder) })
+  for (const { engine, path } of candidates) {
     if ((await namesIn(path)).some((name) => dataFile.test(name))) throw new ForeignStoreError(engine, path, storePath)
   }
 }

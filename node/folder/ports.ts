@@ -5,6 +5,7 @@ import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { createServer } from 'node:net'
 import type { Config } from '../../src/config/config.ts'
+import type { HttpApiConfig } from '../../src/config/sections/http-api.ts'
 import { codeOf } from '../system/files.ts'
 import { defaultPeerName } from './folder.ts'
 
@@ -53,12 +54,6 @@ async function bindPort ({ host, port, isUdp }: Binding): Promise<BoundPort> {
   }
 }
 
-const releaseAll = async (bound: readonly BoundPort[]): Promise<void> => {
-  await Promise.all(bound.map(async (each) => {
-    await each.release()
-  }))
-}
-
 /**
  * Extracts the host and port of a listen address. Returns undefined for Unix sockets and DNS names, and for QUIC
  * addresses because pinswarm does not listen on QUIC.
@@ -91,6 +86,11 @@ async function withListeners (
   change: (addresses: readonly Multiaddr[], key: string) => Promise<readonly Multiaddr[]>
 ): Promise<Config> {
   const { cluster, api: { ipfsproxy, pinsvcapi, restapi } } = config
+  const withHttp = async (name: string, api: HttpApiConfig | undefined): Promise<HttpApiConfig | undefined> =>
+    api && {
+      ...api,
+      httpListenMultiaddress: await change(api.httpListenMultiaddress, `api.${name}.http_listen_multiaddress`)
+    }
   return {
     ...config,
     cluster: {
@@ -98,24 +98,12 @@ async function withListeners (
       listenMultiaddress: await change(cluster.listenMultiaddress, 'cluster.listen_multiaddress')
     },
     api: {
-      ipfsproxy: ipfsproxy
-        && {
-          ...ipfsproxy,
-          listenMultiaddress: await change(ipfsproxy.listenMultiaddress, 'api.ipfsproxy.listen_multiaddress')
-        },
-      pinsvcapi: pinsvcapi
-        && {
-          ...pinsvcapi,
-          httpListenMultiaddress: await change(
-            pinsvcapi.httpListenMultiaddress,
-            'api.pinsvcapi.http_listen_multiaddress'
-          )
-        },
-      restapi: restapi
-        && {
-          ...restapi,
-          httpListenMultiaddress: await change(restapi.httpListenMultiaddress, 'api.restapi.http_listen_multiaddress')
-        }
+      ipfsproxy: ipfsproxy && {
+        ...ipfsproxy,
+        listenMultiaddress: await change(ipfsproxy.listenMultiaddress, 'api.ipfsproxy.listen_multiaddress')
+      },
+      pinsvcapi: await withHttp('pinsvcapi', pinsvcapi),
+      restapi: await withHttp('restapi', restapi)
     }
   }
 }
@@ -156,7 +144,7 @@ async function withFreePorts (config: Config, replace: (address: Multiaddr) => P
       ? changed
       : { ...changed, cluster: { ...changed.cluster, peername: `${defaultPeerName()}-${first.port}` } }
   } finally {
-    await releaseAll(bound)
+    await Promise.all(bound.map(async ({ release }) => await release()))
   }
 }
 

@@ -2,6 +2,7 @@
 import { formatDuration, parseDuration } from '../encoding/go/duration.ts'
 import { isObject, spellingOf } from '../encoding/object-fields.ts'
 import { InvalidConfigError } from '../errors.ts'
+import { lookUp } from './document.ts'
 import type { Json, JsonObject } from './json.ts'
 import type { Fields, Schema } from './schema/schema.ts'
 import { isSchema, keyOf } from './schema/schema.ts'
@@ -75,8 +76,7 @@ const sectionsForGo = (document: JsonObject): JsonObject =>
  * `ipfs_connector.helia` and use the IPFS node on port 5001 instead.
  */
 export function configForGo (document: JsonObject): JsonObject {
-  const connector = spellingOf(document, 'ipfs_connector')
-  const connectors = connector === undefined ? undefined : document[connector]
+  const connectors = lookUp(document, 'ipfs_connector')
   if (isObject(connectors) && (connectors['helia'] ?? null) !== null) {
     throw new InvalidConfigError(
       'ipfs_connector.helia',

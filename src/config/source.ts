@@ -4,9 +4,10 @@ import type { AbortOptions } from '../component.ts'
 import { errorText, systemClock } from '../component.ts'
 import { withoutLogin } from '../encoding/basic-auth.ts'
 import { concat } from '../encoding/bytes.ts'
-import { isObject, spellingOf } from '../encoding/object-fields.ts'
+import { isObject } from '../encoding/object-fields.ts'
 import { InvalidConfigError } from '../errors.ts'
 import { decodeText, parseJsonText } from '../input/text.ts'
+import { lookUp } from './document.ts'
 import type { Json, JsonObject } from './json.ts'
 import { typeName } from './schema/schema.ts'
 
@@ -29,9 +30,8 @@ export function parseDocument (content: Uint8Array | string, name: string): Json
 
 /** Returns the URL of the remote configuration, or undefined if the document is itself the configuration. */
 export function sourceOf (document: JsonObject): string | undefined {
-  const name = spellingOf(document, 'source')
-  const source = name === undefined ? undefined : document[name]
-  if (source === undefined || source === null || source === '') return undefined
+  const source = lookUp(document, 'source')
+  if (source === undefined || source === '') return undefined
   if (typeof source !== 'string' || !/^https?:\/\//.test(source)) {
     throw new InvalidConfigError('source', 'must be an http or https URL')
   }
@@ -41,13 +41,7 @@ export function sourceOf (document: JsonObject): string | undefined {
 async function readBounded (response: Response, source: string): Promise<Uint8Array> {
   const chunks: Uint8Array[] = []
   let length = 0
-  for await (
-    const chunk of response.body ?? new ReadableStream<Uint8Array>({
-      start: (controller) => {
-        controller.close()
-      }
-    })
-  ) {
+  for await (const chunk of response.body ?? []) {
     chunks.push(chunk)
     length += chunk.length
     if (length > maxBytes) throw new InvalidConfigError('source', `${source} is larger than ${maxBytes} bytes`)
