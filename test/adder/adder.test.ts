@@ -5,7 +5,9 @@ import { createAdder } from '../../src/adder/unixfs.ts'
 import { silentLogger } from '../../src/component.ts'
 import { FewerCopiesError } from '../../src/errors.ts'
 import { defaultPinOptions } from '../../src/pin/pin.ts'
-import { collect, each } from '../contract/ipfs-connector.ts'
+import { each } from '../contract/ipfs-connector.ts'
+import { collect } from '../contract/values.ts'
+import { sleep } from '../contract/waiting.ts'
 import { MemoryConnector } from '../doubles/memory-connector.ts'
 import rest from '../vectors/rest/rest-api.json' with { type: 'json' }
 import { alpha, beta, bigFile, FakeCluster, file, folder, gamma, recorded, shown, utf8 } from './fake-cluster.ts'
@@ -216,9 +218,7 @@ describe('pins and destinations', () => {
     }
     const adding = collect(cluster.add([{ kind: 'file', path: 'long.bin', content: content() }]))
     await expect.poll(() => cluster.stores.get(alpha.toString())?.blockCount ?? 0).toBeGreaterThan(10)
-    await new Promise((resolve) => {
-      setTimeout(resolve, 50)
-    })
+    await sleep(50)
     expect(read).toBeLessThan(16 * 1024 * 1024)
     gate.resolve()
     await adding

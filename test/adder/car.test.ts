@@ -8,12 +8,12 @@ import { sha256 } from 'multiformats/hashes/sha2'
 import { expect, it } from 'vitest'
 import type { Added, AddOptions } from '../../src/adder/adder.ts'
 import { readCar } from '../../src/adder/car.ts'
-import { createAdder } from '../../src/adder/unixfs.ts'
-import { silentLogger } from '../../src/component.ts'
 import type { Block } from '../../src/ipfs/ipfs.ts'
 import type { Pin } from '../../src/pin/pin.ts'
 import { defaultPinOptions } from '../../src/pin/pin.ts'
-import { collect, each, rawBlock, sampleDag } from '../contract/ipfs-connector.ts'
+import { each, rawBlock, sampleDag } from '../contract/ipfs-connector.ts'
+import { collect } from '../contract/values.ts'
+import { localAdder } from './local-adder.ts'
 
 const self = peerIdFromString('12D3KooWFykm5gndKjXgNgAF2shsNfKvoDhEunPQF2XeWSkQrX4H')
 
@@ -35,21 +35,9 @@ async function add (
 ): Promise<{ readonly objects: readonly Added[], readonly blocks: readonly string[], readonly pins: readonly Pin[] }> {
   const blocks: string[] = []
   const pins: Pin[] = []
-  const take = async function* (args: AsyncIterable<Block>): AsyncGenerator<never> {
-    yield* []
-    for await (const { cid } of args) blocks.push(cid.toString())
-  }
-  const adder = createAdder({
-    self,
-    logger: silentLogger,
-    allocate: () => [self],
-    isPinned: async () => false,
-    unpinPart: async () => {},
-    pin: async (pin) => {
-      pins.push(pin)
-    },
-    rpc: { stream: (_peer, _method, args) => take(args as AsyncIterable<Block>) as never }
-  })
+  const adder = localAdder(self, async (added) => {
+    for await (const { cid } of added) blocks.push(cid.toString())
+  }, (pin) => pins.push(pin))
   const objects = await collect(
     adder.add(each([{ kind: 'file', path: 'x.car', content: each(chunks) }]), {
       pin: defaultPinOptions,

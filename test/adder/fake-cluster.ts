@@ -9,7 +9,8 @@ import type { Pin, PinOptions } from '../../src/pin/pin.ts'
 import { defaultPinOptions } from '../../src/pin/pin.ts'
 import type { NodeWithMeta } from '../../src/rpc/methods.ts'
 import type { RpcClient } from '../../src/rpc/rpc.ts'
-import { collect, each } from '../contract/ipfs-connector.ts'
+import { each } from '../contract/ipfs-connector.ts'
+import { collect } from '../contract/values.ts'
 import { MemoryConnector } from '../doubles/memory-connector.ts'
 import rest from '../vectors/rest/rest-api.json' with { type: 'json' }
 

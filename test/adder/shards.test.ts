@@ -8,7 +8,8 @@ import type { AddEntry, AddOptions } from '../../src/adder/adder.ts'
 import { linkNodes, maxLinks } from '../../src/adder/sinks/shard-dag.ts'
 import type { PinOptions } from '../../src/pin/pin.ts'
 import { defaultPinOptions } from '../../src/pin/pin.ts'
-import { collect, each } from '../contract/ipfs-connector.ts'
+import { each } from '../contract/ipfs-connector.ts'
+import { collect } from '../contract/values.ts'
 import { alpha, beta, bigFile, FakeCluster, file, folder, gamma, recorded, shown } from './fake-cluster.ts'
 
 const sharded = (pin: Partial<PinOptions> = {}): Partial<AddOptions> => ({

@@ -8,7 +8,7 @@ import { ApiError, ClusterClient, localTransport } from '../../src/api/client.ts
 import type { TrackerStatus } from '../../src/pin/status.ts'
 import { parseStatusFilter } from '../../src/pin/status.ts'
 import { candidates } from '../contract/rest-api-cases.ts'
-import { testCid } from '../contract/values.ts'
+import { collect, testCid } from '../contract/values.ts'
 import { alpha, beta, MemoryCluster } from './memory-cluster.ts'
 
 const cid = 'bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky'
@@ -19,13 +19,8 @@ function setup () {
   return { cluster, client: new ClusterClient({ transport: localTransport(createApi(cluster)) }) }
 }
 
-async function all<T> (items: AsyncIterable<T>): Promise<T[]> {
-  const found: T[] = []
-  for await (const item of items) found.push(item)
-  return found
-}
 const textOf = async (chunks: AsyncIterable<Uint8Array>): Promise<string> =>
-  await new Blob((await all(chunks)) as BlobPart[]).text()
+  await new Blob((await collect(chunks)) as BlobPart[]).text()
 
 /** Creates a transport that returns this response to every request. */
 const responding =
@@ -41,7 +36,7 @@ test('returns typed results for every call', async () => {
   const { client } = setup()
   expect((await client.id()).id.equals(alpha)).toBe(true)
   expect(await client.version()).toBe('1.1.6')
-  expect((await all(client.peers())).map(({ peerName }) => peerName)).toEqual(['alpha', 'beta'])
+  expect((await collect(client.peers())).map(({ peerName }) => peerName)).toEqual(['alpha', 'beta'])
   expect((await client.peerAdd(beta)).id.equals(beta)).toBe(true)
   await expect(client.peerRemove(beta)).rejects.toThrow('cannot remove peers')
   const pin = await client.pin(cid, {
@@ -56,15 +51,15 @@ test('returns typed results for every call', async () => {
   expect(pin.allocations.map(String)).toEqual([alpha.toString()])
   expect((await client.pinGet(pin.cid)).cid.equals(pin.cid)).toBe(true)
   await client.pin(`/ipfs/${other}`, { mode: 'direct' })
-  expect((await all(client.pins())).map((each) => each.cid.toString())).toEqual([cid, other])
-  expect(await all(client.pins({ types: ['shard-pin'] }))).toEqual([])
+  expect((await collect(client.pins())).map((each) => each.cid.toString())).toEqual([cid, other])
+  expect(await collect(client.pins({ types: ['shard-pin'] }))).toEqual([])
   expect((await client.status(cid)).peerMap.get(beta.toString())?.status).toBe('remote')
   expect((await client.status(cid, { local: true })).peerMap.size).toBe(1)
-  expect(await all(client.statusAll({ filter: parseStatusFilter('pinned') }))).toHaveLength(2)
-  expect(await all(client.statusAll({ filter: parseStatusFilter('error') }))).toHaveLength(0)
-  expect(await all(client.statusAll({ cids: [cid] }))).toHaveLength(1)
+  expect(await collect(client.statusAll({ filter: parseStatusFilter('pinned') }))).toHaveLength(2)
+  expect(await collect(client.statusAll({ filter: parseStatusFilter('error') }))).toHaveLength(0)
+  expect(await collect(client.statusAll({ cids: [cid] }))).toHaveLength(1)
   expect((await client.recover(cid)).cid.toString()).toBe(cid)
-  expect(await all(client.recoverAll())).toEqual([])
+  expect(await collect(client.recoverAll())).toEqual([])
   expect((await client.unpin(cid)).cid.toString()).toBe(cid)
   expect((await client.repoGc()).size).toBe(2)
   expect((await client.graph()).clusterLinks.size).toBe(2)
@@ -115,13 +110,13 @@ test('filters lists on the server, or in the client if the server does not suppo
   await fc.assert(fc.asyncProperty(selection, async (wanted) => {
     const lists = await Promise.all(
       [client, go].flatMap((each) => [each.pins(wanted), each.statusAll(wanted)]).map(async (list) =>
-        (await all<{ readonly cid: CID }>(list)).map((item) => item.cid.toString())
+        (await collect<{ readonly cid: CID }>(list)).map((item) => item.cid.toString())
       )
     )
     const inOrder = wanted.limit === undefined ? lists.map((list) => list.toSorted()) : lists
     for (const list of inOrder) expect(list).toEqual(inOrder[0])
   }))
-  expect((await all(client.pins({ owner: 'ana', namePrefix: '0/' }))).map(({ name }) => name).toSorted()).toEqual([
+  expect((await collect(client.pins({ owner: 'ana', namePrefix: '0/' }))).map(({ name }) => name).toSorted()).toEqual([
     '0/0',
     '0/10',
     '0/20',
@@ -136,7 +131,7 @@ test('adds and reads back files, blobs and streams', async () => {
     yield new TextEncoder().encode('from ')
     yield new TextEncoder().encode('a stream')
   }
-  const added = await all(client.add([
+  const added = await collect(client.add([
     { kind: 'file', path: 'd/blob.txt', content: new Blob(['a blob']) },
     { kind: 'file', path: 'd/sub dir/€.txt', content: stream() },
     { kind: 'symlink', path: 'd/link', target: 'blob.txt' }
@@ -154,11 +149,11 @@ test('adds and reads back files, blobs and streams', async () => {
   expect(await textOf(client.cat(`${root.toString()}/sub dir/€.txt`))).toBe('from a stream')
   expect(await textOf(client.cat(`${root.toString()}/blob.txt`, { offset: 2 }))).toBe('blob')
   const directory = await client.get(root)
-  expect(directory.kind === 'directory' ? (await all(directory.entries)).map(({ name, type }) => [name, type]) : [])
+  expect(directory.kind === 'directory' ? (await collect(directory.entries)).map(({ name, type }) => [name, type]) : [])
     .toEqual([['blob.txt', 'file'], ['link', 'symlink'], ['sub dir', 'directory']])
   expect(await client.get(`${root.toString()}/link`)).toEqual({ kind: 'symlink', target: 'blob.txt' })
-  await expect(all(client.cat(root))).rejects.toThrow('is a directory')
-  expect((await all(client.add([{ kind: 'file', path: 'x', content: new Blob(['one blob']) }]))).length).toBe(1)
+  await expect(collect(client.cat(root))).rejects.toThrow('is a directory')
+  expect((await collect(client.add([{ kind: 'file', path: 'x', content: new Blob(['one blob']) }]))).length).toBe(1)
 })
 
 test('throws errors with the status code and message from the API', async () => {
@@ -168,7 +163,8 @@ test('throws errors with the status code and message from the API', async () => 
     code: 500,
     message: expect.stringContaining('not enough peers') as string
   })
-  await expect(all(client.add([{ kind: 'file', path: 'a', content: new Blob(['x']) }], { chunker: 'nope' }))).rejects
+  await expect(collect(client.add([{ kind: 'file', path: 'a', content: new Blob(['x']) }], { chunker: 'nope' })))
+    .rejects
     .toEqual(new ApiError(500, 'unrecognized chunker option: nope'))
   const strange = new ClusterClient({ transport: responding(502, '<html>Bad gateway</html>') })
   await expect(strange.id()).rejects.toEqual(new ApiError(502, '<html>Bad gateway</html>'))
@@ -195,7 +191,9 @@ test('includes the candidate peers in a "not enough peers" error from both pin a
   cluster.candidates = candidates
   const error = { code: 500, message: expect.stringContaining('not enough peers') as string, candidates }
   await expect(client.pin(cid, { replicationFactorMin: 5 })).rejects.toMatchObject(error)
-  await expect(all(client.add([{ kind: 'file', path: 'a', content: new Blob(['x']) }], { replicationFactorMin: 5 })))
+  await expect(
+    collect(client.add([{ kind: 'file', path: 'a', content: new Blob(['x']) }], { replicationFactorMin: 5 }))
+  )
     .rejects.toMatchObject(error)
 })
 
@@ -211,18 +209,18 @@ test('throws if a list is truncated', async () => {
   expect(seen).toEqual([cid])
   const withLine = 'application/x-ndjson; status=line'
   const cut = new ClusterClient({ transport: responding(200, '{"id":"x"}\n', withLine) })
-  await expect(all(cut.json.peers())).rejects.toThrow('cut before its end')
+  await expect(collect(cut.json.peers())).rejects.toThrow('cut before its end')
   const complete = new ClusterClient({
     transport: responding(200, '{"id":"x"}\n{"stream_status":"complete"}\n', withLine)
   })
-  expect(await all(complete.json.peers())).toEqual([{ id: 'x' }])
+  expect(await collect(complete.json.peers())).toEqual([{ id: 'x' }])
   // A server that does not send a closing status line reports failures in trailers. The client uses them if the
   // transport can read trailers.
   const trailed: Transport = async (request) => ({
     ...await responding(200, '{"id":"x"}\n')(request),
     trailers: Promise.resolve([['X-Stream-Error', ''], ['X-Stream-Error', 'one'], ['X-Stream-Error', 'two']])
   })
-  await expect(all(new ClusterClient({ transport: trailed }).json.peers())).rejects.toEqual(
+  await expect(collect(new ClusterClient({ transport: trailed }).json.peers())).rejects.toEqual(
     new ApiError(500, 'one; two')
   )
 })
@@ -232,7 +230,7 @@ test('rejects truncated content and directory entries with unsafe names', async 
     ...await responding(200, 'abc')(request),
     header: (name) => name === 'content-length' ? '10' : 'text/plain'
   })
-  await expect(all(new ClusterClient({ transport: short }).cat(cid))).rejects.toThrow('cut after 3 of 10 bytes')
+  await expect(collect(new ClusterClient({ transport: short }).cat(cid))).rejects.toThrow('cut after 3 of 10 bytes')
   for (const name of ['..', '.', '', 'a/b', 'a\\u0000']) {
     const node = await new ClusterClient({
       transport: responding(
@@ -241,7 +239,9 @@ test('rejects truncated content and directory entries with unsafe names', async 
         'application/x-ndjson; kind=directory'
       )
     }).get(cid)
-    await expect(node.kind === 'directory' ? all(node.entries) : undefined, name).rejects.toThrow('has an entry named')
+    await expect(node.kind === 'directory' ? collect(node.entries) : undefined, name).rejects.toThrow(
+      'has an entry named'
+    )
   }
 })
 
@@ -261,16 +261,16 @@ test('cancels the response body when cat is called on a directory', async () => 
     header: (name) => name === 'content-type' ? 'application/x-ndjson; kind=directory' : null,
     body
   })
-  await expect(all(new ClusterClient({ transport: directory }).cat(cid))).rejects.toThrow('is a directory')
+  await expect(collect(new ClusterClient({ transport: directory }).cat(cid))).rejects.toThrow('is a directory')
   expect(isLeft).toBe(true)
 })
 
 const calls: Readonly<Record<string, (client: ClusterClient, signal?: AbortSignal) => Promise<unknown>>> = {
   value: async (client, signal) => await client.id({ signal }),
   list: async (client, signal) => await client.alerts({ signal }),
-  listing: async (client, signal) => await all(client.peers({ signal })),
-  content: async (client, signal) => await all(client.cat(cid, { signal })),
-  events: async (client, signal) => await all(client.events({ signal }))
+  listing: async (client, signal) => await collect(client.peers({ signal })),
+  content: async (client, signal) => await collect(client.cat(cid, { signal })),
+  events: async (client, signal) => await collect(client.events({ signal }))
 }
 
 test.each(Object.entries(calls))(

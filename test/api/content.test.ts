@@ -15,8 +15,8 @@ import { unixFsNode } from '../../src/ipfs/dag/unixfs-node.ts'
 import { BlockNotFoundError } from '../../src/ipfs/errors.ts'
 import { defaultPinOptions } from '../../src/pin/pin.ts'
 import { runningCluster } from '../cluster/test-cluster.ts'
-import { collect, each } from '../contract/ipfs-connector.ts'
-import { ManualClock } from '../contract/values.ts'
+import { each } from '../contract/ipfs-connector.ts'
+import { collect, ManualClock } from '../contract/values.ts'
 
 const file = (path: string, text: string): AddEntry => ({
   kind: 'file',

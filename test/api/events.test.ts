@@ -7,6 +7,7 @@ import type { ApiEvent, EventsRequest } from '../../src/api/client.ts'
 import { ClusterClient, localTransport } from '../../src/api/client.ts'
 import { encodeComment, encodeSentEvent, sentEvents } from '../../src/api/http/sse.ts'
 import { ManualClock } from '../contract/values.ts'
+import { sleep } from '../contract/waiting.ts'
 import { alpha, beta, MemoryCluster } from './memory-cluster.ts'
 
 const cid = CID.parse('bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky')
@@ -47,7 +48,7 @@ async function take (
       if (events.length === count) return
     }
   })()
-  while (cluster.listeners === 0) await new Promise((resolve) => setTimeout(resolve, 1))
+  while (cluster.listeners === 0) await sleep(1)
   emit()
   await reading
   return events
@@ -247,7 +248,7 @@ describe('events', () => {
     const reading = (async () => {
       for await (const event of client.events({ signal: leave.signal })) throw new Error(event.type)
     })()
-    while (cluster.listeners === 0) await new Promise((resolve) => setTimeout(resolve, 1))
+    while (cluster.listeners === 0) await sleep(1)
     leave.abort(new Error('left'))
     await expect(reading).rejects.toThrow('left')
     await expect.poll(() => cluster.listeners).toBe(0)

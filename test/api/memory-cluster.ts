@@ -63,7 +63,7 @@ function rootOf (text: string): CID {
   }
 }
 
-async function bytesOf (content: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
+export async function bytesOf (content: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
   const chunks: Uint8Array[] = []
   for await (const chunk of content) chunks.push(chunk.slice())
   return new Uint8Array(await new Blob(chunks as BlobPart[]).arrayBuffer())

@@ -4,24 +4,11 @@ import { entryOf } from '../../src/api/multipart/entries.ts'
 import { boundaryOf, parseMultipart } from '../../src/api/multipart/parser.ts'
 import type { UploadEntry } from '../../src/api/multipart/writer.ts'
 import { contentTypeOf, multipartBlob, multipartChunks } from '../../src/api/multipart/writer.ts'
+import { inPieces } from '../contract/values.ts'
+import { bytesOf } from './memory-cluster.ts'
 
 const encoder = new TextEncoder()
 const decoder = new TextDecoder()
-
-async function bytesOf (chunks: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
-  const parts: BlobPart[] = []
-  for await (const chunk of chunks) parts.push(chunk.slice() as BlobPart)
-  return new Uint8Array(await new Blob(parts).arrayBuffer())
-}
-
-async function* inPieces (bytes: Uint8Array, sizes: readonly number[]): AsyncGenerator<Uint8Array> {
-  let turn = 0
-  for (let at = 0; at < bytes.length;) {
-    const size = sizes[turn++ % sizes.length] ?? 1
-    yield bytes.subarray(at, at + size)
-    at += size
-  }
-}
 
 interface Read {
   readonly kind: string

@@ -3,6 +3,7 @@ import { withKeepAlive } from '../../src/api/http/keep-alive.ts'
 import type { GcPart } from '../../src/api/json/repo-gc.ts'
 import { repoGcText } from '../../src/api/json/repo-gc.ts'
 import { encodeJson } from '../../src/encoding/go/json.ts'
+import { each } from '../contract/ipfs-connector.ts'
 import { collect, ManualClock } from '../contract/values.ts'
 
 const parts: readonly GcPart[] = [
@@ -19,9 +20,6 @@ const whole = {
     b: { peer: 'b', peername: '', keys: [], error: 'gone' },
     c: { peer: 'c', peername: 'c', keys: [{ key: '3' }], error: 'the disk failed' }
   }
-}
-const each = async function* <T> (items: readonly T[]): AsyncGenerator<T> {
-  yield* items
 }
 
 it.each(['', '    '])('streams the same JSON as encoding the whole GC report, with indent "%s"', async (indent) => {

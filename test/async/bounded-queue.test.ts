@@ -1,7 +1,9 @@
 import { expect, it } from 'vitest'
 import { batches } from '../../src/async/batches.ts'
 import { Channel } from '../../src/async/bounded-queue.ts'
-import { collect, each } from '../contract/ipfs-connector.ts'
+import { each } from '../contract/ipfs-connector.ts'
+import { collect } from '../contract/values.ts'
+import { sleep } from '../contract/waiting.ts'
 
 it('Channel yields items in order and blocks the writer at its limit', async () => {
   const channel = new Channel<number>(3)
@@ -53,9 +55,7 @@ it('batches() groups the items that arrive while the consumer is busy, up to the
     groups.push(group.length)
     items.push(...group)
     expect(given - items.length).toBeLessThanOrEqual(9)
-    await new Promise((resolve) => {
-      setTimeout(resolve, 1)
-    })
+    await sleep(1)
   }
   expect(items).toEqual(Array.from({ length: 100 }, (_, index) => index))
   expect(Math.max(...groups)).toBe(8)

@@ -39,9 +39,7 @@ async function afterJoining (choice?: FormerChoice) {
   // The other peers may pin and unpin the same CIDs before the new peer joins.
   await cluster.start()
   const settling = former.settling(second.peer)
-  onTestFinished(async () => {
-    await settling.stop()
-  })
+  onTestFinished(() => settling.stop())
   await settling.start()
   const held = async (): Promise<readonly string[]> =>
     (await collect(connector.pins())).map(({ cid }) => cid.toString()).toSorted()

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { collect, testCid } from '../contract/values.ts'
 import type { TestCluster } from './test-cluster.ts'
-import { runningCluster, seeded } from './test-cluster.ts'
+import { repinning, runningCluster, seeded } from './test-cluster.ts'
 
 /** Randomly pins, re-pins, unpins, partitions the network and drops content. */
 async function disturb (cluster: TestCluster, random: () => number): Promise<void> {
@@ -26,12 +26,7 @@ async function disturb (cluster: TestCluster, random: () => number): Promise<voi
 }
 
 it.each([1, 2, 3, 4, 5, 6])('all peers converge and hold their allocated pins (seed %i)', async (seed) => {
-  const cluster = await runningCluster(4, {
-    replicationFactorMin: 2,
-    replicationFactorMax: 2,
-    pinRecoverInterval: 60_000,
-    disableRepinning: false
-  })
+  const cluster = await runningCluster(4, { ...repinning(2), pinRecoverInterval: 60_000 })
   await disturb(cluster, seeded(seed))
   await cluster.network.connectAll()
   await cluster.until(async () => {

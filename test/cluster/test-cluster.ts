@@ -46,9 +46,7 @@ export class TestCluster {
   readonly #exchange: MemoryExchange = createMemoryExchange({ clock: this.clock })
 
   constructor () {
-    onTestFinished(async () => {
-      await this.stop()
-    })
+    onTestFinished(() => this.stop())
   }
 
   /** Returns the peer at this index. */
@@ -159,6 +157,13 @@ export async function runningCluster (count: number, options: MemberOptions = {}
   await cluster.start()
   return cluster
 }
+
+/** Options for members that replicate each pin to between `min` and `max` peers, and repin when a peer is lost. */
+export const repinning = (min: number, max = min): MemberOptions => ({
+  replicationFactorMin: min,
+  replicationFactorMax: max,
+  disableRepinning: false
+})
 
 /** Returns a deterministic generator of numbers in [0, 1). */
 export function seeded (seed: number): () => number {

@@ -7,6 +7,7 @@ import { sha256 } from 'multiformats/hashes/sha2'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { Block, IpfsConnector } from '../../src/ipfs/ipfs.ts'
 import { pinWith } from '../../src/pin/pin.ts'
+import { collect } from './values.ts'
 
 export interface ConnectorUnderTest {
   readonly connector: IpfsConnector
@@ -37,12 +38,6 @@ export async function sampleDag (seed: string): Promise<{ readonly root: Block, 
 
 export async function* each<T> (items: Iterable<T>): AsyncGenerator<T> {
   yield* items
-}
-
-export async function collect<T> (source: AsyncIterable<T>): Promise<T[]> {
-  const items: T[] = []
-  for await (const item of source) items.push(item)
-  return items
 }
 
 export const putAll = async (connector: IpfsConnector, blocks: readonly Block[]): Promise<CID[]> =>

@@ -3,7 +3,8 @@ import { expect, it, onTestFinished } from 'vitest'
 import type { Measures } from '../../src/observations/measures.ts'
 import { pinWith } from '../../src/pin/pin.ts'
 import type { ConnectorUnderTest } from './ipfs-connector.ts'
-import { collect, each, putAll, rawBlock, sampleDag } from './ipfs-connector.ts'
+import { each, putAll, rawBlock, sampleDag } from './ipfs-connector.ts'
+import { collect } from './values.ts'
 
 export function measuredConnectorContract (
   name: string,

@@ -123,3 +123,13 @@ export async function collect<T> (items: AsyncIterable<T>): Promise<T[]> {
   for await (const item of items) found.push(item)
   return found
 }
+
+/** Yields the bytes in chunks of these sizes, repeating the sizes as needed. */
+export async function* inPieces (bytes: Uint8Array, sizes: readonly number[]): AsyncGenerator<Uint8Array> {
+  let turn = 0
+  for (let at = 0; at < bytes.length;) {
+    const size = sizes[turn++ % sizes.length] ?? 1
+    yield bytes.subarray(at, at + size)
+    at += size
+  }
+}

@@ -68,3 +68,12 @@ export function wildHistory (random: () => number, { blocks = 25, keys = 3 } = {
   }
   return written
 }
+
+/** Returns a linear history in which each block adds one pin. The pins are numbered from `first`. */
+export function chain (length: number, first = 1): readonly [DeltaBlock, ...DeltaBlock[]] {
+  const author = new Model()
+  return Array.from(
+    { length },
+    (_, index) => author.commit([[keyOf(first + index), valueOf(first + index, `n${first + index}`)]])
+  ) as [DeltaBlock, ...DeltaBlock[]]
+}

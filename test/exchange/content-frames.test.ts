@@ -13,7 +13,8 @@ import {
   maxRequestLength,
   maxResponseLength
 } from '../../src/exchange/content-frames.ts'
-import { collect, each, rawBlock } from '../contract/ipfs-connector.ts'
+import { each, rawBlock } from '../contract/ipfs-connector.ts'
+import { collect } from '../contract/values.ts'
 
 const aCid = fc.uint8Array({ minLength: 32, maxLength: 32 }).map((bytes) =>
   CID.createV1(0x55, digest.create(0x12, bytes))

@@ -16,6 +16,7 @@ import type { LocalBlocks } from '../../src/ipfs/block-exchange.ts'
 import type { ByteStream } from '../../src/transport/transport.ts'
 import { newBlock } from '../contract/exchange.ts'
 import { ManualClock } from '../contract/values.ts'
+import { sleep } from '../contract/waiting.ts'
 import { createMemoryNetwork } from '../doubles/memory-network.ts'
 
 async function open (blocks: LocalBlocks, clock = new ManualClock()) {
@@ -142,9 +143,7 @@ it('limits the blocks loaded for a peer that does not read them, and eventually 
   expect(streams.every(({ closed }) => !closed.aborted)).toBe(true)
   for (let minute = 0; minute < 10 && isConnected(); minute++) {
     await clock.advance(60_000)
-    await new Promise((resolve) => {
-      setTimeout(resolve, 1)
-    })
+    await sleep(1)
   }
   await vi.waitFor(() => {
     expect(isConnected()).toBe(false)

@@ -1,16 +1,12 @@
 /** Mutates inputs with small edits, values that often break parsers, and fragments of other inputs. */
+import { seededRandom } from '../doubles/random.ts'
 
 /** Returns a pseudorandom integer in [0, `below`). The sequence is determined by the seed (Mulberry32). */
 export type Random = (below: number) => number
 
 export function randomOf (seed: number): Random {
-  let state = seed >>> 0
-  return (below) => {
-    state = (state + 0x6d2b79f5) >>> 0
-    let mixed = Math.imul(state ^ (state >>> 15), state | 1)
-    mixed ^= mixed + Math.imul(mixed ^ (mixed >>> 7), mixed | 61)
-    return Math.floor(((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32 * below)
-  }
+  const random = seededRandom(seed)
+  return (below) => Math.floor(random() * below)
 }
 
 /** Bytes that often break parsers: range limits, signs, zeros, separators and quotes. */

@@ -204,9 +204,7 @@ test.runIf(has('go'))(
       }
     )
     await server.start()
-    onTestFinished(async () => {
-      await server.stop()
-    })
+    onTestFinished(() => server.stop())
     const ctl = async (credentials: string, ...args: string[]): Promise<string> =>
       await goCtl(server.addresses()[0] ?? '', '--force-http', '--basic-auth', credentials, ...args)
     expect(await ctl(token, 'pin', 'add', '--no-status', cid)).toContain(cid)

@@ -3,23 +3,20 @@
  * variables.
  */
 import { spawn } from 'node:child_process'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { createIdentity, saveIdentity } from '../../node/folder/identity.ts'
 import type { Json, JsonObject } from '../../src/config/json.ts'
 import { emptied, kept, refused, unusual } from '../config/empty-variables.ts'
+import { temporaryFolder } from '../node/temporary-folder.ts'
 import { goProgram, needs } from '../prerequisites.ts'
 import { end } from '../processes.ts'
 
 const program = goProgram('ipfs-cluster-service')
 
 async function folderWith (document: JsonObject): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-empty-'))
-  onTestFinished(async () => {
-    await rm(folder, { recursive: true, force: true })
-  })
+  const folder = await temporaryFolder()
   await saveIdentity(join(folder, 'identity.json'), await createIdentity())
   await writeFile(join(folder, 'service.json'), JSON.stringify(document))
   return folder

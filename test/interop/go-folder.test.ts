@@ -1,9 +1,9 @@
 /** Migrates configuration folders between the Go and pinswarm service programs, in both directions. */
 import { spawnSync } from 'node:child_process'
-import { copyFile, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { copyFile, mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test } from 'vitest'
+import { temporaryFolder } from '../node/temporary-folder.ts'
 import { goProgram, needs } from '../prerequisites.ts'
 import type { Output } from '../processes.ts'
 import { run } from '../processes.ts'
@@ -11,10 +11,7 @@ import { run } from '../processes.ts'
 const program = goProgram('ipfs-cluster-service')
 let home = ''
 beforeEach(async () => {
-  home = await mkdtemp(join(tmpdir(), 'pinswarm-go-folder-'))
-})
-afterEach(async () => {
-  await rm(home, { recursive: true, force: true })
+  home = await temporaryFolder()
 })
 
 const go = (folder: string, ...args: string[]): string => {

@@ -9,6 +9,7 @@ import { CID } from 'multiformats/cid'
 import { createIdentity } from '../../node/folder/identity.ts'
 import { closestAmong } from '../../src/pin/distance.ts'
 import { startStandIn } from '../bench/stand-in-process.ts'
+import { sleep } from '../contract/waiting.ts'
 import { createPeerProcess, run } from '../processes.ts'
 import type { Kubo } from './programs.ts'
 import { createGoPeer, createKubo, goCtl, newSecret } from './programs.ts'
@@ -77,10 +78,6 @@ export const output = async (
   return stdout.toString()
 }
 
-const pause = async (): Promise<void> => {
-  await new Promise((resolve) => setTimeout(resolve, wait.interval))
-}
-
 /**
  * Shorter intervals than the defaults: a lost peer is detected in about ten seconds, and an expired pin within two
  * seconds.
@@ -131,7 +128,7 @@ export async function startMixed (
       for (
         const begin = performance.now();
         (JSON.parse(await get('/monitor/metrics/ping')) as unknown[]).length !== members.length;
-        await pause()
+        await sleep(wait.interval)
       ) {
         if (performance.now() - begin > wait.timeout) throw new Error(`${name} does not see everybody`)
       }

@@ -10,14 +10,11 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
+import { sleep } from '../contract/waiting.ts'
 import type { KuboConfig } from '../kubo/repository.ts'
 import { initKubo, kuboEnv } from '../kubo/repository.ts'
 import { goProgram } from '../prerequisites.ts'
 import { end, freePort } from '../processes.ts'
-
-const pause = async (): Promise<void> => {
-  await new Promise((resolve) => setTimeout(resolve, 50))
-}
 
 export interface Counterpart {
   readonly stop: (signal?: NodeJS.Signals) => Promise<void>
@@ -55,7 +52,7 @@ function daemon (
         if (started.exitCode !== null || started.signalCode !== null) {
           throw new Error(`${program} ended with ${started.exitCode ?? started.signalCode}: ${log}`)
         }
-        await pause()
+        await sleep(50)
       }
     },
     stop: async (signal) => {

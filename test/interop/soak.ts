@@ -12,6 +12,7 @@ import { appendFile, mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { freshCid } from '../bench/load.ts'
+import { sleep } from '../contract/waiting.ts'
 import { has } from '../prerequisites.ts'
 import type { Member, MixedCluster } from './members.ts'
 import { pinnedAt, startMixed } from './members.ts'
@@ -34,9 +35,6 @@ let ending = false
 
 const out = (text: string): void => {
   process.stdout.write(`${new Date().toISOString().slice(11, 19)} ${text}\n`)
-}
-const sleep = async (ms: number): Promise<void> => {
-  await new Promise((resolve) => setTimeout(resolve, ms))
 }
 
 async function residentMib (pid: number): Promise<number> {

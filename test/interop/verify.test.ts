@@ -12,11 +12,11 @@ import { verifyPins } from '../../src/cluster/ipfs/verify.ts'
 import { silentLogger, systemClock } from '../../src/component.ts'
 import { KuboConnector } from '../../src/ipfs/kubo/kubo.ts'
 import { pinWith } from '../../src/pin/pin.ts'
-import { statelessTracker } from '../../src/tracker/stateless.ts'
 import { TestPinset } from '../contract/tracker.ts'
 import { testPeer } from '../contract/values.ts'
 import { blockFile } from '../kubo/peers.ts'
 import { has, needs } from '../prerequisites.ts'
+import { testTracker } from '../tracker/test-tracker.ts'
 import type { Kubo } from './programs.ts'
 import { createKubo, runIpfs } from './programs.ts'
 
@@ -72,14 +72,8 @@ describe.runIf(usable)(`ipfs verify${needs('kubo')}`, () => {
     for (const name of names) {
       pinset.put(pinWith(cidOf(name), { name, replicationFactorMin: -1, replicationFactorMax: -1 }))
     }
-    const tracker = statelessTracker({
-      peerId: testPeer(1),
-      pinset,
-      connector,
-      identity: () => ({ peerName: 'one', ipfsId: undefined, ipfsAddresses: [] })
-    })
+    const tracker = testTracker({ pinset, connector })
     await tracker.start()
-    onTestFinished(() => tracker.stop())
     const parts = {
       self: testPeer(1),
       connector,

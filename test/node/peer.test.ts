@@ -2,9 +2,8 @@
 import { multiaddr } from '@multiformats/multiaddr'
 import { CID } from 'multiformats/cid'
 import { once } from 'node:events'
-import { mkdtemp, readdir, rm } from 'node:fs/promises'
+import { readdir } from 'node:fs/promises'
 import { connect } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import type { NodePeer, NodePeerOptions } from '../../node/peer.ts'
@@ -12,19 +11,19 @@ import { createNodePeer } from '../../node/peer.ts'
 import type { AddEntry } from '../../src/adder/adder.ts'
 import type { Config } from '../../src/config/config.ts'
 import { freePort } from '../processes.ts'
+import { temporaryFolder } from './temporary-folder.ts'
 
 const patience = { timeout: 30_000, interval: 100 }
 let home = ''
 let running: NodePeer[] = []
 beforeEach(async () => {
-  home = await mkdtemp(join(tmpdir(), 'pinswarm-peer-'))
+  home = await temporaryFolder()
 })
 afterEach(async () => {
   await Promise.all(running.map(async (peer) => {
     await peer.stop()
   }))
   running = []
-  await rm(home, { recursive: true, force: true })
 })
 
 const loopback = (config: Config, port: number): Config => ({

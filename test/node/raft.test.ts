@@ -1,6 +1,5 @@
 /** Tests Raft with real processes, folders and disks. */
-import { mkdir, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, readdir, readFile, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { folderAt } from '../../node/folder/folder.ts'
@@ -18,6 +17,7 @@ import { createPeerProcess, freePort, run } from '../processes.ts'
 import { checkHistory } from '../raft/history.ts'
 import { raftOf, startReady } from '../raft/processes.ts'
 import { expectEverywhere, openProcesses, pinAt, pinOnce, shortLog } from '../raft/under-test.ts'
+import { temporaryFolder } from './temporary-folder.ts'
 
 describe('Raft peer processes', { timeout: 300_000 }, () => {
   it('keep the pinset linearizable while they are killed, paused and partitioned', async () => {
@@ -130,8 +130,7 @@ describe('the Raft folder', () => {
   const log = silentLogger.forComponent('')
 
   async function newFolder (): Promise<RaftFolder> {
-    const path = await mkdtemp(join(tmpdir(), 'pinswarm-raft-'))
-    onTestFinished(async () => await rm(path, { recursive: true }))
+    const path = await temporaryFolder()
     return new RaftFolder(folderAt(path), { ...defaultsOf(raftSchema), backupsRotate: 2 }, log)
   }
 

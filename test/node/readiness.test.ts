@@ -1,8 +1,7 @@
 /** Tests readiness over HTTP and for systemd, and that the log contains no secrets. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { spawn, spawnSync } from 'node:child_process'
-import { chmod, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises'
 import { delimiter, join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { folderAt } from '../../node/folder/folder.ts'
@@ -12,20 +11,13 @@ import { notifyReady, startedService, startWatchdog } from '../../node/system/sy
 import { silentLogger } from '../../src/component.ts'
 import { testPeers } from '../contract/values.ts'
 import { createPeerProcess, freePort } from '../processes.ts'
+import { temporaryFolder } from './temporary-folder.ts'
 
 const patience = { timeout: 30_000, interval: 100 }
 
-async function temporary (): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-readiness-'))
-  onTestFinished(async () => {
-    await rm(folder, { recursive: true, force: true })
-  })
-  return folder
-}
-
 /** Creates a mock `systemd-notify`. Returns a `PATH` that includes it, and a function that reads its calls. */
 async function fakeNotify (): Promise<{ readonly path: string, readonly calls: () => Promise<string> }> {
-  const folder = await temporary()
+  const folder = await temporaryFolder()
   const record = join(folder, 'calls')
   await mkdir(join(folder, 'bin'))
   await writeFile(join(folder, 'bin/systemd-notify'), `#!/bin/sh\necho "$NOTIFY_SOCKET $*" >> '${record}'\n`)
@@ -44,7 +36,7 @@ test('calls systemd-notify only if NOTIFY_SOCKET is set', async () => {
   expect(await calls()).toBe('/run/x --ready\n')
   const warnings: string[] = []
   await notifyReady(
-    { PATH: await temporary(), NOTIFY_SOCKET: '/run/x' },
+    { PATH: await temporaryFolder(), NOTIFY_SOCKET: '/run/x' },
     {
       ...silentLogger.forComponent('service'),
       warn: (message, ...values) => {
@@ -130,7 +122,7 @@ const canNotify = ['systemd-notify', 'python3'].every((program) => spawnSync(pro
 test.skipIf(!canNotify)(
   'a daemon without a leader feeds the watchdog through systemd-notify [skipped where absent: systemd-notify, python3]',
   async () => {
-    const socket = join(await temporary(), 'notify')
+    const socket = join(await temporaryFolder(), 'notify')
     const listener = spawn('python3', ['-c', notifyListener, socket], { stdio: ['ignore', 'pipe', 'inherit'] })
     onTestFinished(() => void listener.kill())
     let received = ''
@@ -158,7 +150,7 @@ test.skipIf(!canNotify)(
 )
 
 test('a peer whose IPFS is unreachable is healthy but not ready', async () => {
-  const folder = await temporary()
+  const folder = await temporaryFolder()
   const [ipfs, port, rest] = [await freePort(), await freePort(), await freePort()]
   await setUpFolder(folderAt(folder), {
     ipfs: 'ipfshttp',
@@ -179,9 +171,7 @@ test('a peer whose IPFS is unreachable is healthy but not ready', async () => {
       cluster: { ...config.cluster, listenMultiaddress: [multiaddr(`/ip4/127.0.0.1/tcp/${port}`)] }
     })
   })
-  onTestFinished(async () => {
-    await peer.stop()
-  })
+  onTestFinished(() => peer.stop())
   await peer.start()
   const base = `http://127.0.0.1:${rest}`
   expect((await fetch(`${base}/health`)).status).toBe(204)

@@ -1,14 +1,10 @@
 import { spawnSync } from 'node:child_process'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
+import { temporaryFolder } from './temporary-folder.ts'
 
 test('a stopped peer leaves no timer or connection open, so the process exits', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-stop-'))
-  onTestFinished(async () => {
-    await rm(folder, { recursive: true, force: true })
-  })
+  const folder = await temporaryFolder()
   const { stdout, stderr, status } = spawnSync(
     process.execPath,
     [join(import.meta.dirname, 'stopped-peer.ts'), folder],

@@ -1,6 +1,5 @@
 /** Tests how a replica recovers from a store that lost or corrupted data. */
 import { describe, expect, it } from 'vitest'
-import { silentLogger } from '../../src/component.ts'
 import { cidKey } from '../../src/pin/keys.ts'
 import { asStored } from '../../src/pin/pin-json.ts'
 import { encodePin } from '../../src/pin/pin-proto.ts'
@@ -16,17 +15,10 @@ import { collect, testCid } from '../contract/values.ts'
 import { hex } from '../crdt/model.ts'
 import { below, honestHistory, keyOf, pick } from '../crdt/random-dag.ts'
 import { seededRandom } from '../doubles/random.ts'
-import { type PinOperation, PinReplica } from './pin-replica.ts'
+import { openReplica, type PinOperation, type PinReplica } from './pin-replica.ts'
 
-const logger = silentLogger.forComponent('crdt')
 const layout = layoutOf('/c')
 const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text)
-
-async function openReplica (store: MemoryStore): Promise<PinReplica> {
-  const replica = new PinReplica({ store, logger })
-  await replica.open()
-  return replica
-}
 
 /**
  * A store that records each batch and makes a chosen batch fail. `isWritten` decides whether the failed batch is still

@@ -22,8 +22,7 @@ import { MemoryStore } from '../../src/store/memory.ts'
 import type { Transport } from '../../src/transport/transport.ts'
 import { linesOf, testPin } from '../contract/consensus.ts'
 import { testCid, testPeer } from '../contract/values.ts'
-import { Model } from '../crdt/model.ts'
-import { below, honestHistory, keyOf, pick, valueOf } from '../crdt/random-dag.ts'
+import { below, chain, honestHistory, pick } from '../crdt/random-dag.ts'
 import type { MemoryNetwork } from '../doubles/memory-network.ts'
 import { createMemoryNetwork } from '../doubles/memory-network.ts'
 import { seededRandom } from '../doubles/random.ts'
@@ -34,13 +33,6 @@ const waitFor = async (check: () => void | Promise<void>): Promise<void> => {
   await vi.waitFor(check, { timeout: 25_000, interval: 20 })
 }
 
-function chain (length: number, first = 1): readonly [DeltaBlock, ...DeltaBlock[]] {
-  const author = new Model()
-  return Array.from(
-    { length },
-    (_, index) => author.commit([[keyOf(first + index), valueOf(first + index, `n${first + index}`)]])
-  ) as [DeltaBlock, ...DeltaBlock[]]
-}
 const lastOf = (blocks: readonly DeltaBlock[]): CID => (blocks.at(-1) as DeltaBlock).cid
 const nowhere = (number: number): CID => Cid.createV1(dagPb.code, testCid(number).multihash)
 

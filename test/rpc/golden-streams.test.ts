@@ -9,6 +9,7 @@ import { callHeader, methodSchemas } from '../../src/rpc/method-schemas.ts'
 import type { RpcMethodName } from '../../src/rpc/methods.ts'
 import type { RpcHandlers } from '../../src/rpc/rpc.ts'
 import type { RpcClient } from '../../src/rpc/rpc.ts'
+import { collect } from '../contract/values.ts'
 import live from '../vectors/wire/live-capture.json' with { type: 'json' }
 import streams from '../vectors/wire/rpc-streams.json' with { type: 'json' }
 import { kept } from './golden.ts'
@@ -107,23 +108,18 @@ describe('RPC server against golden vectors', () => {
 })
 
 type Calls = Readonly<Record<string, (client: RpcClient, peer: PeerId) => Promise<unknown>>>
-const all = async <T>(values: AsyncIterable<T>): Promise<T[]> => {
-  const list: T[] = []
-  for await (const value of values) list.push(value)
-  return list
-}
 const calls: Calls = {
   'Cluster.ID': async (client, peer) => await client.call(peer, 'Cluster.ID', {}),
-  'Cluster.IDStream': async (client, peer) => await all(client.stream(peer, 'Cluster.IDStream', [])),
+  'Cluster.IDStream': async (client, peer) => await collect(client.stream(peer, 'Cluster.IDStream', [])),
   'Cluster.Version': async (client, peer) => await client.call(peer, 'Cluster.Version', {}),
   'Cluster.PeerAdd': async (client, peer) => await client.call(peer, 'Cluster.PeerAdd', peer),
-  'Cluster.Peers': async (client, peer) => await all(client.stream(peer, 'Cluster.Peers', [])),
-  'Cluster.RecoverAllLocal': async (client, peer) => await all(client.stream(peer, 'Cluster.RecoverAllLocal', [])),
+  'Cluster.Peers': async (client, peer) => await collect(client.stream(peer, 'Cluster.Peers', [])),
+  'Cluster.RecoverAllLocal': async (client, peer) => await collect(client.stream(peer, 'Cluster.RecoverAllLocal', [])),
   'Cluster.RepoGCLocal': async (client, peer) =>
     (await wholeReports(client.stream(peer, 'Cluster.RepoGCLocal', [{}]))).values().next().value,
   'PinTracker.Status': async (client, peer) => await client.call(peer, 'PinTracker.Status', cid),
   'PinTracker.Recover': async (client, peer) => await client.call(peer, 'PinTracker.Recover', cid),
-  'PinTracker.StatusAll': async (client, peer) => await all(client.stream(peer, 'PinTracker.StatusAll', [0])),
+  'PinTracker.StatusAll': async (client, peer) => await collect(client.stream(peer, 'PinTracker.StatusAll', [0])),
   'IPFSConnector.RepoStat': async (client, peer) => await client.call(peer, 'IPFSConnector.RepoStat', {}),
   'IPFSConnector.SwarmPeers': async (client, peer) => await client.call(peer, 'IPFSConnector.SwarmPeers', {})
 }
@@ -174,7 +170,7 @@ describe('RPC client against golden vectors', () => {
       methodSchemas['IPFSConnector.BlockStream'].argument,
       fromHex(request.slice(toHex(callHeader('IPFSConnector.BlockStream')).length))
     )
-    expect(await all(pair.client.stream(pair.callee.peerId, 'IPFSConnector.BlockStream', [node]))).toEqual([])
+    expect(await collect(pair.client.stream(pair.callee.peerId, 'IPFSConnector.BlockStream', [node]))).toEqual([])
     expect(recorded.sent).toBe(request)
   })
 

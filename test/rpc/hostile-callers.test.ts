@@ -10,24 +10,17 @@ import type { PinInfo } from '../../src/pin/pin-info.ts'
 import { createRpcClient } from '../../src/rpc/client.ts'
 import { callHeader } from '../../src/rpc/method-schemas.ts'
 import type { NodeWithMeta, RpcMethodName } from '../../src/rpc/methods.ts'
-import type { CallContext, RpcHandlers } from '../../src/rpc/rpc.ts'
+import type { RpcHandlers } from '../../src/rpc/rpc.ts'
 import { rpcProtocol } from '../../src/rpc/rpc.ts'
 import { type RpcServerOptions, serveRpc } from '../../src/rpc/server.ts'
 import { nodeWithMeta } from '../../src/rpc/types.ts'
 import type { ByteStream } from '../../src/transport/transport.ts'
 import { collect, ManualClock, settle, testCid, testPeer } from '../contract/values.ts'
+import { untilAborted } from '../contract/waiting.ts'
 import { createMemoryNetwork } from '../doubles/memory-network.ts'
 
 const peerOf = async (seed: number) =>
   peerIdFromPrivateKey(await generateKeyPairFromSeed('Ed25519', new Uint8Array(32).fill(seed)))
-const untilAborted = async ({ signal }: CallContext): Promise<never> => {
-  if (!signal.aborted) {
-    await new Promise((resolve) => {
-      signal.addEventListener('abort', resolve, { once: true })
-    })
-  }
-  throw signal.reason
-}
 
 async function open (handlers: RpcHandlers, { limits, maxInboundStreams }: RpcServerOptions = {}) {
   const clock = new ManualClock()

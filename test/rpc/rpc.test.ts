@@ -7,29 +7,15 @@ import type { PinInfo } from '../../src/pin/pin-info.ts'
 import { createRpcClient } from '../../src/rpc/client.ts'
 import { callHeader } from '../../src/rpc/method-schemas.ts'
 import { type NodeWithMeta, type RpcMethodName, rpcPolicy } from '../../src/rpc/methods.ts'
-import type { CallContext, RpcHandlers } from '../../src/rpc/rpc.ts'
+import type { RpcHandlers } from '../../src/rpc/rpc.ts'
 import { rpcProtocol } from '../../src/rpc/rpc.ts'
 import { serveRpc } from '../../src/rpc/server.ts'
 import type { ByteStream } from '../../src/transport/transport.ts'
-import { ManualClock, testPeer } from '../contract/values.ts'
+import { collect, ManualClock, testPeer } from '../contract/values.ts'
+import { sleep, untilAborted } from '../contract/waiting.ts'
 import { exchange, openPair, openServed, readAll } from './peers.ts'
 
 const cid = CID.parse('bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq')
-const all = async <T>(values: AsyncIterable<T>): Promise<T[]> => {
-  const list: T[] = []
-  for await (const value of values) list.push(value)
-  return list
-}
-
-/** Rejects when the call is aborted. */
-const untilAborted = async ({ signal }: CallContext): Promise<never> => {
-  if (!signal.aborted) {
-    await new Promise((resolve) => {
-      signal.addEventListener('abort', resolve, { once: true })
-    })
-  }
-  throw signal.reason
-}
 
 const infoOf = (peer: PinInfo['peer'], attemptCount: number): PinInfo => ({
   cid,
@@ -215,10 +201,11 @@ describe('access control', () => {
       },
       { closed: ['Cluster.RepoGCLocal'] }
     )
-    await expect(all(served.client.stream(served.callee.peerId, 'Cluster.RepoGCLocal', [{}]))).rejects.toMatchObject({
-      kind: 'authorization',
-      message: 'client does not have permissions to call Cluster.RepoGCLocal'
-    })
+    await expect(collect(served.client.stream(served.callee.peerId, 'Cluster.RepoGCLocal', [{}]))).rejects
+      .toMatchObject({
+        kind: 'authorization',
+        message: 'client does not have permissions to call Cluster.RepoGCLocal'
+      })
   })
 
   it('reports an authorization error to a streaming caller that is still sending', async () => {
@@ -242,7 +229,7 @@ describe('access control', () => {
         left = true
       }
     }
-    await expect(all(served.client.stream(served.callee.peerId, 'IPFSConnector.BlockStream', endless()))).rejects
+    await expect(collect(served.client.stream(served.callee.peerId, 'IPFSConnector.BlockStream', endless()))).rejects
       .toMatchObject({ name: 'RpcError', kind: 'authorization' })
     await vi.waitFor(() => {
       expect(left).toBe(true)
@@ -254,7 +241,7 @@ describe('access control', () => {
     const served = await openServed({})
     await expect(served.client.call(served.callee.peerId, 'Consensus.AddPeer', served.caller.peerId)).rejects
       .toMatchObject({ kind: 'server', message: "rpc: can't find method AddPeer" })
-    await expect(all(served.client.stream(served.callee.peerId, 'Cluster.Peers', []))).rejects.toMatchObject({
+    await expect(collect(served.client.stream(served.callee.peerId, 'Cluster.Peers', []))).rejects.toMatchObject({
       kind: 'server',
       message: "rpc: can't find method Peers"
     })
@@ -271,7 +258,7 @@ describe('stream calls', () => {
       },
       { network: { chunkSize: [1, 3000], window: 10_000 } }
     )
-    const infos = await all(served.client.stream(served.callee.peerId, 'PinTracker.StatusAll', [1000, 0, 2000]))
+    const infos = await collect(served.client.stream(served.callee.peerId, 'PinTracker.StatusAll', [1000, 0, 2000]))
     expect(infos.map(({ attemptCount }) => attemptCount)).toEqual([...Array(1000).keys(), ...Array(2000).keys()])
   })
 
@@ -345,7 +332,9 @@ describe('stream calls', () => {
         const _info of served.client.stream(served.callee.peerId, 'PinTracker.StatusAll', [0], { signal: abort.signal })
       ) abort.abort(reason)
     })()).rejects.toBe(reason)
-    await expect(all(served.client.stream(served.callee.peerId, 'PinTracker.StatusAll', [0], { signal: abort.signal })))
+    await expect(
+      collect(served.client.stream(served.callee.peerId, 'PinTracker.StatusAll', [0], { signal: abort.signal }))
+    )
       .rejects.toBe(reason)
   })
 
@@ -368,9 +357,10 @@ describe('stream calls', () => {
       await taken.promise
       throw failure
     }
-    await expect(all(served.client.stream(served.callee.peerId, 'IPFSConnector.BlockStream', nodes()))).rejects.toBe(
-      failure
-    )
+    await expect(collect(served.client.stream(served.callee.peerId, 'IPFSConnector.BlockStream', nodes()))).rejects
+      .toBe(
+        failure
+      )
     expect(await ended.promise).toBeInstanceOf(Error)
   })
 
@@ -386,7 +376,7 @@ describe('stream calls', () => {
     const nodes = new Channel<NodeWithMeta>(Infinity)
     for (const size of sizes) void nodes.add({ cid, bytes: new Uint8Array(size), cumulativeSize: 1n })
     nodes.end()
-    await all(served.client.stream(served.callee.peerId, 'IPFSConnector.BlockStream', nodes))
+    await collect(served.client.stream(served.callee.peerId, 'IPFSConnector.BlockStream', nodes))
     expect(came).toEqual(sizes)
   })
 
@@ -398,9 +388,7 @@ describe('stream calls', () => {
       {
         'IPFSConnector.BlockStream': async function* (nodes) {
           for await (const node of nodes) {
-            await new Promise((resolve) => {
-              setTimeout(resolve, 0)
-            })
+            await sleep(0)
             stored += node.bytes.length
           }
           yield* []
@@ -414,7 +402,7 @@ describe('stream calls', () => {
         yield { cid, bytes: new Uint8Array(size).fill(sent), cumulativeSize: BigInt(size) }
       }
     }
-    expect(await all(served.client.stream(served.callee.peerId, 'IPFSConnector.BlockStream', nodes()))).toEqual([])
+    expect(await collect(served.client.stream(served.callee.peerId, 'IPFSConnector.BlockStream', nodes()))).toEqual([])
     expect(furthestAhead).toBeLessThanOrEqual(window + 3 * size)
     expect(stored).toBe(50 * size)
   })
@@ -449,7 +437,7 @@ describe('stream calls', () => {
       clock
     })
     const block = { cid, bytes: new Uint8Array(2_000_000), cumulativeSize: 1n }
-    const sending = all(client.stream(testPeer(2), 'IPFSConnector.BlockStream', [block]))
+    const sending = collect(client.stream(testPeer(2), 'IPFSConnector.BlockStream', [block]))
     sending.catch(() => {})
     await clock.advance(1_100_000)
     expect(await sending).toEqual([])
@@ -471,14 +459,14 @@ describe('stream calls', () => {
       }
     )
     const open = vi.spyOn(pair.caller, 'openStream')
-    const counts = (await all(pair.client.stream(pair.caller.peerId, 'PinTracker.StatusAll', [4, 5]))).map((
+    const counts = (await collect(pair.client.stream(pair.caller.peerId, 'PinTracker.StatusAll', [4, 5]))).map((
       { attemptCount }
     ) => attemptCount)
     expect([counts, left]).toEqual([[4, 5], true])
     left = false
     for await (const _info of pair.client.stream(pair.caller.peerId, 'PinTracker.StatusAll', [4, 5])) break
     expect(left).toBe(true)
-    await expect(all(pair.client.stream(pair.caller.peerId, 'Cluster.IDStream', []))).rejects.toMatchObject({
+    await expect(collect(pair.client.stream(pair.caller.peerId, 'Cluster.IDStream', []))).rejects.toMatchObject({
       name: 'RpcError',
       kind: 'server'
     })
@@ -501,7 +489,7 @@ describe('stream calls', () => {
         await stream.closeWrite()
       }).catch(() => {})
     })
-    await expect(all(pair.client.stream(pair.callee.peerId, 'Cluster.Peers', []))).rejects.toMatchObject({
+    await expect(collect(pair.client.stream(pair.callee.peerId, 'Cluster.Peers', []))).rejects.toMatchObject({
       name: 'DecodeError'
     })
   })

@@ -4,7 +4,7 @@
  */
 import type { PeerId } from '@libp2p/interface'
 import fc from 'fast-check'
-import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { StorageFullError } from '../../src/ipfs/errors.ts'
 import type { Pin } from '../../src/pin/pin.ts'
 import { pinWith } from '../../src/pin/pin.ts'
@@ -19,6 +19,7 @@ import { nodeBlock, rawBlock } from '../contract/ipfs-connector.ts'
 import { TestPinset } from '../contract/tracker.ts'
 import { collect, ManualClock, settle, testCid, testPeer } from '../contract/values.ts'
 import { MemoryConnector } from '../doubles/memory-connector.ts'
+import { testTracker } from './test-tracker.ts'
 
 const self = testPeer(1)
 const everywhere = (number: number, change: Partial<Pin> = {}): Pin => ({
@@ -37,12 +38,11 @@ async function setup (
 ) {
   const [pinset, connector, clock] = [new TestPinset(), new MemoryConnector(), new ManualClock()]
   await prepare?.({ pinset, connector })
-  const tracker = statelessTracker(
+  const tracker = testTracker(
     { peerId: self, pinset, connector, clock, transport, identity: () => ({ peerName: 'tab', ipfsAddresses: [] }) },
     { light: { keepEverywhere: true, ...light } }
   )
   await tracker.start()
-  onTestFinished(() => tracker.stop())
   return {
     pinset,
     connector,

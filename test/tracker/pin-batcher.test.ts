@@ -1,7 +1,7 @@
 /** Tests pin batching. Pins are batched only when many are queued, and each pin in a batch still has its own status. */
 import { multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
-import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import type { AbortOptions } from '../../src/component.ts'
 import { silentLogger } from '../../src/component.ts'
 import { PinTimeoutError } from '../../src/ipfs/errors.ts'
@@ -10,10 +10,11 @@ import { KuboConnector } from '../../src/ipfs/kubo/kubo.ts'
 import type { Pin } from '../../src/pin/pin.ts'
 import { pinWith } from '../../src/pin/pin.ts'
 import { parseStatusFilter } from '../../src/pin/status.ts'
-import { statelessTracker } from '../../src/tracker/stateless.ts'
 import { TestPinset } from '../contract/tracker.ts'
-import { collect, ManualClock, testCid, testPeer } from '../contract/values.ts'
+import { collect, ManualClock, testCid } from '../contract/values.ts'
+import { untilAborted } from '../contract/waiting.ts'
 import { MemoryConnector } from '../doubles/memory-connector.ts'
+import { testTracker } from './test-tracker.ts'
 
 class BatchConnector extends MemoryConnector {
   /** CIDs whose content is not local. */
@@ -38,11 +39,7 @@ class BatchConnector extends MemoryConnector {
 
 async function setup (count: number, change: (number: number) => Partial<Pin> = () => ({})) {
   const [pinset, connector, clock] = [new TestPinset(), new BatchConnector(), new ManualClock()]
-  const tracker = statelessTracker(
-    { peerId: testPeer(1), pinset, connector, clock, identity: () => ({ peerName: 'one', ipfsAddresses: [] }) },
-    { concurrentPins: 2 }
-  )
-  onTestFinished(() => tracker.stop())
+  const tracker = testTracker({ pinset, connector, clock }, { concurrentPins: 2 })
   const pin = (number: number): Pin => ({
     ...pinWith(testCid(number), { replicationFactorMin: -1, replicationFactorMax: -1 }),
     timestamp: clock.now(),
@@ -95,11 +92,7 @@ async function withKubo (
     }
   )
   const pinset = new TestPinset()
-  const tracker = statelessTracker(
-    { peerId: testPeer(1), pinset, connector, clock, identity: () => ({ peerName: 'one', ipfsAddresses: [] }) },
-    { concurrentPins: 1 }
-  )
-  onTestFinished(() => tracker.stop())
+  const tracker = testTracker({ pinset, connector, clock }, { concurrentPins: 1 })
   for (let number = 1; number <= 8; number++) {
     tracker.track(
       pinset.put({
@@ -122,18 +115,11 @@ async function withKubo (
     }
   }
 }
-const hung = async ({ signal }: KuboRequest): Promise<never> => {
-  const { promise, reject } = Promise.withResolvers<never>()
-  signal.addEventListener('abort', () => {
-    reject(signal.reason as Error)
-  }, { once: true })
-  return await promise
-}
 
 describe('pin batching against kubo', () => {
   it('pins individually if kubo hangs on batches', async () => {
     const { tracker, calls } = await withKubo(async (cids, request) =>
-      cids.length > 1 ? await hung(request) : '{"Pins":["x"]}'
+      cids.length > 1 ? await untilAborted(request) : '{"Pins":["x"]}'
     )
     await vi.waitFor(() => {
       expect([calls.length, tracker.counts()]).toEqual([9, { pinQueued: 0, pinning: 0, pinError: 0 }])
@@ -142,7 +128,7 @@ describe('pin batching against kubo', () => {
   })
 
   it('fails each pin with a timeout if kubo hangs', async () => {
-    const { errors } = await withKubo(async (_, request) => await hung(request))
+    const { errors } = await withKubo(async (_, request) => await untilAborted(request))
     expect(await errors()).toEqual(
       Array.from(
         { length: 8 },
@@ -170,7 +156,7 @@ describe('pin batching against kubo', () => {
     const question = 'pin/ls?stream=true&arg=CID&type=recursive'
     for (
       const [ask, error] of [
-        [hung, `IPFS request (${question}) timed out: no answer within 0.2 s`],
+        [untilAborted, `IPFS request (${question}) timed out: no answer within 0.2 s`],
         [async () => '', 'IPFS did not say whether CID is pinned'],
         [async () => '{"Message":"datastore closed"}', `IPFS error (${question}). Code: 500. Message: datastore closed`]
       ] as const

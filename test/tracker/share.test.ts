@@ -7,7 +7,7 @@ import fc from 'fast-check'
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { sha256 } from 'multiformats/hashes/sha2'
-import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { PriorityQueue } from '../../src/collections/priority-queue.ts'
 import type { Clock } from '../../src/component.ts'
 import { systemClock } from '../../src/component.ts'
@@ -19,10 +19,10 @@ import { trackerStatusBits } from '../../src/pin/status.ts'
 import { MemoryStore } from '../../src/store/memory.ts'
 import { shareWithin } from '../../src/tracker/share/share-keeper.ts'
 import { rankFor, StorageShare } from '../../src/tracker/share/storage-share.ts'
-import { statelessTracker } from '../../src/tracker/stateless.ts'
 import { TestPinset } from '../contract/tracker.ts'
 import { collect, ManualClock, testCid, testPeer } from '../contract/values.ts'
 import { MemoryConnector } from '../doubles/memory-connector.ts'
+import { testTracker } from './test-tracker.ts'
 
 const self = testPeer(1)
 const everywhere = (cid: CID): Pin => ({
@@ -68,21 +68,11 @@ async function open (
   maxStorage: number,
   { peerId = self, clock = systemClock }: { readonly peerId?: PeerId, readonly clock?: Clock } = {}
 ) {
-  const tracker = statelessTracker(
-    {
-      peerId,
-      pinset,
-      connector,
-      store,
-      clock,
-      identity: () => ({ peerName: 'follower', ipfsAddresses: [] })
-    },
+  const tracker = testTracker(
+    { peerId, pinset, connector, store, clock, identity: () => ({ peerName: 'follower', ipfsAddresses: [] }) },
     { share: shareWithin(maxStorage) }
   )
   await tracker.start()
-  onTestFinished(async () => {
-    await tracker.stop()
-  })
   const held = async (): Promise<readonly string[]> =>
     (await collect(connector.pins())).map(({ cid }) => cid.toString()).sort()
   const holds = async (cids: readonly CID[]): Promise<void> => {

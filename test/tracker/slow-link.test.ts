@@ -5,11 +5,12 @@ import { MemoryBlockStorage } from '../../src/ipfs/embedded/block-storage.ts'
 import { HeliaConnector } from '../../src/ipfs/embedded/helia.ts'
 import { pinWith } from '../../src/pin/pin.ts'
 import { MemoryStore } from '../../src/store/memory.ts'
-import { statelessTracker } from '../../src/tracker/stateless.ts'
 import { rawBlock } from '../contract/ipfs-connector.ts'
 import { TestPinset } from '../contract/tracker.ts'
 import { ManualClock, testPeer } from '../contract/values.ts'
 import { createMemoryNetwork } from '../doubles/memory-network.ts'
+import { silentNetwork } from '../doubles/silent-network.ts'
+import { testTracker } from './test-tracker.ts'
 
 it('a light peer on a slow link stores a block whose transfer takes longer than the stall timeout', async () => {
   const block = await rawBlock('x'.repeat(80_000))
@@ -24,31 +25,21 @@ it('a light peer on a slow link stores a block whose transfer takes longer than 
   }
   await link.connectAll()
   const network = {
-    id: async () => ({ addresses: [], error: '' }),
+    ...silentNetwork,
     fetch: async () => {
       throw new Error('there is no other network')
-    },
-    connect: async () => {},
-    peers: () => [],
-    stop: async () => {}
+    }
   }
   const connector = new HeliaConnector(
     { storage: new MemoryBlockStorage(), store: new MemoryStore(), network, members, logger: silentLogger },
     { pinTimeout: 200 }
   )
   const pinset = new TestPinset()
-  const tracker = statelessTracker(
-    {
-      peerId: testPeer(1),
-      pinset,
-      connector,
-      clock: new ManualClock(),
-      identity: () => ({ peerName: 'tab', ipfsAddresses: [] })
-    },
+  const tracker = testTracker(
+    { pinset, connector, clock: new ManualClock(), identity: () => ({ peerName: 'tab', ipfsAddresses: [] }) },
     { light: { keepEverywhere: true, patience: 200 } }
   )
   await tracker.start()
-  onTestFinished(() => tracker.stop())
   tracker.track(pinset.put(pinWith(block.cid, { replicationFactorMin: -1, replicationFactorMax: -1 })))
   await vi.waitFor(async () => {
     expect((await tracker.status(block.cid)).status).toBe('pinned')

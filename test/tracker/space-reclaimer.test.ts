@@ -10,11 +10,12 @@ import { pinWith } from '../../src/pin/pin.ts'
 import { MemoryStore } from '../../src/store/memory.ts'
 import { SpaceReclaimer } from '../../src/tracker/space-reclaimer.ts'
 import type { StatelessTrackerOptions } from '../../src/tracker/stateless.ts'
-import { statelessTracker } from '../../src/tracker/stateless.ts'
 import { nodeBlock, rawBlock } from '../contract/ipfs-connector.ts'
 import { TestPinset } from '../contract/tracker.ts'
 import { collect, ManualClock, settle, testPeer } from '../contract/values.ts'
 import { MemoryConnector } from '../doubles/memory-connector.ts'
+import { silentNetwork } from '../doubles/silent-network.ts'
+import { testTracker } from './test-tracker.ts'
 
 function setup () {
   const [connector, clock] = [new MemoryConnector(), new ManualClock()]
@@ -70,23 +71,17 @@ async function embedded (blocks: readonly Block[], storageMax: bigint, options?:
     logger: silentLogger,
     members: { fetch, fetchNow: fetch },
     network: {
+      ...silentNetwork,
       id: async () => ({ id: testPeer(2), addresses: [], error: '' }),
-      fetch,
-      connect: async () => {},
-      peers: () => [],
-      stop: async () => {}
+      fetch
     }
   })
   const [pinset, clock] = [new TestPinset(), new ManualClock()]
-  const tracker = statelessTracker({
-    peerId: testPeer(1),
-    pinset,
-    connector,
-    clock,
-    identity: () => ({ peerName: 'tab', ipfsAddresses: [] })
-  }, options)
+  const tracker = testTracker(
+    { pinset, connector, clock, identity: () => ({ peerName: 'tab', ipfsAddresses: [] }) },
+    options
+  )
   await tracker.start()
-  onTestFinished(() => tracker.stop())
   const track = (pin: Pin): void => {
     tracker.track(pinset.put(pin))
   }

@@ -1,5 +1,5 @@
 import type { CID } from 'multiformats/cid'
-import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { cidKey } from '../../src/pin/keys.ts'
 import type { Pin } from '../../src/pin/pin.ts'
 import { pinWith } from '../../src/pin/pin.ts'
@@ -8,6 +8,7 @@ import { statelessTracker } from '../../src/tracker/stateless.ts'
 import { TestPinset, trackerContract } from '../contract/tracker.ts'
 import { collect, ManualClock, testCid, testPeer } from '../contract/values.ts'
 import { MemoryConnector } from '../doubles/memory-connector.ts'
+import { testTracker } from './test-tracker.ts'
 
 const identity = () => ({ peerName: 'one', ipfsId: testPeer(101), ipfsAddresses: [] })
 
@@ -33,8 +34,7 @@ describe('a tracker with many queued pins', { timeout: 30_000 }, () => {
   /** Queues many pins. The tracker caches only the first thousand pins, and keeps just the CIDs of the others. */
   async function waiting () {
     const [pinset, connector, clock] = [new TestPinset(), new MemoryConnector(), new ManualClock()]
-    const tracker = statelessTracker({ peerId: testPeer(1), pinset, connector, clock, identity })
-    onTestFinished(() => tracker.stop())
+    const tracker = testTracker({ pinset, connector, clock, identity })
     const pin = (number: number, change: Partial<Pin> = {}): Pin => ({
       ...pinWith(testCid(number), { name: `pin ${number}`, replicationFactorMin: -1, replicationFactorMax: -1 }),
       timestamp: clock.now(),
@@ -128,8 +128,7 @@ describe('a tracker with many pins allocated to other peers', { timeout: 30_000 
   const many = 1500
   async function elsewhere () {
     const [pinset, connector, clock] = [new TestPinset(), new MemoryConnector(), new ManualClock()]
-    const tracker = statelessTracker({ peerId: testPeer(1), pinset, connector, clock, identity })
-    onTestFinished(() => tracker.stop())
+    const tracker = testTracker({ pinset, connector, clock, identity })
     for (const number of [7, many]) {
       await connector.pin(pinWith(testCid(number), number === 7 ? { mode: 'direct' } : {}))
     }

@@ -14,9 +14,9 @@ import { TabConnector } from '../../web/ipfs/tab-connector.ts'
 import { deleteDatabase } from '../../web/store/database.ts'
 import { openIdbBlocks } from '../../web/store/idb-blocks.ts'
 import { openIdbStore } from '../../web/store/idb-store.ts'
-import { collect, putAll, sampleDag } from '../contract/ipfs-connector.ts'
+import { putAll, sampleDag } from '../contract/ipfs-connector.ts'
 import { TestPinset } from '../contract/tracker.ts'
-import { testPeer } from '../contract/values.ts'
+import { collect, testPeer } from '../contract/values.ts'
 
 it('reports pins with evicted blocks as not pinned, and refetches them on recover', async () => {
   const [blocks, pins] = [`lost-blocks-${Date.now()}`, `lost-pins-${Date.now()}`]

@@ -7,8 +7,8 @@ import { inlineBlock } from '../block.ts'
 import { BlockMismatchError } from '../errors.ts'
 import type { Block } from '../ipfs.ts'
 import { blockPutPath, carOf, importPath, isSmallLeaf, multipartOf } from './blocks.ts'
-import type { KuboCall } from './http.ts'
-import { IpfsError, IpfsUnreachableError, KuboHttp } from './http.ts'
+import type { KuboCall, KuboHttp } from './http.ts'
+import { IpfsError, IpfsUnreachableError } from './http.ts'
 import { decodeBlockPut } from './responses.ts'
 
 /** Minimum number of blocks for a CAR import. With fewer, `block/put` is just as fast. */

@@ -2,6 +2,7 @@
  * Joins a fresh peer to a server whose pinset has one delta per pin. Measures the time until the new peer has the first
  * pin, until it has all pins, and until its kubo has pinned them.
  */
+import { sleep } from '../../contract/waiting.ts'
 import { newSecret } from '../../interop/programs.ts'
 import { call, pinRun } from '../load.ts'
 import type { Kind, Server } from '../server.ts'
@@ -12,10 +13,6 @@ const names = {
   ours: ['newcomerFirst', 'newcomer', 'newcomerPinned'],
   go: ['goNewcomerFirst', 'goNewcomer', 'goNewcomerPinned']
 } as const
-
-const pause = async (ms: number): Promise<void> => {
-  await new Promise((resolve) => setTimeout(resolve, ms))
-}
 
 const listed = async (base: string): Promise<number> => (await call(base, 'GET', '/allocations?filter=all')).lines
 
@@ -58,7 +55,7 @@ async function watchNewcomer (
       reportedAt = elapsed()
       say(`${has} of ${pins} pins, ${kuboHas} pinned`)
     }
-    await pause(20)
+    await sleep(20)
   }
   const seconds = elapsed()
   if (allAt !== undefined && await listed(base) !== pins) {
@@ -103,7 +100,7 @@ export const newcomer: OwnRow = {
         // Pinswarm would group the pins, so its store was prefilled and only needs a recover.
         if (kind.ours) await call(source.base, 'POST', '/pins/recover?local=true')
         else await pinRun(source.base, settings.newcomerPins, clients, { standIn, progress: say })
-        while (standIn !== undefined && await standIn.pins() < settings.newcomerPins) await pause(100)
+        while (standIn !== undefined && await standIn.pins() < settings.newcomerPins) await sleep(100)
         await joinAll(stage, source, secret)
       }
     )

@@ -5,6 +5,7 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { testCid } from '../../contract/values.ts'
+import { sleep } from '../../contract/waiting.ts'
 import { newSecret } from '../../interop/programs.ts'
 import { has } from '../../prerequisites.ts'
 import { Ledger } from '../ledger.ts'
@@ -24,12 +25,6 @@ const convergeTimeout = 240_000
 const fragile = Infinity
 
 export const runProcesses = async (seed: number): Promise<Outcome> => await new ProcessRun(seed).run()
-
-const sleep = async (ms: number): Promise<void> => {
-  await new Promise((resolve) => {
-    setTimeout(resolve, ms)
-  })
-}
 
 class ProcessRun {
   readonly #seed: number

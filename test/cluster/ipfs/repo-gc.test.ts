@@ -3,6 +3,7 @@ import { repoGcHere } from '../../../src/cluster/ipfs/repo-gc.ts'
 import type { RepoGcKey } from '../../../src/ipfs/ipfs.ts'
 import { wholeReports } from '../../../src/rpc/gc-report.ts'
 import { collect, testCid, testPeer } from '../../contract/values.ts'
+import { sleep } from '../../contract/waiting.ts'
 
 const count = 5500
 const peerWith = (
@@ -47,9 +48,7 @@ it('aborts garbage collection when the reader stops', async () => {
     signal = options.signal
     for (let number = 0; signal?.aborted === false; number++) {
       if (number % 1000 === 0) {
-        await new Promise((resolve) => {
-          setTimeout(resolve, 1)
-        })
+        await sleep(1)
       }
       yield { key: testCid(number), error: '' }
     }

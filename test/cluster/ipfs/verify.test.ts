@@ -1,18 +1,18 @@
 import * as dagCbor from '@ipld/dag-cbor'
 import { CID } from 'multiformats/cid'
 import { sha256 } from 'multiformats/hashes/sha2'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it } from 'vitest'
 import type { PinCheck, VerifyOptions, VerifyProgress } from '../../../src/cluster/ipfs/verify.ts'
 import { verifyPins } from '../../../src/cluster/ipfs/verify.ts'
 import { systemClock } from '../../../src/component.ts'
 import type { Block } from '../../../src/ipfs/ipfs.ts'
 import { IpfsError, IpfsUnreachableError } from '../../../src/ipfs/kubo/http.ts'
 import { pinWith } from '../../../src/pin/pin.ts'
-import { statelessTracker } from '../../../src/tracker/stateless.ts'
 import { rawBlock } from '../../contract/ipfs-connector.ts'
 import { TestPinset } from '../../contract/tracker.ts'
 import { collect, testPeer } from '../../contract/values.ts'
 import { MemoryConnector } from '../../doubles/memory-connector.ts'
+import { testTracker } from '../../tracker/test-tracker.ts'
 
 const self = testPeer(1)
 const everywhere = { replicationFactorMin: -1, replicationFactorMax: -1 }
@@ -42,14 +42,8 @@ async function open (names: readonly string[], others: (name: string) => boolean
     }
   })
   const pinset = Object.assign(new TestPinset(), { count: () => names.length })
-  const tracker = statelessTracker({
-    peerId: self,
-    pinset,
-    connector,
-    identity: () => ({ peerName: 'one', ipfsId: undefined, ipfsAddresses: [] })
-  })
+  const tracker = testTracker({ peerId: self, pinset, connector })
   await tracker.start()
-  onTestFinished(() => tracker.stop())
   for (const [name, blocks] of trees) {
     for (const block of blocks) connector.addBlock(block)
     const pin = pinset.put(pinWith(blocks[0].cid, { name, ...everywhere }))

@@ -7,7 +7,7 @@ import { candidatesFor } from '../../../src/cluster/pins/candidates.ts'
 import type { ComponentLogger } from '../../../src/component.ts'
 import { InsufficientAllocationsError } from '../../../src/errors.ts'
 import { testCid, testMetric, testPeer, testPeers } from '../../contract/values.ts'
-import { runningCluster, TestCluster } from '../test-cluster.ts'
+import { repinning, runningCluster, TestCluster } from '../test-cluster.ts'
 
 function keptLog (): { readonly logger: ComponentLogger, readonly warnings: string[] } {
   const warnings: string[] = []
@@ -88,12 +88,7 @@ it('explains for every known peer why it can or cannot hold the pin', async () =
 
 it('logs the candidates when an add or a re-allocation fails', async () => {
   const { logger, warnings } = keptLog()
-  const cluster = await runningCluster(2, {
-    replicationFactorMin: 2,
-    replicationFactorMax: 2,
-    disableRepinning: false,
-    components: { logger }
-  })
+  const cluster = await runningCluster(2, { ...repinning(2), components: { logger } })
   await cluster.at(0).peer.pin(testCid(1))
   await expect((async () => {
     for await (

@@ -1,12 +1,12 @@
-import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { Maintenance } from '../../../src/cluster/tasks/maintenance.ts'
 import { silentLogger } from '../../../src/component.ts'
 import { closestAmong } from '../../../src/pin/distance.ts'
 import { pinWith } from '../../../src/pin/pin.ts'
-import { statelessTracker } from '../../../src/tracker/stateless.ts'
 import { collect, settle, testCid } from '../../contract/values.ts'
+import { testTracker } from '../../tracker/test-tracker.ts'
 import type { Member } from '../test-cluster.ts'
-import { runningCluster, TestCluster } from '../test-cluster.ts'
+import { repinning, runningCluster, TestCluster } from '../test-cluster.ts'
 
 const texts = (items: ReadonlyArray<{ toString: () => string }>): readonly string[] => items.map(String).toSorted()
 
@@ -19,11 +19,7 @@ const holds = async ({ connector }: Member, number: number): Promise<boolean> =>
 
 describe('when a peer goes offline', () => {
   it('its pins are re-allocated, and it unpins them after it returns', async () => {
-    const cluster = await runningCluster(3, {
-      replicationFactorMin: 2,
-      replicationFactorMax: 2,
-      disableRepinning: false
-    })
+    const cluster = await runningCluster(3, repinning(2))
     const lost = cluster.at(2)
     for (let number = 1; number <= 6; number++) {
       await cluster.at(0).peer.pin(testCid(number), { userAllocations: [lost.id] })
@@ -73,11 +69,7 @@ describe('when a peer goes offline', () => {
   })
 
   it('the re-allocation is retried until another peer can take the pins', async () => {
-    const cluster = await runningCluster(3, {
-      replicationFactorMin: 2,
-      replicationFactorMax: 2,
-      disableRepinning: false
-    })
+    const cluster = await runningCluster(3, repinning(2))
     const [one, two, lost] = [cluster.at(0), cluster.at(1), cluster.at(2)]
     await one.peer.pin(testCid(1), { userAllocations: [lost.id, one.id] })
     await cluster.until(() => {
@@ -102,11 +94,7 @@ describe('when a peer goes offline', () => {
   })
 
   it('each pin is re-allocated only once, even if several of its holders go offline together', async () => {
-    const cluster = await runningCluster(5, {
-      replicationFactorMin: 3,
-      replicationFactorMax: 3,
-      disableRepinning: false
-    })
+    const cluster = await runningCluster(5, repinning(3))
     const lost = [cluster.at(3), cluster.at(4)]
     const numbers = Array.from({ length: 10 }, (_, index) => index + 1)
     for (const number of numbers) {
@@ -151,11 +139,7 @@ describe('when a peer goes offline', () => {
   })
 
   it('a pin is not moved if it has enough replicas, if it is pinned everywhere, or if repinning is disabled', async () => {
-    const cluster = await runningCluster(3, {
-      replicationFactorMin: 1,
-      replicationFactorMax: 2,
-      disableRepinning: false
-    })
+    const cluster = await runningCluster(3, repinning(1, 2))
     await cluster.at(0).peer.pin(testCid(1), { userAllocations: [cluster.at(2).id] })
     await cluster.at(0).peer.pin(testCid(2), { replicationFactorMin: -1, replicationFactorMax: -1 })
     const before = await cluster.at(0).peer.pinGet(testCid(1))
@@ -179,11 +163,7 @@ describe('when a peer goes offline', () => {
   })
 
   it('a pin that is unpinned during the re-allocation stays unpinned', async () => {
-    const cluster = await runningCluster(3, {
-      replicationFactorMin: 2,
-      replicationFactorMax: 2,
-      disableRepinning: false
-    })
+    const cluster = await runningCluster(3, repinning(2))
     await cluster.at(0).peer.pin(testCid(1), { userAllocations: [cluster.at(2).id] })
     await cluster.until(() => {
       for (const { peer } of cluster.members) expect(peer.pinCount()).toBe(1)
@@ -207,11 +187,7 @@ describe('when a peer goes offline', () => {
   })
 
   it('the re-allocation stops if the peer returns, and the peer keeps the pins that were not moved yet', async () => {
-    const cluster = await runningCluster(3, {
-      replicationFactorMin: 2,
-      replicationFactorMax: 2,
-      disableRepinning: false
-    })
+    const cluster = await runningCluster(3, repinning(2))
     const [one, two, lost] = [cluster.at(0), cluster.at(1), cluster.at(2)]
     const count = 300
     for (let number = 1; number <= count; number++) {
@@ -278,17 +254,7 @@ describe('recovery', () => {
       expect(cluster.at(0).peer.sync().pinError).toBe(10)
     })
     await clock.advance(1000)
-    const tracker = statelessTracker(
-      {
-        peerId,
-        pinset: consensus.log.pinset,
-        connector,
-        clock,
-        identity: () => ({ peerName: 'one', ipfsAddresses: [] })
-      },
-      { concurrentPins: 1 }
-    )
-    onTestFinished(() => tracker.stop())
+    const tracker = testTracker({ peerId, pinset: consensus.log.pinset, connector, clock }, { concurrentPins: 1 })
     const parts = {
       self: peerId,
       options: { followerMode: false },

@@ -4,17 +4,9 @@ import { describe, expect, it } from 'vitest'
 import * as m from '../../../src/encoding/msgpack/msgpack.ts'
 import { ValueReader } from '../../../src/encoding/msgpack/value-reader.ts'
 import { metricSchema } from '../../../src/monitor/metric-codec.ts'
+import { inPieces } from '../../contract/values.ts'
 import tolerance from '../../vectors/wire/decode-tolerance.json' with { type: 'json' }
 import vectors from '../../vectors/wire/msgpack.json' with { type: 'json' }
-
-async function* chunksOf (bytes: Uint8Array, sizes: readonly number[]): AsyncIterable<Uint8Array> {
-  let at = 0
-  for (let i = 0; at < bytes.length; i++) {
-    const size = sizes[i % sizes.length] ?? 1
-    yield bytes.subarray(at, at + size)
-    at += size
-  }
-}
 
 const golden = [...vectors.map(({ hex }) => hex), ...tolerance.map(({ Hex }) => Hex)]
 const limit = 1 << 20
@@ -31,7 +23,7 @@ describe('value reader', () => {
   it('splits values correctly for any chunk size', async () => {
     const bytes = fromHex(golden.join(''))
     for (const sizes of [[1], [2], [7, 1, 30], [bytes.length], [0, 3]]) {
-      expect(await valuesOf(new ValueReader(chunksOf(bytes, sizes)))).toEqual(golden)
+      expect(await valuesOf(new ValueReader(inPieces(bytes, sizes)))).toEqual(golden)
     }
   })
 
@@ -39,7 +31,7 @@ describe('value reader', () => {
     const bytes = fromHex(golden.join(''))
     await fc.assert(
       fc.asyncProperty(fc.array(fc.integer({ min: 1, max: 400 }), { minLength: 1, maxLength: 8 }), async (sizes) => {
-        const reader = new ValueReader(chunksOf(bytes, sizes))
+        const reader = new ValueReader(inPieces(bytes, sizes))
         const values: string[] = []
         for (
           let value = await reader.next(limit);
@@ -50,7 +42,7 @@ describe('value reader', () => {
         expect(reader.ready(limit)).toBeUndefined()
       })
     )
-    const two = new ValueReader(chunksOf(fromHex('c0db00000002616162'), [100]))
+    const two = new ValueReader(inPieces(fromHex('c0db00000002616162'), [100]))
     expect(await two.next(limit)).toEqual(fromHex('c0'))
     expect(() => two.ready(6)).toThrow('more than 6 bytes')
   })
@@ -91,12 +83,12 @@ describe('value reader', () => {
       '90',
       'e0'
     ]
-    expect(await valuesOf(new ValueReader(chunksOf(fromHex(kinds.join('')), [3])))).toEqual(kinds)
+    expect(await valuesOf(new ValueReader(inPieces(fromHex(kinds.join('')), [3])))).toEqual(kinds)
   })
 
   it('distinguishes a clean end of stream from a truncated value', async () => {
     for (const hex of golden.filter((text) => text.length > 2)) {
-      const cut = new ValueReader(chunksOf(fromHex('c0' + hex.slice(0, -2)), [5]))
+      const cut = new ValueReader(inPieces(fromHex('c0' + hex.slice(0, -2)), [5]))
       expect(await cut.next(limit)).toEqual(fromHex('c0'))
       await expect(cut.next(limit), hex).rejects.toMatchObject({
         name: 'DecodeError',
@@ -117,7 +109,7 @@ describe('value reader', () => {
     await expect(new ValueReader(endless()).next(65_536)).rejects.toMatchObject({ name: 'DecodeError' })
     expect(taken).toBe(0)
     for (const hex of ['ddffffffff', 'dfffffffff', 'c6ffffffff', 'c9ffffffff', '92db00001000']) {
-      await expect(new ValueReader(chunksOf(fromHex(hex + 'c0c0'), [1])).next(1000), hex).rejects.toMatchObject({
+      await expect(new ValueReader(inPieces(fromHex(hex + 'c0c0'), [1])).next(1000), hex).rejects.toMatchObject({
         name: 'DecodeError',
         message: expect.stringContaining('more than 1000') as string
       })
@@ -133,7 +125,7 @@ describe('value reader', () => {
 
   it('reads a block of several MiB from small chunks in linear time', async () => {
     const block = m.encode(m.bytes, new Uint8Array(4 << 20).fill(0x91))
-    const value = await new ValueReader(chunksOf(block, [100])).next(8 << 20)
+    const value = await new ValueReader(inPieces(block, [100])).next(8 << 20)
     expect(value?.length).toBe(block.length)
   })
 
@@ -146,7 +138,7 @@ describe('value reader', () => {
   })
 
   it('discards the remaining values when drained', async () => {
-    const reader = new ValueReader(chunksOf(fromHex(golden.join('')), [10]))
+    const reader = new ValueReader(inPieces(fromHex(golden.join('')), [10]))
     await reader.next(limit)
     await reader.drain()
     expect(await reader.next(limit)).toBeUndefined()

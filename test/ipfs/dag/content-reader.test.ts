@@ -7,16 +7,16 @@ import { CID } from 'multiformats/cid'
 import { sha256 } from 'multiformats/hashes/sha2'
 import { expect, it } from 'vitest'
 import type { AddEntry, AddOptions } from '../../../src/adder/adder.ts'
-import { createAdder } from '../../../src/adder/unixfs.ts'
-import { silentLogger } from '../../../src/component.ts'
+import { concat } from '../../../src/encoding/bytes.ts'
 import { linksOf } from '../../../src/ipfs/block.ts'
 import { readContent } from '../../../src/ipfs/dag/content-reader.ts'
 import { resolvePath } from '../../../src/ipfs/dag/resolve.ts'
 import { unixFsNode } from '../../../src/ipfs/dag/unixfs-node.ts'
 import type { Block } from '../../../src/ipfs/ipfs.ts'
 import { defaultPinOptions } from '../../../src/pin/pin.ts'
-import type { NodeWithMeta } from '../../../src/rpc/methods.ts'
-import { collect, each, rawBlock } from '../../contract/ipfs-connector.ts'
+import { localAdder } from '../../adder/local-adder.ts'
+import { each, rawBlock } from '../../contract/ipfs-connector.ts'
+import { collect } from '../../contract/values.ts'
 import { MemoryConnector } from '../../doubles/memory-connector.ts'
 
 const self = peerIdFromString('12D3KooWFykm5gndKjXgNgAF2shsNfKvoDhEunPQF2XeWSkQrX4H')
@@ -34,19 +34,7 @@ async function added (
   }
 > {
   const ipfs = new MemoryConnector()
-  const take = async function* (args: AsyncIterable<NodeWithMeta>): AsyncGenerator<never> {
-    yield* []
-    await collect(ipfs.blockPutStream(args))
-  }
-  const adder = createAdder({
-    self,
-    logger: silentLogger,
-    allocate: () => [self],
-    isPinned: async () => false,
-    unpinPart: async () => {},
-    pin: async () => {},
-    rpc: { stream: (_peer, _method, args) => take(args as AsyncIterable<NodeWithMeta>) as never }
-  })
+  const adder = localAdder(self, (blocks) => collect(ipfs.blockPutStream(blocks)))
   const objects = await collect(adder.add(each(entries), { pin: defaultPinOptions, ...options }))
   const root = objects.at(-1)?.cid
   if (root === undefined) throw new Error('nothing was added')
@@ -64,15 +52,6 @@ async function added (
 
 const file = (path: string, bytes: Uint8Array): AddEntry => ({ kind: 'file', path, content: each([bytes]) })
 const text = (path: string, content: string): AddEntry => file(path, new TextEncoder().encode(content))
-const join = (parts: readonly Uint8Array[]): Uint8Array => {
-  const whole = new Uint8Array(parts.reduce((length, part) => length + part.length, 0))
-  let offset = 0
-  for (const part of parts) {
-    whole.set(part, offset)
-    offset += part.length
-  }
-  return whole
-}
 const numbered = (length: number): Uint8Array =>
   Uint8Array.from({ length }, (_, index) => (index * 7 + (index >> 8)) & 0xff)
 
@@ -89,10 +68,10 @@ it.each<Partial<AddOptions>>([{}, { rawLeaves: true }, { cidVersion: 1 }, { layo
     const node = await readContent(`/ipfs/${root}`, get)
     if (node.kind !== 'file') throw new Error('not a file')
     expect(node.size).toBe(200_000n)
-    expect(join(await collect(node.content()))).toEqual(bytes)
+    expect(concat(await collect(node.content()))).toEqual(bytes)
     await fc.assert(
       fc.asyncProperty(fc.nat({ max: 200_000 }), fc.nat({ max: 3000 }), async (offset, length) => {
-        const read = join(await collect(node.content({ offset: BigInt(offset), length: BigInt(length) })))
+        const read = concat(await collect(node.content({ offset: BigInt(offset), length: BigInt(length) })))
         expect(read).toEqual(bytes.subarray(offset, offset + length))
       }),
       { numRuns: 50 }
@@ -152,7 +131,7 @@ it('returns a dag-cbor block as raw bytes, and follows its links', async () => {
   ipfs.addBlock(object)
   const node = await readContent(`/ipfs/${object.cid}`, get)
   if (node.kind !== 'file') throw new Error('not a file')
-  expect(join(await collect(node.content()))).toEqual(bytes)
+  expect(concat(await collect(node.content()))).toEqual(bytes)
   expect(String(await resolvePath(`/ipld/${object.cid}/nested/file`, get))).toBe(String(root))
   await expect(resolvePath(`/ipfs/${object.cid}/number`, get)).rejects.toMatchObject({ name: 'NotFoundError' })
 })

@@ -3,9 +3,8 @@ import type { CID } from 'multiformats/cid'
 import { expect, it, vi } from 'vitest'
 import { Channel } from '../../../src/async/bounded-queue.ts'
 import { silentLogger } from '../../../src/component.ts'
-import type { BlockStorage } from '../../../src/ipfs/embedded/block-storage.ts'
 import { MemoryBlockStorage } from '../../../src/ipfs/embedded/block-storage.ts'
-import type { HeliaOptions } from '../../../src/ipfs/embedded/helia.ts'
+import type { HeliaComponents, HeliaOptions } from '../../../src/ipfs/embedded/helia.ts'
 import { HeliaConnector } from '../../../src/ipfs/embedded/helia.ts'
 import type { ContentNetwork, MemberBlocks } from '../../../src/ipfs/embedded/remote-blocks.ts'
 import { BlockNotFoundError, StorageFullError } from '../../../src/ipfs/errors.ts'
@@ -13,52 +12,26 @@ import type { Block } from '../../../src/ipfs/ipfs.ts'
 import { newMeasures } from '../../../src/observations/measures.ts'
 import { pinWith } from '../../../src/pin/pin.ts'
 import { MemoryStore } from '../../../src/store/memory.ts'
-import {
-  collect,
-  ipfsConnectorContract,
-  nodeBlock,
-  putAll,
-  rawBlock,
-  sampleDag
-} from '../../contract/ipfs-connector.ts'
+import { ipfsConnectorContract, nodeBlock, putAll, rawBlock, sampleDag } from '../../contract/ipfs-connector.ts'
 import { measuredConnectorContract } from '../../contract/measured-connector.ts'
-import { ManualClock, settle } from '../../contract/values.ts'
+import { collect, ManualClock, settle } from '../../contract/values.ts'
+import { sleep, untilAborted } from '../../contract/waiting.ts'
+import { silentNetwork as anonymousNetwork } from '../../doubles/silent-network.ts'
 
 const id = peerIdFromString('12D3KooWFykm5gndKjXgNgAF2shsNfKvoDhEunPQF2XeWSkQrX4H')
 
-/** Waits until the signal aborts, like a network on which no peer responds. */
-const untilAborted = async (signal: AbortSignal | undefined): Promise<never> => {
-  const { promise, reject } = Promise.withResolvers<never>()
-  const onAbort = (): void => {
-    reject(signal?.reason)
-  }
-  if (signal?.aborted === true) onAbort()
-  signal?.addEventListener('abort', onAbort, { once: true })
-  return await promise
-}
-
-const silentNetwork: ContentNetwork = {
-  id: async () => ({ id, addresses: [], error: '' }),
-  fetch: async (_cid, { signal }) => await untilAborted(signal),
-  connect: async () => {},
-  peers: () => [],
-  stop: async () => {}
-}
-
-interface Setup {
-  readonly storage?: BlockStorage
-  readonly network?: ContentNetwork
-  readonly members?: MemberBlocks
-  readonly options?: HeliaOptions
-}
+const silentNetwork: ContentNetwork = { ...anonymousNetwork, id: async () => ({ id, addresses: [], error: '' }) }
 
 const helia = (
-  { storage = new MemoryBlockStorage(), network = silentNetwork, members, options = {} }: Setup = {}
+  { options, ...components }: Partial<HeliaComponents> & { options?: HeliaOptions } = {}
 ): HeliaConnector =>
-  new HeliaConnector(
-    { storage, store: new MemoryStore(), network, members, logger: silentLogger },
-    options
-  )
+  new HeliaConnector({
+    storage: new MemoryBlockStorage(),
+    store: new MemoryStore(),
+    network: silentNetwork,
+    logger: silentLogger,
+    ...components
+  }, options)
 
 const membersWith = (blocks: readonly Block[], requested: string[] = []): MemberBlocks => {
   const held = new Map(blocks.map(({ cid, bytes }) => [cid.toString(), bytes]))
@@ -67,7 +40,7 @@ const membersWith = (blocks: readonly Block[], requested: string[] = []): Member
       requested.push(cid.toString())
       return held.get(cid.toString())
     },
-    fetch: async (cid, options) => held.get(cid.toString()) ?? await untilAborted(options?.signal)
+    fetch: async (cid, options) => held.get(cid.toString()) ?? await untilAborted(options)
   }
 }
 
@@ -78,16 +51,7 @@ ipfsConnectorContract('helia, blocks in memory', async () => {
 
 measuredConnectorContract('helia', async () => {
   const measures = newMeasures()
-  const connector = new HeliaConnector(
-    {
-      storage: new MemoryBlockStorage(),
-      store: new MemoryStore(),
-      network: silentNetwork,
-      measures,
-      logger: silentLogger
-    },
-    { pinTimeout: 200 }
-  )
+  const connector = helia({ measures, options: { pinTimeout: 200 } })
   return { connector, measures, close: () => connector.stop() }
 })
 
@@ -115,9 +79,7 @@ it('fetches one block at a time with `pace`, and does not throttle local blocks'
     ...members,
     fetchNow: async (...args) => {
       maxInFlight = Math.max(maxInFlight, ++inFlight)
-      await new Promise((resolve) => {
-        setTimeout(resolve, 1)
-      })
+      await sleep(1)
       inFlight--
       return await members.fetchNow(...args)
     }
@@ -148,7 +110,8 @@ it('falls back to the IPFS network if no cluster peer has a block', async () => 
   const rest = blocks.slice(0, 2)
   const network: ContentNetwork = {
     ...silentNetwork,
-    fetch: async (cid, { signal }) => rest.find((block) => block.cid.equals(cid))?.bytes ?? await untilAborted(signal)
+    fetch: async (cid, { signal }) =>
+      rest.find((block) => block.cid.equals(cid))?.bytes ?? await untilAborted({ signal })
   }
   const ipfs = helia({ network, members: membersWith(blocks.slice(2)) })
   await ipfs.pin(pinWith(root.cid))
@@ -161,7 +124,7 @@ it('times out a pin only when blocks stop arriving', async () => {
     fetchNow: async () => undefined,
     fetch: async (cid, options) => {
       vi.advanceTimersByTime(399)
-      return blocks.find((block) => block.cid.equals(cid))?.bytes ?? await untilAborted(options?.signal)
+      return blocks.find((block) => block.cid.equals(cid))?.bytes ?? await untilAborted(options)
     }
   }
   const ipfs = helia({ members: slow, options: { pinTimeout: 400, concurrency: 1 } })
@@ -237,7 +200,7 @@ it('does not garbage collect the blocks of a pin in progress', async () => {
       if (last?.cid.equals(cid) === true) await gate.promise
       return blocks.find((block) => block.cid.equals(cid))?.bytes
     },
-    fetch: async (_cid, options) => await untilAborted(options?.signal)
+    fetch: async (_cid, options) => await untilAborted(options)
   }
   const ipfs = helia({ members, options: { pinTimeout: 60_000 } })
   const seven = Promise.withResolvers<void>()
@@ -264,8 +227,7 @@ it('lists its pins after a restart on the same store', async () => {
   store.close = async () => {}
   const storage = new MemoryBlockStorage()
   const { root, blocks } = await sampleDag('restart')
-  const open = (): HeliaConnector =>
-    new HeliaConnector({ storage, store, network: silentNetwork, logger: silentLogger })
+  const open = (): HeliaConnector => helia({ storage, store })
   const before = open()
   await putAll(before, blocks)
   await before.pin(pinWith(root.cid))
@@ -277,13 +239,7 @@ it('lists its pins after a restart on the same store', async () => {
 
 it('protects newly stored blocks from a `keepRecent` garbage collection only during the grace period', async () => {
   const clock = new ManualClock()
-  const ipfs = new HeliaConnector({
-    storage: new MemoryBlockStorage(),
-    store: new MemoryStore(),
-    network: silentNetwork,
-    logger: silentLogger,
-    clock
-  })
+  const ipfs = helia({ clock })
   const { blocks } = await sampleDag('just put')
   await putAll(ipfs, blocks)
   expect(await collect(ipfs.repoGc({ keepRecent: true }))).toEqual([])
@@ -297,13 +253,7 @@ it('protects newly stored blocks from a `keepRecent` garbage collection only dur
 
 it('does not garbage collect a complete DAG that is waiting to be pinned, regardless of its age', async () => {
   const clock = new ManualClock()
-  const ipfs = new HeliaConnector({
-    storage: new MemoryBlockStorage(),
-    store: new MemoryStore(),
-    network: silentNetwork,
-    logger: silentLogger,
-    clock
-  })
+  const ipfs = helia({ clock })
   const { root, blocks } = await sampleDag('added')
   const { blocks: others } = await sampleDag('others')
   await putAll(ipfs, [...blocks, ...others])
@@ -360,8 +310,7 @@ it('answers `mayHold` without querying the store, including after a restart', as
   const [{ root, blocks }, other] = [await sampleDag('held'), await rawBlock('elsewhere')]
   const store = new MemoryStore()
   const storage = new MemoryBlockStorage()
-  const open = (): HeliaConnector =>
-    new HeliaConnector({ storage, store, network: silentNetwork, logger: silentLogger })
+  const open = (): HeliaConnector => helia({ storage, store })
   const first = open()
   await putAll(first, blocks)
   // Before `start` loads the pin records, `mayHold` returns true for every CID.

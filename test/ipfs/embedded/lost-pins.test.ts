@@ -6,30 +6,17 @@ import { silentLogger } from '../../../src/component.ts'
 import { MemoryBlockStorage } from '../../../src/ipfs/embedded/block-storage.ts'
 import { HeliaConnector } from '../../../src/ipfs/embedded/helia.ts'
 import { lostPinSearch } from '../../../src/ipfs/embedded/lost-pins.ts'
-import type { ContentNetwork, MemberBlocks } from '../../../src/ipfs/embedded/remote-blocks.ts'
+import type { MemberBlocks } from '../../../src/ipfs/embedded/remote-blocks.ts'
 import type { Block } from '../../../src/ipfs/ipfs.ts'
 import type { Pin } from '../../../src/pin/pin.ts'
 import { pinWith } from '../../../src/pin/pin.ts'
 import { MemoryStore } from '../../../src/store/memory.ts'
 import { statelessTracker } from '../../../src/tracker/stateless.ts'
-import { collect, putAll, rawBlock, sampleDag } from '../../contract/ipfs-connector.ts'
+import { putAll, rawBlock, sampleDag } from '../../contract/ipfs-connector.ts'
 import { TestPinset } from '../../contract/tracker.ts'
-import { ManualClock, settle, testPeer } from '../../contract/values.ts'
+import { collect, ManualClock, settle, testPeer } from '../../contract/values.ts'
+import { silentNetwork as network } from '../../doubles/silent-network.ts'
 
-const never = async (_cid: CID, { signal }: { readonly signal?: AbortSignal | undefined }): Promise<never> => {
-  const { promise, reject } = Promise.withResolvers<never>()
-  signal?.addEventListener('abort', () => {
-    reject(signal.reason as Error)
-  }, { once: true })
-  return await promise
-}
-const network: ContentNetwork = {
-  id: async () => ({ addresses: [], error: '' }),
-  fetch: never,
-  connect: async () => {},
-  peers: () => [],
-  stop: async () => {}
-}
 const self = testPeer(1)
 
 async function setup (members?: MemberBlocks) {

@@ -10,8 +10,8 @@ import { KuboHttp, lineChunks } from '../../../src/ipfs/kubo/http.ts'
 import type { KuboOptions } from '../../../src/ipfs/kubo/kubo.ts'
 import { KuboConnector, originOf } from '../../../src/ipfs/kubo/kubo.ts'
 import { pinWith } from '../../../src/pin/pin.ts'
-import { collect, each, rawBlock } from '../../contract/ipfs-connector.ts'
-import { ManualClock, settle } from '../../contract/values.ts'
+import { each, rawBlock } from '../../contract/ipfs-connector.ts'
+import { collect, ManualClock, settle } from '../../contract/values.ts'
 
 const utf8 = new TextEncoder()
 const node = multiaddr('/ip4/127.0.0.1/tcp/5001')

@@ -9,6 +9,7 @@ import type { Block, IpfsConnector } from '../../../src/ipfs/ipfs.ts'
 import { withMembers } from '../../../src/ipfs/kubo/member-fetch.ts'
 import { pinWith } from '../../../src/pin/pin.ts'
 import { ipfsConnectorContract, rawBlock, sampleDag } from '../../contract/ipfs-connector.ts'
+import { sleep } from '../../contract/waiting.ts'
 import { MemoryConnector } from '../../doubles/memory-connector.ts'
 
 const id = peerIdFromString('12D3KooWFykm5gndKjXgNgAF2shsNfKvoDhEunPQF2XeWSkQrX4H')
@@ -38,9 +39,7 @@ const waiting = (): MemoryConnector => {
         signal?.throwIfAborted()
         const bytes = await ipfs.blockGetLocal(cid)
         if (bytes !== undefined) return bytes
-        await new Promise((resolve) => {
-          setTimeout(resolve, 2)
-        })
+        await sleep(2)
       }
     }
   })
@@ -109,9 +108,7 @@ it('does not query cluster peers while IPFS has the root and makes progress', as
   const others = members(blocks)
   const arriving = (async () => {
     for (const block of blocks.toReversed()) {
-      await new Promise((resolve) => {
-        setTimeout(resolve, 20)
-      })
+      await sleep(20)
       ipfs.addBlock(block)
     }
   })()

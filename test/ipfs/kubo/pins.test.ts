@@ -1,6 +1,6 @@
 /** Tests that existing pins survive client disconnects and failures. Uses a mock that handles pins as kubo does. */
 import { multiaddr } from '@multiformats/multiaddr'
-import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import type { Clock } from '../../../src/component.ts'
 import { silentLogger } from '../../../src/component.ts'
 import type { KuboPost } from '../../../src/ipfs/kubo/http.ts'
@@ -8,11 +8,11 @@ import type { KuboOptions } from '../../../src/ipfs/kubo/kubo.ts'
 import { KuboConnector } from '../../../src/ipfs/kubo/kubo.ts'
 import { newMeasures } from '../../../src/observations/measures.ts'
 import { pinWith } from '../../../src/pin/pin.ts'
-import { statelessTracker } from '../../../src/tracker/stateless.ts'
 import { TestPinset } from '../../contract/tracker.ts'
-import { ManualClock, testCid, testPeer } from '../../contract/values.ts'
+import { ManualClock, testCid } from '../../contract/values.ts'
 import type { KuboAnswer, Walk } from '../../kubo/pins.ts'
 import { answerOf, KuboPins, refusal } from '../../kubo/pins.ts'
+import { testTracker } from '../../tracker/test-tracker.ts'
 
 const node = multiaddr('/ip4/127.0.0.1/tcp/5001')
 const utf8 = new TextEncoder()
@@ -88,14 +88,7 @@ it('does not re-add pins that kubo already has, individually or in a batch', asy
 it('keeps all pins when many are renamed at once, even though re-adding a pin would hang', async () => {
   const { state, kubo, connector } = setup({ pinTimeout: 50 })
   const [pinset, clock] = [new TestPinset(), new ManualClock()]
-  const tracker = statelessTracker({
-    peerId: testPeer(1),
-    pinset,
-    connector,
-    clock,
-    identity: () => ({ peerName: 'one', ipfsAddresses: [] })
-  })
-  onTestFinished(() => tracker.stop())
+  const tracker = testTracker({ pinset, connector, clock })
   const trackAll = async (name: string): Promise<void> => {
     for (let number = 1; number <= 200; number++) {
       tracker.track(
@@ -139,13 +132,7 @@ it('sends no pin/add if the pin/ls check fails', async () => {
 it('sends pin/ls for later pins while kubo is still working on the first pin', async () => {
   const { state, asked, connector } = setup()
   const pinset = new TestPinset()
-  const tracker = statelessTracker({
-    peerId: testPeer(1),
-    pinset,
-    connector,
-    identity: () => ({ peerName: 'one', ipfsAddresses: [] })
-  })
-  onTestFinished(() => tracker.stop())
+  const tracker = testTracker({ pinset, connector })
   state.walk = never
   for (let number = 1; number <= 10; number++) {
     tracker.track(pinset.put(pinWith(testCid(number), { replicationFactorMin: -1, replicationFactorMax: -1 })))

@@ -1,8 +1,7 @@
 /** Tests TLS certificate renewal while the API runs. Certificates last for weeks, but peers run for months. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { once } from 'node:events'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { connect } from 'node:tls'
 import { expect, onTestFinished, test, vi } from 'vitest'
@@ -13,12 +12,10 @@ import { silentLogger } from '../../../src/component.ts'
 import { defaultConfig } from '../../../src/config/config.ts'
 import { MemoryCluster } from '../../api/memory-cluster.ts'
 import { certificate } from '../http/certificate.ts'
+import { temporaryFolder } from '../temporary-folder.ts'
 
 test('serves a renewed certificate once its matching key is also present', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-renewed-'))
-  onTestFinished(async () => {
-    await rm(folder, { recursive: true, force: true })
-  })
+  const folder = await temporaryFolder()
   const write = async (name: 'cert' | 'key', text: string): Promise<void> => {
     await writeFile(join(folder, `${name}.pem`), text)
   }
@@ -39,9 +36,7 @@ test('serves a renewed certificate once its matching key is also present', async
     credentials: () => ({})
   }, (options) => createApi(new MemoryCluster(), options))
   await server.start()
-  onTestFinished(async () => {
-    await server.stop()
-  })
+  onTestFinished(() => server.stop())
 
   const shown = async (): Promise<string> => {
     const socket = connect({

@@ -7,7 +7,7 @@ import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import type { HttpServerOptions } from '../../../node/http/server.ts'
 import { createHttpServer } from '../../../node/http/server.ts'
 import { createApi } from '../../../src/api/api.ts'
@@ -18,6 +18,7 @@ import type { OpenApiTransport } from '../../contract/rest-api.ts'
 import { restApiContract } from '../../contract/rest-api.ts'
 import { ask } from '../http/ask.ts'
 import { certificate } from '../http/certificate.ts'
+import { serveApi } from '../http/serve-api.ts'
 
 const patience = { timeout: 20_000, interval: 20 }
 let folder = ''
@@ -65,14 +66,7 @@ restApiContract(
 describe('misbehaving clients', () => {
   async function serve () {
     const cluster = new MemoryCluster()
-    const server = createHttpServer(
-      { api: createApi(cluster), logger: silentLogger },
-      { listen: ['/ip4/127.0.0.1/tcp/0'], accessLog: () => {}, stopTimeout: 200 }
-    )
-    await server.start()
-    onTestFinished(async () => {
-      await server.stop()
-    })
+    const { server } = await serveApi(createApi(cluster))
     const where = tcp(server.addresses()[0] ?? '')
     const open = (): Socket => {
       const socket = connect({ host: '127.0.0.1', port: Number(where.port), allowHalfOpen: true })

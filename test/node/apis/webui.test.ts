@@ -2,36 +2,27 @@
  * Tests how the API listener serves the dashboard: content types, caching, no authentication, and no path traversal.
  */
 import { once } from 'node:events'
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { mkdir, writeFile } from 'node:fs/promises'
 import type { IncomingMessage } from 'node:http'
 import { request } from 'node:https'
 import { connect } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { webUi, webUiFolder } from '../../../node/apis/webui.ts'
 import type { HttpServerOptions } from '../../../node/http/server.ts'
-import { createHttpServer } from '../../../node/http/server.ts'
 import { createApi } from '../../../src/api/api.ts'
 import { loginWith } from '../../../src/api/auth/auth.ts'
-import { silentLogger } from '../../../src/component.ts'
 import { MemoryCluster } from '../../api/memory-cluster.ts'
 import { certificate } from '../http/certificate.ts'
+import { serveApi } from '../http/serve-api.ts'
+import { temporaryFolder } from '../temporary-folder.ts'
 
 const script = 'assets/index-Ab3_dE-9.js'
-
-async function temporary (): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-webui-'))
-  onTestFinished(async () => {
-    await rm(folder, { recursive: true, force: true })
-  })
-  return folder
-}
 
 async function serve (
   options: Partial<HttpServerOptions> = {}
 ): Promise<{ readonly folder: string, readonly port: number, readonly base: string }> {
-  const outer = await temporary()
+  const outer = await temporaryFolder()
   const folder = join(outer, 'webui')
   await mkdir(join(folder, 'assets'), { recursive: true })
   await Promise.all([
@@ -42,16 +33,7 @@ async function serve (
     writeFile(join(folder, 'icon.svg'), '<svg/>')
   ])
   const api = createApi(new MemoryCluster(), { pages: webUi(folder), login: loginWith({ ana: 'secret' }) })
-  const server = createHttpServer(
-    { api, logger: silentLogger },
-    { listen: ['/ip4/127.0.0.1/tcp/0'], accessLog: () => {}, stopTimeout: 200, ...options }
-  )
-  await server.start()
-  onTestFinished(async () => {
-    await server.stop()
-  })
-  const port = Number(server.addresses()[0]?.split('/')[4])
-  return { folder, port, base: `http://127.0.0.1:${port}` }
+  return { folder, ...await serveApi(api, options) }
 }
 
 /** Sends a GET request without normalizing the path, and returns the raw response. */
@@ -133,7 +115,7 @@ test('serves nothing outside the dashboard folder', async () => {
 })
 
 test('explains how to build the dashboard if it is missing', async () => {
-  const missing = webUi(join(await temporary(), 'webui'))
+  const missing = webUi(join(await temporaryFolder(), 'webui'))
   const answer = await missing({
     method: 'GET',
     url: 'http://x/webui/',
@@ -146,7 +128,7 @@ test('explains how to build the dashboard if it is missing', async () => {
 })
 
 test('locates the dashboard folder relative to the package root', async () => {
-  const outer = await temporary()
+  const outer = await temporaryFolder()
   await mkdir(join(outer, 'dist/chunks/node'), { recursive: true })
   await writeFile(join(outer, 'package.json'), '{}')
   for (const from of ['node', 'dist/bin', 'dist/chunks/node']) {

@@ -3,25 +3,22 @@
  * start with an empty pinset in such a folder.
  */
 import { spawn } from 'node:child_process'
-import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { beforeEach, expect, test, vi } from 'vitest'
 import type { NodePeer } from '../../../node/peer.ts'
 import { createNodePeer } from '../../../node/peer.ts'
 import { openLevelStore } from '../../../node/store/level-store.ts'
 import type { Output } from '../../processes.ts'
 import { end, programPath, run } from '../../processes.ts'
+import { temporaryFolder } from '../temporary-folder.ts'
 
 const pin =
   '{"cid":"QmT78zSuBmuS4z925WZfrqQ1qHaJ56DQaTfyMUF7F8ff5o","name":"x","replication_factor_min":-1,"replication_factor_max":-1}\n'
 const quiet = { CLUSTER_MDNSINTERVAL: '0s', CLUSTER_LISTENMULTIADDRESS: '/ip4/127.0.0.1/tcp/0' }
 let folder = ''
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'pinswarm-foreign-'))
-})
-afterEach(async () => {
-  await rm(folder, { recursive: true, force: true })
+  folder = await temporaryFolder()
 })
 
 const service = async (args: readonly string[], stdin = ''): Promise<Output> =>

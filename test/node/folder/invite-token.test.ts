@@ -1,19 +1,15 @@
 /** Tests the invite token in a peer's folder, which authorizes requests for the cluster secret. */
-import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { readFile, stat, writeFile } from 'node:fs/promises'
+import { beforeEach, expect, test } from 'vitest'
 import { shownToken } from '../../../node/commands/service/start.ts'
 import { folderAt } from '../../../node/folder/folder.ts'
 import { inviteToken, withInviteToken } from '../../../node/folder/invite-token.ts'
 import { defaultConfig } from '../../../src/config/config.ts'
+import { temporaryFolder } from '../temporary-folder.ts'
 
 let path: string
 beforeEach(async () => {
-  path = await mkdtemp(join(tmpdir(), 'invite-token-'))
-})
-afterEach(async () => {
-  await rm(path, { recursive: true })
+  path = await temporaryFolder()
 })
 
 test('the invite token is created once, is readable only by its owner, and is regenerated if truncated', async () => {

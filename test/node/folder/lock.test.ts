@@ -1,20 +1,17 @@
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
-import { mkdtemp, readdir, readFile, rm, utimes, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readdir, readFile, utimes, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
+import { beforeEach, expect, onTestFinished, test } from 'vitest'
 import { lockFolder } from '../../../node/folder/lock.ts'
 import { processStart } from '../../../node/system/process-start.ts'
 import { hasNamespaces, inNamespace } from '../../namespace.ts'
+import { temporaryFolder } from '../temporary-folder.ts'
 
 let folder = ''
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'pinswarm-lock-'))
-})
-afterEach(async () => {
-  await rm(folder, { recursive: true, force: true })
+  folder = await temporaryFolder()
 })
 
 const busy = (): string =>

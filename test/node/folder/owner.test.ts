@@ -1,19 +1,16 @@
 /** Tests that a service can use the files that root creates in its folder. */
-import { chown, mkdtemp, readdir, rm, stat } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { chown, readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { runService } from '../../../node/commands/service/program.ts'
 import { lockFolder } from '../../../node/folder/lock.ts'
 import { runInside } from '../commands/run-inside.ts'
+import { temporaryFolder } from '../temporary-folder.ts'
 
 const pin = JSON.stringify({ cid: 'QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn', allocations: [] })
 
 test.skipIf(process.getuid?.() !== 0)('new files get the owner of the folder [as root only]', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-owner-'))
-  onTestFinished(async () => {
-    await rm(folder, { recursive: true, force: true })
-  })
+  const folder = await temporaryFolder()
   await chown(folder, 1234, 1235)
   const expectOwner = async (after: string): Promise<void> => {
     for (const name of await readdir(folder, { recursive: true })) {

@@ -2,9 +2,9 @@
 import { multiaddr } from '@multiformats/multiaddr'
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
+import { readFile } from 'node:fs/promises'
 import { createServer } from 'node:net'
-import { hostname, tmpdir } from 'node:os'
+import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { runService } from '../../../node/commands/service/program.ts'
@@ -14,6 +14,7 @@ import type { Config } from '../../../src/config/config.ts'
 import { defaultConfig } from '../../../src/config/config.ts'
 import { freePort } from '../../processes.ts'
 import { runInside } from '../commands/run-inside.ts'
+import { temporaryFolder } from '../temporary-folder.ts'
 
 const listening = (...addresses: string[]): Config => {
   const config = defaultConfig({ peername: hostname(), secret: 'ab'.repeat(32), ipfs: 'helia' })
@@ -76,10 +77,7 @@ test('switching to random ports keeps a custom peer name and makes the default p
 })
 
 test('createNodePeer picks free ports for a new peer if the configured ones are in use', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-ports-'))
-  onTestFinished(async () => {
-    await rm(folder, { recursive: true, force: true })
-  })
+  const folder = await temporaryFolder()
   const [taken, free] = [await takeTcp(), await freePort()]
   await createNodePeer({
     folder,
@@ -96,10 +94,7 @@ test('createNodePeer picks free ports for a new peer if the configured ones are 
 })
 
 test('daemon reports a port that is in use and suggests --randomports, which replaces that port', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-ports-'))
-  onTestFinished(async () => {
-    await rm(folder, { recursive: true })
-  })
+  const folder = await temporaryFolder()
   const port = await takeUdp()
   const env = {
     IPFS_CLUSTER_PATH: folder,

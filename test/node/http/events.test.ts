@@ -4,26 +4,17 @@ import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import { connect } from 'node:net'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { createHttpServer } from '../../../node/http/server.ts'
 import { createApi } from '../../../src/api/api.ts'
 import type { ApiEvent } from '../../../src/api/client.ts'
 import { ClusterClient } from '../../../src/api/client.ts'
-import { silentLogger } from '../../../src/component.ts'
 import { alpha, MemoryCluster } from '../../api/memory-cluster.ts'
+import { serveApi } from './serve-api.ts'
 
 const cid = CID.parse('bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky')
 
 async function serve () {
   const cluster = new MemoryCluster()
-  const server = createHttpServer(
-    { api: createApi(cluster), logger: silentLogger },
-    { listen: ['/ip4/127.0.0.1/tcp/0'], accessLog: () => {}, stopTimeout: 60_000 }
-  )
-  await server.start()
-  onTestFinished(async () => {
-    await server.stop()
-  })
-  const port = Number(server.addresses()[0]?.split('/')[4])
+  const { server, port } = await serveApi(createApi(cluster), { stopTimeout: 60_000 })
   return { cluster, server, port, client: new ClusterClient({ url: `http://127.0.0.1:${port}` }) }
 }
 

@@ -1,16 +1,15 @@
 /** Tests streaming request forwarding over TCP and Unix sockets. */
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
 import type { IncomingMessage, RequestListener } from 'node:http'
 import { createServer, request as httpRequest } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
 import { createForwarder } from '../../../node/http/forward.ts'
 import { createHttpServer } from '../../../node/http/server.ts'
 import { silentLogger } from '../../../src/component.ts'
+import { temporaryFolder } from '../temporary-folder.ts'
 
 /** Starts an upstream server and a forwarding server in front of it. Returns the forwarding server's port. */
 async function serve (listener: RequestListener, socketPath?: string): Promise<number> {
@@ -101,10 +100,7 @@ test('preserves the headers of requests and responses that have no body', async 
 })
 
 test('forwards to a Unix socket', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-forward-'))
-  onTestFinished(async () => {
-    await rm(folder, { recursive: true, force: true })
-  })
+  const folder = await temporaryFolder()
   const port = await serve(echo, join(folder, 'api'))
   expect(JSON.parse((await call(port, 'PUT', '/x', {}, 'over a socket')).text)).toMatchObject({
     method: 'PUT',

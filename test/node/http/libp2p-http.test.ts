@@ -11,6 +11,7 @@ import { ClusterClient } from '../../../src/api/client.ts'
 import type { Invitation } from '../../../src/api/routes/route.ts'
 import { silentLogger } from '../../../src/component.ts'
 import { MemoryCluster } from '../../api/memory-cluster.ts'
+import { collect } from '../../contract/values.ts'
 import { run } from '../../processes.ts'
 
 const secret = '5b'.repeat(32)
@@ -63,32 +64,24 @@ async function serve (
 
 async function clientOf (address: string) {
   const client = await connectLibp2pHttp(address, undefined)
-  onTestFinished(async () => {
-    await client.close()
-  })
+  onTestFinished(() => client.close())
   return new ClusterClient({
     transport: nodeTransport({ endpoints: [{ protocol: 'libp2p', peer: 'peer', open: client.open }] })
   })
-}
-
-async function all<T> (items: AsyncIterable<T>): Promise<T[]> {
-  const found: T[] = []
-  for await (const item of items) found.push(item)
-  return found
 }
 
 test('serves calls, listings with trailers and uploads over libp2p', async () => {
   const { cluster, address, log } = await serve()
   const client = await clientOf(address)
   expect(await client.version()).toBe('1.1.6')
-  const added = await all(
+  const added = await collect(
     client.add([{ kind: 'file', path: 'big.bin', content: new Blob([new Uint8Array(3_000_000)]) }], { progress: true })
   )
   expect(added.at(-1)?.name).toBe('big.bin')
-  expect((await all(client.pins())).map(({ cid }) => cid.toString())).toEqual([String(added.at(-1)?.cid)])
+  expect((await collect(client.pins())).map(({ cid }) => cid.toString())).toEqual([String(added.at(-1)?.cid)])
   await client.pin('bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky')
   cluster.breakAfter = 1
-  await expect(all(client.pins())).rejects.toMatchObject({ code: 500, message: 'the listing broke' })
+  await expect(collect(client.pins())).rejects.toMatchObject({ code: 500, message: 'the listing broke' })
   await expect(client.pinGet('QmX9skq5gAxy9CNxAtR66rw4paPNtTjkb5EmjkSqYPSZke')).rejects.toMatchObject({ code: 404 })
   expect(log[0]).toMatch(/^12D3Koo\w+ - - \[.*\] "GET \/version HTTP\/1.1" 200 /)
 })
@@ -106,9 +99,7 @@ test('responds with 401 if credentials are required but missing', async () => {
 test('keeps serving and pins nothing after aborted or non-HTTP requests', async () => {
   const { address, cluster } = await serve()
   const raw = await connectLibp2pHttp(address, undefined)
-  onTestFinished(async () => {
-    await raw.close()
-  })
+  onTestFinished(() => raw.close())
   const { signal } = new AbortController()
   const nonsense = await raw.open(signal)
   nonsense.on('error', () => {})
@@ -135,9 +126,7 @@ test('keeps serving and pins nothing after aborted or non-HTTP requests', async 
 test('closes an idle stream after the idle timeout', async () => {
   const { address, log } = await serve({ idleTimeout: 50 })
   const raw = await connectLibp2pHttp(address, undefined)
-  onTestFinished(async () => {
-    await raw.close()
-  })
+  onTestFinished(() => raw.close())
   const idle = await raw.open(new AbortController().signal)
   idle.on('error', () => {})
   idle.write('GET /version HTTP/1.1\r\nHost: x\r\n\r\n')
@@ -154,9 +143,7 @@ test('retries a failed name lookup and caches a successful one', async () => {
     if (lookups++ === 0) throw new Error('no such name')
     return [multiaddr(address)]
   })
-  onTestFinished(async () => {
-    await raw.close()
-  })
+  onTestFinished(() => raw.close())
   const { signal } = new AbortController()
   await expect(raw.open(signal)).rejects.toThrow('/dnsaddr/api.example names no peer: no such name')
   const streams = [await raw.open(signal), await raw.open(signal)]
@@ -172,9 +159,7 @@ test('aborting one request does not cancel the name lookup that it shares with o
     signal?.throwIfAborted()
     return [multiaddr(address)]
   })
-  onTestFinished(async () => {
-    await raw.close()
-  })
+  onTestFinished(() => raw.close())
   const first = new AbortController()
   const given = expect(raw.open(first.signal)).rejects.toThrow('no more')
   const other = raw.open(new AbortController().signal)

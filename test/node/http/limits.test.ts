@@ -1,10 +1,7 @@
 /** Checks that exceeding a limit from docs/reference/limits.md produces an error that states the limit. */
 import * as dagCbor from '@ipld/dag-cbor'
 import { CID } from 'multiformats/cid'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { folderAt } from '../../../node/folder/folder.ts'
 import { changeTokens, readTokens } from '../../../node/folder/tokens.ts'
 import { createApi } from '../../../src/api/api.ts'
@@ -13,6 +10,7 @@ import { ClusterClient } from '../../../src/api/client.ts'
 import { localTransport } from '../../../src/api/client/transport.ts'
 import { runningCluster } from '../../cluster/test-cluster.ts'
 import { collect } from '../../contract/values.ts'
+import { temporaryFolder } from '../temporary-folder.ts'
 
 test('reports the limit for an oversized link target, file name, block or pin', async () => {
   const client = new ClusterClient({ transport: localTransport(createApi((await runningCluster(1)).at(0).peer)) })
@@ -33,10 +31,7 @@ test('reports the limit for an oversized link target, file name, block or pin', 
 })
 
 test('refuses to store more tokens than the limit, and keeps the existing ones readable', async () => {
-  const path = await mkdtemp(join(tmpdir(), 'pinswarm-limits-'))
-  onTestFinished(async () => {
-    await rm(path, { recursive: true })
-  })
+  const path = await temporaryFolder()
   const folder = folderAt(path)
   const { record } = await newToken({ owner: 'ana', scopes: ['read'] }, Date.now(), undefined)
   await changeTokens(folder, () => [record])

@@ -1,11 +1,10 @@
 /** Checks that short requests take priority over streamed responses, and that streamed responses still complete. */
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import type { TurnsOptions } from '../../../node/http/response-scheduler.ts'
 import { ResponseScheduler } from '../../../node/http/response-scheduler.ts'
-import { createHttpServer } from '../../../node/http/server.ts'
 import type { ApiRequest } from '../../../src/api/http/response.ts'
 import { ApiResponse } from '../../../src/api/http/response.ts'
-import { silentLogger } from '../../../src/component.ts'
+import { serveApi } from './serve-api.ts'
 
 const pieces = 100
 const piece = new Uint8Array(20_000).fill(10)
@@ -78,15 +77,7 @@ async function serve (respond: () => Promise<void>, mayEnd: (pieces: number) => 
       return new ApiResponse({ status: 200, body: 'short' })
     }
   }
-  const server = createHttpServer(
-    { api, logger: silentLogger },
-    { listen: ['/ip4/127.0.0.1/tcp/0'], accessLog: () => {}, turns }
-  )
-  await server.start()
-  onTestFinished(async () => {
-    await server.stop()
-  })
-  const base = `http://127.0.0.1:${server.addresses()[0]?.split('/').at(-1)}`
+  const { base } = await serveApi(api, { turns })
   return {
     made,
     started: started.promise,

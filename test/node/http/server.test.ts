@@ -3,12 +3,11 @@ import { CID } from 'multiformats/cid'
 import { identity } from 'multiformats/hashes/identity'
 import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm, stat } from 'node:fs/promises'
+import { stat } from 'node:fs/promises'
 import type { IncomingMessage, RequestOptions } from 'node:http'
 import { request } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
 import { connect, createServer } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { duplexPair } from 'node:stream'
 import { text } from 'node:stream/consumers'
@@ -16,38 +15,32 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import type { Endpoint } from '../../../node/http/client-transport.ts'
 import { nodeTransport } from '../../../node/http/client-transport.ts'
 import type { HttpServerOptions } from '../../../node/http/server.ts'
-import { createHttpServer } from '../../../node/http/server.ts'
 import type { Api } from '../../../src/api/api.ts'
 import { createApi } from '../../../src/api/api.ts'
 import { ClusterClient } from '../../../src/api/client.ts'
 import { ApiResponse } from '../../../src/api/http/response.ts'
 import { createPinsvcApi, pinsvcProblem } from '../../../src/api/pinsvc/pinsvc.ts'
-import { silentLogger } from '../../../src/component.ts'
 import { MemoryCluster } from '../../api/memory-cluster.ts'
+import { collect } from '../../contract/values.ts'
+import { temporaryFolder } from '../temporary-folder.ts'
 import { certificate } from './certificate.ts'
+import { serveApi } from './serve-api.ts'
 
 const cid = 'bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky'
 
 async function serve (options: Partial<HttpServerOptions> = {}, api?: Pick<Api, 'fetch'>) {
   const cluster = new MemoryCluster()
   const log: string[] = []
-  const server = createHttpServer(
-    { api: { close: () => {}, ...api ?? createApi(cluster) }, logger: silentLogger },
+  const served = await serveApi(
+    { close: () => {}, ...api ?? createApi(cluster) },
     {
-      listen: ['/ip4/127.0.0.1/tcp/0'],
       accessLog: (line) => {
         log.push(line)
       },
-      stopTimeout: 200,
       ...options
     }
   )
-  await server.start()
-  onTestFinished(async () => {
-    await server.stop()
-  })
-  const port = Number(server.addresses().find((address) => address.includes('/tcp/'))?.split('/')[4])
-  return { cluster, server, log, port, base: `http://127.0.0.1:${port}` }
+  return { ...served, cluster, log }
 }
 
 /** Writes raw text to a socket, and returns everything received until the server closes it. */
@@ -58,12 +51,6 @@ async function raw (port: number, text: string): Promise<string> {
   let reply = ''
   for await (const data of socket) reply += String(data)
   return reply
-}
-
-async function all<T> (items: AsyncIterable<T>): Promise<T[]> {
-  const found: T[] = []
-  for await (const item of items) found.push(item)
-  return found
 }
 
 async function call (
@@ -154,7 +141,7 @@ test('encodes trailer values as UTF-8 and removes line breaks', async () => {
   const reply = await call(port, { path: '/allocations' })
   expect(Buffer.from(reply.trailers['x-stream-error'] ?? '', 'latin1').toString()).toBe('broken X-Injected: höher €')
   await expect(
-    all(
+    collect(
       new ClusterClient({ transport: nodeTransport({ endpoints: [{ protocol: 'http', host: '127.0.0.1', port }] }) })
         .json.allocations()
     )
@@ -224,7 +211,7 @@ test('applies backpressure to an upload', async () => {
   for (; sent < 64; sent++) if (!outgoing.write(chunk)) await once(outgoing, 'drain')
   outgoing.end()
   const [incoming] = await reply
-  expect(String(await all(incoming as AsyncIterable<Buffer>).then((parts) => Buffer.concat(parts)))).toBe(
+  expect(String(await collect(incoming as AsyncIterable<Buffer>).then((parts) => Buffer.concat(parts)))).toBe(
     String(outgoing.writableEnded ? (sent + 1) * 2 ** 20 : 0)
   )
 })
@@ -265,9 +252,9 @@ test('the client receives an error response that is sent before the upload ends'
     for (;;) yield new Uint8Array(65_536)
   }
   await expect(
-    all(client.json.add([{ kind: 'file', path: 'x', content: endless() }], { layout: 'zigzag' as 'balanced' }))
+    collect(client.json.add([{ kind: 'file', path: 'x', content: endless() }], { layout: 'zigzag' as 'balanced' }))
   ).rejects.toMatchObject({ code: 400, message: 'layout parameter is invalid' })
-  await expect(all(client.json.add([{ kind: 'file', path: 'x', content: endless() }], { chunker: 'nope' }))).rejects
+  await expect(collect(client.json.add([{ kind: 'file', path: 'x', content: endless() }], { chunker: 'nope' }))).rejects
     .toMatchObject({ code: 500, message: 'unrecognized chunker option: nope' })
   await vi.waitFor(() => {
     expect(log).toHaveLength(2)
@@ -413,10 +400,7 @@ test('closes a connection that is passed to accept() after the server has stoppe
 })
 
 test('listens on a Unix socket alongside TCP, replacing a stale socket but not one in use', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-http-'))
-  onTestFinished(async () => {
-    await rm(folder, { recursive: true, force: true })
-  })
+  const folder = await temporaryFolder()
   const path = join(folder, 'api')
   // A killed process leaves its socket file behind.
   spawnSync(process.execPath, [
@@ -528,7 +512,7 @@ test('the client fails over to the next address only if connecting fails', async
   const content = async function* (): AsyncGenerator<Uint8Array> {
     yield Buffer.from('once')
   }
-  expect(await all(client.add([{ kind: 'file', path: 'x', content: content() }]))).toHaveLength(1)
+  expect(await collect(client.add([{ kind: 'file', path: 'x', content: content() }]))).toHaveLength(1)
   await expect(client.pinGet(cid)).rejects.toMatchObject({ code: 404 })
   await expect(new ClusterClient({ transport: nodeTransport({ endpoints: [http(dead)] }) }).version()).rejects
     .toMatchObject({ code: 0, message: expect.stringContaining('ECONNREFUSED') as string })

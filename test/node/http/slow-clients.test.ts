@@ -17,6 +17,7 @@ import { createProxy } from '../../../src/api/proxy/proxy.ts'
 import { silentLogger } from '../../../src/component.ts'
 import { MemoryCluster } from '../../api/memory-cluster.ts'
 import { cid, multipart, unknown, upload } from '../../contract/rest-api-cases.ts'
+import { sleep } from '../../contract/waiting.ts'
 import { ask } from './ask.ts'
 import { certificate } from './certificate.ts'
 
@@ -213,9 +214,7 @@ describe('a client that pipelines requests', () => {
     const { cluster, open } = await serve()
     const pin = cluster.pin.bind(cluster)
     cluster.pin = async (...args) => {
-      await new Promise((resolve) => {
-        setTimeout(resolve, 100)
-      })
+      await sleep(100)
       return await pin(...args)
     }
     const requests = [`POST /pins/${cid}`, `DELETE /pins/${cid}`, `POST /pins/${unknown}`, 'GET /allocations'].map((

@@ -7,9 +7,8 @@ import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http'
 import { request } from 'node:http'
 import { connect } from 'node:net'
 import { text } from 'node:stream/consumers'
-import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { nodeTransport } from '../../../node/http/client-transport.ts'
-import { createHttpServer } from '../../../node/http/server.ts'
 import type { Api } from '../../../src/api/api.ts'
 import { createApi } from '../../../src/api/api.ts'
 import { loginWith } from '../../../src/api/auth/auth.ts'
@@ -21,20 +20,14 @@ import { MemoryCluster } from '../../api/memory-cluster.ts'
 import { ManualClock } from '../../contract/values.ts'
 import { collect } from '../../contract/values.ts'
 import { mockNginx } from './mock-nginx.ts'
+import { serveApi } from './serve-api.ts'
 
 async function serve (
   create: (cluster: MemoryCluster) => Pick<Api, 'fetch'> = createApi
 ): Promise<{ readonly cluster: MemoryCluster, readonly port: number }> {
   const cluster = new MemoryCluster()
-  const server = createHttpServer(
-    { api: { close: () => {}, ...create(cluster) }, logger: silentLogger },
-    { listen: ['/ip4/127.0.0.1/tcp/0'], accessLog: () => {}, stopTimeout: 200 }
-  )
-  await server.start()
-  onTestFinished(async () => {
-    await server.stop()
-  })
-  return { cluster, port: Number(server.addresses()[0]?.split('/')[4]) }
+  const { port } = await serveApi({ close: () => {}, ...create(cluster) })
+  return { cluster, port }
 }
 
 const part = (name: string, content: string): string =>

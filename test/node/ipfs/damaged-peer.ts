@@ -14,9 +14,10 @@ import type { Pin } from '../../../src/pin/pin.ts'
 import { pinWith } from '../../../src/pin/pin.ts'
 import { MemoryStore } from '../../../src/store/memory.ts'
 import { statelessTracker } from '../../../src/tracker/stateless.ts'
-import { collect, putAll } from '../../contract/ipfs-connector.ts'
+import { putAll } from '../../contract/ipfs-connector.ts'
 import { TestPinset } from '../../contract/tracker.ts'
-import { testPeer } from '../../contract/values.ts'
+import { collect, testPeer } from '../../contract/values.ts'
+import { silentNetwork } from '../../doubles/silent-network.ts'
 
 export const damageKinds = ['flipped bit', 'truncated', 'missing', 'I/O error'] as const
 export type Damage = typeof damageKinds[number]
@@ -67,13 +68,7 @@ export class DamagedPeer {
       storage: await FileBlocks.open(this.#folder, this.#storageMax, silentLogger.forComponent(''), { sync: false }),
       store: this.store,
       members: { fetchNow, fetch: unavailable },
-      network: {
-        id: async () => ({ addresses: [], error: '' }),
-        fetch: unavailable,
-        connect: async () => {},
-        peers: () => [],
-        stop: async () => {}
-      },
+      network: { ...silentNetwork, fetch: unavailable },
       logger: silentLogger
     })
     const identity = () => ({ peerName: '', ipfsAddresses: [] })

@@ -1,7 +1,6 @@
 /** Tests the free space that a peer announces when its disk is smaller than its storage limit. */
 import { spawnSync } from 'node:child_process'
-import { mkdir, mkdtemp, rename, rm, symlink, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, rename, rm, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { TestContext } from 'vitest'
 import { expect, it, onTestFinished } from 'vitest'
@@ -12,15 +11,15 @@ import { diskInformer } from '../../../src/informer/disk.ts'
 import { KuboConnector } from '../../../src/ipfs/kubo/kubo.ts'
 import { has, needs } from '../../prerequisites.ts'
 import { mountSmall } from '../../small-file-system.ts'
+import { temporaryFolder } from '../temporary-folder.ts'
 import { startKubo } from './kubo/daemon.ts'
 
 /** Returns a folder on a separate small file system. */
 async function smallDisk (context: TestContext, mebibytes: number): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-room-'))
+  const folder = await temporaryFolder()
   const isMounted = mountSmall(folder, mebibytes)
   onTestFinished(async () => {
     if (isMounted) spawnSync('umount', ['--lazy', folder])
-    await rm(folder, { recursive: true, force: true })
   })
   if (!isMounted) context.skip('this user may not mount a small file system')
   return folder

@@ -2,79 +2,20 @@
  * Tests which nodes the embedded store serves blocks to, using real connections to nodes that speak bitswap like kubo.
  */
 import { generateKeyPair } from '@libp2p/crypto/keys'
-import type { Ed25519PrivateKey } from '@libp2p/interface'
-import { tcp } from '@libp2p/tcp'
-import type { Multiaddr } from '@multiformats/multiaddr'
-import { multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { openHelia } from '../../../node/ipfs/helia-node.ts'
 import { silentLogger } from '../../../src/component.ts'
-import type { BitswapExchange } from '../../../src/exchange/bitswap.ts'
-import { bitswapExchange } from '../../../src/exchange/bitswap.ts'
 import type { HeliaConnector } from '../../../src/ipfs/embedded/helia.ts'
-import type { IpfsId } from '../../../src/ipfs/ipfs.ts'
-import type { Block } from '../../../src/ipfs/ipfs.ts'
 import { pinWith } from '../../../src/pin/pin.ts'
-import { createLibp2pTransport } from '../../../src/transport/libp2p/libp2p.ts'
 import { putAll, sampleDag } from '../../contract/ipfs-connector.ts'
-
-interface Node {
-  readonly exchange: BitswapExchange
-  readonly id: IpfsId
-  readonly address: Multiaddr
-  readonly connections: () => number
-  readonly stop: () => Promise<void>
-}
-
-async function openNode (
-  { blocks = [], key = generateKeyPair('Ed25519'), listen = '/ip4/127.0.0.1/tcp/0' }: {
-    readonly blocks?: readonly Block[],
-    readonly key?: Promise<Ed25519PrivateKey>,
-    readonly listen?: string
-  } = {}
-): Promise<Node> {
-  const transport = await createLibp2pTransport(
-    { privateKey: await key, transports: [tcp()], logger: silentLogger },
-    { secret: '', listen: [multiaddr(listen)] }
-  )
-  const exchange = bitswapExchange({
-    transport,
-    logger: silentLogger,
-    blocks: { get: async (cid) => blocks.find((block) => block.cid.equals(cid))?.bytes }
-  })
-  let connections = 0
-  transport.onConnect(() => {
-    connections++
-  })
-  await transport.start()
-  await exchange.start()
-  const stop = async (): Promise<void> => {
-    await exchange.stop()
-    await transport.stop()
-  }
-  onTestFinished(stop)
-  const [address] = transport.addresses()
-  if (address === undefined) throw new Error('no address')
-  return {
-    exchange,
-    address,
-    id: { id: transport.peerId, addresses: [address], error: '' },
-    connections: () => connections,
-    stop
-  }
-}
+import { temporaryFolder } from '../temporary-folder.ts'
+import { type Node, openNode } from './bitswap-node.ts'
 
 async function openStore (): Promise<HeliaConnector> {
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-feeding-'))
+  const folder = await temporaryFolder()
   const store = await openHelia(folder, { logger: silentLogger }, { pinTimeout: 20_000 })
-  onTestFinished(async () => {
-    await store.stop()
-    await rm(folder, { recursive: true })
-  })
+  onTestFinished(() => store.stop())
   return store
 }
 

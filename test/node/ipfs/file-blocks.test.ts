@@ -15,45 +15,36 @@ import type { ContentNetwork } from '../../../src/ipfs/embedded/remote-blocks.ts
 import { pinWith } from '../../../src/pin/pin.ts'
 import { MemoryStore } from '../../../src/store/memory.ts'
 import { blockStorageContract, numberedBlock } from '../../contract/block-storage.ts'
+import { silentNetwork } from '../../doubles/silent-network.ts'
 import { mountSmall } from '../../small-file-system.ts'
+import { temporaryFolder } from '../temporary-folder.ts'
 import { writerBlock } from './helia-blocks.ts'
 
 /** A network without any peers. */
 const network: ContentNetwork = {
+  ...silentNetwork,
   id: async () => {
     throw new Error('none')
   },
   fetch: async () => {
     throw new Error('nobody has it')
-  },
-  connect: async () => {},
-  peers: () => [],
-  stop: async () => {}
+  }
 }
 
 blockStorageContract('files', async (storageMax = 10_000_000_000n) => {
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-blocks-'))
-  onTestFinished(async () => {
-    await rm(folder, { recursive: true, force: true })
-  })
+  const folder = await temporaryFolder()
   return await FileBlocks.open(folder, storageMax, silentLogger.forComponent('test'))
 })
 
 blockStorageContract('files, and a store for small blocks', async (storageMax = 10_000_000_000n) => {
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-blocks-'))
+  const folder = await temporaryFolder()
   const store = await openLevelStore(join(folder, 'pins'))
-  onTestFinished(async () => {
-    await store.close()
-    await rm(folder, { recursive: true, force: true })
-  })
+  onTestFinished(() => store.close())
   return await FileBlocks.open(join(folder, 'blocks'), storageMax, silentLogger.forComponent('test'), { store })
 })
 
 it('reads small blocks that were stored as files earlier, and recounts small blocks after a crash', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-blocks-'))
-  onTestFinished(async () => {
-    await rm(folder, { recursive: true, force: true })
-  })
+  const folder = await temporaryFolder()
   const log = silentLogger.forComponent('test')
   const [old, small, large] = [await numberedBlock(1), await numberedBlock(2), await numberedBlock(3, 10_000)]
   const before = await FileBlocks.open(folder, 1_000_000n, log)
@@ -73,10 +64,7 @@ it('reads small blocks that were stored as files earlier, and recounts small blo
 })
 
 it('recounts blocks after a crash even if the clock is behind, and removes partial files', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-blocks-'))
-  onTestFinished(async () => {
-    await rm(folder, { recursive: true, force: true })
-  })
+  const folder = await temporaryFolder()
   const log = silentLogger.forComponent('test')
   await (await FileBlocks.open(folder, 1_000_000n, log)).put(await numberedBlock(1))
   const [file = ''] = (await readdir(folder, { recursive: true })).filter((name) => name.includes('/'))
@@ -92,10 +80,7 @@ it('recounts blocks after a crash even if the clock is behind, and removes parti
 })
 
 it('limits the number of open files under many concurrent operations', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-blocks-'))
-  onTestFinished(async () => {
-    await rm(folder, { recursive: true, force: true })
-  })
+  const folder = await temporaryFolder()
   const script = `ulimit -n 256; exec "${process.execPath}" "${
     join(import.meta.dirname, 'many-blocks.ts')
   }" "${folder}"`
@@ -138,10 +123,7 @@ describe('FileSync', () => {
     }))
 
   it('syncs the added files when called concurrently, and ignores files that were deleted', async () => {
-    const folder = await mkdtemp(join(tmpdir(), 'pinswarm-sync-'))
-    onTestFinished(async () => {
-      await rm(folder, { recursive: true, force: true })
-    })
+    const folder = await temporaryFolder()
     const files = new FileSync(folder)
     for (const file of await write(folder, ['a', 'b', 'c'])) files.add(folder, file)
     await rm(join(folder, 'b'))
@@ -150,10 +132,7 @@ describe('FileSync', () => {
   })
 
   it('retries files whose sync failed', async () => {
-    const folder = await mkdtemp(join(tmpdir(), 'pinswarm-sync-'))
-    onTestFinished(async () => {
-      await rm(folder, { recursive: true, force: true })
-    })
+    const folder = await temporaryFolder()
     const files = new FileSync(folder)
     const [file = ''] = await write(folder, ['a'])
     await rm(file)
@@ -166,10 +145,7 @@ describe('FileSync', () => {
 })
 
 it('rewrites a corrupt block of the correct size when it is put again', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-blocks-'))
-  onTestFinished(async () => {
-    await rm(folder, { recursive: true, force: true })
-  })
+  const folder = await temporaryFolder()
   const block = await writerBlock(1)
   const log = silentLogger.forComponent('test')
   await (await FileBlocks.open(folder, 10_000_000n, log)).put(block)
@@ -183,10 +159,7 @@ it('rewrites a corrupt block of the correct size when it is put again', async ()
 })
 
 it('excludes a corrupt block from the size if it is removed during the recount', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-blocks-'))
-  onTestFinished(async () => {
-    await rm(folder, { recursive: true, force: true })
-  })
+  const folder = await temporaryFolder()
   const log = silentLogger.forComponent('test')
   const blocks = await Promise.all(Array.from({ length: 500 }, async (_, number) => await writerBlock(number)))
   const before = await FileBlocks.open(folder, 100_000_000n, log, { sync: false })
@@ -206,11 +179,10 @@ it('excludes a corrupt block from the size if it is removed during the recount',
 })
 
 it('reports a full disk as StorageFullError, and still reads content from other peers', async (context) => {
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-blocks-'))
+  const folder = await temporaryFolder()
   if (!mountSmall(folder, 1)) context.skip('this user may not mount a small file system')
   onTestFinished(async () => {
     spawnSync('umount', ['--lazy', folder])
-    await rm(folder, { recursive: true, force: true })
   })
   const storage = await FileBlocks.open(folder, 10_000_000_000n, silentLogger.forComponent('test'))
   const blocks = await Promise.all(Array.from({ length: 100 }, async (_, number) => await writerBlock(number)))

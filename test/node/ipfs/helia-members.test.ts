@@ -3,13 +3,9 @@
  * both directions between an embedded node and a real kubo.
  */
 import type { CID } from 'multiformats/cid'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { openHelia } from '../../../node/ipfs/helia-node.ts'
 import { nodeKuboPost } from '../../../node/ipfs/kubo-post.ts'
-import { createAdder } from '../../../src/adder/unixfs.ts'
 import { silentLogger } from '../../../src/component.ts'
 import { ContentExchange } from '../../../src/exchange/content.ts'
 import { readContent } from '../../../src/ipfs/dag/content-reader.ts'
@@ -18,10 +14,12 @@ import type { IpfsConnector } from '../../../src/ipfs/ipfs.ts'
 import { KuboConnector } from '../../../src/ipfs/kubo/kubo.ts'
 import { withMembers } from '../../../src/ipfs/kubo/member-fetch.ts'
 import { defaultPinOptions, pinWith } from '../../../src/pin/pin.ts'
-import type { NodeWithMeta } from '../../../src/rpc/methods.ts'
 import type { Libp2pTransport } from '../../../src/transport/libp2p/libp2p.ts'
-import { collect, each } from '../../contract/ipfs-connector.ts'
+import { localAdder } from '../../adder/local-adder.ts'
+import { each } from '../../contract/ipfs-connector.ts'
+import { collect } from '../../contract/values.ts'
 import { has, needs } from '../../prerequisites.ts'
+import { temporaryFolder } from '../temporary-folder.ts'
 import { newMember } from '../transport/network.ts'
 import { startKubo } from './kubo/daemon.ts'
 
@@ -55,8 +53,7 @@ async function memberWith (open: () => Promise<IpfsConnector>): Promise<Member> 
 }
 
 const heliaMember = () => memberWith(async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-member-'))
-  onTestFinished(() => rm(folder, { recursive: true, force: true }))
+  const folder = await temporaryFolder()
   return await openHelia(folder, { logger: silentLogger }, { pinTimeout: 20_000 })
 })
 
@@ -78,19 +75,7 @@ async function connected (one: Member, other: Member): Promise<void> {
 
 /** Adds a file to one peer's IPFS node. */
 async function add ({ ipfs, transport }: Member, bytes: Uint8Array): Promise<CID> {
-  const take = async function* (args: AsyncIterable<NodeWithMeta>): AsyncGenerator<never> {
-    yield* []
-    await collect(ipfs.blockPutStream(args))
-  }
-  const adder = createAdder({
-    self: transport.peerId,
-    logger: silentLogger,
-    allocate: () => [transport.peerId],
-    isPinned: async () => false,
-    unpinPart: async () => {},
-    pin: async () => {},
-    rpc: { stream: (_peer, _method, args) => take(args as AsyncIterable<NodeWithMeta>) as never }
-  })
+  const adder = localAdder(transport.peerId, (blocks) => collect(ipfs.blockPutStream(blocks)))
   const objects = await collect(
     adder.add(each([{ kind: 'file', path: 'f', content: each([bytes]) }]), { pin: defaultPinOptions })
   )

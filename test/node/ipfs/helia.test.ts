@@ -16,27 +16,15 @@ import { blockKey } from '../../../src/ipfs/block.ts'
 import type { HeliaConnector } from '../../../src/ipfs/embedded/helia.ts'
 import { KuboConnector } from '../../../src/ipfs/kubo/kubo.ts'
 import { defaultPinOptions, pinWith } from '../../../src/pin/pin.ts'
-import {
-  collect,
-  ipfsConnectorContract,
-  nodeBlock,
-  putAll,
-  rawBlock,
-  sampleDag
-} from '../../contract/ipfs-connector.ts'
+import { ipfsConnectorContract, nodeBlock, putAll, rawBlock, sampleDag } from '../../contract/ipfs-connector.ts'
+import { collect } from '../../contract/values.ts'
+import { sleep } from '../../contract/waiting.ts'
 import { has, needs } from '../../prerequisites.ts'
+import { temporaryFolder } from '../temporary-folder.ts'
 import type { KuboDaemon } from './kubo/daemon.ts'
 import { startKubo } from './kubo/daemon.ts'
 
 const log = silentLogger.forComponent('test')
-
-async function newFolder (): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-helia-'))
-  onTestFinished(async () => {
-    await rm(folder, { recursive: true, force: true })
-  })
-  return folder
-}
 
 const open = async (folder: string, options: Parameters<typeof openHelia>[2] = {}): Promise<HeliaConnector> => {
   const connector = await openHelia(folder, { logger: silentLogger }, { pinTimeout: 300, ...options })
@@ -57,7 +45,7 @@ ipfsConnectorContract('helia on disk', async () => {
 })
 
 it('keeps its identity, blocks, pins and size across a restart', async () => {
-  const folder = await newFolder()
+  const folder = await temporaryFolder()
   const before = await open(folder)
   const { root, blocks } = await sampleDag('again')
   await putAll(before, blocks)
@@ -73,14 +61,12 @@ it('keeps its identity, blocks, pins and size across a restart', async () => {
 })
 
 it('recounts its size after an unclean shutdown', async () => {
-  const folder = await newFolder()
+  const folder = await temporaryFolder()
   const before = await FileBlocks.open(folder, 1_000_000n, log)
   const blocks = await Promise.all([1, 2, 3].map((index) => rawBlock(`count ${index}`)))
   for (const block of blocks) await before.put(block)
   await writeFile(join(folder, '1-0.tmp'), 'half written')
-  await new Promise((resolve) => {
-    setTimeout(resolve, 5)
-  })
+  await sleep(5)
   const after = await FileBlocks.open(folder, 1_000_000n, log)
   expect(await after.size()).toBe(await before.size())
   expect((await readdir(folder)).filter((name) => name.endsWith('.tmp'))).toEqual([])
@@ -89,7 +75,7 @@ it('recounts its size after an unclean shutdown', async () => {
 })
 
 it('treats a truncated file as a missing block and refetches it', async () => {
-  const folder = await newFolder()
+  const folder = await temporaryFolder()
   const block = await rawBlock('torn '.repeat(1000))
   const ipfs = await openHelia(folder, {
     logger: silentLogger,
@@ -106,14 +92,14 @@ it('treats a truncated file as a missing block and refetches it', async () => {
 })
 
 it('rejects blocks beyond StorageMax', async () => {
-  const ipfs = await open(await newFolder(), { storageMax: 1000n })
+  const ipfs = await open(await temporaryFolder(), { storageMax: 1000n })
   await expect(putAll(ipfs, [await rawBlock('a'.repeat(600)), await rawBlock('b'.repeat(600))])).rejects.toThrow(
     'StorageMax 1000 bytes'
   )
 })
 
 it('keeps acknowledged pins when the process is killed', async () => {
-  const folder = await newFolder()
+  const folder = await temporaryFolder()
   const script = join(import.meta.dirname, 'helia-writer.ts')
   const child = spawn(process.execPath, [script, folder], { stdio: ['ignore', 'pipe', 'inherit'] })
   onTestFinished(() => {
@@ -140,7 +126,7 @@ it('keeps acknowledged pins when the process is killed', async () => {
 })
 
 it('reports progress for every block of a wide DAG', async () => {
-  const ipfs = await open(await newFolder(), { pinTimeout: 60_000 })
+  const ipfs = await open(await temporaryFolder(), { pinTimeout: 60_000 })
   const leaves = await Promise.all(Array.from({ length: 1000 }, (_, index) => rawBlock(`leaf ${index} `.repeat(100))))
   const root = await nodeBlock(leaves)
   await putAll(ipfs, [...leaves, root])
@@ -172,7 +158,7 @@ describe.runIf(has('kubo'))(`with a real kubo${needs('kubo')}`, () => {
     const { root, blocks } = await sampleDag('in kubo')
     await putAll(kubo, blocks)
     const address = await kuboAddress()
-    const ipfs = await open(await newFolder(), { pinTimeout: 20_000, sources: () => [address] })
+    const ipfs = await open(await temporaryFolder(), { pinTimeout: 20_000, sources: () => [address] })
     await ipfs.pin(pinWith(root.cid))
     for (const { cid, bytes } of blocks) expect(await ipfs.blockGetLocal(cid)).toEqual(bytes)
     expect((await ipfs.swarmPeers()).map(String)).toEqual([String((await kubo.id()).id)])
@@ -193,7 +179,7 @@ describe.runIf(has('kubo'))(`with a real kubo${needs('kubo')}`, () => {
     const bytes = new TextEncoder().encode(`a block of ${hash}`)
     const block = { cid: await cidMaker({ pin: defaultPinOptions, hash, cidVersion: 1 })(raw.code, bytes), bytes }
     await putAll(kubo, [block])
-    const ipfs = await open(await newFolder(), { pinTimeout: 5000 })
+    const ipfs = await open(await temporaryFolder(), { pinTimeout: 5000 })
     await ipfs.pin(pinWith(block.cid, { origins: [await kuboAddress()] }))
     expect(await ipfs.blockGetLocal(block.cid)).toEqual(bytes)
   })
@@ -201,7 +187,7 @@ describe.runIf(has('kubo'))(`with a real kubo${needs('kubo')}`, () => {
   it('fetches from the origin of a pin, and serves that kubo only after `feed` allows it', async () => {
     const { root, blocks } = await sampleDag('origin')
     await putAll(kubo, blocks)
-    const ipfs = await open(await newFolder(), { pinTimeout: 20_000 })
+    const ipfs = await open(await temporaryFolder(), { pinTimeout: 20_000 })
     await ipfs.pin(pinWith(root.cid, { origins: [await kuboAddress()] }))
     const back = await sampleDag('the other way')
     await putAll(ipfs, back.blocks)

@@ -2,9 +2,6 @@
 import * as dagCbor from '@ipld/dag-cbor'
 import fc from 'fast-check'
 import { CID } from 'multiformats/cid'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { raceSignal } from 'race-signal'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { FileBlocks } from '../../../node/ipfs/file-blocks.ts'
@@ -13,8 +10,10 @@ import { blockKey } from '../../../src/ipfs/block.ts'
 import { evictUnpinned } from '../../../src/ipfs/embedded/evict.ts'
 import type { Block } from '../../../src/ipfs/ipfs.ts'
 import { MemoryStore } from '../../../src/store/memory.ts'
-import { collect, nodeBlock, putAll, rawBlock, sampleDag } from '../../contract/ipfs-connector.ts'
+import { nodeBlock, putAll, rawBlock, sampleDag } from '../../contract/ipfs-connector.ts'
+import { collect } from '../../contract/values.ts'
 import { blockOf, gitDag, jws, utf8 } from '../../ipfs/codec-blocks.ts'
+import { temporaryFolder } from '../temporary-folder.ts'
 import type { Dag } from './damaged-peer.ts'
 import { DamagedPeer, damageKinds } from './damaged-peer.ts'
 
@@ -212,8 +211,7 @@ describe('a corrupt block', () => {
   })
 
   it('is also replaced in the key-value store that holds small blocks', async () => {
-    const [folder, store] = [await mkdtemp(join(tmpdir(), 'pinswarm-small-')), new MemoryStore()]
-    onTestFinished(() => rm(folder, { recursive: true, force: true }))
+    const [folder, store] = [await temporaryFolder(), new MemoryStore()]
     const block = await rawBlock('small')
     await store.batch([{ type: 'put', key: `block/${blockKey(block.cid)}`, value: utf8('sm') }])
     const storage = await FileBlocks.open(folder, 100n, silentLogger.forComponent(''), { store })

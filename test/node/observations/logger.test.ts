@@ -1,8 +1,8 @@
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { createLogger, loggerFromEnvironment, parseLevels } from '../../../node/observations/logger.ts'
+import { temporaryFolder } from '../temporary-folder.ts'
 
 const collect = (options: Parameters<typeof createLogger>[0] = {}) => {
   const lines: string[] = []
@@ -53,10 +53,7 @@ test('writes one JSON line per message and redacts hidden strings', () => {
 })
 
 test('honors the go-log environment variables for format, levels, labels and file', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-logger-'))
-  onTestFinished(async () => {
-    await rm(folder, { recursive: true, force: true })
-  })
+  const folder = await temporaryFolder()
   const log = async (
     name: string,
     settings: Parameters<typeof loggerFromEnvironment>[0],

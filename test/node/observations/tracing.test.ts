@@ -6,6 +6,7 @@ import type { ComponentLogger } from '../../../src/component.ts'
 import { defaultsOf } from '../../../src/config/schema/schema.ts'
 import { tracingSchema } from '../../../src/config/sections/observations.ts'
 import { traced, tracedEach } from '../../../src/observations/tracer.ts'
+import { sleep } from '../../contract/waiting.ts'
 import { createPeerProcess, freePort } from '../../processes.ts'
 import type { CollectedSpan, Collector } from './collector.ts'
 import { openCollector } from './collector.ts'
@@ -29,9 +30,7 @@ function setup (endpoint: string, samplingProb = 1): Tracing & { readonly lines:
 }
 async function collector (status?: number): Promise<Collector> {
   const opened = await openCollector(status)
-  onTestFinished(async () => {
-    await opened.close()
-  })
+  onTestFinished(() => opened.close())
   return opened
 }
 const parentOf = (span: CollectedSpan | undefined, spans: readonly CollectedSpan[]): CollectedSpan | undefined =>
@@ -140,9 +139,7 @@ test('does not make a finished request span the parent of work that continues af
   let later: Promise<void> | undefined
   await traced(tracer, 'request', {}, async () => {
     later = (async () => {
-      await new Promise((resolve) => {
-        setTimeout(resolve, 20)
-      })
+      await sleep(20)
       expect(tracer.current()).toBeUndefined()
       await traced(tracer, 'later', {}, pause)
     })()

@@ -1,23 +1,20 @@
 /** Tests the container's entrypoint and health check and the systemd unit, without Docker or a running systemd. */
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { access, chmod, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { access, chmod, mkdir, readFile, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
+import { beforeEach, expect, onTestFinished, test } from 'vitest'
 import { hasNamespaces, inNamespace } from '../../namespace.ts'
 import { createPeerProcess, programPath, programs } from '../../processes.ts'
+import { temporaryFolder } from '../temporary-folder.ts'
 
 const root = join(import.meta.dirname, '../../..')
 let home = ''
 beforeEach(async () => {
-  home = await mkdtemp(join(tmpdir(), 'pinswarm-container-'))
-})
-afterEach(async () => {
-  await rm(home, { recursive: true, force: true })
+  home = await temporaryFolder()
 })
 
 async function runs (program: string, args: readonly string[], env: NodeJS.ProcessEnv) {

@@ -7,13 +7,13 @@
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
-import { chmod, copyFile, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { chmod, copyFile, mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { delimiter, join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
 import { hasNamespaces, inNamespace } from '../../namespace.ts'
 import { programs as own } from '../../processes.ts'
+import { temporaryFolder } from '../temporary-folder.ts'
 
 const root = join(import.meta.dirname, '../../..')
 
@@ -121,10 +121,7 @@ test.skipIf(!canRun)(
           filledIn.reduce((before, [from, to]) => before.replaceAll(from, to), commands).replaceAll(' && ', '\n')
         }`
       )
-    const home = await mkdtemp(join(tmpdir(), 'pinswarm-docs-'))
-    onTestFinished(async () => {
-      await rm(home, { recursive: true, force: true })
-    })
+    const home = await temporaryFolder()
     await mkdir(join(home, 'bin'))
     for (const [program, lines] of Object.entries(programs)) {
       await writeFile(join(home, 'bin', program), `#!/usr/bin/env bash\nset -o pipefail\n${lines}\n`)

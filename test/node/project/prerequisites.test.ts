@@ -1,12 +1,12 @@
 /** Runs test/run.ts on a small suite, with a PATH on which kubo is the only prerequisite. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { has, needs } from '../../prerequisites.ts'
+import { temporaryFolder } from '../temporary-folder.ts'
 
 const suite = `
 import { has, needs } from ${JSON.stringify(join(import.meta.dirname, '../../prerequisites.ts'))}
@@ -16,10 +16,7 @@ describe.runIf(has('go', 'kubo'))('with Go' + needs('go', 'kubo'), () => { test(
 const undeclaredSkip = "test('on a small disk', (context) => { context.skip() })"
 
 async function runSuite (requires: string, source: string): Promise<{ code: unknown, output: string }> {
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-prerequisites-'))
-  onTestFinished(async () => {
-    await rm(folder, { recursive: true, force: true })
-  })
+  const folder = await temporaryFolder()
   await writeFile(join(folder, 'ipfs'), '')
   await writeFile(join(folder, 'suite.test.mjs'), source)
   const child = spawn(process.execPath, [join(import.meta.dirname, '../../run.ts'), `--root=${folder}`, '--globals'], {

@@ -1,8 +1,7 @@
 /** Tests how a replica recovers a LevelDB folder after a power loss, a disk failure or a torn write. */
-import { cp, mkdtemp, readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { cp, readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { repairState } from '../../../node/folder/repair-state.ts'
 import { openLevelStore } from '../../../node/store/level-store.ts'
 import { silentLogger } from '../../../src/component.ts'
@@ -19,14 +18,9 @@ import { collect, testCid } from '../../contract/values.ts'
 import { below, pick } from '../../crdt/random-dag.ts'
 import { seededRandom } from '../../doubles/random.ts'
 import { type PinOperation, PinReplica } from '../../replica/pin-replica.ts'
+import { temporaryFolder } from '../temporary-folder.ts'
 
 const logger = silentLogger.forComponent('crdt')
-
-async function newFolder (): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-damage-'))
-  onTestFinished(() => rm(folder, { recursive: true, force: true }))
-  return folder
-}
 
 const putOf = (number: number): PinOperation => {
   const pin = testPin(number, { name: `pin ${number}`, metadata: { text: String(number).repeat(50) } })
@@ -43,7 +37,7 @@ async function written (
   count: number,
   writeBufferSize?: number
 ): Promise<{ readonly folder: string, readonly acks: readonly Ack[], readonly blocks: readonly DeltaBlock[] }> {
-  const [live, folder] = [await newFolder(), await newFolder()]
+  const [live, folder] = [await temporaryFolder(), await temporaryFolder()]
   const store = await openLevelStore(live, { writeBufferSize })
   const replica = new PinReplica({ store, logger }, { sync: true })
   await replica.open()
@@ -73,7 +67,7 @@ const namesIn = async (folder: string, pattern: RegExp): Promise<readonly string
   (await readdir(folder)).filter((name) => pattern.test(name)).toSorted()
 
 async function copyOf (folder: string): Promise<string> {
-  const copy = await newFolder()
+  const copy = await temporaryFolder()
   await cp(folder, copy, { recursive: true })
   return copy
 }

@@ -1,17 +1,15 @@
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it } from 'vitest'
 import { openLevelStore } from '../../../node/store/level-store.ts'
 import { silentLogger } from '../../../src/component.ts'
 import { collect, testCid } from '../../contract/values.ts'
 import { PinReplica } from '../../replica/pin-replica.ts'
+import { temporaryFolder } from '../temporary-folder.ts'
 
 it('keeps every acknowledged pin, with no partial writes, when the process is killed', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-kill-'))
-  onTestFinished(() => rm(folder, { recursive: true, force: true }))
+  const folder = await temporaryFolder()
   for (let round = 0; round < 3; round++) {
     const acknowledged = new Set<number>()
     const child = fork(join(import.meta.dirname, 'crdt-writer-process.ts'), [folder, String(round)], {

@@ -1,24 +1,18 @@
 import { spawnSync } from 'node:child_process'
 import type { FileHandle } from 'node:fs/promises'
-import { mkdtemp, open, readdir, rm, truncate, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { open, readdir, rm, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { openLevelStore } from '../../../node/store/level-store.ts'
 import type { Store } from '../../../src/store/store.ts'
 import { storeContract } from '../../contract/store.ts'
 import { mountSmall } from '../../small-file-system.ts'
+import { temporaryFolder } from '../temporary-folder.ts'
 
-async function newFolder (): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-level-'))
-  onTestFinished(() => rm(folder, { recursive: true, force: true }))
-  return folder
-}
-
-storeContract('level', async () => await openLevelStore(await newFolder()))
+storeContract('level', async () => await openLevelStore(await temporaryFolder()))
 
 it('keeps its data after being reopened', async () => {
-  const folder = await newFolder()
+  const folder = await temporaryFolder()
   const first = await openLevelStore(folder, { sync: true })
   await first.batch([{ type: 'put', key: '/kept', value: Uint8Array.of(1, 2, 3) }])
   await first.close()
@@ -28,7 +22,7 @@ it('keeps its data after being reopened', async () => {
 })
 
 it('completes pending reads before closing', async () => {
-  const store = await openLevelStore(await newFolder(), { sync: true })
+  const store = await openLevelStore(await temporaryFolder(), { sync: true })
   await store.batch([{ type: 'put', key: '/a', value: Uint8Array.of(1) }])
   const found = Promise.all([1, 2, 3].map(() => store.get('/a')))
   await store.close()
@@ -36,7 +30,7 @@ it('completes pending reads before closing', async () => {
 })
 
 it('flushes the drive cache for synced batches on macOS only', async () => {
-  const folder = await newFolder()
+  const folder = await temporaryFolder()
   const handle = await open(join(folder, 'any'), 'w')
   const sync = vi.spyOn(Object.getPrototypeOf(handle) as FileHandle, 'sync')
   onTestFinished(async () => {
@@ -64,7 +58,7 @@ it('flushes the drive cache for synced batches on macOS only', async () => {
 })
 
 it('reports a folder that is already in use', async () => {
-  const folder = await newFolder()
+  const folder = await temporaryFolder()
   const first = await openLevelStore(folder)
   onTestFinished(() => first.close())
   await expect(openLevelStore(folder)).rejects.toMatchObject({
@@ -75,7 +69,7 @@ it('reports a folder that is already in use', async () => {
 })
 
 it('reports a damaged folder', async () => {
-  const folder = await newFolder()
+  const folder = await temporaryFolder()
   const first = await openLevelStore(folder)
   await first.batch([{ type: 'put', key: '/a', value: Uint8Array.of(1) }])
   await first.close()
@@ -88,13 +82,13 @@ it('reports a damaged folder', async () => {
 })
 
 it('reports a folder that cannot be created', async () => {
-  const file = join(await newFolder(), 'file')
+  const file = join(await temporaryFolder(), 'file')
   await writeFile(file, 'not a folder')
   await expect(openLevelStore(join(file, 'data'))).rejects.toMatchObject({ name: 'StoreError', reason: 'unavailable' })
 })
 
 it('refuses to create a new store in a folder that holds files of an incomplete old store', async () => {
-  const folder = await newFolder()
+  const folder = await temporaryFolder()
   const first = await openLevelStore(folder)
   await first.batch([{ type: 'put', key: '/a', value: Uint8Array.of(1) }])
   await first.close()
@@ -110,7 +104,7 @@ it('refuses to create a new store in a folder that holds files of an incomplete 
 
 /** Returns a folder on a file system of this size in MiB, or undefined if the user may not mount one. */
 async function smallDisk (size: number): Promise<string | undefined> {
-  const folder = await newFolder()
+  const folder = await temporaryFolder()
   if (!mountSmall(folder, size)) return undefined
   onTestFinished(() => {
     spawnSync('umount', ['--lazy', folder])
@@ -155,7 +149,7 @@ describe('a full disk', () => {
       for await (const keys of listing) listed += keys.length
       expect(listed).toBeGreaterThanOrEqual(acknowledged.length - 20)
       // Simulates a kill: the next process sees only what is on disk now.
-      const copy = await newFolder()
+      const copy = await temporaryFolder()
       spawnSync('cp', ['-r', `${folder}/.`, copy])
       await store.close()
       for (const place of [copy, folder]) {

@@ -1,15 +1,14 @@
 import fc from 'fast-check'
-import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it } from 'vitest'
 import { openLevelStore } from '../../../node/store/level-store.ts'
 import { readTable } from '../../../node/store/level-table.ts'
+import { temporaryFolder } from '../temporary-folder.ts'
 
 /** Returns a table written by LevelDB, with compressed and uncompressed blocks, and its entries. */
 async function written (): Promise<{ readonly table: Uint8Array, readonly entries: ReadonlyMap<string, string> }> {
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-table-'))
-  onTestFinished(() => rm(folder, { recursive: true, force: true }))
+  const folder = await temporaryFolder()
   const entries = new Map<string, string>()
   for (let number = 0; number < 600; number++) {
     entries.set(

@@ -1,19 +1,11 @@
-import { cp, mkdir, mkdtemp, readdir, rename, rm, symlink, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { cp, mkdir, readdir, rename, rm, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { openLevelStore } from '../../../node/store/level-store.ts'
 import { finishReplacing, replaceStore } from '../../../node/store/replace-store.ts'
+import { temporaryFolder } from '../temporary-folder.ts'
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
-
-async function newFolder (): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-replace-'))
-  onTestFinished(async () => {
-    await rm(folder, { recursive: true, force: true })
-  })
-  return folder
-}
 
 /** Writes a store with this value, spread over several files, and closes it. */
 async function write (folder: string, value: string): Promise<void> {
@@ -40,7 +32,7 @@ async function read (folder: string): Promise<string[]> {
 
 /** Like `read`, but on a copy, so that an interrupted replacement stays unfinished in the original. */
 async function readCopy (folder: string): Promise<string[]> {
-  const copy = join(await newFolder(), 'copy')
+  const copy = join(await temporaryFolder(), 'copy')
   await cp(folder, copy, { recursive: true })
   const found = await read(copy)
   expect((await readdir(copy)).filter((name) => ['new', 'complete', 'moving'].includes(name))).toEqual([])
@@ -52,7 +44,7 @@ const is = ['new', 'only new']
 
 describe('replacing a store', () => {
   it('replaces the old store and keeps unrelated files', async () => {
-    const folder = await newFolder()
+    const folder = await temporaryFolder()
     await write(folder, 'old')
     await mkdir(join(folder, 'lost'))
     await writeFile(join(folder, 'notes.txt'), 'mine')
@@ -71,8 +63,8 @@ describe('replacing a store', () => {
   })
 
   it('creates a store in an empty folder, also through a symlink', async () => {
-    const folder = await newFolder()
-    const link = join(await newFolder(), 'link')
+    const folder = await temporaryFolder()
+    const link = join(await temporaryFolder(), 'link')
     await symlink(folder, link)
     await replaceStore(link, async (path) => {
       await write(path, 'new')
@@ -81,7 +73,7 @@ describe('replacing a store', () => {
   })
 
   it('keeps the old store if writing the new one fails', async () => {
-    const folder = await newFolder()
+    const folder = await temporaryFolder()
     await write(folder, 'old')
     await expect(replaceStore(folder, async (path) => {
       await write(path, 'new')
@@ -92,7 +84,7 @@ describe('replacing a store', () => {
   })
 
   it('finishes or rolls back an interrupted replacement on the next open, whichever step was interrupted', async () => {
-    const folder = await newFolder()
+    const folder = await temporaryFolder()
     await write(folder, 'old')
     await write(join(folder, 'new'), 'new')
     expect(await readCopy(folder)).toEqual(was)

@@ -26,6 +26,7 @@ import { MemoryStore } from '../../../src/store/memory.ts'
 import type { Libp2pTransport, Libp2pTransportOptions } from '../../../src/transport/libp2p/libp2p.ts'
 import { unreadBytes } from '../../../src/transport/libp2p/stream.ts'
 import { testMetric } from '../../contract/values.ts'
+import { sleep } from '../../contract/waiting.ts'
 import { MemoryConnector } from '../../doubles/memory-connector.ts'
 import { newMember } from './network.ts'
 
@@ -197,9 +198,7 @@ it('bans a peer that publishes malformed broadcasts and forged metrics', async (
       metricsTopic,
       encodeMetric(testMetric('ping', other.peer.peerId, { valid: false, expire: 1n }))
     )
-    await new Promise((resolve) => {
-      setTimeout(resolve, 5)
-    })
+    await sleep(5)
   }
   await refused()
   expect(one.peer.metrics('ping').map(({ peer }) => peer.toString())).toContain(other.peer.peerId.toString())
@@ -216,9 +215,7 @@ async function gossip (
   for (let number = 0; number < frames && isConnected(); number++) {
     const going = stream.send(frameMessage(RPC.encode({ subscriptions: [], messages: [message(number)] })))
     if (!going) await stream.onDrain({ signal: AbortSignal.timeout(10_000) })
-    await new Promise((resolve) => {
-      setTimeout(resolve, 0)
-    })
+    await sleep(0)
   }
 }
 

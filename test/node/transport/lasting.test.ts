@@ -3,16 +3,11 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { once } from 'node:events'
 import { createServer } from 'node:net'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { stopAll } from '../../../src/component.ts'
 import type { Libp2pTransport } from '../../../src/transport/libp2p/libp2p.ts'
 import type { PeerNode } from '../../../src/transport/libp2p/node.ts'
 import { relayReservations } from '../../../src/transport/relay-reservations.ts'
 import { newHiddenMember, newMember } from './network.ts'
-
-async function start (...members: Libp2pTransport[]): Promise<void> {
-  onTestFinished(() => stopAll(members))
-  for (const member of members) await member.start()
-}
+import { start } from './test-members.ts'
 
 const address = (member: Libp2pTransport) => member.addresses()[0] ?? multiaddr('/ip4/127.0.0.1/tcp/1')
 

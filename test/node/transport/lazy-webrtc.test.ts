@@ -39,9 +39,7 @@ async function withoutAddon (...addresses: readonly string[]): Promise<Tried> {
     { transports: [tcp(), ...transports], privateKey: await generateKeyPair('Ed25519'), logger: silentLogger },
     { secret, listen }
   )
-  onTestFinished(async () => {
-    await transport.stop()
-  })
+  onTestFinished(() => transport.stop())
   await transport.start()
   return { transport, loads: () => loads, warnings }
 }

@@ -10,31 +10,17 @@ import { createLibp2p } from 'libp2p'
 import { once } from 'node:events'
 import type { AddressInfo, Socket } from 'node:net'
 import { connect, createServer } from 'node:net'
-import { format } from 'node:util'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { nodeTransports } from '../../../node/transport/node-transports.ts'
-import type { ComponentLogger } from '../../../src/component.ts'
-import { silentLogger, stopAll } from '../../../src/component.ts'
+import { silentLogger } from '../../../src/component.ts'
 import type { Libp2pTransport } from '../../../src/transport/libp2p/libp2p.ts'
 import { createLibp2pTransport } from '../../../src/transport/libp2p/libp2p.ts'
 import { newMember, secret, webSocketListen } from './network.ts'
+import { collectingLogger, start } from './test-members.ts'
 
 const otherSecret = 'fedcba9876543210'.repeat(4)
 
-async function start (...members: Libp2pTransport[]): Promise<void> {
-  onTestFinished(() => stopAll(members))
-  for (const member of members) await member.start()
-}
-
 const address = (member: Libp2pTransport) => member.addresses()[0] ?? multiaddr('/ip4/127.0.0.1/tcp/1')
-
-function collectingLogger (): { logger: ComponentLogger, lines: string[] } {
-  const lines: string[] = []
-  const note = (...values: unknown[]): void => {
-    lines.push(format(...values))
-  }
-  return { lines, logger: { forComponent: () => ({ debug: () => {}, info: note, warn: note, error: note }) } }
-}
 
 it('interoperates with a node that uses @libp2p/pnet', async () => {
   const library = await createLibp2p({

@@ -3,13 +3,13 @@
  * tested with separate processes in test/e2e/membership.spec.ts.
  */
 import { multiaddr } from '@multiformats/multiaddr'
-import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { afterAll, expect, it, onTestFinished } from 'vitest'
+import { afterAll, expect, it } from 'vitest'
 import { directCertificate } from '../../../node/transport/direct-certificate.ts'
 import { stopAll } from '../../../src/component.ts'
 import type { Libp2pTransport } from '../../../src/transport/libp2p/libp2p.ts'
+import { temporaryFolder } from '../temporary-folder.ts'
 import { newMember, webRtcDirectListen } from './network.ts'
 
 const address = (member: Libp2pTransport) => member.addresses()[0] ?? multiaddr('/ip4/127.0.0.1/tcp/1')
@@ -31,10 +31,7 @@ it('accepts a webrtc-direct connection without a secret in an open swarm', async
 })
 
 it('persists the certificate so that the address is stable, and reports a corrupt certificate file', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-certificate-'))
-  onTestFinished(async () => {
-    await rm(folder, { recursive: true })
-  })
+  const folder = await temporaryFolder()
   const path = join(folder, 'webrtc-direct.pem')
   const made = await directCertificate(path)
   expect(await directCertificate(path)).toEqual(made)

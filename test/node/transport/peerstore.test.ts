@@ -1,10 +1,11 @@
 import { multiaddr } from '@multiformats/multiaddr'
-import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it } from 'vitest'
 import { readPeerstore, writePeerstore } from '../../../node/transport/peerstore-file.ts'
+import { silentLogger } from '../../../src/component.ts'
 import { peerOf } from '../../../src/transport/addresses.ts'
+import { temporaryFolder } from '../temporary-folder.ts'
 
 const ids = [
   '12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5',
@@ -12,13 +13,10 @@ const ids = [
 ] as const
 
 async function setUp () {
-  const folder = await mkdtemp(join(tmpdir(), 'peerstore-'))
-  onTestFinished(() => rm(folder, { recursive: true }))
+  const folder = await temporaryFolder()
   const errors: unknown[][] = []
   const log = {
-    debug: () => {},
-    info: () => {},
-    warn: () => {},
+    ...silentLogger.forComponent(''),
     error: (...values: unknown[]) => {
       errors.push(values)
     }

@@ -1,14 +1,9 @@
 /** Tests peers that cannot be dialed, such as browser tabs. They meet through a relay and then connect directly. */
 import { multiaddr } from '@multiformats/multiaddr'
-import { expect, it, onTestFinished, vi } from 'vitest'
-import { stopAll } from '../../../src/component.ts'
+import { expect, it, vi } from 'vitest'
 import type { Libp2pTransport } from '../../../src/transport/libp2p/libp2p.ts'
 import { newHiddenMember, newMember } from './network.ts'
-
-async function start (...members: Libp2pTransport[]): Promise<void> {
-  onTestFinished(() => stopAll(members))
-  for (const member of members) await member.start()
-}
+import { start } from './test-members.ts'
 
 const address = (member: Libp2pTransport) => member.addresses()[0] ?? multiaddr('/ip4/127.0.0.1/tcp/1')
 

@@ -1,11 +1,10 @@
 /** Tests cluster secret rotation over real sockets. */
 import { multiaddr } from '@multiformats/multiaddr'
-import { format } from 'node:util'
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest'
-import type { ComponentLogger } from '../../../src/component.ts'
 import { silentLogger, stopAll } from '../../../src/component.ts'
 import type { Libp2pTransport, Libp2pTransportOptions } from '../../../src/transport/libp2p/libp2p.ts'
 import { newHiddenMember, newMember, secret as old, webRtcDirectListen, webSocketListen } from './network.ts'
+import { collectingLogger } from './test-members.ts'
 
 const next = 'fedcba9876543210'.repeat(4)
 const foreign = '00112233'.repeat(8)
@@ -16,15 +15,6 @@ afterAll(async () => {
 })
 
 const address = (member: Libp2pTransport) => member.addresses()[0] ?? multiaddr('/ip4/127.0.0.1/tcp/1')
-
-function collectingLogger () {
-  const lines: string[] = []
-  const note = (...values: unknown[]): void => {
-    lines.push(format(...values))
-  }
-  const logger: ComponentLogger = { forComponent: () => ({ debug: () => {}, info: note, warn: note, error: note }) }
-  return { lines, logger }
-}
 
 async function running (options: Partial<Libp2pTransportOptions>, logger = silentLogger): Promise<Libp2pTransport> {
   const member = await newMember(options, logger)

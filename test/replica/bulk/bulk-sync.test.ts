@@ -12,22 +12,12 @@ import type { CrdtCluster, CrdtClusterOptions, CrdtMember } from '../../consensu
 import { openCrdtCluster } from '../../consensus/crdt-peers.ts'
 import { linesOf, testPin } from '../../contract/consensus.ts'
 import { ManualClock, testCid, testPeer } from '../../contract/values.ts'
-import { Model } from '../../crdt/model.ts'
-import { below, honestHistory, keyOf, valueOf } from '../../crdt/random-dag.ts'
+import { below, chain, honestHistory, keyOf, valueOf } from '../../crdt/random-dag.ts'
 import { seededRandom } from '../../doubles/random.ts'
 import { PinReplica } from '../pin-replica.ts'
 
 const waitFor = async (check: () => void): Promise<void> => {
   await vi.waitFor(check, { timeout: 15_000 })
-}
-
-/** Returns a chain of deltas by one author, each pinning a different CID. */
-function chain (length: number): DeltaBlock[] {
-  const author = new Model()
-  return Array.from(
-    { length },
-    (_, index) => author.commit([[keyOf(index), valueOf(index, `n${index}`)]]) as DeltaBlock
-  )
 }
 
 /** Returns a store that contains these blocks. */
@@ -149,7 +139,7 @@ describe('bulk sync', () => {
   })
 
   it('sends a new peer all blocks in one stream, and reports the expected total', async () => {
-    const blocks = chain(3000)
+    const blocks = chain(3000, 0)
     const { members: [full, fresh], network } = await openMembers([blocks, []], {
       consensus: { bulk: { groupBlocks: 500 } }
     }) as { members: readonly [CrdtMember, CrdtMember], network: CrdtCluster['network'] } & CrdtCluster
@@ -209,7 +199,7 @@ describe('bulk sync', () => {
   )
 
   it('resumes with the missing blocks after a disconnect and a restart', async () => {
-    const blocks = chain(2000)
+    const blocks = chain(2000, 0)
     const cluster = await openMembers([blocks, []], {
       network: { window: 20_000 },
       consensus: { bulk: { groupBlocks: 100 } }
@@ -241,7 +231,7 @@ describe('bulk sync', () => {
   }, 30_000)
 
   it('is not used for small gaps, which are fetched block by block', async () => {
-    const blocks = chain(20)
+    const blocks = chain(20, 0)
     const cluster = await openMembers([blocks, blocks.slice(0, 5)])
     const [full, behind] = cluster.members as readonly [CrdtMember, CrdtMember]
     const streams = counted(behind)
@@ -254,7 +244,7 @@ describe('bulk sync', () => {
   })
 
   it('starts when an announced head is far ahead', async () => {
-    const blocks = chain(400)
+    const blocks = chain(400, 0)
     const cluster = await openMembers([blocks, blocks.slice(0, 5)])
     const [full, behind] = cluster.members as readonly [CrdtMember, CrdtMember]
     const streams = counted(behind)
@@ -267,7 +257,7 @@ describe('bulk sync', () => {
   })
 
   it('does not sync from untrusted peers', async () => {
-    const cluster = await openMembers([chain(200), []], { consensus: { trustedPeers: [testPeer(7)] } })
+    const cluster = await openMembers([chain(200, 0), []], { consensus: { trustedPeers: [testPeer(7)] } })
     const [, fresh] = cluster.members as readonly [CrdtMember, CrdtMember]
     const streams = counted(fresh)
     await cluster.network.connectAll()
@@ -280,7 +270,7 @@ describe('bulk sync', () => {
   })
 
   it('is refused by a sender that is missing blocks itself', async () => {
-    const blocks = chain(300)
+    const blocks = chain(300, 0)
     const cluster = await openMembers([blocks.slice(100), [], blocks])
     const [part, fresh, full] = cluster.members as readonly [CrdtMember, CrdtMember, CrdtMember]
     cluster.network.partition([part.peerId, fresh.peerId], [full.peerId])
@@ -299,7 +289,7 @@ describe('bulk sync', () => {
 })
 
 describe('bulk sync with a misbehaving sender', () => {
-  const far = chain(6000)
+  const far = chain(6000, 0)
   /** Returns an orphan block that no other block links to. */
   const stray = (number: number): DeltaBlock =>
     encodeBlock({

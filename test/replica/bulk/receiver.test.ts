@@ -1,24 +1,14 @@
 import { expect, it } from 'vitest'
 import { silentLogger } from '../../../src/component.ts'
-import type { DeltaBlock } from '../../../src/crdt/block.ts'
 import { BulkReceiver } from '../../../src/replica/bulk/receiver.ts'
 import { MemoryStore } from '../../../src/store/memory.ts'
-import { Model } from '../../crdt/model.ts'
-import { keyOf, valueOf } from '../../crdt/random-dag.ts'
+import { chain } from '../../crdt/random-dag.ts'
 import { PinReplica } from '../pin-replica.ts'
-
-const chain = (length: number, first = 0): DeltaBlock[] => {
-  const author = new Model()
-  return Array.from(
-    { length },
-    (_, index) => author.commit([[keyOf(first + index), valueOf(first + index, 'x')]]) as DeltaBlock
-  )
-}
 
 it('does not blame the sender for missing ancestors of a head that another peer announced', async () => {
   const replica = new PinReplica({ store: new MemoryStore(), logger: silentLogger.forComponent('crdt') })
   await replica.open()
-  const [theirs, others] = [chain(3), chain(3, 10)]
+  const [theirs, others] = [chain(3, 0), chain(3, 10)]
   const incoming = new BulkReceiver(replica, 100)
   await incoming.take({ kind: 'plan', blocks: theirs.length })
   // Another peer's head is merged while the sender's head is waiting for the lock.

@@ -1,34 +1,19 @@
 import { describe, expect, it } from 'vitest'
-import { silentLogger } from '../../../src/component.ts'
 import type { DeltaBlock } from '../../../src/crdt/block.ts'
 import { difference, summarize } from '../../../src/replica/bulk/summary.ts'
 import { placeId, placePriority } from '../../../src/replica/store/block-order.ts'
 import { MemoryStore } from '../../../src/store/memory.ts'
-import type { Store } from '../../../src/store/store.ts'
 import { collect } from '../../contract/values.ts'
-import { Model } from '../../crdt/model.ts'
-import { below, honestHistory, keyOf, shuffled, valueOf } from '../../crdt/random-dag.ts'
+import { below, chain, honestHistory, shuffled } from '../../crdt/random-dag.ts'
 import { seededRandom } from '../../doubles/random.ts'
-import { PinReplica } from '../pin-replica.ts'
+import { openReplica, type PinReplica } from '../pin-replica.ts'
 
-async function open (store: Store = new MemoryStore()): Promise<PinReplica> {
-  const replica = new PinReplica({ store, logger: silentLogger.forComponent('crdt') })
-  await replica.open()
-  return replica
-}
 const orderOf = async (replica: PinReplica): Promise<string[]> =>
   (await collect(replica.order())).flat().map((place) => `${placePriority(place)} ${placeId(place)}`)
 const expected = (blocks: readonly DeltaBlock[]): string[] =>
   blocks.toSorted((one, other) =>
     one.delta.priority - other.delta.priority || (one.cid.multihash.digest < other.cid.multihash.digest ? -1 : 0)
   ).map(({ id, delta }) => `${delta.priority} ${id}`)
-const chain = (length: number): DeltaBlock[] => {
-  const author = new Model()
-  return Array.from(
-    { length },
-    (_, index) => author.commit([[keyOf(index), valueOf(index, `n${index}`)]]) as DeltaBlock
-  )
-}
 
 describe('the block order index', () => {
   it.each([1, 2, 3, 4, 5])(
@@ -36,7 +21,7 @@ describe('the block order index', () => {
     async (seed) => {
       const random = seededRandom(seed)
       const blocks = honestHistory(random, { steps: 120 })
-      const replica = await open()
+      const replica = await openReplica()
       const left = shuffled(random, blocks)
       while (left.length > 0) await replica.merge(left.splice(0, 1 + below(random, 20)))
       const order = await orderOf(replica)
@@ -52,8 +37,8 @@ describe('the block order index', () => {
 
   it('is built at startup for a store that was written without it', async () => {
     const store = new MemoryStore()
-    const replica = await open(store)
-    await replica.merge(chain(2500))
+    const replica = await openReplica(store)
+    await replica.merge(chain(2500, 0))
     const order = await orderOf(replica)
     for await (const keys of store.keys({ gte: '/c/o/', lt: '/c/o0' })) {
       await store.batch(keys.map((key) => ({ type: 'del', key })))
@@ -62,14 +47,14 @@ describe('the block order index', () => {
     delete state['ordered']
     await store.batch([{ type: 'put', key: '/c/state', value: new TextEncoder().encode(JSON.stringify(state)) }])
     expect(await orderOf(replica)).toEqual([])
-    expect(await orderOf(await open(store))).toEqual(order)
-    expect(await orderOf(await open(store))).toEqual(order)
+    expect(await orderOf(await openReplica(store))).toEqual(order)
+    expect(await orderOf(await openReplica(store))).toEqual(order)
     expect(order).toHaveLength(2500)
   })
 
   it('is empty after the replica is cleared', async () => {
-    const replica = await open()
-    await replica.merge(chain(3))
+    const replica = await openReplica()
+    await replica.merge(chain(3, 0))
     await replica.clear()
     expect(await orderOf(replica)).toEqual([])
   })
@@ -80,8 +65,14 @@ describe('a block summary', () => {
     (await difference(ours.order(), await summarize(theirs.order(), theirs.blocks))).blocks
 
   it('identifies the blocks that the other peer is missing, and few others', async () => {
-    const blocks = chain(1500)
-    const [full, same, part, none, hole] = [await open(), await open(), await open(), await open(), await open()]
+    const blocks = chain(1500, 0)
+    const [full, same, part, none, hole] = [
+      await openReplica(),
+      await openReplica(),
+      await openReplica(),
+      await openReplica(),
+      await openReplica()
+    ]
     await full.merge(blocks)
     await same.merge(blocks.toReversed())
     await part.merge(blocks.slice(0, 1000))

@@ -1,7 +1,6 @@
 import fc from 'fast-check'
 import type { CID } from 'multiformats/cid'
 import { describe, expect, it } from 'vitest'
-import { silentLogger } from '../../../src/component.ts'
 import { openOfflineCrdtState } from '../../../src/consensus/crdt/offline.ts'
 import type { DeltaBlock } from '../../../src/crdt/block.ts'
 import { decodeBlock, encodeBlock } from '../../../src/crdt/block.ts'
@@ -20,16 +19,9 @@ import { collect, testCid } from '../../contract/values.ts'
 import { hex, Model } from '../../crdt/model.ts'
 import { below, honestHistory, keyOf, shuffled, valueOf, wildHistory } from '../../crdt/random-dag.ts'
 import { seededRandom } from '../../doubles/random.ts'
-import { type PinOperation, PinReplica, type PinReplicaOptions } from '../pin-replica.ts'
+import { openReplica, type PinOperation } from '../pin-replica.ts'
 
-const logger = silentLogger.forComponent('crdt')
 const layout = layoutOf('/c')
-
-async function openReplica (store: Store = new MemoryStore(), options?: PinReplicaOptions): Promise<PinReplica> {
-  const replica = new PinReplica({ store, logger }, options)
-  await replica.open()
-  return replica
-}
 
 const put = (pin: Pin): PinOperation => ({
   key: cidKey(pin.cid),

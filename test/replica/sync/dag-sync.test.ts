@@ -8,18 +8,9 @@ import { encodeBlock } from '../../../src/crdt/block.ts'
 import { MemoryStore } from '../../../src/store/memory.ts'
 import { namesOf, testPin } from '../../contract/consensus.ts'
 import { settle, testCid, testPeer } from '../../contract/values.ts'
-import { Model } from '../../crdt/model.ts'
-import { keyOf, valueOf } from '../../crdt/random-dag.ts'
+import { chain, keyOf, valueOf } from '../../crdt/random-dag.ts'
 import { type LonePeer, openLonePeer } from '../lone-peer.ts'
 
-/** Returns a chain of deltas by one author, each pinning a different CID. */
-function chain (length: number, first = 1): readonly [DeltaBlock, ...DeltaBlock[]] {
-  const author = new Model()
-  return Array.from(
-    { length },
-    (_, index) => author.commit([[keyOf(first + index), valueOf(first + index, `n${first + index}`)]])
-  ) as [DeltaBlock, ...DeltaBlock[]]
-}
 const last = (blocks: readonly DeltaBlock[]): CID => (blocks.at(-1) as DeltaBlock).cid
 const bogus = (number: number): CID => CID.createV1(dagPb.code, testCid(number).multihash)
 const synced = async (peer: LonePeer, pins: number): Promise<void> => {

@@ -9,6 +9,7 @@ import { peerOf } from '../../../src/transport/addresses.ts'
 import { Bootstrap, type BootstrapOptions } from '../../../src/transport/dial/bootstrap.ts'
 import type { AddressBook, Transport } from '../../../src/transport/transport.ts'
 import { ManualClock } from '../../contract/values.ts'
+import { sleep } from '../../contract/waiting.ts'
 import { createMemoryNetwork } from '../../doubles/memory-network.ts'
 import { seededRandom } from '../../doubles/random.ts'
 
@@ -171,9 +172,7 @@ it('runs one more round if lookNow is called during a round', async () => {
   await vi.waitFor(() => {
     expect(connect).toHaveBeenCalledTimes(2)
   })
-  await new Promise((resolve) => {
-    setTimeout(resolve, 0)
-  })
+  await sleep(0)
   expect(connect).toHaveBeenCalledTimes(2)
 })
 

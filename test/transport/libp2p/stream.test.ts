@@ -6,6 +6,7 @@ import { expect, it } from 'vitest'
 import { BandwidthCounter } from '../../../src/transport/bandwidth.ts'
 import { muxer } from '../../../src/transport/libp2p/patches/yamux-window.ts'
 import { Libp2pByteStream } from '../../../src/transport/libp2p/stream.ts'
+import { sleep } from '../../contract/waiting.ts'
 
 it('keeps request bytes that arrive together with the protocol negotiation and the end of the stream', async () => {
   const [near, far] = await streamPair()
@@ -53,9 +54,7 @@ it('applies backpressure to a fast sender for the whole length of a stream', asy
     held = Math.max(held, stream.readBufferLength)
     // Pause once per 64 KiB. Chunks get smaller on a busy machine, and a browser timer takes at least 4 ms.
     if (received >> 16 === before >> 16) continue
-    await new Promise((resolve) => {
-      setTimeout(resolve, 0)
-    })
+    await sleep(0)
   }
   await sending
   expect(received).toBe(total)

@@ -1,6 +1,6 @@
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect, it } from 'vitest'
-import { type Logger, systemClock } from '../../../src/component.ts'
+import { type Logger, silentLogger, systemClock } from '../../../src/component.ts'
 import { SecretWatch } from '../../../src/transport/pnet/wrong-secret.ts'
 
 const minute = 60_000
@@ -9,9 +9,7 @@ function setUp () {
   let now = 0
   const lines: string[] = []
   const log: Logger = {
-    debug: () => {},
-    info: () => {},
-    error: () => {},
+    ...silentLogger.forComponent(''),
     warn: (line) => {
       lines.push(line)
     }

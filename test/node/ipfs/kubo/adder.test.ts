@@ -1,17 +1,17 @@
 /** Compares the adder's CIDs with those of a real kubo, if `ipfs` is in PATH. */
 import { peerIdFromString } from '@libp2p/peer-id'
 import { execFile } from 'node:child_process'
-import { mkdir, mkdtemp, readdir, readFile, readlink, rm, symlink, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, readdir, readFile, readlink, symlink, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { AddEntry, AddOptions } from '../../../../src/adder/adder.ts'
-import { createAdder } from '../../../../src/adder/unixfs.ts'
-import { silentLogger } from '../../../../src/component.ts'
 import { defaultPinOptions } from '../../../../src/pin/pin.ts'
-import { collect, each } from '../../../contract/ipfs-connector.ts'
+import { localAdder } from '../../../adder/local-adder.ts'
+import { each } from '../../../contract/ipfs-connector.ts'
+import { collect } from '../../../contract/values.ts'
 import { has, needs } from '../../../prerequisites.ts'
+import { temporaryFolder } from '../../temporary-folder.ts'
 import type { KuboDaemon } from './daemon.ts'
 import { startKubo } from './daemon.ts'
 
@@ -30,19 +30,7 @@ async function* entriesOf (base: string, path: string): AsyncGenerator<AddEntry>
 }
 
 async function adderCid (base: string, options: Partial<AddOptions>): Promise<string> {
-  const take = async function* (args: AsyncIterable<unknown>): AsyncGenerator<never> {
-    yield* []
-    await collect(args)
-  }
-  const adder = createAdder({
-    self,
-    logger: silentLogger,
-    allocate: () => [self],
-    isPinned: async () => false,
-    unpinPart: async () => {},
-    pin: async () => {},
-    rpc: { stream: (_peer, _method, args) => take(args as AsyncIterable<unknown>) as never }
-  })
+  const adder = localAdder(self, collect)
   const entries = async function* (): AsyncGenerator<AddEntry> {
     yield { kind: 'directory', path: 'root' }
     yield* entriesOf(base, 'root')
@@ -63,10 +51,7 @@ async function tree (
   files: Readonly<Record<string, Uint8Array | string>>,
   folders: readonly string[] = []
 ): Promise<string> {
-  const base = await mkdtemp(join(tmpdir(), 'pinswarm-add-'))
-  onTestFinished(async () => {
-    await rm(base, { recursive: true, force: true })
-  })
+  const base = await temporaryFolder()
   for (const folder of ['', ...folders]) await mkdir(join(base, 'root', folder), { recursive: true })
   for (const [path, content] of Object.entries(files)) {
     await mkdir(dirname(join(base, 'root', path)), { recursive: true })

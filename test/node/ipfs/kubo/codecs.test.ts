@@ -2,9 +2,6 @@
 import * as dagCbor from '@ipld/dag-cbor'
 import { multiaddr } from '@multiformats/multiaddr'
 import { CID } from 'multiformats/cid'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { openHelia } from '../../../../node/ipfs/helia-node.ts'
 import { nodeKuboPost } from '../../../../node/ipfs/kubo-post.ts'
@@ -13,10 +10,11 @@ import { blockKey, isSupportedCodec } from '../../../../src/ipfs/block.ts'
 import { UnsupportedCodecError } from '../../../../src/ipfs/errors.ts'
 import { KuboConnector } from '../../../../src/ipfs/kubo/kubo.ts'
 import { pinWith } from '../../../../src/pin/pin.ts'
-import { collect, putAll, sampleDag } from '../../../contract/ipfs-connector.ts'
-import { testCid } from '../../../contract/values.ts'
+import { putAll, sampleDag } from '../../../contract/ipfs-connector.ts'
+import { collect, testCid } from '../../../contract/values.ts'
 import { blockOf, gitDag, jwe, jws, utf8 } from '../../../ipfs/codec-blocks.ts'
 import { has, needs } from '../../../prerequisites.ts'
+import { temporaryFolder } from '../../temporary-folder.ts'
 import type { Dag } from '../damaged-peer.ts'
 import type { KuboDaemon } from './daemon.ts'
 import { startKubo } from './daemon.ts'
@@ -67,12 +65,9 @@ describe.runIf(has('kubo'))(`codecs, compared with a real kubo${needs('kubo')}`,
     const expected = [root.cid, ...refs.map(({ Ref }) => CID.parse(Ref))].map(blockKey).sort()
     expect(expected).toHaveLength(count)
 
-    const folder = await mkdtemp(join(tmpdir(), 'pinswarm-codecs-'))
+    const folder = await temporaryFolder()
     const ipfs = await openHelia(folder, { logger: silentLogger }, { sync: false })
-    onTestFinished(async () => {
-      await ipfs.stop()
-      await rm(folder, { recursive: true, force: true })
-    })
+    onTestFinished(() => ipfs.stop())
     const origin = multiaddr(`/ip4/127.0.0.1/tcp/${daemon.ports.swarm}/p2p/${(await kubo.id()).id}`)
     await ipfs.pin(pinWith(root.cid, { origins: [origin] }))
     expect(await collect(ipfs.repoGc())).toEqual([])

@@ -2,49 +2,28 @@
  * Tests how a browser peer fetches from the kubo nodes of cluster peers. Uses mock nodes on loopback, and a real kubo
  * if `ipfs` is in PATH.
  */
-import { generateKeyPair } from '@libp2p/crypto/keys'
-import { webSockets } from '@libp2p/websockets'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect, it, onTestFinished } from 'vitest'
 import { nodeKuboPost } from '../../../../node/ipfs/kubo-post.ts'
 import { silentLogger } from '../../../../src/component.ts'
-import { bitswapExchange } from '../../../../src/exchange/bitswap.ts'
 import { MemoryBlockStorage } from '../../../../src/ipfs/embedded/block-storage.ts'
 import { HeliaConnector } from '../../../../src/ipfs/embedded/helia.ts'
 import type { Block } from '../../../../src/ipfs/ipfs.ts'
 import { KuboConnector } from '../../../../src/ipfs/kubo/kubo.ts'
 import { pinWith } from '../../../../src/pin/pin.ts'
 import { MemoryStore } from '../../../../src/store/memory.ts'
-import { createLibp2pTransport } from '../../../../src/transport/libp2p/libp2p.ts'
 import { isBrowserDialable, kuboNetwork } from '../../../../web/ipfs/kubo-network.ts'
 import { putAll, sampleDag } from '../../../contract/ipfs-connector.ts'
 import { has, needs } from '../../../prerequisites.ts'
+import { openNode } from '../bitswap-node.ts'
 import { startKubo } from './daemon.ts'
 
 const peer = '12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA'
 
 /** Serves blocks as a kubo with a `/ws` listener does. */
-async function openServer (blocks: readonly Block[]): Promise<Multiaddr> {
-  const transport = await createLibp2pTransport(
-    { privateKey: await generateKeyPair('Ed25519'), transports: [webSockets()], logger: silentLogger },
-    { secret: '', listen: [multiaddr('/ip4/127.0.0.1/tcp/0/ws')] }
-  )
-  const exchange = bitswapExchange({
-    transport,
-    logger: silentLogger,
-    blocks: { get: async (cid) => blocks.find((block) => block.cid.equals(cid))?.bytes }
-  })
-  await transport.start()
-  await exchange.start()
-  onTestFinished(async () => {
-    await exchange.stop()
-    await transport.stop()
-  })
-  const [address] = transport.addresses()
-  if (address === undefined) throw new Error('no address')
-  return address
-}
+const openServer = async (blocks: readonly Block[]): Promise<Multiaddr> =>
+  (await openNode({ blocks, listen: '/ip4/127.0.0.1/tcp/0/ws' })).address
 
 async function tab (sources: () => readonly Multiaddr[]): Promise<HeliaConnector> {
   const network = await kuboNetwork({ sources, logger: silentLogger, secure: false, webRtc: false })

@@ -10,8 +10,8 @@ import { nodeKuboPost } from '../../../../node/ipfs/kubo-post.ts'
 import { silentLogger } from '../../../../src/component.ts'
 import { KuboConnector } from '../../../../src/ipfs/kubo/kubo.ts'
 import { pinWith } from '../../../../src/pin/pin.ts'
-import { collect, each } from '../../../contract/ipfs-connector.ts'
-import { testCid, testPeer } from '../../../contract/values.ts'
+import { each } from '../../../contract/ipfs-connector.ts'
+import { collect, testCid, testPeer } from '../../../contract/values.ts'
 
 /** Returns a connector to a mock kubo that uses this request listener. */
 async function connectorWith (

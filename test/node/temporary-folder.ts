@@ -1,0 +1,11 @@
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { onTestFinished } from 'vitest'
+
+/** Creates an empty folder. It is removed when the test ends, after any cleanup that the test registers later. */
+export async function temporaryFolder (): Promise<string> {
+  const folder = await mkdtemp(join(tmpdir(), 'pinswarm-test-'))
+  onTestFinished(() => rm(folder, { recursive: true, force: true }))
+  return folder
+}
